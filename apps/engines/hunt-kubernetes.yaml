@@ -51,14 +51,14 @@ spec:
           envFrom:
             - configMapRef:
                 name: vesper-hunt
-          # Status 1 means that the shard is complete and found a failure, which merge reports. The
-          # Indexed Job sets JOB_COMPLETION_INDEX to the pod's index.
+          # Status 1 or 3 means that the shard is complete, with a failed or an undecided seed, which
+          # merge reports. The Indexed Job sets JOB_COMPLETION_INDEX to the pod's index.
           command:
             - sh
             - -c
             - |
               vesper-sim hunt --seeds "$SEEDS" --shard "$JOB_COMPLETION_INDEX/$SHARDS" --out /results/ ||
-                [ $? -eq 1 ]
+                case $? in 1 | 3) ;; *) exit 2 ;; esac
           resources:
             requests:
               cpu: "1"

@@ -1,5 +1,5 @@
 // The commands of vesper-sim; main.cc parses their options. Each returns the program's exit
-// status: 0 passed, 1 a violation, 2 bad input.
+// status: 0 passed, 1 a violation, 2 bad input, 3 undecided, or interrupted_status().
 #pragma once
 
 #include <cstdint>
@@ -18,6 +18,8 @@ namespace vesper::app {
 inline constexpr int kExitPassed = 0;
 inline constexpr int kExitViolation = 1;
 inline constexpr int kExitBadInput = 2;
+// No violation was found, but a run has no verdict, for example for lack of memory.
+inline constexpr int kExitUndecided = 3;
 
 struct RunCommand {
   std::vector<std::string> scenarios;  // files, or names in the scenarios folder; none: random
@@ -26,6 +28,7 @@ struct RunCommand {
   std::string trace_file;              // "-": standard output
   std::string picture_file;
   std::string junit_file;
+  std::string drawn_file;  // for the scenario with the choices of its seed
   bool json = false;
   bool strict = false;
 };
@@ -118,6 +121,7 @@ int verify_command(const VerifyCommand& command);
 // ended. verify compares two of these outputs.
 inline constexpr std::string_view kTrailEvent = "event ";
 inline constexpr std::string_view kTrailEnds = "end ";
+inline constexpr std::string_view kTrailUndecided = "end UNDECIDED: ";
 struct TrailCommand {
   std::string scenario;               // empty: random
   std::optional<std::uint64_t> seed;  // instead of the file's seed
@@ -167,6 +171,8 @@ using File = std::unique_ptr<std::FILE, CloseFile>;
 // The next line with its newline, which may be missing from the last one. Empty: there is no more.
 std::string read_line(std::FILE* file);
 
+// The text of the file that write_scenario writes.
+std::string scenario_file_text(const sim::Scenario& scenario);
 // Like write_file.
 bool write_scenario(const std::string& path, const sim::Scenario& scenario);
 
@@ -175,10 +181,13 @@ double wall_seconds();
 // Of this process: on a busy machine more useful than wall time.
 double cpu_seconds();
 
-// "FAIL scenario=... seed=... violation=... at=... event=..."
+// "FAIL scenario=... seed=... violation=... at=... event=...", after lines that say why. For a run
+// without a verdict: "UNDECIDED scenario=... seed=... at=... event=..."
 std::string fail_line(const std::string& scenario, const sim::RunResult& result);
 // "no effect: the step heal at 3s changed nothing (line 8)"
 std::string remark_line(const sim::Remark& remark);
+// What follows "scenario=": the name of the file without its folder and extension.
+std::string scenario_stem(const std::string& file);
 // Makes a file name from a scenario's name.
 std::string slug(const std::string& name);
 

@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <map>
 #include <memory>
+#include <new>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,7 +15,9 @@
 #include "apps/shell_word.h"
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/picture.h"
+#include "apps/vesper-sim/progress.h"
 #include "sim/search/explore/explorer.h"
 #include "sim/search/explore/to_scenario.h"
 
@@ -23,8 +26,6 @@ namespace vesper::app {
 namespace {
 
 namespace explore = sim::explore;
-
-constexpr double kSecondsBetweenLines = 10;
 
 struct ExploreCommand {
   explore::Bounds bounds;
@@ -80,23 +81,31 @@ int report_violation(explore::Explorer& explorer, const std::string& file) {
 
 int explore_command(const ExploreCommand& command) {
   explore::Explorer explorer(command.bounds, command.strategy);
-  const double start = wall_seconds();
-  double next_line = kSecondsBetweenLines;
+  catch_interrupts();
+  ProgressTimer timer;
   const char* limit = "none";
-  explorer.run([&](const explore::Coverage& coverage) {
-    const double seconds = wall_seconds() - start;
-    if (seconds >= next_line) {
-      print_coverage(coverage, seconds);
-      next_line = seconds + kSecondsBetweenLines;
-    }
-    if (seconds >= command.seconds_max) limit = "time";
+  const auto goes_on = [&](const explore::Coverage& coverage) {
+    if (timer.take_turn()) print_coverage(coverage, timer.seconds());
+    if (timer.seconds() >= command.seconds_max) limit = "time";
     if (coverage.bytes >> 20 >= command.megabytes_max) limit = "memory";
-    return std::string_view(limit) == "none";
-  });
-  print_coverage(explorer.coverage(), wall_seconds() - start);
+    return std::string_view(limit) == "none" && !is_interrupted();
+  };
+  try {
+    explorer.run(goes_on);
+  } catch (const std::bad_alloc&) {
+    fmt::print(
+        "UNDECIDED explore: NOT exhausted, out of memory after {} states. Allow more memory, or "
+        "lower the bounds or --memory-limit\n",
+        explorer.coverage().states);
+    return kExitUndecided;
+  }
+  print_coverage(explorer.coverage(), timer.seconds());
   if (explorer.violation()) return report_violation(explorer, command.file);
   if (explorer.coverage().exhausted) {
     fmt::print("PASS explore: the space is exhausted\n");
+  } else if (is_interrupted()) {
+    fmt::print("UNDECIDED explore: NOT exhausted, interrupted without a violation so far\n");
+    return interrupted_status();
   } else {
     fmt::print("PASS explore: NOT exhausted, stopped by its {} limit\n", limit);
   }

@@ -8,6 +8,7 @@
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/catalog.h"
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/jobs.h"
 #include "apps/vesper-sim/junit.h"
 #include "apps/vesper-sim/plan.h"
@@ -44,7 +45,7 @@ int run_known_failures(const HuntCommand& command, Junit& junit) {
 }
 
 int hunt_all(const HuntCommand& command, const HuntPlan& plan, Junit& junit) {
-  const Progress progress(command.minutes ? 0 : plan.size());
+  Progress progress(command.minutes ? 0 : plan.size());
   ReportOptions options = command.report;
   options.range = command.minutes.has_value();
   options.junit = &junit;
@@ -54,24 +55,32 @@ int hunt_all(const HuntCommand& command, const HuntPlan& plan, Junit& junit) {
     return !command.minutes || wall_seconds() - start < *command.minutes * 60;
   };
   const std::size_t batch = command.minutes ? kBatchRunsPerProcess * options.jobs : plan.size();
+  const auto show = [&] { progress.show(report.runs(), report.failures()); };
   bool is_stopped = false;
   std::size_t wanted = 0;
   while (!is_stopped && report.runs() == wanted && wanted < plan.size() && has_time()) {
     const std::size_t first = wanted;
     wanted = std::min(first + batch, plan.size());
-    run_jobs({.items = wanted - first, .processes = options.jobs}, runner_of(plan, first),
-             [&](std::size_t item, sim::RunResult result) {
+    run_jobs({.items = wanted - first, .processes = options.jobs, .on_wait = show},
+             runner_of(plan, first), [&](std::size_t item, sim::RunResult result) {
                // The printed range must not contain a seed that did not run.
                if (command.minutes && report.runs() != first + item) return false;
                result.seed = plan.seed_of(first + item);
                report.take(first + item, result);
-               progress.show(report.runs(), report.failures());
                is_stopped = !result.passed && command.stop_at_first;
                return !is_stopped;
              });
   }
+  const bool is_complete = report.runs() == wanted || is_stopped;
+  const bool is_cut_short = !is_complete && is_interrupted();
+  if (is_cut_short) {
+    const bool has_rest = !command.minutes && command.scenarios.size() <= 1;
+    report.set_interrupted(has_rest ? fmt::format(". For the others, use --seeds {}..{}",
+                                                  plan.seed_of(report.runs()), plan.seeds().last)
+                                    : "");
+  }
   const int status = report.finish(wall_seconds() - start);
-  if (report.runs() == wanted || is_stopped) return status;
+  if (is_complete || is_cut_short) return status;
   fmt::print(stderr, "hunt: {} of {} seeds did not run: no process could be started for them\n",
              wanted - report.runs(), wanted);
   return status == kExitPassed ? kExitBadInput : status;
@@ -92,6 +101,8 @@ int hunt_command(const HuntCommand& command) {
   }
   const Result<HuntPlan> plan = HuntPlan::make(command.scenarios, *seeds, command.strict);
   if (!plan.ok()) return refuse_input(plan.error().message);
+  if (!command.minutes) note_single_seed(command.seeds);
+  catch_interrupts();
   if (!command.shard.empty()) return hunt_shard(command, plan.value());
   Junit junit;
   const int known = run_known_failures(command, junit);

@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include <cstdint>
+#include <cstdio>
 #include <initializer_list>
 
 namespace vesper::app {
@@ -47,6 +48,18 @@ void catch_interrupts() {
 
 bool is_interrupted() {
   return first_interrupt != 0;
+}
+
+int interrupted_status() {
+  return 128 + first_interrupt;
+}
+
+int end_if_interrupted(int status) {
+  if (!is_interrupted() || status != interrupted_status()) return status;
+  std::fflush(nullptr);
+  signal(first_interrupt, SIG_DFL);
+  raise(first_interrupt);
+  return status;  // the first process of a container survives its own signal
 }
 
 }  // namespace vesper::app

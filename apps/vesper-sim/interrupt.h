@@ -9,4 +9,11 @@ namespace vesper::app {
 void catch_interrupts();
 bool is_interrupted();
 
+// The exit status of a command that was interrupted before it had a verdict: 128 and the number of
+// the signal, as a shell reports it. Requires: is_interrupted().
+int interrupted_status();
+// If `status` is interrupted_status(), ends the process by that signal, so that a shell's loop ends
+// too. Otherwise returns `status`.
+int end_if_interrupted(int status);
+
 }  // namespace vesper::app

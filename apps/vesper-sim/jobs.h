@@ -28,7 +28,7 @@ using TakeResult = std::function<bool(std::size_t item, const sim::RunResult& re
 bool write_all(int file, std::string_view text);
 
 // The violation of a run that aborts is "check", of one that never ends "hang", and of one that
-// ends its process in another way "crash".
+// ends its process in another way "crash". A run that lacks memory is_undecided.
 // Once is_interrupted() (interrupt.h), it kills the workers and returns. The results that were
 // taken until then are those of the first items, without a gap.
 void run_jobs(const JobsOptions& options, const RunItem& run, const TakeResult& take);

@@ -2,26 +2,46 @@
 
 #include <fmt/format.h>
 
-#include "apps/vesper-sim/commands.h"
+#include "core/base/text.h"
 
 namespace vesper::app {
 
 namespace {
 
-// A damaged value may contain any byte, but XML must not. So only ASCII is written.
-std::string xml_text(std::string_view text) {
+// A damaged value may contain any byte. XML has no way to write most control characters, U+FFFE,
+// U+FFFF or invalid UTF-8, so their bytes become \xNN. A reader gets all other text unchanged.
+// `referenced`: the characters that a parser would misread or normalise in this place.
+std::string xml_escaped(std::string_view text, std::string_view referenced) {
   std::string out;
-  for (const char letter : text) {
-    const auto code = static_cast<unsigned char>(letter);
-    if (letter == '<' || letter == '>' || letter == '&' || letter == '"') {
+  while (!text.empty()) {
+    const Utf8Sequence letter = first_utf8_sequence(text);
+    const bool is_letter_allowed =
+        letter.length > 0 && letter.point != 0xfffe && letter.point != 0xffff;
+    const std::size_t length = is_letter_allowed ? letter.length : 1;
+    const auto code = static_cast<unsigned char>(text.front());
+    if (referenced.find(text.front()) != std::string_view::npos) {
       out += fmt::format("&#{};", code);
-    } else if ((code < ' ' && letter != '\n') || code > '~') {
-      out += fmt::format("\\x{:02x}", code);
+    } else if (is_letter_allowed || (code >= ' ' && code < 0x80) || code == '\n' || code == '\t') {
+      out += text.substr(0, length);
     } else {
-      out += letter;
+      out += fmt::format("\\x{:02x}", code);
     }
+    text.remove_prefix(length);
   }
   return out;
+}
+
+std::string xml_text(std::string_view text) {
+  return xml_escaped(text, "<>&\r");
+}
+
+std::string xml_attribute(std::string_view text) {
+  return xml_escaped(text, "<>&\r\n\t\"");
+}
+
+std::string xml_problem(std::string_view element, std::string_view text) {
+  return fmt::format("<{0} message=\"{1}\">{2}</{0}>", element,
+                     xml_attribute(text.substr(0, text.find('\n'))), xml_text(text));
 }
 
 }  // namespace
@@ -30,7 +50,7 @@ void Junit::add(std::string_view name, double seconds, std::string_view content)
   ++tests_;
   cases_ += fmt::format(
       "  <testcase classname=\"vesper-sim\" name=\"{}\" time=\"{:.3f}\">{}</testcase>\n",
-      xml_text(name), seconds, content);
+      xml_attribute(name), seconds, content);
 }
 
 void Junit::add_passed(std::string_view name, double seconds, std::string_view output) {
@@ -40,17 +60,20 @@ void Junit::add_passed(std::string_view name, double seconds, std::string_view o
 
 void Junit::add_failed(std::string_view name, double seconds, std::string_view text) {
   ++failures_;
-  add(name, seconds,
-      fmt::format("<failure message=\"{}\">{}</failure>", xml_text(text.substr(0, text.find('\n'))),
-                  xml_text(text)));
+  add(name, seconds, xml_problem("failure", text));
+}
+
+void Junit::add_undecided(std::string_view name, double seconds, std::string_view text) {
+  ++errors_;
+  add(name, seconds, xml_problem("error", text));
 }
 
 int Junit::finish(const std::string& file, int status) const {
   if (file.empty()) return status;
   const std::string text = fmt::format(
-      "<?xml version=\"1.0\"?>\n<testsuite name=\"vesper-sim\" tests=\"{}\" "
-      "failures=\"{}\">\n{}</testsuite>\n",
-      tests_, failures_, cases_);
+      "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"vesper-sim\" tests=\"{}\" "
+      "failures=\"{}\" errors=\"{}\" time=\"{:.3f}\">\n{}</testsuite>\n",
+      tests_, failures_, errors_, wall_seconds() - start_, cases_);
   return write_file(file, text) ? status : kExitBadInput;
 }
 

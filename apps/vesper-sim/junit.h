@@ -4,6 +4,8 @@
 #include <string>
 #include <string_view>
 
+#include "apps/vesper-sim/commands.h"
+
 namespace vesper::app {
 
 class Junit {
@@ -11,6 +13,8 @@ class Junit {
   void add_passed(std::string_view name, double seconds, std::string_view output);
   // The first line of `text` is the summary.
   void add_failed(std::string_view name, double seconds, std::string_view text);
+  // The same, for a test without a verdict. JUnit calls that an error.
+  void add_undecided(std::string_view name, double seconds, std::string_view text);
   // Writes the file, unless its name is empty. Returns the command's exit status: `status`, or that
   // for bad input if the file cannot be written.
   int finish(const std::string& file, int status) const;
@@ -21,6 +25,8 @@ class Junit {
   std::string cases_;
   std::size_t tests_ = 0;
   std::size_t failures_ = 0;
+  std::size_t errors_ = 0;
+  double start_ = wall_seconds();
 };
 
 }  // namespace vesper::app

@@ -8,6 +8,7 @@
 #include "apps/version.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/explore.h"
+#include "apps/vesper-sim/interrupt.h"
 #include "sim/scenario/text.h"
 
 namespace vesper::app {
@@ -52,10 +53,13 @@ void add_run(CLI::App& app, Work& work) {
                  "Writes every event to this file, or with - to standard output");
   run.add_option("--html", command->picture_file,
                  "Writes a picture of the run to this file, a page for a browser");
+  run.add_option("--write", command->drawn_file,
+                 "Save the scenario with this seed's choices as fixed steps and values")
+      ->type_name("FILE");
   add_strict(run, command->strict);
   add_junit(run, command->junit_file);
   run.add_flag("--json", command->json, "Prints the last line as JSON");
-  group(run, "Output", {"--trace", "--html", "--junit", "--json"});
+  group(run, "Output", {"--trace", "--html", "--write", "--junit", "--json"});
   run.callback([command, &work] { work = [command] { return run_command(*command); }; });
 }
 
@@ -78,7 +82,8 @@ void add_hunt(CLI::App& app, Work& work) {
   add_jobs(hunt, command->report.jobs);
   hunt.add_flag("--json", command->report.json, "Prints the last line as JSON");
   add_matrix(hunt, command->report.matrix);
-  hunt.add_flag("--stop-at-first", command->stop_at_first, "Stops at the first failed seed");
+  hunt.add_flag("--stop-at-first", command->stop_at_first,
+                "Stops at the first failed or undecided seed");
   hunt.add_option("--write-failures", command->report.write_failures,
                   "Folder to which the scenario of each failed seed is written");
   hunt.add_flag("--shrink", command->report.shrink,
@@ -206,7 +211,7 @@ void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words)
       "first member in ETCD_HOST and ETCD_PORT, VESPER_SEED, and the URL VESPER_CONTROL, at which "
       "tests inject faults. Without a command, the cluster serves until Ctrl-C.\n"
       "Exit status: 0 passed, 1 the command or an expectation failed, 2 bad input, or the command "
-      "cannot start or passes without connecting.");
+      "cannot start or passes without connecting, 3 the simulator ran out of memory.");
   serve.allow_extras()->callback([command, &work, &serve] {
     if (serve.remaining_size() > 0)
       throw CLI::ValidationError("the command to test must come after --");
@@ -243,7 +248,7 @@ void add_shrink(CLI::App& app, Work& work) {
   shrink.add_option("--seed", command->seed, "Seed to use instead of the one in the file")
       ->check(kSeeds);
   add_jobs(shrink, command->jobs);
-  shrink.add_option("--out", command->file, "File to write (default: NAME_SEED_small.toml)");
+  shrink.add_option("--out", command->file, "File to write (default: STEM_SEED_small.toml)");
   shrink
       .add_option("--seconds", command->seconds,
                   "Stops making it smaller after this time, in seconds, and runs the result twice")
@@ -343,7 +348,9 @@ int run_main(int argc, char** argv) {
     return stand_in_command(argv[2], {argv + 3, argv + argc});
   CLI::App app(
       "Runs clusters in a deterministic simulation, and checks invariants after every event.\n"
-      "Exit status: 0 passed, 1 a violation, 2 bad input.",
+      "Exit status: 0 passed, 1 a violation, 2 bad input, 3 undecided: no violation, but a run has "
+      "no verdict, for example for lack of memory. After Ctrl-C or SIGTERM, a command reports what "
+      "it has. If that is no violation, it ends by the signal (130 or 143 in a shell).",
       "vesper-sim");
   app.set_version_flag("--version", version_text("vesper-sim"));
   app.require_subcommand(1);
@@ -371,7 +378,7 @@ int run_main(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return report_parsing(app, error);
   }
-  return work();
+  return end_if_interrupted(work());
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <span>
 
+#include "apps/vesper-sim/watch.h"
 #include "core/base/json_object.h"
 
 namespace vesper::app {
@@ -76,7 +77,7 @@ void FaultMatrix::add(const sim::RunResult& run) {
     if (has_repaired) ++row.repaired;
     if (has_refused) ++row.refused;
     if (has_stopped) ++row.stopped;
-    if (!run.passed) ++row.failed;
+    if (!run.passed && !is_undecided(run)) ++row.failed;
   }
 }
 

@@ -151,7 +151,7 @@ class Merge {
   }
 
   int print() {
-    for (const auto& [run, result] : failures_) report_->add_failure(run, result);
+    for (const auto& [run, result] : failures_) report_->add_unpassed(run, result);
     for (const std::uint64_t hash : hashes_) report_->add_hash(hash);
     return report_->finish(wall_);
   }

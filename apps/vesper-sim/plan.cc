@@ -31,6 +31,12 @@ std::optional<Seeds> parse_seeds(const std::string& text) {
   return Seeds{.first = *low, .last = *high};
 }
 
+void note_single_seed(const std::string& text) {
+  if (parse_number(text).value_or(0) <= 1) return;
+  fmt::print(stderr, "note: --seeds {0} runs only seed {0}. For {0} seeds, use --seeds 1..{0}\n",
+             text);
+}
+
 std::optional<Shard> parse_shard(const std::string& text) {
   const std::size_t slash = text.find('/');
   if (slash == std::string::npos) return std::nullopt;
@@ -64,6 +70,10 @@ HuntPlan HuntPlan::part(Shard shard) const {
 
 std::string HuntPlan::name_of(std::size_t run) const {
   return names_.empty() ? "hunt" : names_[group_of(run)].name;
+}
+
+std::string HuntPlan::stem_of(std::size_t run) const {
+  return scenario_stem(name_of(run));
 }
 
 sim::Scenario HuntPlan::scenario_of(std::size_t run) const {

@@ -25,6 +25,8 @@ struct Seeds {
 inline constexpr std::uint64_t kSeedsMost = 100'000'000;
 // "A..B", or one seed.
 std::optional<Seeds> parse_seeds(const std::string& text);
+// Prints a hint if the valid value of --seeds looks like a number of seeds.
+void note_single_seed(const std::string& text);
 
 // Seed s belongs to shard s mod count.
 struct Shard {
@@ -62,7 +64,9 @@ class HuntPlan {
   }
   // The place of its scenario.
   std::size_t group_of(std::size_t run) const { return run / seeds_.count(); }
+  // As the user has given it.
   std::string name_of(std::size_t run) const;
+  std::string stem_of(std::size_t run) const;
   sim::Scenario scenario_of(std::size_t run) const;
   // The command that repeats the run; printed with a failure.
   std::string replay_of(std::size_t run) const;

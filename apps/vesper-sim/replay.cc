@@ -3,6 +3,7 @@
 #include "apps/shell_word.h"
 #include "apps/source_id.h"
 #include "apps/vesper-sim/bad_input.h"
+#include "apps/vesper-sim/catalog.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/mapped_file.h"
 #include "apps/vesper-sim/picture.h"
@@ -58,6 +59,13 @@ int bad_input(const ReplayCommand& command, const Error& error) {
   return refuse_input(fmt::format("{}: {}", command.recording, error.message));
 }
 
+// Users "replay" scenarios too.
+std::string hint_for_scenario(const std::string& name) {
+  const Result<std::string> file = find_scenario(name);
+  if (!file.ok() || !file.value().ends_with(".toml")) return {};
+  return "\nThis is a scenario. To replay it: vesper-sim run " + shell_word(name);
+}
+
 int replay_served(const ReplayCommand& command, ByteView file) {
   if (command.until || command.until_turn || command.unfinished) {
     return bad_input(
@@ -91,7 +99,7 @@ int replay_served(const ReplayCommand& command, ByteView file) {
 
 int replay_command(const ReplayCommand& command) {
   const auto file = MappedFile::open(command.recording);
-  if (!file.ok()) return refuse_input(file.error().message);
+  if (!file.ok()) return refuse_input(file.error().message + hint_for_scenario(command.recording));
   if (sim::recording::has_magic(file.value().bytes()))
     return replay_served(command, file.value().bytes());
   PrintedTrace trace;
@@ -101,7 +109,9 @@ int replay_command(const ReplayCommand& command) {
                                    .unfinished = command.unfinished,
                                    .trace = command.trace ? &trace : nullptr};
   const auto result = sim::replay(file.value().bytes(), options);
-  if (!result.ok()) return bad_input(command, result.error());
+  if (!result.ok())
+    return bad_input(command,
+                     invalid(result.error().message + hint_for_scenario(command.recording)));
   const sim::Replayed& replayed = result.value();
   if (!command.picture_file.empty() &&
       !write_picture_of_replay(file.value().bytes(), command.recording, options, replayed,

@@ -1,7 +1,6 @@
 #include "apps/vesper-sim/report.h"
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cmath>
@@ -10,6 +9,8 @@
 #include <iterator>
 
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/failure_file.h"
+#include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/picture.h"
 #include "apps/vesper-sim/result.h"
 #include "apps/vesper-sim/shrink.h"
@@ -28,38 +29,17 @@ constexpr std::size_t kStuckRunsNamed = 20;
 
 }  // namespace
 
-// --- Progress ---
-
-Progress::Progress(std::uint64_t runs)
-    : runs_(runs), is_shown_(isatty(STDERR_FILENO) == 1), start_(wall_seconds()) {}
-
-void Progress::show(std::uint64_t done, std::uint64_t failed) const {
-  if (!is_shown_ || (done % 8 != 0 && done != runs_)) return;
-  if (runs_ == 0) {
-    fmt::print(stderr, "\r{} seeds, {} failed, {:.0f} s", done, failed, wall_seconds() - start_);
-    return;
-  }
-  constexpr std::size_t kWidth = 30;
-  const std::size_t filled = done * kWidth / runs_;
-  fmt::print(stderr, "\r[{}{}] {}/{} seeds, {} failed, {:.0f} s", std::string(filled, '#'),
-             std::string(kWidth - filled, '.'), done, runs_, failed, wall_seconds() - start_);
-}
-
-void Progress::clear() const {
-  if (is_shown_) fmt::print(stderr, "\r{:78}\r", "");
-}
-
-// --- The report ---
-
 void HuntReport::take(std::size_t run, const sim::RunResult& result) {
   count(run, result);
   add_hash(result.hash);
-  if (!result.passed) add_failure(run, result);
+  if (!result.passed) add_unpassed(run, result);
 }
 
 void HuntReport::count(std::size_t run, const sim::RunResult& result) {
   ++runs_;
-  if (!result.passed) {
+  if (is_undecided(result)) {
+    ++undecided_;
+  } else if (!result.passed) {
     ++failures_;
     ++violations_[result.violation];
   }
@@ -84,49 +64,62 @@ void HuntReport::add_hash(std::uint64_t hash) {
   hash_ = mix64(hash_, hash);
 }
 
-void HuntReport::add_failure(std::size_t run, const sim::RunResult& result) {
+void HuntReport::add_unpassed(std::size_t run, const sim::RunResult& result) {
   const std::string text =
-      fmt::format("{}\nreplay: {}", fail_line(plan_.name_of(run), result), plan_.replay_of(run));
-  // Shrinking would itself make steps idle.
-  if (result.violation != sim::kStrict && runs_to_shrink_.size() < kShrunkMost)
-    runs_to_shrink_.push_back(run);
-  if (failed_runs_.size() < kFailedSeedsNamed) {
-    failed_runs_.push_back(run);
-    if (options_.junit != nullptr) {
-      options_.junit->add_failed(fmt::format("{} seed {}", plan_.name_of(run), result.seed), 0,
-                                 text);
-    }
+      fmt::format("{}\nreplay: {}", fail_line(plan_.stem_of(run), result), plan_.replay_of(run));
+  const bool has_failed = !is_undecided(result);
+  std::vector<std::size_t>& listed = has_failed ? failed_runs_ : undecided_runs_;
+  if (listed.size() < kFailedSeedsNamed) {
+    listed.push_back(run);
+    const std::string name = fmt::format("{} seed {}", plan_.name_of(run), result.seed);
+    if (options_.junit != nullptr && has_failed) options_.junit->add_failed(name, 0, text);
+    if (options_.junit != nullptr && !has_failed) options_.junit->add_undecided(name, 0, text);
   }
   progress_.clear();
   fmt::print("{}\n", text);
-  if (!options_.write_failures.empty()) write_failure(run, result);
+  if (has_failed) {
+    const std::string base =
+        options_.write_failures.empty() ? failure_base(run) : write_failure(run, result);
+    // Shrinking would itself make steps idle.
+    if (result.violation != sim::kStrict && bases_to_shrink_.size() < kShrunkMost)
+      bases_to_shrink_.emplace(run, base);
+  }
   std::fflush(stdout);
 }
 
-void HuntReport::write_failure(std::size_t run, const sim::RunResult& result) const {
+std::string HuntReport::failure_base(std::size_t run) const {
+  return std::filesystem::path(options_.write_failures) /
+         failure_stem(plan_.name_of(run), plan_.seed_of(run));
+}
+
+std::string HuntReport::write_failure(std::size_t run, const sim::RunResult& result) const {
   sim::Scenario scenario = plan_.scenario_of(run);
+  if (!plan_.scenarios().empty())
+    scenario.description += fmt::format(" From {:?}.", plan_.name_of(run));
   scenario.description += fmt::format(" Found: {}: {}", result.violation, result.detail);
   std::error_code error;
   std::filesystem::create_directories(options_.write_failures, error);
-  const std::string path =
-      fmt::format("{}/{}_{}.toml", options_.write_failures, slug(scenario.name), result.seed);
-  if (write_scenario(path, scenario)) {
+  const std::string text = scenario_file_text(scenario);
+  const std::string path = failure_file(failure_base(run), text);
+  if (write_file(path, text)) {
     fmt::print("scenario: {}\n", path);
     write_picture_beside(plan_.scenario_of(run), result, path);
   }
+  return std::filesystem::path(path).replace_extension();
 }
 
 void HuntReport::shrink_failed() const {
-  for (const std::size_t run : runs_to_shrink_) {
-    const sim::Scenario scenario = plan_.scenario_of(run);
-    const std::string file = small_file_of(scenario);
-    const std::string& folder = options_.write_failures;
-    const int status =
-        shrink_and_write({.scenario = scenario,
-                          .name = plan_.name_of(run),
-                          .processes = options_.jobs,
-                          .file = folder.empty() ? file : fmt::format("{}/{}", folder, file)});
-    if (status == kExitBadInput) {
+  catch_interrupts();
+  for (const auto& [run, base] : bases_to_shrink_) {
+    if (is_interrupted()) {
+      fmt::print(stderr, "seed {} was not made small: interrupted\n", plan_.seed_of(run));
+      continue;
+    }
+    const int status = shrink_and_write({.scenario = plan_.scenario_of(run),
+                                         .name = plan_.name_of(run),
+                                         .processes = options_.jobs,
+                                         .file = failure_file(base + "_small")});
+    if (status != kExitViolation) {
       fmt::print(stderr, "seed {} was not made small\n", plan_.seed_of(run));
     }
   }
@@ -135,12 +128,13 @@ void HuntReport::shrink_failed() const {
 // If the bug were still there at this rate, so many seeds would all pass in only 1 % of the hunts.
 std::string HuntReport::rate_report() const {
   std::string text;
+  const std::uint64_t decided = runs_ - undecided_;
   for (const auto& [violation, count] : violations_) {
     // A few seeds that all fail do not show that every seed does.
-    const std::uint64_t tried = std::max(runs_, count + 1);
+    const std::uint64_t tried = std::max(decided, count + 1);
     const double rate = static_cast<double>(count) / static_cast<double>(tried);
     text += fmt::format("{}: seen in {} of {} seeds; {:.0f} clean seeds make a fix 99 % sure\n",
-                        violation, count, runs_, std::ceil(std::log(0.01) / std::log1p(-rate)));
+                        violation, count, decided, std::ceil(std::log(0.01) / std::log1p(-rate)));
   }
   return text;
 }
@@ -152,7 +146,7 @@ std::string HuntReport::remark_report() const {
     const std::uint64_t tried = std::min(seeds, runs_ - plan_.group_of(each.first_run) * seeds);
     text +=
         fmt::format("{} in {} of {} seeds, first in scenario={} seed={}\n", remark_line(each.first),
-                    each.runs, tried, plan_.name_of(each.first_run), plan_.seed_of(each.first_run));
+                    each.runs, tried, plan_.stem_of(each.first_run), plan_.seed_of(each.first_run));
   }
   return text;
 }
@@ -161,7 +155,7 @@ std::string HuntReport::stuck_report() const {
   std::string text;
   for (const auto& [run, why] : stuck_runs_) {
     text +=
-        fmt::format("stuck scenario={} seed={}: {}\n", plan_.name_of(run), plan_.seed_of(run), why);
+        fmt::format("stuck scenario={} seed={}: {}\n", plan_.stem_of(run), plan_.seed_of(run), why);
   }
   if (stuck_ > stuck_runs_.size()) text += fmt::format("stuck: {} runs in all\n", stuck_);
   return text;
@@ -199,7 +193,10 @@ std::string HuntReport::last_line(double wall) const {
     if (!range.empty()) json.add("range", range);
     json.add("failures", failures_).array("failed_seeds");
     for (const std::size_t run : failed_runs_) json.element(plan_.seed_of(run));
-    json.end().add("events", events_).add("events_per_second", with_decimals(rate, 0));
+    json.end().add("undecided", undecided_).array("undecided_seeds");
+    for (const std::size_t run : undecided_runs_) json.element(plan_.seed_of(run));
+    json.end().add("interrupted", !interruption_.empty());
+    json.add("events", events_).add("events_per_second", with_decimals(rate, 0));
     json.add("simulated_mean", with_decimals(simulated, 1));
     json.add("faults_mean", with_decimals(faults, 1));
     json.add("operations_mean", with_decimals(operations, 1));
@@ -207,11 +204,18 @@ std::string HuntReport::last_line(double wall) const {
     add_details(json);
     return json.finish();
   }
+  std::string incomplete = undecided_ == 0 ? "" : fmt::format(" undecided={}", undecided_);
+  if (!interruption_.empty()) incomplete += " interrupted=true";
   return fmt::format(
-      "seeds={}{} failures={} events={} events/s={:.0f} wall={:.1f}s mean: simulated={:.1f}s "
+      "seeds={}{} failures={}{} events={} events/s={:.0f} wall={:.1f}s mean: simulated={:.1f}s "
       "faults={:.1f} operations={:.1f} hash={:016x}",
-      runs_, range.empty() ? range : " range=" + range, failures_, events_, rate, wall, simulated,
-      faults, operations, hash_);
+      runs_, range.empty() ? range : " range=" + range, failures_, incomplete, events_, rate, wall,
+      simulated, faults, operations, hash_);
+}
+
+void HuntReport::set_interrupted(std::string_view advice) {
+  interruption_ = fmt::format("interrupted after {}{} seeds{}", runs_,
+                              options_.range ? "" : fmt::format(" of {}", plan_.size()), advice);
 }
 
 int HuntReport::finish(double wall) {
@@ -224,11 +228,17 @@ int HuntReport::finish(double wall) {
   if (!options_.json && options_.matrix) fmt::print("{}", matrix_.report());
   if (!options_.json)
     fmt::print("{}{}{}{}", recoveries_.report(), stuck_report(), remark_report(), rate_report());
-  if (options_.junit != nullptr && runs_ > failures_) {
-    options_.junit->add_passed(fmt::format("{} seeds", runs_ - failures_), wall, remark_report());
+  const std::uint64_t passed = runs_ - failures_ - undecided_;
+  if (options_.junit != nullptr && passed > 0)
+    options_.junit->add_passed(fmt::format("{} seeds", passed), wall, remark_report());
+  if (!interruption_.empty()) {
+    if (options_.junit != nullptr) options_.junit->add_undecided("interrupted", 0, interruption_);
+    if (!options_.json) fmt::print("{}\n", interruption_);
   }
   fmt::print("{}\n", last_line(wall));
-  return failures_ > 0 ? kExitViolation : kExitPassed;
+  if (failures_ > 0) return kExitViolation;
+  if (!interruption_.empty()) return interrupted_status();
+  return undecided_ > 0 ? kExitUndecided : kExitPassed;
 }
 
 }  // namespace vesper::app

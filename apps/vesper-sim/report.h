@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 #include <tuple>
 #include <vector>
 
@@ -14,6 +15,7 @@
 #include "apps/vesper-sim/junit.h"
 #include "apps/vesper-sim/matrix.h"
 #include "apps/vesper-sim/plan.h"
+#include "apps/vesper-sim/progress.h"
 #include "core/base/json_object.h"
 #include "sim/check/coverage.h"
 #include "sim/check/recovery.h"
@@ -21,38 +23,26 @@
 
 namespace vesper::app {
 
-// The progress line of a hunt; printed only to a terminal.
-class Progress {
- public:
-  // 0 runs: the number is not known.
-  explicit Progress(std::uint64_t runs);
-  void show(std::uint64_t done, std::uint64_t failed) const;
-  void clear() const;
-
- private:
-  std::uint64_t runs_;
-  bool is_shown_;
-  double start_;
-};
-
 class HuntReport {
  public:
   // The arguments must outlive it.
   HuntReport(const HuntPlan& plan, const ReportOptions& options, const Progress& progress)
       : plan_(plan), options_(options), progress_(progress) {}
 
-  // Adds a result, and prints it if it failed. Requires: calls in the order of runs.
+  // Adds a result, and prints it unless it passed. Requires: calls in the order of runs.
   void take(std::size_t run, const sim::RunResult& result);
   // The parts of take, for results in another order. count may be called in any order; the others
   // need the order of runs.
   void count(std::size_t run, const sim::RunResult& result);
-  void add_failure(std::size_t run, const sim::RunResult& result);
+  void add_unpassed(std::size_t run, const sim::RunResult& result);
   void add_hash(std::uint64_t hash);
 
   std::uint64_t runs() const { return runs_; }
   std::uint64_t failures() const { return failures_; }
   std::uint64_t hash() const { return hash_; }
 
+  // The summary will say that a signal has ended the hunt early. `advice` follows that.
+  void set_interrupted(std::string_view advice);
   // Prints the summary and returns the exit status. `wall`: how long the runs took.
   int finish(double wall);
 
@@ -62,7 +52,9 @@ class HuntReport {
   std::string remark_report() const;
   std::string stuck_report() const;
   void add_details(JsonObject& json) const;
-  void write_failure(std::size_t run, const sim::RunResult& result) const;
+  std::string failure_base(std::size_t run) const;
+  // Returns the file's path without its extension.
+  std::string write_failure(std::size_t run, const sim::RunResult& result) const;
   void shrink_failed() const;
 
   const HuntPlan& plan_;
@@ -70,6 +62,8 @@ class HuntReport {
   const Progress& progress_;
   std::uint64_t runs_ = 0;
   std::uint64_t failures_ = 0;
+  std::uint64_t undecided_ = 0;
+  std::string interruption_;  // a line of the summary; empty: the hunt has run to its end
   std::map<std::string, std::uint64_t> violations_;  // how many runs broke each rule
   std::uint64_t events_ = 0;
   std::uint64_t faults_ = 0;
@@ -79,10 +73,11 @@ class HuntReport {
   FaultMatrix matrix_;
   sim::Recoveries recoveries_;
   std::uint64_t stuck_ = 0;
-  std::map<std::size_t, std::string> stuck_runs_;  // the first ones, by run
-  std::uint64_t hash_ = 0;                         // over the runs' hashes, in their order
-  std::vector<std::size_t> failed_runs_;           // the first ones
-  std::vector<std::size_t> runs_to_shrink_;
+  std::map<std::size_t, std::string> stuck_runs_;       // the first ones, by run
+  std::uint64_t hash_ = 0;                              // over the runs' hashes, in their order
+  std::vector<std::size_t> failed_runs_;                // the first ones
+  std::vector<std::size_t> undecided_runs_;             // the first ones
+  std::map<std::size_t, std::string> bases_to_shrink_;  // by run: the small file's name begins so
   struct Remarked {
     std::uint64_t runs = 0;
     std::size_t first_run = 0;

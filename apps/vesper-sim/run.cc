@@ -1,6 +1,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <poll.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -18,9 +19,11 @@
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/catalog.h"
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/jobs.h"
 #include "apps/vesper-sim/junit.h"
 #include "apps/vesper-sim/picture.h"
+#include "apps/vesper-sim/progress.h"
 #include "apps/vesper-sim/result.h"
 #include "core/base/json_object.h"
 #include "core/base/text.h"
@@ -141,10 +144,12 @@ struct Form {
 
 void print_json(const std::string& scenario, const sim::RunResult& result, double wall) {
   const RawJson at{seconds_text(result.at)};
+  const std::string violation = is_undecided(result) ? "" : result.violation;
   JsonObject json({.is_spaced = true});
-  json.add("result", result.passed ? "PASS" : "FAIL").add("scenario", scenario);
+  const char* const verdict = result.passed ? "PASS" : is_undecided(result) ? "UNDECIDED" : "FAIL";
+  json.add("result", verdict).add("scenario", scenario);
   json.add("seed", result.seed).add("stuck", null_if_empty(result.stuck));
-  json.add("violation", null_if_empty(result.violation));
+  json.add("violation", null_if_empty(violation));
   json.add("detail", result.detail).add("found", result.found);
   json.add("explanation", result.explanation);
   json.add("line", result.line == 0 ? std::nullopt : std::optional(result.line));
@@ -173,6 +178,11 @@ int cannot_write(const std::string& file) {
   return refuse_input(fmt::format("{}: cannot be written", file));
 }
 
+int exit_status_of(const sim::RunResult& result) {
+  if (result.passed) return kExitPassed;
+  return is_undecided(result) ? kExitUndecided : kExitViolation;
+}
+
 int run_here(const sim::Scenario& scenario, const Form& form, WatchedProcess::Shared& shared,
              std::uint64_t seed, const std::string& trace_file) {
   sim::RunOptions options{.seed = seed, .observers = {&shared.last}, .strict = form.strict};
@@ -195,7 +205,20 @@ int run_here(const sim::Scenario& scenario, const Form& form, WatchedProcess::Sh
     if (file) file->write(failure + '\n');
   }
   if (file && !file->is_good()) return cannot_write(trace_file);
-  return result.passed ? kExitPassed : kExitViolation;
+  return exit_status_of(result);
+}
+
+// Shows the progress of a run until its process closes `pipe` by ending. False: interrupted before.
+bool await_end(int pipe, const std::string& scenario, const LastEvent& last) {
+  constexpr int kWaitMs = 100;
+  ProgressTimer timer;
+  for (pollfd polled{pipe, POLLIN, 0}; poll(&polled, 1, kWaitMs) <= 0;) {
+    if (is_interrupted()) return false;
+    if (!timer.take_turn()) continue;
+    fmt::print(stderr, "progress: scenario={} simulated={}s event={}, {:.0f} s\n", scenario,
+               seconds_text(last.at()), last.event(), timer.seconds());
+  }
+  return true;
 }
 
 // In a separate process: however it ends, this one prints the result, and the next scenario runs.
@@ -204,21 +227,50 @@ int run_apart(const sim::Scenario& scenario, const Form& form, const std::string
               sim::RunResult& result, std::string& text) {
   const double start = wall_seconds();
   const std::uint64_t seed = result.seed;
+  int ends[2];
+  VESPER_CHECK(pipe2(ends, O_CLOEXEC) == 0);
   WatchedProcess process([&](WatchedProcess::Shared& shared) {
     return run_here(scenario, form, shared, seed, trace_file);
   });
-  if (const std::optional<int> status = process.wait()) {
+  close(ends[1]);
+  const bool has_ended =
+      process.has_started() && await_end(ends[0], form.scenario, process.shared().last);
+  close(ends[0]);
+  if (process.has_started()) {
     result.at = process.shared().last.at();
     result.event = process.shared().last.event();
+  }
+  if (!has_ended) {
+    result.violation = kUndecided;
+    result.counts.events = result.event;
+    result.detail =
+        process.has_started()
+            ? "the run was interrupted"
+            : "the system refused a process for the run: allow more memory or processes";
+  } else if (const std::optional<int> status = process.wait()) {
     text = process.shared().message.data();
     if (text.starts_with(sim::kStrict)) result.violation = sim::kStrict;
     return *status;
+  } else {
+    result = process.failure();
+    result.seed = seed;
   }
-  result = process.failure();
-  result.seed = seed;
   text = fail_line(form.scenario, result);
   print_result(form, result, wall_seconds() - start);
-  return kExitViolation;
+  return exit_status_of(result);
+}
+
+// For --write. False: a message has said why not.
+bool write_drawn(const std::string& name, const sim::Scenario& scenario, std::uint64_t seed,
+                 const std::string& file) {
+  const Result<std::string> source = find_scenario(name);
+  if (std::error_code error; source.ok() && fs::equivalent(source.value(), file, error)) {
+    refuse_input(fmt::format("--write: {} is the scenario itself: name another file", file));
+    return false;
+  }
+  if (!write_scenario(file, sim::drawn(scenario, seed))) return false;
+  fmt::print("scenario: {}\n", file);
+  return true;
 }
 
 int run_one(const std::string& name, const RunCommand& command, bool is_alone, Junit& junit) {
@@ -228,9 +280,11 @@ int run_one(const std::string& name, const RunCommand& command, bool is_alone, J
     return refuse_input(loaded.error().message);
   }
   const std::uint64_t seed = command.seed.value_or(loaded.value().seed);
+  if (!command.drawn_file.empty() && !write_drawn(name, loaded.value(), seed, command.drawn_file))
+    return kExitBadInput;
   const bool is_drawn = name.empty();
   const Form form{
-      .scenario = is_drawn ? "hunt" : fs::path(name).stem().string(),
+      .scenario = is_drawn ? "hunt" : scenario_stem(name),
       .replay = fmt::format("vesper-sim run {}--seed {}{}", is_drawn ? "" : shell_word(name) + " ",
                             seed, command.strict ? " --strict" : ""),
       .json = command.json,
@@ -243,21 +297,43 @@ int run_one(const std::string& name, const RunCommand& command, bool is_alone, J
   const int status = run_apart(loaded.value(), form, command.trace_file, result, text);
   if (status == kExitPassed) {
     junit.add_passed(form.scenario, wall_seconds() - start, text);
+  } else if (status == kExitUndecided) {
+    junit.add_undecided(form.scenario, wall_seconds() - start, text + "\nreplay: " + form.replay);
   } else {
     junit.add_failed(form.scenario, wall_seconds() - start, text + "\nreplay: " + form.replay);
   }
+  if (status == kExitUndecided && is_interrupted()) return interrupted_status();
   if (command.picture_file.empty() || status == kExitBadInput) return status;
+  if (is_undecided(result)) {
+    fmt::print("picture: none, because drawing the run needs even more memory\n");
+    return status;
+  }
   return write_picture(loaded.value(), result, command.picture_file) ? status : kExitBadInput;
 }
 
-void print_total(std::size_t passed, const std::vector<std::string>& failed, bool json) {
+// Of several scenarios.
+struct RunTotal {
+  std::size_t passed = 0;
+  std::vector<std::string> failed;  // or invalid
+  std::vector<std::string> undecided;
+  std::size_t unfinished = 0;  // because of an interrupt
+};
+
+void print_total(const RunTotal& total, bool json) {
   if (json) {
-    JsonObject total({.is_spaced = true});
-    fmt::print("{}\n", total.add("passed", passed).add("failed", failed).finish());
-  } else {
-    fmt::print("scenarios: {} passed, {} failed{}{}\n", passed, failed.size(),
-               failed.empty() ? "" : ": ", fmt::join(failed, ", "));
+    JsonObject line({.is_spaced = true});
+    line.add("passed", total.passed).add("failed", total.failed);
+    if (!total.undecided.empty()) line.add("undecided", total.undecided);
+    if (total.unfinished > 0) line.add("interrupted", true).add("unfinished", total.unfinished);
+    fmt::print("{}\n", line.finish());
+    return;
   }
+  fmt::print("scenarios: {} passed, {} failed{}{}", total.passed, total.failed.size(),
+             total.failed.empty() ? "" : ": ", fmt::join(total.failed, ", "));
+  if (!total.undecided.empty())
+    fmt::print("; {} undecided: {}", total.undecided.size(), fmt::join(total.undecided, ", "));
+  if (total.unfinished > 0) fmt::print("; interrupted with {} unfinished", total.unfinished);
+  fmt::print("\n");
 }
 
 double seconds_of(clockid_t clock) {
@@ -317,10 +393,14 @@ Result<sim::Scenario> load_or_draw(const std::string& name, std::optional<std::u
   return load_scenario(name);
 }
 
-bool write_scenario(const std::string& path, const sim::Scenario& scenario) {
+std::string scenario_file_text(const sim::Scenario& scenario) {
   sim::Scenario stamped = scenario;
   stamped.written_by = own_version();
-  return write_file(path, sim::serialize_scenario(stamped));
+  return sim::serialize_scenario(stamped);
+}
+
+bool write_scenario(const std::string& path, const sim::Scenario& scenario) {
+  return write_file(path, scenario_file_text(scenario));
 }
 
 double wall_seconds() {
@@ -337,15 +417,22 @@ std::string fail_line(const std::string& scenario, const sim::RunResult& result)
   // The first remark of a strict run is its violation.
   const bool is_told = result.violation == sim::kStrict && !result.remarks.empty();
   const std::string remarks = remark_lines(std::span(result.remarks).subspan(is_told ? 1 : 0));
-  return fmt::format("{}: {}{}\n{}FAIL scenario={} seed={} violation={} at={}s event={}",
-                     result.violation, result.detail, line,
-                     found + result.witnesses + result.explanation + remarks, scenario, result.seed,
-                     result.violation, seconds_text(result.at), result.event);
+  const std::string verdict =
+      is_undecided(result) ? fmt::format("UNDECIDED scenario={} seed={}", scenario, result.seed)
+                           : fmt::format("FAIL scenario={} seed={} violation={}", scenario,
+                                         result.seed, result.violation);
+  return fmt::format("{}: {}{}\n{}{} at={}s event={}", result.violation, result.detail, line,
+                     found + result.witnesses + result.explanation + remarks, verdict,
+                     seconds_text(result.at), result.event);
 }
 
 std::string remark_line(const sim::Remark& remark) {
   if (remark.line == 0) return remark.kind + ": " + remark.text;
   return fmt::format("{}: {} (line {})", remark.kind, remark.text, remark.line);
+}
+
+std::string scenario_stem(const std::string& file) {
+  return fs::path(file).stem();
 }
 
 std::string slug(const std::string& name) {
@@ -371,6 +458,9 @@ int run_command(const RunCommand& command) {
   if (names.size() > 1 && !(command.trace_file.empty() && command.picture_file.empty()))
     return refuse_input(
         "--trace and --html take one scenario: the next one would overwrite the file");
+  if (names.size() > 1 && !command.drawn_file.empty())
+    return refuse_input("--write takes one scenario: the next one would overwrite the file");
+  catch_interrupts();
   Junit junit;
   const int status = names.size() == 1 ? run_one(names.front(), command, true, junit)
                                        : run_several(names, command, junit);
@@ -378,15 +468,31 @@ int run_command(const RunCommand& command) {
 }
 
 int run_several(const std::vector<std::string>& names, const RunCommand& command, Junit& junit) {
-  int status = kExitPassed;
-  std::vector<std::string> failed;
+  RunTotal total{.unfinished = names.size()};
+  int status = kExitPassed;  // of the failed and the invalid ones
   for (const std::string& name : names) {
+    if (is_interrupted()) break;
     const int one = run_one(name, command, false, junit);
-    if (one != kExitPassed) failed.push_back(fs::path(name).stem().string());
-    status = std::max(status, one);
+    if (is_interrupted() && one == interrupted_status()) break;
+    --total.unfinished;
+    if (one == kExitPassed) {
+      ++total.passed;
+    } else if (one == kExitUndecided) {
+      total.undecided.push_back(scenario_stem(name));
+    } else {
+      total.failed.push_back(scenario_stem(name));
+      status = std::max(status, one);
+    }
   }
-  print_total(names.size() - failed.size(), failed, command.json);
-  return status;
+  print_total(total, command.json);
+  if (total.unfinished > 0) {
+    junit.add_undecided("interrupted", 0,
+                        fmt::format("interrupted after {} of {} scenarios",
+                                    names.size() - total.unfinished, names.size()));
+  }
+  if (status != kExitPassed) return status;
+  if (total.unfinished > 0) return interrupted_status();
+  return total.undecided.empty() ? kExitPassed : kExitUndecided;
 }
 
 }  // namespace vesper::app

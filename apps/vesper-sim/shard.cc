@@ -9,6 +9,7 @@
 
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/jobs.h"
 #include "apps/vesper-sim/report.h"
 #include "apps/vesper-sim/shard_file.h"
@@ -134,6 +135,7 @@ class ShardRun {
     }
     const double wall = run_the_rest(log);
     if (status_.ok() && report_.runs() < plan_.size()) {
+      if (is_interrupted()) return finish_early(log, wall);
       status_ = Error{ErrorCode::kIo, fmt::format("{}: {} of {} runs: no process could be started",
                                                   path_, report_.runs(), plan_.size())};
     }
@@ -147,11 +149,21 @@ class ShardRun {
   }
 
  private:
+  // Even after a failure the status is not 1, which tells the scripts of apps/engines that the
+  // shard is complete.
+  int finish_early(ShardLog& log, double wall) {
+    const Status synced = log.sync();
+    report_.set_interrupted(". The same command continues this shard");
+    report_.finish(wall);
+    return synced.ok() ? interrupted_status() : refuse_input(synced.error().message);
+  }
+
   double run_the_rest(ShardLog& log) {
     const double start = wall_seconds() - log.wall();
     const std::size_t first = report_.runs();
-    run_jobs({.items = plan_.size() - first, .processes = options_.jobs}, runner_of(plan_, first),
-             [&](std::size_t item, const sim::RunResult& result) {
+    const auto show = [this] { progress_.show(report_.runs(), report_.failures()); };
+    run_jobs({.items = plan_.size() - first, .processes = options_.jobs, .on_wait = show},
+             runner_of(plan_, first), [&](std::size_t item, const sim::RunResult& result) {
                return take(log, first + item, result, wall_seconds() - start);
              });
     return wall_seconds() - start;
@@ -164,7 +176,6 @@ class ShardRun {
     status_ = log.add(run_line(plan_, run, result, wall));
     if (!status_.ok()) return false;
     report_.take(run, result);
-    progress_.show(report_.runs(), report_.failures());
     return true;
   }
 

@@ -194,7 +194,7 @@ Status ShardReader::take_run(JsonMembers& in, const TakeRun& take) {
                              result.seed, so_far_.runs, seed));
   }
   take(so_far_.runs++, result);
-  if (!result.passed) ++so_far_.failures;
+  if (!result.passed && !is_undecided(result)) ++so_far_.failures;
   so_far_.hash = mix64(so_far_.hash, result.hash);
   return {};
 }

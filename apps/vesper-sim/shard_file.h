@@ -25,7 +25,9 @@
 //   end               only in a complete file; failures and hash are of its runs
 //
 // "stuck" says why a fault kept the cluster from working at the end of a run. A failed run also has
-// "violation", "detail", "found" and "replay", its command. (In the file, each object is one line.)
+// "violation", "detail", "found" and "replay", its command. So has a run without a verdict, whose
+// violation is "undecided" and which is not among the failures. (In the file, each object is one
+// line.)
 #pragma once
 
 #include <cstdint>

@@ -73,8 +73,12 @@ int trail_command(const TrailCommand& command) {
     return write_trail(scenario, command.seed.value_or(scenario.seed), shared.last);
   });
   if (const std::optional<int> status = process.wait()) return *status;
-  // verify compares this line too: the other run must end in the same way.
   const sim::RunResult failure = process.failure();
+  if (is_undecided(failure)) {
+    fmt::print("{}{}\n", kTrailUndecided, failure.detail);
+    return kExitUndecided;
+  }
+  // verify compares this line too: the other run must end in the same way.
   fmt::print("{}FAIL violation={}: {}, after event {}\n", kTrailEnds, failure.violation,
              failure.detail, failure.event);
   return kExitViolation;

@@ -6,11 +6,14 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <map>
 
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/catalog.h"
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/plan.h"
+#include "apps/vesper-sim/progress.h"
 
 namespace vesper::app {
 
@@ -95,35 +98,71 @@ std::string how_it_ended(const Told& told) {
   return told.line.substr(kTrailEnds.size());
 }
 
-// Compares the two runs of one item. False: they differ, or one did not reach its end.
-bool run_twice(const Item& item, const std::string& against) {
+enum class Compared : std::uint8_t { kSame, kDifferent, kUndecided, kInterrupted };
+
+// Compares the two runs of one item. They also differ if one did not reach its end.
+Compared run_twice(const Item& item, const std::string& against) {
   const std::string own = "/proc/self/exe";
   Told first(own, item, 1);
   Told second(against.empty() ? own : against, item, 2);
   std::string before;  // the trace of the last event
   std::uint64_t event = 0;
-  while (true) {
+  ProgressTimer timer;
+  while (!is_interrupted()) {
     first.read_event();
     second.read_event();
     if (first.line != second.line || !first.line.starts_with(kTrailEvent)) break;
     before = first.trace;
     ++event;
+    if (timer.take_turn())
+      fmt::print(stderr, "progress: {} event={}, {:.0f} s\n", item.text(), event, timer.seconds());
+  }
+  if (is_interrupted()) return Compared::kInterrupted;
+  for (const Told* const told : {&first, &second}) {
+    if (!told->line.starts_with(kTrailUndecided)) continue;
+    fmt::print("UNDECIDED {}: {}", item.text(), told->line.substr(kTrailUndecided.size()));
+    return Compared::kUndecided;
   }
   if (first.line == second.line && !first.line.empty()) {
     fmt::print("SAME {} {}", item.text(), how_it_ended(first));
-    return true;
+    return Compared::kSame;
   }
   if (first.line.starts_with(kTrailEvent) && second.line.starts_with(kTrailEvent)) {
     fmt::print("DIFFER {} event={}: the first event that differs\n", item.text(), event + 1);
     fmt::print("  the event before it:\n{}  in the first run:\n{}  in the second run:\n{}", before,
                first.trace, second.trace);
-    return false;
+    return Compared::kDifferent;
   }
   fmt::print(
       "DIFFER {} event={}: after this event, the runs end differently, or one ends too early\n"
       "  the first run: {}  the second run: {}",
       item.text(), event, how_it_ended(first), how_it_ended(second));
-  return false;
+  return Compared::kDifferent;
+}
+
+// Without `seeds`, each scenario runs with its own seed.
+int verify_all(const std::vector<std::string>& names, const std::optional<Seeds>& seeds,
+               const std::string& against) {
+  const std::uint64_t each = seeds ? seeds->count() : 1;
+  const std::uint64_t wanted = names.size() * each;
+  std::map<Compared, std::uint64_t> counts;
+  std::uint64_t runs = 0;
+  for (; runs < wanted; ++runs) {
+    Item item{.scenario = names[runs / each], .seed = {}};
+    if (seeds) item.seed = seeds->first + runs % each;
+    const Compared compared = run_twice(item, against);
+    if (compared == Compared::kInterrupted) break;
+    ++counts[compared];
+    std::fflush(stdout);
+  }
+  if (runs < wanted) fmt::print("interrupted after {} of {} runs\n", runs, wanted);
+  const std::uint64_t undecided = counts[Compared::kUndecided];
+  fmt::print("verified: {} runs, each twice: {} the same, {} differ{}\n", runs,
+             counts[Compared::kSame], counts[Compared::kDifferent],
+             undecided == 0 ? "" : fmt::format(", {} undecided", undecided));
+  if (counts[Compared::kDifferent] > 0) return kExitViolation;
+  if (runs < wanted) return interrupted_status();
+  return undecided > 0 ? kExitUndecided : kExitPassed;
 }
 
 }  // namespace
@@ -135,6 +174,7 @@ int verify_command(const VerifyCommand& command) {
     if (!seeds)
       return refuse_input(
           fmt::format("--seeds: expected A..B with A <= B, not \"{}\"", command.seeds));
+    note_single_seed(command.seeds);
   }
   std::vector<std::string> names = command.all ? scenario_files() : command.scenarios;
   if (names.empty() && !seeds) {
@@ -150,22 +190,8 @@ int verify_command(const VerifyCommand& command) {
   if (!command.against.empty() && access(command.against.c_str(), X_OK) != 0)
     return refuse_input(fmt::format("--against: {} is not a program", command.against));
   if (names.empty()) names.emplace_back();
-  std::uint64_t runs = 0;
-  std::uint64_t differing = 0;
-  const auto compare = [&](const Item& item) {
-    ++runs;
-    if (!run_twice(item, command.against)) ++differing;
-    std::fflush(stdout);
-  };
-  for (const std::string& name : names) {
-    if (!seeds) compare({.scenario = name, .seed = {}});
-    for (std::uint64_t i = 0; seeds && i < seeds->count(); ++i) {
-      compare({.scenario = name, .seed = seeds->first + i});
-    }
-  }
-  fmt::print("verified: {} runs, each twice: {} the same, {} differ\n", runs, runs - differing,
-             differing);
-  return differing == 0 ? kExitPassed : kExitViolation;
+  catch_interrupts();
+  return verify_all(names, seeds, command.against);
 }
 
 }  // namespace vesper::app

@@ -40,10 +40,24 @@ void tick_each(time_t seconds) {
   setitimer(ITIMER_PROF, &timer, nullptr);
 }
 
-// Requires: an exception is being handled. The text lives as long as that.
+constexpr Ended kOutOfMemory{.violation = kUndecided, .detail = "the run ran out of memory"};
+constexpr Ended kKilled{.violation = kUndecided,
+                        .detail =
+                            "SIGKILL ended the process from outside, as the kernel does when "
+                            "memory runs out"};
+constexpr std::string_view kMemoryAdvice =
+    ". Allow more memory (ulimit -v, the container's limit, fewer --jobs), or use smaller values, "
+    "fewer clients or a shorter duration. If a small scenario needs that much, suspect a bug that "
+    "allocates without bound";
+
+// Requires: an exception is being handled. The text lives as long as that. Does not return for a
+// failed allocation.
 const char* text_of_exception() {
   try {
     throw;
+  } catch (const std::bad_alloc&) {
+    report_the_end(kOutOfMemory);
+    VESPER_UNREACHABLE();
   } catch (const std::exception& error) {
     return error.what();
   } catch (...) {
@@ -57,7 +71,7 @@ std::string describe_end(int wait_status) {
                        WEXITSTATUS(wait_status));
   }
   const int number = WTERMSIG(wait_status);
-  const bool is_from_outside = number == SIGKILL || number == SIGTERM;
+  const bool is_from_outside = number == SIGTERM;
   return fmt::format("{} ended the process{}", signal_text(number),
                      is_from_outside ? " from outside, so the replay may pass" : "");
 }
@@ -128,6 +142,8 @@ void WatchedProcess::run_child(const std::function<int(Shared&)>& work) {
     own->ended = &why;
     _exit(EXIT_FAILURE);
   });
+  // Ends the run before a library can swallow the exception, as a stream does.
+  std::set_new_handler([] { report_the_end(kOutOfMemory); });
   const int result = work(own->shared);
   unwatch_run();
   std::fflush(nullptr);
@@ -150,13 +166,17 @@ sim::RunResult WatchedProcess::failure() const {
   result.at = shared().last.at();
   result.counts.events = result.event = shared().last.event();
   result.violation = kCrash;
-  if (state_->ended != nullptr) {
-    result.violation = state_->ended->violation;
-    result.detail = state_->ended->detail;
+  const int status = wait_status_.value();
+  const bool is_killed = WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL;
+  const Ended* const ended = state_->ended == nullptr && is_killed ? &kKilled : state_->ended;
+  if (ended != nullptr) {
+    result.violation = ended->violation;
+    result.detail = ended->detail;
+    if (is_undecided(result)) result.detail += kMemoryAdvice;
   } else if (state_->has_thrown) {
     result.detail = fmt::format("an exception was not caught: {}", shared().message.data());
   } else {
-    result.detail = describe_end(wait_status_.value());
+    result.detail = describe_end(status);
   }
   return result;
 }

@@ -47,6 +47,12 @@ inline constexpr Ended kHangs{.violation = "hang",
                               .detail = "one event has taken more than 3 s of processor time"};
 // The violation of a run whose process ends in any other way.
 inline constexpr std::string_view kCrash = "crash";
+// Stands in place of the violation if a run has no verdict, such as one that ran out of memory.
+// Such a run has not passed, but it has not failed either.
+inline constexpr std::string_view kUndecided = "undecided";
+inline bool is_undecided(const sim::RunResult& result) {
+  return result.violation == kUndecided;
+}
 
 // "SIGSEGV (Segmentation fault)"
 std::string signal_text(int number);
@@ -68,8 +74,8 @@ class WatchedProcess {
       message[text.copy(message.data(), message.size() - 1)] = '\0';
     }
 
-    LastEvent last;                    // must observe each run
-    std::array<char, 4000> message{};  // for the parent; ends with a zero
+    LastEvent last;                      // must observe each run
+    std::array<char, 32'000> message{};  // for the parent; ends with a zero
   };
   // Runs `work` in the child. Its result is for `wait`.
   explicit WatchedProcess(const std::function<int(Shared&)>& work);
@@ -82,7 +88,8 @@ class WatchedProcess {
   bool has_started() const { return pid_ > 0; }
   // Nullopt: the work did not return, and `failure` tells why.
   std::optional<int> wait();
-  // The run that ended the process, without its seed.
+  // The run that ended the process, without its seed. It is undecided if an allocation failed, or
+  // after SIGKILL, with which the kernel ends a process when memory runs out.
   sim::RunResult failure() const;
   const Shared& shared() const;
 

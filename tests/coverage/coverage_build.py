@@ -59,10 +59,10 @@ class Program:
         return errors
 
     def hunt(self, seeds: str | None, *flags: str, **environment: str) -> subprocess.CompletedProcess[str]:
-        """Exits if the hunt neither passes nor finds a violation."""
+        """Exits if the hunt neither passes, nor finds a violation, nor runs out of memory."""
         length = f"--seeds={seeds}" if seeds else f"--minutes={self.options.minutes}"
         done = subprocess.run([self.path, "hunt", length, f"--jobs={self.options.jobs}", *flags], cwd=self.folder,
                               env=os.environ | environment, text=True, errors="replace", capture_output=True)
-        if done.returncode not in (0, 1):
+        if done.returncode not in (0, 1, 3):
             sys.exit(f"the hunt ended with status {done.returncode}:\n{done.stderr[-2000:]}")
         return done

@@ -209,7 +209,7 @@ class Serve(ServeCase):
         self.wait_until(lambda: os.path.exists("pids"))
         os.kill(int(subprocess.check_output(["pgrep", "-P", str(process.pid), "vesper-sim"])), signal.SIGKILL)
         self.assertRegex(process.stdout.read(), "(?s)not in the command: SIGKILL.*rerun: vesper-sim serve --seed 3 ")
-        self.assertEqual((process.wait(), survivors()), (1, []))
+        self.assertEqual((process.wait(), survivors()), (3, []))
 
     def test_without_a_command_it_serves_until_a_signal(self):
         process = self.start(scenario(lose_replies("a")), "--record", "run", "--html", "run.html")

@@ -153,7 +153,7 @@ class Commands(unittest.TestCase):
         options = ["--seeds", "1..1", "--known-failures", "found", "--write-failures", "found"]
         self.assertEqual(self.junit_of("hunt", "good.toml", *options, status=0), {"1 seeds": None})
         self.assertEqual(list(self.junit_of("hunt", "broken.toml", *options, status=1)), ["broken.toml seed 1"])
-        self.assertEqual(list(self.junit_of("hunt", "good.toml", *options, status=1)), ["a_1"])
+        self.assertEqual(list(self.junit_of("hunt", "good.toml", *options, status=1)), ["broken_1"])
 
     def test_a_frame_on_a_cut_link_is_not_told_as_lost_by_chance(self):
         trace = self.output_of("run", "cut.toml", "--trace", "-", status=0)
@@ -188,10 +188,10 @@ class Commands(unittest.TestCase):
                               text=True) as run:
             os.kill(child_of(run), signal.SIGKILL)
             out = run.communicate(timeout=60)[0]
-        self.assertEqual(run.returncode, 1)
-        self.assertIn("FAIL scenario=endless seed=1 violation=crash", out)
+        self.assertEqual(run.returncode, 3)
+        self.assertIn("UNDECIDED scenario=endless seed=1 ", out)
         self.assertIn("PASS scenario=good", out)
-        self.assertTrue(out.endswith("scenarios: 1 passed, 1 failed: endless\n"), out)
+        self.assertTrue(out.endswith("scenarios: 1 passed, 0 failed; 1 undecided: endless\n"), out)
 
     def test_a_hunt_reports_a_killed_worker_in_all_its_outputs(self):
         for arguments in (["--junit", "report"], ["--shard", "0/1", "--out", "shard"]):
@@ -199,8 +199,8 @@ class Commands(unittest.TestCase):
                                   cwd=self.folder, stdout=subprocess.PIPE, text=True) as hunt:
                 os.kill(child_of(hunt), signal.SIGKILL)
                 out = hunt.communicate(timeout=60)[0]
-            self.assertEqual(hunt.returncode, 1)
-            self.assertEqual(json.loads(out.splitlines()[-1])["failed_seeds"], [7])
+            self.assertEqual(hunt.returncode, 3)
+            self.assertEqual(json.loads(out.splitlines()[-1])["undecided_seeds"], [7])
             for text in (out, (self.folder / arguments[-1]).read_text()):
                 self.assertIn("SIGKILL", text)
                 self.assertIn("vesper-sim run endless.toml --seed 7", text)
@@ -223,7 +223,7 @@ class Commands(unittest.TestCase):
                               cwd=self.folder, capture_output=True, text=True, timeout=60, check=False)
         self.assertEqual(hunt.returncode, 1, hunt.stderr)
         self.assertEqual(sorted(path.name for path in (self.folder / "found").iterdir()),
-                         [f"a_{name}" for name in ("1.html", "1.toml", "1_small.html", "1_small.toml",
+                         [f"broken_{name}" for name in ("1.html", "1.toml", "1_small.html", "1_small.toml",
                                                    "2.html", "2.toml", "2_small.html", "2_small.toml")])
 
     def hunt_for_a_moment(self, *arguments):

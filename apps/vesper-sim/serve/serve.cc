@@ -58,12 +58,18 @@ class Serving {
         junit_.add_failed(name_, wall_seconds() - start, "no seed finished within --max-time");
       }
     }
+    if (Trials::interruption() != 0 && !command_.words.empty()) {
+      const std::string text =
+          fmt::format("interrupted after {} of {} seeds\n", runs_, seeds.count());
+      print_as_text(text);
+      junit_.add_undecided("interrupted", 0, text);
+    }
     if (!plan_.runs.empty() && seeds.count() > 1) print_as_text(account_of(plan_, tried_));
     std::vector<std::string> kinds;
     for (const auto& [kind, count] : fired_) kinds.push_back(fmt::format("{} {}", kind, count));
     if (!kinds.empty()) {
       print_as_text(fmt::format("fired: {}\n", fmt::join(kinds, ", ")));
-    } else if (status_ == kExitPassed && !command_.no_faults &&
+    } else if (status_ == kExitPassed && runs_ > 0 && !command_.no_faults &&
                (draws_ || !command_.scenario.empty())) {
       print_as_text(fmt::format("note: no fault fired, so none was tested{}\n",
                                 draws_ || has_faults(base_) ? "" : ". Add some with --seeds"));
@@ -114,7 +120,13 @@ class Serving {
   // False: no more seeds.
   bool take(TrialResult result) {
     const sim::RunResult& run = result.run;
-    if (run.violation == kNotTested || run.violation == kInterrupted) {
+    if (run.violation == kInterrupted) {
+      print_as_text(account_of(result), STDERR_FILENO);
+      last_ = std::move(result);
+      return false;
+    }
+    if (is_undecided(run)) return take_undecided(result);
+    if (run.violation == kNotTested) {
       const std::string text = account_of(result);
       print_as_text(text, STDERR_FILENO);
       junit_.add_failed(case_of(result), result.seconds, text);
@@ -158,6 +170,16 @@ class Serving {
     return command_.keep_going;
   }
 
+  bool take_undecided(const TrialResult& result) {
+    const std::string text =
+        fmt::format("{}UNDECIDED scenario={} seed={}\nrerun: {}\n", account_of(result), name_,
+                    result.run.seed, rerun_line(command_.scenario, result));
+    print_as_text(text);
+    junit_.add_undecided(case_of(result), result.seconds, text);
+    if (status_ == kExitPassed) status_ = kExitUndecided;
+    return command_.keep_going;
+  }
+
   std::string case_of(const TrialResult& result) const {
     return fmt::format("{} seed {}", name_, result.run.seed);
   }
@@ -165,6 +187,10 @@ class Serving {
   void add_tests(const TrialResult& result) {
     for (const TestResult& test : result.tests) {
       const std::string name = case_of(result) + ": " + test.name;
+      if (!test.failure && test.cut_off) {
+        junit_.add_failed(name, test.seconds, *test.cut_off + '\n' + test.story);
+        continue;
+      }
       if (!test.failure) {
         junit_.add_passed(name, test.seconds, test.story);
         continue;
@@ -237,7 +263,7 @@ class Serving {
     // If the simulator has crashed, only the seed knows the faults.
     const bool has_file = result.recording.is_open() || !draws_;
     std::string line = "vesper-sim serve";
-    if (has_file || !command_.scenario.empty())
+    if (has_file ? !file.empty() : !command_.scenario.empty())
       line += ' ' + shell_word(has_file ? file : command_.scenario);
     if (!has_file)
       line +=
@@ -344,6 +370,7 @@ int serve_command(const ServeCommand& command) {
                                      : draws && !command.seed ? kServedSeeds
                                                               : Seeds{seed, seed};
   if (!seeds) return refuse_input("--seeds: expected A..B with A <= B, such as 1..20");
+  if (command.seeds) note_single_seed(*command.seeds);
   if (seeds->count() > 1 && !has_words)
     return refuse_input("--seeds needs a command after --. Without one, use --seed");
   if (!has_words && (command.has_stand_in || command.max_seconds || !command.variables.empty()))

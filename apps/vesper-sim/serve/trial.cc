@@ -198,6 +198,7 @@ class Trial {
     using enum sim::inputs::Control::Kind;
     if (request.kind == kFail && !result_.tests.empty())
       result_.tests.back().failure = request.text;
+    if (request.kind == kCalm && !result_.tests.empty()) result_.tests.back().has_calmed = true;
     if (request.kind != kTest || result_.tests.size() == kTestsKept) return;
     end_test();
     result_.tests.push_back({request.text});
@@ -265,7 +266,25 @@ class Trial {
     if (ending_signal != 0) return fail(kInterrupted, "the command was ended");
     if (end_.start_error != 0)
       return fail(kNotTested, why_not_started(command_.words[0], end_.start_error));
-    if (!is_cut_) judge_command(end_.wait_status);
+    if (!is_cut_) return judge_command(end_.wait_status);
+    if (!result_.tests.empty() && !result_.run.passed)
+      result_.tests.back().cut_off = result_.run.violation + ": " + result_.run.detail;
+  }
+
+  // Whether the command, which has failed with this wait status, ended inside its last test. A
+  // suite also exits with an error after its last test has passed, if an earlier one has failed.
+  bool has_died_in_test(int status) const {
+    const std::vector<TestResult>& tests = result_.tests;
+    if (tests.empty()) return false;
+    if (WIFSIGNALED(status) || WEXITSTATUS(status) > 128) return true;  // a shell adds 128
+    if (tests.back().has_calmed) return false;
+    const bool ends_tests_with_calm = tests.size() > 1 && tests[tests.size() - 2].has_calmed;
+    return ends_tests_with_calm || !has_failed_test();
+  }
+
+  bool has_failed_test() const {
+    return std::ranges::any_of(result_.tests,
+                               [](const TestResult& each) { return each.failure.has_value(); });
   }
 
   // For a command that could not reach the cluster.
@@ -293,9 +312,8 @@ class Trial {
     how += advice(is_absent);
     if (is_late_ && !result_.tests.empty()) result_.tests.back().failure = how;
     if (is_late_) return fail(kCommandHangs, how);
-    if (status == 0 && std::ranges::none_of(result_.tests, [](const TestResult& each) {
-          return each.failure.has_value();
-        })) {
+    if (status != 0 && has_died_in_test(status)) result_.tests.back().cut_off = how;
+    if (status == 0 && !has_failed_test()) {
       if (is_absent) fail(kNotTested, how + ". go test needs -count=1 against cached results");
     } else if (result_.run.passed || is_absent) {
       fail(kCommandFailed, status == 0 ? "a test has reported a failure" : how);

@@ -30,6 +30,8 @@ struct TestResult {
   double seconds = 0;
   std::string story;
   std::optional<std::string> failure;
+  bool has_calmed = false;             // it has posted to /calm, as fixtures do at a test's end
+  std::optional<std::string> cut_off;  // how the run ended while this test was running
 };
 
 struct TrialResult {
