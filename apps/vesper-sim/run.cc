@@ -195,6 +195,7 @@ int run_here(const sim::Scenario& scenario, const Form& form, WatchedProcess::Sh
   }
   const double start = wall_seconds();
   const sim::RunResult result = sim::run_with_witnesses(scenario, options, {&shared.last});
+  shared.is_reporting = true;
   if (result.line != 0 && !form.json) print_hint(scenario, result);
   print_result(form, result, wall_seconds() - start);
   if (result.passed) {
@@ -209,11 +210,12 @@ int run_here(const sim::Scenario& scenario, const Form& form, WatchedProcess::Sh
 }
 
 // Shows the progress of a run until its process closes `pipe` by ending. False: interrupted before.
-bool await_end(int pipe, const std::string& scenario, const LastEvent& last) {
+bool await_end(int pipe, const std::string& scenario, const WatchedProcess::Shared& shared) {
+  const LastEvent& last = shared.last;
   constexpr int kWaitMs = 100;
   ProgressTimer timer;
   for (pollfd polled{pipe, POLLIN, 0}; poll(&polled, 1, kWaitMs) <= 0;) {
-    if (is_interrupted()) return false;
+    if (is_interrupted() && !shared.is_reporting) return false;
     if (!timer.take_turn()) continue;
     fmt::print(stderr, "progress: scenario={} simulated={}s event={}, {:.0f} s\n", scenario,
                seconds_text(last.at()), last.event(), timer.seconds());
@@ -234,9 +236,10 @@ int run_apart(const sim::Scenario& scenario, const Form& form, const std::string
   });
   close(ends[1]);
   const bool has_ended =
-      process.has_started() && await_end(ends[0], form.scenario, process.shared().last);
+      process.has_started() && await_end(ends[0], form.scenario, process.shared());
   close(ends[0]);
   if (process.has_started()) {
+    if (!has_ended) process.stop();
     result.at = process.shared().last.at();
     result.event = process.shared().last.event();
   }

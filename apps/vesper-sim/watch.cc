@@ -121,10 +121,7 @@ WatchedProcess::WatchedProcess(const std::function<int(Shared&)>& work) {
 }
 
 WatchedProcess::~WatchedProcess() {
-  if (has_started() && !wait_status_) {
-    kill(pid_, SIGKILL);
-    wait();
-  }
+  if (has_started()) stop();
   if (state_ != nullptr) munmap(state_, sizeof(State));
 }
 
@@ -155,6 +152,12 @@ std::optional<int> WatchedProcess::wait() {
   VESPER_CHECK(has_started());
   waitpid(pid_, &wait_status_.emplace(), 0);
   return state_->returned;
+}
+
+void WatchedProcess::stop() {
+  if (wait_status_) return;
+  kill(pid_, SIGKILL);
+  wait();
 }
 
 const WatchedProcess::Shared& WatchedProcess::shared() const {

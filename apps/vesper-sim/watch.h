@@ -6,6 +6,7 @@
 #include <sys/types.h>
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -74,8 +75,9 @@ class WatchedProcess {
       message[text.copy(message.data(), message.size() - 1)] = '\0';
     }
 
-    LastEvent last;                      // must observe each run
-    std::array<char, 32'000> message{};  // for the parent; ends with a zero
+    LastEvent last;                          // must observe each run
+    std::array<char, 32'000> message{};      // for the parent; ends with a zero
+    std::atomic<bool> is_reporting = false;  // the run is over, and the child prints its result
   };
   // Runs `work` in the child. Its result is for `wait`.
   explicit WatchedProcess(const std::function<int(Shared&)>& work);
@@ -88,6 +90,8 @@ class WatchedProcess {
   bool has_started() const { return pid_ > 0; }
   // Nullopt: the work did not return, and `failure` tells why.
   std::optional<int> wait();
+  // Kills a child that still runs, and waits for its end.
+  void stop();
   // The run that ended the process, without its seed. It is undecided if an allocation failed, or
   // after SIGKILL, with which the kernel ends a process when memory runs out.
   sim::RunResult failure() const;
