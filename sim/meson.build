@@ -1,6 +1,6 @@
 sim_world_sources = files(
   # Machines and their faults.
-  'faults/list.cc', 'faults/messages.cc', 'faults/stage.cc', 'faults/values.cc',
+  'faults/list.cc', 'faults/messages.cc', 'faults/quorum_guard.cc', 'faults/stage.cc', 'faults/values.cc',
   'world/answers.cc', 'world/clone.cc', 'world/damage.cc', 'world/disk.cc', 'world/disk_faults.cc', 'world/fault.cc',
   'world/links.cc', 'world/named.cc', 'world/old_frames.cc', 'world/starter.cc', 'world/tamper.cc',
   'world/transient.cc', 'world/world.cc', 'world/world_disasters.cc', 'world/world_faults.cc', 'world/world_frames.cc',
@@ -51,11 +51,13 @@ sim_check_sources = files(
 sim_cold_sources = files(
   'faults/by_client.cc', 'faults/by_name.cc', 'faults/clients.cc', 'faults/disasters.cc', 'faults/links.cc',
   'scenario/call_fault_reader.cc', 'scenario/disaster_rules.cc', 'scenario/knobs.cc', 'scenario/parser.cc',
-  'scenario/reader.cc', 'scenario/rules.cc', 'scenario/scenario.cc', 'scenario/scripted_calls.cc',
-  'scenario/serializer.cc', 'scenario/unused_keys.cc', 'scenario/world_config.cc',
-  'search/hunt.cc', 'search/hunt_faults.cc', 'search/hunt_machines.cc', 'search/hunt_operations.cc',
-  'search/hunt_pressure.cc', 'search/hunt_sequences.cc', 'search/hunt_workloads.cc', 'search/shrink.cc',
-  'search/shrink_frames.cc', 'search/shrink_settings.cc', 'search/shrink_steps.cc', 'search/shrink_turns.cc',
+  'scenario/random_reader.cc', 'scenario/reader.cc', 'scenario/rules.cc', 'scenario/scenario.cc',
+  'scenario/scripted_calls.cc', 'scenario/serializer.cc', 'scenario/unused_keys.cc', 'scenario/world_config.cc',
+  'scenario/random/hunt_episodes.cc', 'scenario/random/hunt_faults.cc', 'scenario/random/hunt_operations.cc',
+  'scenario/random/hunt_sequences.cc', 'scenario/random/nemesis.cc', 'scenario/random/repetition.cc',
+  'search/hunt.cc', 'search/hunt_machines.cc', 'search/hunt_pressure.cc',
+  'search/hunt_workloads.cc', 'search/shrink.cc', 'search/shrink_frames.cc',
+  'search/shrink_settings.cc', 'search/shrink_steps.cc', 'search/shrink_turns.cc',
   'search/explore/to_scenario.cc',
   'serve/control.cc', 'serve/plan.cc', 'serve/recipes.cc',
   'service/invalid_operations.cc',

@@ -4,15 +4,39 @@
 #include "sim/faults/action.h"
 #include "sim/world/config.h"
 
+namespace vesper::sim {
+
+// The nodes take their places in a shape in the order in which the step lists them.
+enum class PartitionShape : std::uint8_t {
+  kIsolated,  // the listed nodes are on one side, and all others on the other side
+  kMinority,  // the largest minority is on one side
+  kBridge,    // two halves reach only the first node, and not each other
+  kRing,      // each node reaches a majority of neighbours, and no two reach the same one
+  kOneWay,    // the listed nodes lose their messages in one direction
+};
+enum class LostMessages : std::uint8_t { kIncoming, kOutgoing };
+
+}  // namespace vesper::sim
+
 namespace vesper::sim::actions {
 
-struct Partition {
+struct Partition : OnNodes {
   static constexpr ActionWord kWord{"partition", "messages between different groups are lost",
                                     "groups = [[\"leader\", \"n1\"], [\"rest\"]]"};
   std::vector<std::vector<Selector>> groups;
+  std::vector<PartitionShape> shapes;  // the seed leaves one of them
+  std::optional<LostMessages> loses;
 
-  void keys(auto& visitor) { visitor.needs(KeyWord{"groups", "the sides"}, groups); }
+  void keys(auto& visitor) {
+    visitor.may(KeyWord{"groups", "the sides; or give `node`, `shape` or both"}, groups);
+    visitor.may(KeyWord{"node", "the nodes to isolate, or the first nodes of `shape`"}, nodes);
+    visitor.may(KeyWord{"as", "names the first target for later steps"}, as);
+    visitor.may(KeyWord{"shape", "[who reaches whom](README.md#shapes-of-partitions)"}, shapes);
+    visitor.may(KeyWord{"loses", "for `one-way`; default: the seed decides"}, loses);
+  }
   std::optional<RuleProblem> check() const;
+  // The directions in which messages would be lost. nullopt: a selector matches no node yet.
+  std::optional<std::vector<LinkEnds>> lost_links(const Stage& stage) const;
   bool run(Stage& stage) const;
   void undo(Stage& stage) const;
   bool operator==(const Partition&) const = default;

@@ -91,15 +91,10 @@ bool strike_links(const auto& action, Stage& stage) {
     strike_clients(action.kWord.name, stage, senders, *to, is_opposite);
     strike_clients(action.kWord.name, stage, receivers, *from, !is_opposite);
   }
-  for (const NodeId a : *from) {
-    for (const NodeId b : *to) {
-      if (a == b) continue;
-      action.strike(stage, a, b);
-      plan_ending(action, stage, a, b);
-      if (!ends.both) continue;
-      action.strike(stage, b, a);
-      plan_ending(action, stage, b, a);
-    }
+  const std::vector<LinkEnds> links = links_of(ends, stage).value();
+  for (const auto& [a, b] : links) {
+    action.strike(stage, a, b);
+    plan_ending(action, stage, a, b);
   }
   return true;
 }
@@ -199,6 +194,31 @@ bool is_disaster(const Action& action) {
   return node::is_any_of<actions::Restore, actions::ForceNewCluster>(action);
 }
 
+bool makes_calls(const Action& action) {
+  using namespace actions;
+  return node::is_any_of<Put, Get, Clients, ByClient>(action);
+}
+
+bool is_fault(const Action& action) {
+  using namespace actions;
+  return !makes_calls(action) && !node::is_any_of<Note, Calm, Heal, Mend, Restart, Resume, Release,
+                                                  Unclog, DiskRoom, DiskMend>(action);
+}
+
+bool can_undo(const Action& ending, const Action& fault) {
+  using namespace actions;
+  using node::is_any_of;
+  if (is_any_of<Restart>(ending)) return is_any_of<Crash, Stop, Wipe, DiskError, FailSync>(fault);
+  if (is_any_of<Resume>(ending)) return is_any_of<Pause>(fault);
+  if (is_any_of<Heal>(ending)) return is_any_of<actions::Partition, Cut, Clog>(fault);
+  if (is_any_of<Mend>(ending)) return is_any_of<Cut>(fault);
+  if (is_any_of<Unclog>(ending)) return is_any_of<Clog>(fault);
+  if (is_any_of<Release>(ending)) return is_any_of<Hold>(fault);
+  if (is_any_of<DiskRoom>(ending)) return is_any_of<DiskFull>(fault);
+  if (is_any_of<DiskMend>(ending)) return is_any_of<DiskStall, DiskError>(fault);
+  return is_any_of<Calm>(ending) && is_fault(fault);
+}
+
 bool can_end(const Action& action) {
   if (const auto* of = std::get_if<actions::ByClient>(&action)) return of->is<verbs::Pause>();
   return std::visit([]<class Each>(const Each&) { return kCanEnd<Each>; }, action);
@@ -206,6 +226,24 @@ bool can_end(const Action& action) {
 
 std::optional<RuleProblem> check(const Action& action) {
   return std::visit([](const auto& each) { return check_values(each); }, action);
+}
+
+std::optional<std::vector<LinkEnds>> links_of(const OnLinks& action, const Stage& stage) {
+  OnLinks ends = action;
+  take_clients(stage, ends.from);
+  take_clients(stage, ends.to);
+  const auto from = find_end(stage, ends.from, ends.to);
+  const auto to = find_end(stage, ends.to, ends.from);
+  if (!from || !to) return std::nullopt;
+  std::vector<LinkEnds> links;
+  for (const NodeId a : *from) {
+    for (const NodeId b : *to) {
+      if (a == b) continue;
+      links.emplace_back(a, b);
+      if (ends.both) links.emplace_back(b, a);
+    }
+  }
+  return links;
 }
 
 Fate decide(const Action& action, const RandomStream& draws) {

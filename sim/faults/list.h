@@ -74,10 +74,19 @@ bool decides_on_messages(const Action& action);
 bool sends_at_once(const Action& action);
 // Whether it makes a new cluster.
 bool is_disaster(const Action& action);
+// Whether it sends requests, or changes how many the clients send.
+bool makes_calls(const Action& action);
+// Whether it disturbs the cluster. The other actions make calls, end a fault, or only take a note.
+bool is_fault(const Action& action);
+// Whether `ending` is the kind of action that ends `fault`, as a restart ends a crash.
+bool can_undo(const Action& ending, const Action& fault);
 // Whether it takes the key `for`.
 bool can_end(const Action& action);
 // nullopt: the action is valid.
 std::optional<RuleProblem> check(const Action& action);
+
+// The directions between nodes that the action works on. nullopt: a selector matches no node yet.
+std::optional<std::vector<LinkEnds>> links_of(const OnLinks& action, const Stage& stage);
 
 // What happens to a message. Requires: decides_on_messages.
 Fate decide(const Action& action, const RandomStream& draws);

@@ -31,6 +31,9 @@ class ScriptedClients {
   virtual bool is_done(std::size_t step) const = 0;
   virtual void resume(const std::string& client) = 0;
   virtual void resume_all() = 0;
+  // Nothing if no required answer or event is missing. Otherwise the latest timeout of such a call,
+  // or the start of the run if none has a timeout.
+  virtual std::optional<Instant> missing_until() const = 0;
   // All vanish. An answer or an event that is still missing counts as wrong.
   virtual void stop() = 0;
 

@@ -55,7 +55,7 @@ std::optional<std::vector<NodeId>> Stage::find_all(const std::vector<Selector>& 
   return found;
 }
 
-std::optional<NodeId> Stage::find(const Selector& selector) const {
+std::optional<NodeId> Stage::find(const Selector& selector, std::uint64_t in_round) const {
   switch (selector.kind) {
     case Selector::Kind::kNode:
       return NodeId(selector.number);
@@ -79,7 +79,7 @@ std::optional<NodeId> Stage::find(const Selector& selector) const {
       return std::nullopt;
     case Selector::Kind::kName: {
       const auto named = names.find(selector.name);
-      return named == names.end() ? std::nullopt : std::optional(named->second);
+      return named == names.end() ? std::nullopt : named->second.in(in_round);
     }
     default:
       return std::nullopt;

@@ -19,13 +19,39 @@ namespace vesper::sim {
 class Crowd;
 class ScriptedClients;
 
+using LinkEnds = std::pair<NodeId, NodeId>;  // of one direction: the sender, and the receiver
+
+// A value that each round of a repeated step (Step::round) has for itself.
+template <class T>
+class PerRound {
+ public:
+  // This round will set its own value, and has none until then.
+  void reserve(std::uint64_t round) {
+    if (round != 0) of_rounds_[round];
+  }
+  void set(std::uint64_t round, std::optional<T> value) {
+    latest_ = value;
+    if (round != 0) of_rounds_[round] = value;
+  }
+  // A round without a value of its own sees the latest one.
+  std::optional<T> in(std::uint64_t round) const {
+    const auto own = of_rounds_.find(round);
+    return own == of_rounds_.end() ? latest_ : own->second;
+  }
+
+ private:
+  std::optional<T> latest_;
+  std::map<std::uint64_t, std::optional<T>> of_rounds_;
+};
+
 struct Stage {
   World& world;
   Crowd& crowd;
   Operator admin{world};
-  std::map<std::string, NodeId> names;  // given by steps
-  bool is_optional = false;             // of the current step
-  std::size_t step = 0;                 // its place in the scenario
+  std::map<std::string, PerRound<NodeId>> names;  // given by steps
+  bool is_optional = false;                       // of the current step
+  std::size_t step = 0;                           // its place in the scenario
+  std::uint64_t round = 0;
   std::string_view step_name;
   std::optional<Instant> until;           // when its fault ends by itself
   bool is_idle = false;                   // its action has found nothing to change
@@ -35,6 +61,7 @@ struct Stage {
   // By step: the rest of an action that takes time. It is called after each event until it is true.
   std::map<std::size_t, std::function<bool()>> unfinished;
   std::map<std::string, SharedBytes> backups;  // of `snapshot` without a client, by its name
+  std::vector<LinkEnds> cuts_of_partition;     // the present one, if its shape is made of cuts
 
   struct Ending {
     Instant at;
@@ -51,7 +78,8 @@ struct Stage {
   std::optional<SharedBytes> backup(const std::string& name) const;
   // Every node that was ever started.
   std::vector<NodeId> all() const;
-  std::optional<NodeId> find(const Selector& selector) const;
+  std::optional<NodeId> find(const Selector& selector) const { return find(selector, round); }
+  std::optional<NodeId> find(const Selector& selector, std::uint64_t in_round) const;
   // nullopt: a selector for a single node finds none.
   std::optional<std::vector<NodeId>> find_all(const std::vector<Selector>& selectors) const;
 };

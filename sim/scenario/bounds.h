@@ -1,5 +1,6 @@
 // The limits of all numbers, durations and sizes in a scenario file, each with its reason. The
-// reader rejects values outside them, so that no file makes a run abort, hang or run out of memory.
+// reader rejects values outside them, so that no file makes a run abort or hang. A valid file can
+// still need more memory than the machine has; vesper-sim reports such a run as undecided.
 // Those of [cluster] are in cluster_spec.h.
 #pragma once
 
@@ -22,7 +23,11 @@ inline constexpr std::size_t kKeyParts = 16;
 inline constexpr std::size_t kPresetEntries = 100;
 // Clients of all groups together. Each one needs memory, and an event for each of its turns.
 inline constexpr std::uint64_t kClients = 10'000;
-// Their ids lie between those of other clients of the service.
+// The steps of all rounds of repeated steps and of [nemesis]. Written out, they still fit a file.
+inline constexpr std::uint64_t kUnrolledSteps = 6'000;
+// For that limit, an episode of [nemesis] counts as this many steps, which is about the average.
+inline constexpr std::uint64_t kEpisodeSteps = 6;
+// The ids of named clients lie between those of other clients of the service.
 inline constexpr std::size_t kNamedClients = 64;
 inline constexpr Rate kRate{100'000'000};  // 100000/s: one turn every 10 us of virtual time
 // The longest frame passes within a day.
@@ -44,7 +49,7 @@ struct Bound {
 inline constexpr std::uint64_t kBillion = 1'000'000'000;
 
 // A number that is not listed here can be any that TOML allows, except a negative one.
-inline constexpr std::array<Bound<std::uint64_t>, 23> kNumbers = {{
+inline constexpr std::array<Bound<std::uint64_t>, 24> kNumbers = {{
     {"[[clients]]", "count", 1, kClients},
     // Every node keeps every key that was written.
     {"[[clients]]", "keys", 1, 1'000'000},
@@ -72,6 +77,7 @@ inline constexpr std::array<Bound<std::uint64_t>, 23> kNumbers = {{
     {"[[step]].on_disk", "nth", 1, kBillion},
     {"[[fault]].on_call", "nth", 1, kBillion},
     {"[[step]]", "nth", 1, kBillion},
+    {"[[step]]", "times", 1, kUnrolledSteps},
     // For each link, which remembers fewer frames.
     {"[[step]]", "count", 1, 1'000},
     {"[[step]]", "room", 0, 1'000 * kBillion},
@@ -87,10 +93,11 @@ inline constexpr std::int64_t kElectionTimeouts = 10'000;
 inline constexpr Duration kTimeout = Duration::seconds(600);
 inline constexpr Duration kTick = Duration::milliseconds(1);
 
-inline constexpr std::array<Bound<Duration>, 10> kDurations = {{
+inline constexpr std::array<Bound<Duration>, 11> kDurations = {{
     {"scenario", "duration", Duration::nanoseconds(1), kDay},
     {"[service]", "think_time", kTick, kDay},
     {"[[clients]]", "timeout", kTick, kDay},
+    {"", "every", kTick, kDay},
     // Each change of a link between good and bad needs a draw.
     {"", "mean_good", kTick, kDay},
     {"", "mean_bad", kTick, kDay},

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "sim/scenario/text.h"
 
 namespace vesper::sim {
@@ -21,56 +23,126 @@ bool must_happen(const Expectation& expect) {
   return expect.kind == Expectation::Kind::kWithin || expect.kind == Expectation::Kind::kEventually;
 }
 
+// Whether two rounds can see different values for the condition at the same moment.
+bool depends_on_round(const Condition& condition) {
+  return std::ranges::any_of(condition.all_values(), [](const ConditionValue& value) {
+    return !value.at.empty() || value.node.kind == Selector::Kind::kName;
+  });
+}
+
 }  // namespace
 
 Expectations::Expectations(const Scenario& scenario, const Script& script)
-    : scenario_(scenario), script_(script), states_(scenario.expectations.size()) {}
+    : scenario_(scenario), script_(script) {
+  for (const Expectation& expect : scenario.expectations) {
+    if (expect.after.empty()) begin(expect, Instant(), 0);
+  }
+}
+
+void Expectations::follow_steps() {
+  for (; followed_ < script_.history().size(); ++followed_) {
+    const std::size_t place = script_.history()[followed_];
+    const Step& step = scenario_.steps[place];
+    if (step.name.empty()) continue;
+    for (const Expectation& expect : scenario_.expectations) {
+      if (expect.after == step.name) begin(expect, *script_.ran_at(place), step.round);
+    }
+    for (State& state : open_) state.has_ended = state.has_ended || ends(step, state);
+  }
+}
+
+void Expectations::begin(const Expectation& expect, Instant since, std::uint64_t round) {
+  // An `always` or `never` that applies already would only be evaluated twice.
+  if (!must_happen(expect) && expect.until.empty() && !depends_on_round(expect.that) &&
+      std::ranges::count(open_, &expect, &State::expect) != 0)
+    return;
+  State state{.expect = &expect, .since = since, .round = round};
+  for (const std::size_t place : std::span(script_.history()).first(followed_)) {
+    const Step& earlier = scenario_.steps[place];
+    if ((earlier.round == 0 || earlier.round == round) && ends(earlier, state))
+      state.has_ended = true;
+  }
+  open_.insert(std::ranges::upper_bound(open_, &expect, {}, &State::expect), state);
+}
+
+// A round that has the step of `until` itself waits for its own.
+bool Expectations::ends(const Step& step, const State& state) const {
+  if (step.name.empty() || step.name != state.expect->until) return false;
+  return step.round == state.round || std::ranges::none_of(scenario_.steps, [&](const Step& each) {
+           return each.name == step.name && each.round == state.round;
+         });
+}
+
+bool Expectations::repeats(const Expectation& expect) const {
+  return std::ranges::any_of(scenario_.steps, [&](const Step& step) {
+    return step.name == expect.after && step.round != 0;
+  });
+}
 
 std::optional<Expectations::Failed> Expectations::check(Instant now) {
-  for (std::size_t i = 0; i < states_.size(); ++i) {
-    auto first = check_one(scenario_.expectations[i], states_[i], now, false);
-    if (first) return first;
-  }
-  return std::nullopt;
+  return check_all(now, false);
 }
 
 std::optional<Expectations::Failed> Expectations::check_end(Instant now) {
-  for (std::size_t i = 0; i < states_.size(); ++i) {
-    const Expectation& expect = scenario_.expectations[i];
-    auto first = check_one(expect, states_[i], now, true);
-    if (first) return first;
-    if (!must_happen(expect) && !states_[i].examined) {
-      return failed(expect, ": never checked, because its time never came");
-    }
+  if (auto first = check_all(now, true)) return first;
+  for (const Expectation& expect : scenario_.expectations) {
+    const auto is_checked = [&](const State& state) {
+      return state.expect == &expect && (must_happen(expect) || state.examined);
+    };
+    // The seed decides whether a random fault happens at all, so that is only a remark.
+    if (std::ranges::any_of(closed_, is_checked) || repeats(expect)) continue;
+    return Failed{in_words(expect) + ": never checked, because its time never came",
+                  expect.that.values(script_), expect.line};
   }
   return std::nullopt;
 }
 
-std::optional<Expectations::Failed> Expectations::failed(const Expectation& expect,
-                                                         const char* why) const {
-  return Failed{in_words(expect) + why, expect.that.values(script_), expect.line};
+std::optional<Expectations::Failed> Expectations::check_all(Instant now, bool is_end) {
+  follow_steps();
+  for (auto state = open_.begin(); state != open_.end();) {
+    if (auto first = check_one(*state, now, is_end)) return first;
+    if (state->closed) closed_.push_back(*state);
+    state = state->closed ? open_.erase(state) : std::next(state);
+  }
+  return std::nullopt;
 }
 
-Instant Expectations::deadline_of(const Expectation& expect, Instant since) const {
+Expectations::Failed Expectations::failed(const State& state) const {
+  std::string found = state.expect->that.values(script_.in_round(state.round));
+  if (state.round != 0) {
+    found += fmt::format("; this {} was at {}", state.expect->after,
+                         format_duration(state.since - Instant()));
+  }
+  return {in_words(*state.expect), found, state.expect->line};
+}
+
+Instant Expectations::deadline_of(const State& state) const {
+  const Expectation& expect = *state.expect;
   if (expect.kind == Expectation::Kind::kEventually) return Instant::never();
-  return since + expect.within.fixed +
+  return state.since + expect.within.fixed +
          scenario_.cluster.election_timeout_max.value() * expect.within.election_timeouts;
 }
 
-bool Expectations::has_ended(const Expectation& expect) const {
-  return !expect.until.empty() && script_.ran_at(expect.until).has_value();
+std::optional<Instant> Expectations::missing_until(Instant patience) const {
+  std::optional<Instant> latest;
+  for (const State& state : open_) {
+    if (!must_happen(*state.expect) || state.satisfied) continue;
+    const bool has_deadline = state.expect->kind == Expectation::Kind::kWithin;
+    latest = std::max(latest.value_or(Instant()), has_deadline ? deadline_of(state) : patience);
+  }
+  return latest;
 }
 
-bool Expectations::look(const Expectation& expect, State& state, Instant now) {
-  if (!state.since) state.since = expect.after.empty() ? Instant() : script_.ran_at(expect.after);
-  if (!state.since || state.closed) return true;
+bool Expectations::look(State& state, Instant now) {
+  const Expectation& expect = *state.expect;
+  if (state.closed) return true;
   // The `until` step may itself change what had to hold, so it is not checked any more.
-  if (must_happen(expect) ? now > deadline_of(expect, *state.since) : has_ended(expect))
-    return true;
-  const Condition::Outcome outcome = expect.that.judge(script_);
+  if (must_happen(expect) ? now > deadline_of(state) : state.has_ended) return true;
+  const Script::InRound values = script_.in_round(state.round);
+  const Condition::Outcome outcome = expect.that.judge(values);
   if (must_happen(expect)) {
     if (!outcome.holds) return true;
-    if (!state.satisfied) state.found = expect.that.values(script_);
+    if (!state.satisfied) state.found = expect.that.values(values);
     state.satisfied = true;
     state.closed = state.was_certain = outcome.is_certain;
     return true;
@@ -81,50 +153,72 @@ bool Expectations::look(const Expectation& expect, State& state, Instant now) {
 }
 
 void Expectations::glance(Instant now) {
-  for (std::size_t i = 0; i < states_.size(); ++i) {
-    State& state = states_[i];
-    if (look(scenario_.expectations[i], state, now) || state.broken_at) continue;
+  follow_steps();
+  for (State& state : open_) {
+    if (look(state, now) || state.broken_at) continue;
     state.broken_at = now;
-    state.found = scenario_.expectations[i].that.values(script_);
+    state.found = state.expect->that.values(script_.in_round(state.round));
   }
 }
 
-std::optional<Expectations::Failed> Expectations::check_one(const Expectation& expect, State& state,
-                                                            Instant now, bool is_end) {
+std::optional<Expectations::Failed> Expectations::check_one(State& state, Instant now,
+                                                            bool is_end) {
+  const Expectation& expect = *state.expect;
   if (state.closed) return std::nullopt;
-  if (!look(expect, state, now)) return failed(expect);
-  if (state.since && !has_ended(expect)) state.examined = true;
-  const bool is_late =
-      must_happen(expect) && state.since && now > deadline_of(expect, *state.since);
-  if (!is_end && !is_late && !(state.since && has_ended(expect))) return std::nullopt;
+  if (!look(state, now)) return failed(state);
+  if (!state.has_ended) state.examined = true;
+  const bool is_late = must_happen(expect) && now > deadline_of(state);
+  if (!is_end && !is_late && !state.has_ended) return std::nullopt;
   state.closed = true;
   // What triggers the `until` step may break it too.
-  if (has_ended(expect) && state.broken_at == now) state.broken_at.reset();
-  return must_happen(expect) && !state.satisfied ? failed(expect) : std::nullopt;
+  if (state.has_ended && state.broken_at == now) state.broken_at.reset();
+  if (!must_happen(expect) || state.satisfied) return std::nullopt;
+  state.is_undecided =
+      expect.kind == Expectation::Kind::kWithin && !state.has_ended && now < deadline_of(state);
+  return state.is_undecided ? std::nullopt : std::optional(failed(state));
 }
 
+std::optional<Remark> Expectations::remark_on(const State& state) const {
+  const Expectation& expect = *state.expect;
+  const auto remark = [&](const char* kind, const std::string& what) {
+    return Remark{kind, expect.line.value,
+                  fmt::format("the expectation \"{}\" {}", in_words(expect), what)};
+  };
+  if (state.is_undecided) {
+    return remark(Remark::kUndecided, fmt::format("had time until {}, but the run ended earlier",
+                                                  format_duration(deadline_of(state) - Instant())));
+  }
+  if (must_happen(expect)) {
+    if (state.was_certain) return std::nullopt;
+    return remark(Remark::kUndefined, "held only on undefined values: " + state.found);
+  }
+  if (state.broken_at) {
+    return remark(Remark::kSameInstant,
+                  fmt::format("was broken at {}, until a step ran at that instant: {}",
+                              format_duration(*state.broken_at - Instant()), state.found));
+  }
+  if (state.undefined != 0) {
+    return remark(Remark::kUndefined, "was never evaluated on defined values in " +
+                                          expect.that.text_of(state.undefined));
+  }
+  if (state.was_certain) return std::nullopt;
+  return remark(Remark::kUndefined, "never had all its values defined at once");
+}
+
+// Each expectation gets at most one remark, however many rounds it has.
 std::vector<Remark> Expectations::remarks() const {
   std::vector<Remark> all;
-  for (std::size_t i = 0; i < states_.size(); ++i) {
-    const Expectation& expect = scenario_.expectations[i];
-    const State& state = states_[i];
-    const auto add = [&](const char* kind, const std::string& what) {
-      all.push_back({kind, expect.line.value,
-                     fmt::format("the expectation \"{}\" {}", in_words(expect), what)});
-    };
-    if (must_happen(expect)) {
-      if (!state.was_certain)
-        add(Remark::kUndefined, "held only on undefined values: " + state.found);
-    } else if (state.broken_at) {
-      add(Remark::kSameInstant,
-          fmt::format("was broken at {}, until a step ran at that instant: {}",
-                      format_duration(*state.broken_at - Instant()), state.found));
-    } else if (state.undefined != 0) {
-      add(Remark::kUndefined,
-          "was never evaluated on defined values in " + expect.that.text_of(state.undefined));
-    } else if (!state.was_certain) {
-      add(Remark::kUndefined, "never had all its values defined at once");
+  for (const Expectation& expect : scenario_.expectations) {
+    std::optional<Remark> remark;
+    for (const State& state : closed_) {
+      if (state.expect == &expect && !remark) remark = remark_on(state);
     }
+    if (std::ranges::count(closed_, &expect, &State::expect) == 0) {
+      remark = {Remark::kNoEffect, expect.line.value,
+                fmt::format("the expectation \"{}\" never applied, because no {} happened",
+                            in_words(expect), expect.after)};
+    }
+    if (remark) all.push_back(*remark);
   }
   return all;
 }

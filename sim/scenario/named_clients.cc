@@ -18,7 +18,7 @@ constexpr Duration kScriptedTimeout = Duration::seconds(5);
 class NamedClients final : public ScriptedClients {
  public:
   NamedClients(const Scenario& scenario, Cluster& cluster)
-      : scenario_(scenario), faults_(cluster.faults) {
+      : scenario_(scenario), world_(cluster.world), faults_(cluster.faults) {
     for (const Step& step : scenario.steps) {
       const auto* action = std::get_if<actions::ByClient>(&step.action);
       references_.push_back(action ? action->references() : References());
@@ -34,6 +34,7 @@ class NamedClients final : public ScriptedClients {
   struct Open {
     std::uint64_t call = 0;
     AnswerSpec expected;
+    Instant timeout;                                 // the start of the run: none
     std::optional<std::vector<std::string>> events;  // of a stream, so far
     bool is_established = false;                     // a stream
     WatchStream* stream = nullptr;
@@ -116,6 +117,17 @@ class NamedClients final : public ScriptedClients {
     for (auto& [name, process] : processes_) process.client.resume();
   }
 
+  std::optional<Instant> missing_until() const override {
+    std::optional<Instant> latest;
+    for (const auto& [name, process] : processes_) {
+      for (const auto& [step, open] : process.open) {
+        if (!open.may_stay_so() && !scenario_.steps[step].optional)
+          latest = std::max(latest.value_or(Instant()), open.timeout);
+      }
+    }
+    return latest;
+  }
+
   void stop() override {
     for (auto& [name, process] : processes_) {
       for (const auto& [step, open] : process.open) {
@@ -192,6 +204,7 @@ class NamedClients final : public ScriptedClients {
     CallSettings settings{action.timeout, action.needs_leader, member};
     if (!action.timeout && !is_any_of<verbs::Lock, verbs::Campaign, verbs::Observe>(action.verb))
       settings.timeout = kScriptedTimeout;
+    if (settings.timeout) open.timeout = world_.now() + *settings.timeout;
     if (action.is<verbs::Observe>()) {
       open.is_established = true;  // nothing confirms it
       settings.on_reply = [this, step](const service::Reply& reply) {
@@ -306,6 +319,7 @@ class NamedClients final : public ScriptedClients {
   }
 
   const Scenario& scenario_;
+  const World& world_;
   Injector& faults_;
   std::vector<References> references_;  // by step
   std::map<std::string, Process> processes_;

@@ -11,6 +11,8 @@
 #include "sim/scenario/call_fault_reader.h"
 #include "sim/scenario/disaster_rules.h"
 #include "sim/scenario/fields.h"
+#include "sim/scenario/random/repetition.h"
+#include "sim/scenario/random_reader.h"
 #include "sim/scenario/reader.h"
 #include "sim/scenario/rules.h"
 #include "sim/scenario/text.h"
@@ -44,6 +46,7 @@ class Parser {
     }
     for_each(reader, "preset", [&](const toml::table& table) { preset(table); });
     for_each(reader, "step", [&](const toml::table& table) { step(table); });
+    if (const toml::table* table = sub_table(reader, "nemesis")) nemesis(*table);
     for_each(reader, "fault", [&](const toml::table& table) {
       scenario_.call_faults.push_back(read_call_fault(table, scenario_, problems_));
     });
@@ -187,27 +190,37 @@ class Parser {
     check_node(reader, key, out);
   }
 
-  // One node, or a list.
-  std::vector<std::uint32_t> node_ids(TableReader& reader, std::string_view key) {
+  // One node, a list, "all", or "rest": the nodes that the other end does not name.
+  std::vector<std::uint32_t> link_end(TableReader& reader, std::string_view key,
+                                      const std::vector<Selector>& end,
+                                      const std::vector<Selector>& other) {
+    const std::uint64_t machines = scenario_.cluster.nodes.low + scenario_.cluster.spares.low;
     std::vector<std::uint32_t> ids;
-    const toml::node* node = reader.take(key);
-    if (node == nullptr || !node->is_array()) {
-      node_id(reader, key, ids.emplace_back());
-      return ids;
+    for (const Selector& each : end) {
+      if (each.kind == Selector::Kind::kNode) {
+        check_node(reader, key, ids.emplace_back(each.number));
+      } else if (each.kind == Selector::Kind::kAll || each.kind == Selector::Kind::kRest) {
+        for (std::uint32_t id = 0; id < machines; ++id) {
+          if (each.kind == Selector::Kind::kAll || std::ranges::count(other, node_number(id)) == 0)
+            ids.push_back(id);
+        }
+      } else {
+        reader.problem_at(key,
+                          "expected a node's own name, such as \"n0\", or \"all\" or \"rest\". "
+                          "For a node that is chosen during the run, use the step link");
+      }
     }
-    for (const toml::node& item : *node->as_array()) {
-      reader.read_node_id(item, key, ids.emplace_back());
-      check_node(reader, key, ids.back());
-    }
-    if (ids.empty()) reader.problem_at(key, "expected at least one node");
     return ids;
   }
 
   // With lists, it stands for one table for each direction.
   void link(const toml::table& table) {
     TableReader reader(table, "[[link]]", problems_);
-    const std::vector<std::uint32_t> senders = node_ids(reader, "from");
-    const std::vector<std::uint32_t> receivers = node_ids(reader, "to");
+    OnLinks ends;
+    reader.needs("from", ends.from);
+    reader.needs("to", ends.to);
+    const std::vector<std::uint32_t> senders = link_end(reader, "from", ends.from, ends.to);
+    const std::vector<std::uint32_t> receivers = link_end(reader, "to", ends.to, ends.from);
     LinkOverride all{.link = scenario_.network};
     visit_fields(reader, all.link);
     reader.field("lose", all.lose);
@@ -216,7 +229,7 @@ class Parser {
       for (const std::uint32_t to : receivers) {
         if (problems_.any()) return;
         if (from == to && senders.size() * receivers.size() > 1) continue;
-        scenario_.links.push_back({from, to, all.link, all.lose});
+        scenario_.links.push_back({from, to, all.link, all.lose, {table.source().begin.line}});
         report(reader, rules_.check(scenario_.links.back()));
       }
     }
@@ -262,7 +275,8 @@ class Parser {
     if (selector.kind == Selector::Kind::kFollower && selector.number >= nodes) {
       reader.problem_at(key, fmt::format("expected a follower below follower[{}]", nodes));
     }
-    if (selector.kind == Selector::Kind::kName && names_.count(selector.name) == 0) {
+    if (selector.kind == Selector::Kind::kName && !names_.contains(selector.name) &&
+        !is_random_word(selector.name)) {
       reader.problem_at(
           key,
           fmt::format("\"{}\" is not a node, and no earlier step gives this name", selector.name));
@@ -274,9 +288,13 @@ class Parser {
                  const std::optional<Selector>& selector) {
     if (!selector) return;
     check_selector(reader, key, *selector);
-    if (!selector->is_one()) {
+    if (!selector->is_one() || is_drawn_group(*selector)) {
       reader.problem_at(key, "expected one node: n0, leader, follower[0] or a name given by `as`");
     }
+  }
+
+  bool is_drawn_group(const Selector& selector) const {
+    return is_random_group(selector.name) && !names_.contains(selector.name);
   }
 
   void check_condition(TableReader& reader, std::string_view key, const Condition& condition) {
@@ -327,6 +345,7 @@ class Parser {
     }
     void check(std::string_view key, const std::optional<Selector>& selector) {
       if (selector) check(key, *selector);
+      if (selector && parser_.is_drawn_group(*selector)) parser_.check_end(reader_, key, selector);
     }
     void check(std::string_view key, const std::vector<std::vector<Selector>>& groups) {
       for (const auto& group : groups) {
@@ -357,51 +376,58 @@ class Parser {
     if (reader.has("on_call"))
       reader.problem_at("on_call", "belongs in a table [[fault]], because calls come in any order");
     trigger(reader, step);
-    std::string word;
-    if (!reader.has("do")) return reader.problem("expected the key \"do\"");
-    reader.field("do", word);
-    std::optional<Action> action;
-    if (reader.has("client") || reader.has("expect") || reader.has("lease"))
-      action = find_client_action(word);
-    if (!action && !reader.has("client")) action = find_action(word);
-    if (!action) return reader.problem_at("do", unknown_action(word, reader.has("client")));
-    ActionKeys keys(*this, reader, word);
-    std::visit([&](auto& each) { each.keys(keys); }, *action);
-    step.action = std::move(*action);
-    if (can_end(step.action)) reader.field("for", step.lasts);
+    const std::vector<std::string> words = action_words(reader);
+    std::vector<Action> actions;
+    for (const std::string& word : words) {
+      std::optional<Action> action = find_step_action(reader, word);
+      if (!action) return;
+      ActionKeys keys(*this, reader, word);
+      std::visit([&](auto& each) { each.keys(keys); }, *action);
+      actions.push_back(std::move(*action));
+    }
+    if (actions.empty()) return;
+    if (std::ranges::any_of(actions, can_end)) reader.field("for", step.lasts);
     reader.field("optional", step.optional);
-    reader.finish(fmt::format(" of the action {}", word));
-    report(reader, rules_.check(step));
-    report(reader, check_disasters(scenario_, step));
-    names_by(reader, step);
+    if (std::ranges::any_of(actions, is_fault)) reader.field("keep_quorum", step.keep_quorum);
+    repetitions_.read(reader, step);
+    reader.finish(fmt::format(" of the action {}", fmt::join(words, " or ")));
+    for (const Action& action : actions) {
+      step.action = action;
+      report(reader, repetitions_.check(step, actions.size()));
+      report(reader, rules_.check(step));
+      report(reader, check_disasters(scenario_, step));
+      name_node(reader, step);
+    }
+    step.action = actions.front();
+    step.alternatives.assign(actions.begin() + 1, actions.end());
+    name_step(reader, "name", step.name, step.round);
     scenario_.steps.push_back(std::move(step));
   }
 
-  static std::string unknown_action(const std::string& word, bool has_client) {
-    std::vector<std::string> plain;
-    std::vector<std::string> of_clients;
-    for (const Action& each : all_actions()) {
-      auto& names = std::holds_alternative<actions::ByClient>(each) ? of_clients : plain;
-      names.emplace_back(word_of(each).name);
-    }
-    const std::vector<std::string>& known = has_client ? of_clients : plain;
-    std::string text = fmt::format("expected one of {}", fmt::join(known, ", "));
-    if (!has_client)
-      text += fmt::format("; or with the key \"client\": {}", fmt::join(of_clients, ", "));
-    return text + suggestion(word, known);
+  void nemesis(const toml::table& table) {
+    TableReader reader(table, "[nemesis]", problems_);
+    NemesisSpec& spec = scenario_.nemesis.emplace();
+    spec.line = {table.source().begin.line};
+    repetitions_.read(reader, spec);
+    name_step(reader, "name", spec.name, 0);
+    name_step(reader, "end_name", spec.end_name, 0);
   }
 
-  void names_by(TableReader& reader, const Step& step) {
+  void name_node(TableReader& reader, const Step& step) {
     const OnNodes* on = nodes_of(step.action);
-    if (on != nullptr && !on->as.empty()) {
-      if (!is_free_name(on->as)) {
-        reader.problem_at("as", "expected a name that is not a word of the language");
-      }
-      names_.insert(on->as);
-    }
-    if (!step.name.empty() && !step_names_.insert(step.name).second) {
-      reader.problem_at("name", "expected a name that no other step has");
-    }
+    if (on == nullptr || on->as.empty()) return;
+    if (!is_free_name(on->as))
+      reader.problem_at("as", "expected a name that is not a word of the language");
+    names_.insert(on->as);
+  }
+
+  // Only the rounds of a repeated step may share a name.
+  void name_step(TableReader& reader, std::string_view key, const std::string& name,
+                 std::uint64_t round) {
+    if (name.empty()) return;
+    std::set<std::uint64_t>& rounds = step_names_[name];
+    if (!rounds.insert(round).second || (rounds.size() > 1 && rounds.contains(0)))
+      reader.problem_at(key, "expected a name that no other step has");
   }
 
   // Sets `out` to the value whose name is a key of the table. There must be exactly one.
@@ -421,8 +447,10 @@ class Parser {
 
   void trigger(TableReader& reader, Step& step) {
     const auto is_given = [&](std::string_view key) { return reader.has(key); };
-    if (reader.has("client") &&
-        std::none_of(std::begin(kNames<Trigger>), std::end(kNames<Trigger>), is_given)) {
+    const bool has_trigger =
+        std::any_of(std::begin(kNames<Trigger>), std::end(kNames<Trigger>), is_given);
+    if (!has_trigger && reader.has("every")) return reader.field("every", step.time);
+    if (!has_trigger && reader.has("client")) {
       step.trigger = scenario_.steps.empty() ? Trigger::kWhen : Trigger::kAfter;
       if (scenario_.steps.empty()) step.when = Condition::parse("leader exists").value();
       return;
@@ -522,10 +550,11 @@ class Parser {
   Problems problems_;
   Scenario scenario_;
   Rules rules_;
-  std::uint64_t clients_ = 0;         // of all client groups
-  std::uint64_t rate_ = 0;            // likewise
-  std::set<std::string> names_;       // given by `as`
-  std::set<std::string> step_names_;  // given by `name`
+  RepetitionReader repetitions_{scenario_};
+  std::uint64_t clients_ = 0;                                  // of all client groups
+  std::uint64_t rate_ = 0;                                     // likewise
+  std::set<std::string> names_;                                // given by `as`
+  std::map<std::string, std::set<std::uint64_t>> step_names_;  // with their rounds
 };
 
 }  // namespace
@@ -538,7 +567,9 @@ Result<Scenario> parse_scenario(std::string_view text, std::string_view file) {
   // toml++ throws on errors. No exception leaves this function.
   try {
     const toml::table root = toml::parse(text, file);
-    return Parser(file).run(root);
+    Result<Scenario> parsed = Parser(file).run(root);
+    if (parsed.ok()) parsed.value().source = {std::make_shared<const std::string>(text)};
+    return parsed;
   } catch (const toml::parse_error& error) {
     return invalid(Problems(file).located(error.source(), error.description()));
   }

@@ -269,6 +269,14 @@ void TableReader::read(const toml::node& node, std::string_view key,
   }
 }
 
+void TableReader::read(const toml::node& node, std::string_view key,
+                       std::vector<PartitionShape>& out) {
+  const toml::array* array = node.as_array();
+  if (array == nullptr) return read(node, key, out.emplace_back());
+  if (array->empty()) return wanted(node, key, "at least one shape");
+  for (const toml::node& item : *array) read(item, key, out.emplace_back());
+}
+
 void TableReader::read(const toml::node& node, std::string_view key, Condition& out) {
   read_text(node, key, "a condition such as \"leader.commit >= 20\"", Condition::parse, out);
 }

@@ -75,6 +75,7 @@ class TableReader {
   void read(const toml::node& node, std::string_view key, Selector& out);
   void read(const toml::node& node, std::string_view key, std::vector<Selector>& out);
   void read(const toml::node& node, std::string_view key, std::vector<std::vector<Selector>>& out);
+  void read(const toml::node& node, std::string_view key, std::vector<PartitionShape>& out);
   void read(const toml::node& node, std::string_view key, Condition& out);
   void read(const toml::node& node, std::string_view key, std::vector<std::uint64_t>& out);
   void read(const toml::node& node, std::string_view key, std::vector<FrameSpan>& out);

@@ -10,6 +10,8 @@ struct Remark {
   static constexpr const char* kNoEffect = "no effect";
   static constexpr const char* kUndefined = "undefined";
   static constexpr const char* kSameInstant = "same instant";
+  // A served program ended before the deadline of an expectation.
+  static constexpr const char* kUndecided = "undecided";
   // Not about a line, and not a failure even in a strict run.
   static constexpr const char* kSlowService = "slow service";
 

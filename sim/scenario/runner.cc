@@ -26,6 +26,11 @@ namespace {
 // A normal run has far fewer events in this time. With more, events create new ones without end.
 constexpr std::uint64_t kEventsMost = 1'000'000;
 constexpr Duration kEventsWithin = Duration::milliseconds(1);
+// How many election timeouts the run waits, after its last step or fault, for what has no deadline
+// of its own. The invariant `progress` allows as many for an election.
+constexpr std::int64_t kPatience = 10;
+// A run that is longer than its duration ends within this time once nothing is missing.
+constexpr Duration kExtension = Duration::milliseconds(100);
 
 class Run final : private StepWatcher, OpenScenario {
  public:
@@ -108,12 +113,36 @@ class Run final : private StepWatcher, OpenScenario {
     service_.start_clients();
     script_.start();
     after_change();
-    const Instant end = Instant() + scenario_.duration;
-    while (!failed() && !is_enough() && !ends_early() && go_on(end)) {
+    for (std::optional end = Instant() + scenario_.duration; end; end = extended(*end)) {
+      while (!failed() && !is_enough() && !ends_early() && go_on(*end)) {
+      }
+      if (failed() || is_enough()) return;
+      if (world_.now() < *end && !ends_early()) world_.advance_to(*end);
     }
-    if (failed() || is_enough()) return;
-    if (world_.now() < end && !ends_early()) world_.advance_to(end);
     judge_end();
+  }
+
+  // The run has reached `end`. It goes on as long as a step, an answer or an expectation that is
+  // still missing has time left. Returns the next moment to ask again; nothing: the run is over.
+  std::optional<Instant> extended(Instant end) {
+    if (driver_) return std::nullopt;  // the user's program decides
+    script_.drop_optional_times();
+    const Instant patience =
+        script_.last_change() + scenario_.cluster.election_timeout_max.value() * kPatience;
+    Instant needed = expectations_.missing_until(patience).value_or(end);
+    if (script_.first_not_run() != nullptr) needed = std::max(needed, patience);
+    if (const auto timeout = named_ ? named_->missing_until() : std::nullopt)
+      needed = std::max({needed, patience, *timeout});
+    // What follows a late step is a part of the scenario too, such as an `always` after it.
+    if (const auto due = script_.last_required_at()) {
+      needed = std::max(needed, *due);
+      has_late_step_ = true;
+    } else if (std::exchange(has_late_step_, false)) {
+      aftermath_ = patience;
+    }
+    needed = std::max(needed, aftermath_);
+    if (needed <= end) return std::nullopt;
+    return std::min(needed, end + kExtension);
   }
 
   const Scenario& scenario() const override { return scenario_; }
@@ -128,7 +157,8 @@ class Run final : private StepWatcher, OpenScenario {
     expectations_.glance(world_.now());
     effects_.before(stage, nodes);
     const Condition& when = scenario_.steps[stage.step].when;
-    undefined_trigger_ = when.judge(script_).is_certain ? "" : when.values(script_);
+    const Script::InRound values = script_.in_round(stage.round);
+    undefined_trigger_ = when.judge(values).is_certain ? "" : when.values(values);
   }
 
   void after_step(const Stage& stage) override {
@@ -141,7 +171,10 @@ class Run final : private StepWatcher, OpenScenario {
 
   void remark(const char* kind, std::size_t place, Instant at, std::string_view what) {
     const Step& step = scenario_.steps[place];
-    if (step.optional) return;
+    const auto is_repeated = [&](const Remark& told) {
+      return step.round != 0 && told.line == step.line.value && told.kind == kind;
+    };
+    if (step.optional || std::ranges::any_of(result_.remarks, is_repeated)) return;
     result_.remarks.push_back({kind, step.line.value,
                                fmt::format("the step {} at {} {}", describe_step(step),
                                            format_duration(at - Instant()), what)});
@@ -447,6 +480,8 @@ class Run final : private StepWatcher, OpenScenario {
   SingleRequests requests_;
   StepEffects effects_;
   RecoveryWatch recovery_;
+  bool has_late_step_ = false;  // one is due after the scenario's duration
+  Instant aftermath_;           // the run lasts until then because of such a step
   Instant paced_at_;
   std::uint64_t paced_events_ = 0;
   World world_;

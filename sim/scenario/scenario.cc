@@ -5,6 +5,8 @@
 #include "core/base/hash.h"
 #include "core/base/random.h"
 #include "sim/scenario/fields.h"
+#include "sim/scenario/random/nemesis.h"
+#include "sim/scenario/random/repetition.h"
 
 namespace vesper::sim {
 
@@ -137,12 +139,15 @@ Scenario drawn(Scenario scenario, std::uint64_t seed) {
     draw(seed, "clients", i, scenario.clients[i]);
   }
   if (scenario.service) draw(seed, "service", 0, *scenario.service);
+  unroll_steps(scenario);
+  choose_in_steps(scenario);
   for (std::size_t i = 0; i < scenario.steps.size(); ++i) {
     Drawer drawer(seed, hash64(as_bytes("step"), i));
     std::visit([&](auto& action) { action.keys(drawer); }, scenario.steps[i].action);
     drawer.field("for", scenario.steps[i].lasts);
     Drawer(seed, hash64(as_bytes("step.time"), i)).field("time", scenario.steps[i].time);
   }
+  draw_nemesis(scenario);
   return scenario;
 }
 

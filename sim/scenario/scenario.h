@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -20,6 +21,14 @@
 
 namespace vesper::sim {
 
+// What the parser knows about the text. It is no part of the scenario's value.
+template <class T>
+struct FromText {
+  T value{};
+  bool operator==(const FromText&) const { return true; }
+};
+using Line = FromText<std::uint32_t>;  // 0: not from a file
+
 // [[link]]: settings of one direction. The others have the drawn values of [network].
 struct LinkOverride {
   std::uint32_t from = 0;
@@ -27,6 +36,7 @@ struct LinkOverride {
   LinkSpec link;
   // Frames to lose, by their number in this direction: "3", "5..8", "12..".
   std::vector<FrameSpan> lose;
+  Line line;
   bool operator==(const LinkOverride&) const = default;
 };
 
@@ -38,14 +48,6 @@ struct PresetSpec {
   std::vector<std::uint64_t> entries_terms;  // one command for each term
   bool operator==(const PresetSpec&) const = default;
 };
-
-// What the parser knows about the text. It is no part of the scenario's value.
-template <class T>
-struct FromText {
-  T value{};
-  bool operator==(const FromText&) const { return true; }
-};
-using Line = FromText<std::uint32_t>;  // 0: not from a file
 
 enum class Trigger : std::uint8_t { kAt, kAfter, kWhen, kOnMessage, kOnDisk };
 
@@ -86,6 +88,21 @@ struct MessageMatch {
   bool operator==(const MessageMatch&) const = default;
 };
 
+// How a step repeats. The steps that follow it repeat with it, up to the next step that has a fixed
+// time or repeats itself. Each pass through these steps is a round.
+struct Repetition {
+  std::optional<Range<Duration>> every;  // none: each round directly follows the one before
+  std::optional<std::uint64_t> times;
+  std::optional<Duration> until;  // no round begins at this time or later
+
+  void keys(auto& visitor) {
+    visitor.may(KeyWord{"every", "repeats the step; each round draws anew from a range"}, every);
+    visitor.may(KeyWord{"times", "the number of rounds"}, times);
+    visitor.may(KeyWord{"until", "no round begins from this time on; default: `duration`"}, until);
+  }
+  bool operator==(const Repetition&) const = default;
+};
+
 // One thing that happens. An `at` step runs at its time. Other steps are armed when the previous
 // step has run, and then wait: `after` for a time, `when` for a condition, `on_message` for a
 // message, `on_disk` for a disk operation. A step also waits while a selector such as "leader"
@@ -112,6 +129,15 @@ struct Step {
   bool optional = false;
   // `for`: the fault ends by itself after this time.
   std::optional<Range<Duration>> lasts;
+  // The step is skipped if its fault would leave no healthy quorum (quorum_guard.h).
+  bool keep_quorum = false;
+  // `drawn` resolves these two: the seed chooses among `action` and its alternatives, and a step
+  // that repeats becomes one step for each round.
+  std::vector<Action> alternatives;
+  std::optional<Repetition> repeats;
+  // 0: not a part of a repetition. Steps of different rounds may have the same name, and a step or
+  // an expectation sees the names and values of its own round.
+  std::uint64_t round = 0;
   Line line;
 };
 
@@ -152,6 +178,34 @@ struct FinalSpec {
   bool operator==(const FinalSpec&) const = default;
 };
 
+// [nemesis]: the random faults of a hunt, for a span of time. `drawn` turns them into steps.
+struct NemesisSpec {
+  std::optional<std::vector<std::string>> kinds;
+  Duration from = Duration::seconds(1);
+  std::optional<Duration> until;
+  Range<Duration> every{Duration::seconds(1), Duration::seconds(3)};
+  std::optional<Range<Duration>> lasts;
+  bool keep_quorum = false;
+  std::string name;
+  std::string end_name;
+  Line line;
+
+  void keys(auto& visitor) {
+    visitor.may(KeyWord{"kinds", "the actions that may happen; see below"}, kinds);
+    visitor.may(KeyWord{"from", "the time of the first episode"}, from);
+    visitor.may(KeyWord{"until", "a `calm` ends all faults at this time; default: `duration`"},
+                until);
+    visitor.may(KeyWord{"every", "time between episodes; each draws anew from a range"}, every);
+    visitor.may(KeyWord{"for", "length of each fault; default: mostly up to 8 election timeouts"},
+                lasts);
+    visitor.may(KeyWord{"keep_quorum", "skips a fault that would leave no healthy quorum"},
+                keep_quorum);
+    visitor.may(KeyWord{"name", "the name of each fault, for `after` in an expectation"}, name);
+    visitor.may(KeyWord{"end_name", "the name of the `calm` at the end"}, end_name);
+  }
+  bool operator==(const NemesisSpec&) const = default;
+};
+
 struct Scenario {
   std::string name;
   std::string description;  // what happens and what is expected
@@ -170,6 +224,7 @@ struct Scenario {
   std::optional<ServiceSpec> service;
   std::vector<PresetSpec> presets;
   std::vector<Step> steps;
+  std::optional<NemesisSpec> nemesis;
   std::vector<CallFault> call_faults;
   std::vector<Expectation> expectations;
   FinalSpec at_end;
@@ -178,6 +233,8 @@ struct Scenario {
   // The simulator that wrote the file: "VERSION" or "VERSION+SOURCES". Empty: a person did.
   std::string written_by;
   FromText<std::vector<std::string>> warnings;
+  // The text that it was read from, whose comments a changed copy can keep (rewriter.h).
+  FromText<std::shared_ptr<const std::string>> source;
   bool operator==(const Scenario&) const = default;
 };
 
@@ -198,8 +255,9 @@ bool has_service_clients(const Scenario& scenario);
 // Whether a client of the service may turn authentication on.
 bool has_users(const Scenario& scenario);
 
-// Replaces every range by a number drawn for this seed. Each draw depends on its place in the file,
-// so adding or removing a range does not change the others. Ensures: the result has this seed.
+// Replaces every range by a number drawn for this seed, and all repeated and random steps by fixed
+// ones. Each draw depends on its place in the file, so adding or removing a range does not change
+// the others. Ensures: the result has this seed.
 Scenario drawn(Scenario scenario, std::uint64_t seed);
 // The world that the scenario describes. Requires: the scenario is drawn.
 WorldConfig world_config_of(const Scenario& scenario);

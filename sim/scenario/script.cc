@@ -6,6 +6,7 @@
 
 #include "core/base/text.h"
 #include "sim/check/store_model.h"
+#include "sim/faults/quorum_guard.h"
 #include "sim/faults/scripted.h"
 #include "sim/scenario/named_keys.h"
 #include "sim/scenario/text.h"
@@ -19,7 +20,7 @@ struct MissingNode {
   void needs(std::string_view /*key*/, const auto& member) { look(member); }
   void may(std::string_view /*key*/, const auto& member) { look(member); }
   void look(const Selector& selector) {
-    if (selector.is_one() && !stage.find(selector)) name = format_selector(selector);
+    if (selector.is_one() && !stage.find(selector, round)) name = format_selector(selector);
   }
   void look(const std::optional<Selector>& selector) {
     if (selector) look(*selector);
@@ -31,6 +32,7 @@ struct MissingNode {
   void look(const auto& /*no selector*/) {}
 
   const Stage& stage;
+  std::uint64_t round;
   std::string name;
 };
 
@@ -59,8 +61,17 @@ Script::Script(const Scenario& scenario, World& world, Crowd& crowd, ScriptedCli
       watcher_(watcher),
       stage_{.world = world, .crowd = crowd, .clients = clients},
       ran_(scenario.steps.size()) {
-  for (ConditionValue& value : condition_values(scenario, &Condition::past_values))
-    pasts_.push_back({std::move(value), {}});
+  for (ConditionValue& value : condition_values(scenario, &Condition::past_values)) {
+    if (std::ranges::count(pasts_, value, &Past::value) == 0)
+      pasts_.push_back({std::move(value), {}});
+  }
+  for (const Step& step : scenario.steps) {
+    if (step.round == 0) continue;
+    if (const OnNodes* on = nodes_of(step.action)) stage_.names[on->as].reserve(step.round);
+    for (Past& past : pasts_) {
+      if (past.value.at == step.name) past.then.reserve(step.round);
+    }
+  }
 }
 
 void Script::start() {
@@ -120,7 +131,8 @@ void Script::mark_done(std::size_t step) {
     return awaited_.push_back(step);
   const auto rest = stage_.unfinished.find(step);
   if (rest != stage_.unfinished.end() && !rest->second()) return awaited_.push_back(step);
-  ran_[step] = world_.now();
+  ran_[step] = changed_at_ = world_.now();
+  if (!skipped_.contains(step)) history_.push_back(step);
   const std::size_t next = step + 1;
   if (next < listed_ && scenario_.steps[next].trigger != Trigger::kAt) arm(next);
 }
@@ -132,6 +144,7 @@ bool Script::waits_for_roles(const Step& step) const {
 
 void Script::run_steps() {
   stage_.has_sought_state = false;
+  if (stage_.next_ending() <= world_.now()) changed_at_ = world_.now();
   stage_.end_due_faults();
   for (const std::size_t step : std::exchange(awaited_, {})) mark_done(step);
   while (!timed_.empty() && timed_.begin()->first <= world_.now()) {
@@ -143,7 +156,7 @@ void Script::run_steps() {
   for (std::size_t i = 0; i < polled_.size();) {
     const std::size_t index = polled_[i];
     const Step& step = scenario_.steps[index];
-    const bool due = step.trigger != Trigger::kWhen || step.when.holds(*this);
+    const bool due = step.trigger != Trigger::kWhen || step.when.holds(in_round(step.round));
     if (!due || !run(step)) {
       ++i;
       continue;
@@ -174,10 +187,10 @@ void Script::run_triggered() {
   for (const Triggered& one : triggered) {
     const Step& step = scenario_.steps[one.step];
     if (step.trigger == Trigger::kOnDisk) {
-      stage_.names["writer"] = one.sender;
+      stage_.names["writer"].set(step.round, one.sender);
     } else {
-      stage_.names["sender"] = one.sender;
-      stage_.names["receiver"] = one.receiver;
+      stage_.names["sender"].set(step.round, one.sender);
+      stage_.names["receiver"].set(step.round, one.receiver);
     }
     // Run it now, while "sender" means the sender of this message. It waits only if it cannot run.
     if (decides_on_messages(step.action)) {
@@ -207,11 +220,30 @@ bool Script::has_disturbing_rule() const {
   });
 }
 
-std::optional<Instant> Script::ran_at(const std::string& step_name) const {
-  for (std::size_t i = 0; i < scenario_.steps.size(); ++i) {
-    if (scenario_.steps[i].name == step_name) return ran_[i];
+Instant Script::last_change() const {
+  Instant last = changed_at_;
+  for (const auto& [fault, ending] : stage_.endings) last = std::max(last, ending.at);
+  return last;
+}
+
+std::optional<Instant> Script::last_required_at() const {
+  std::optional<Instant> last;
+  for (const auto& [due, step] : timed_) {
+    // A required step may follow optional ones.
+    std::size_t next = step;
+    while (is_optional(next) && next + 1 < listed_ &&
+           scenario_.steps[next + 1].trigger != Trigger::kAt)
+      ++next;
+    if (!is_optional(next)) last = due;
   }
-  return std::nullopt;
+  return last;
+}
+
+void Script::drop_optional_times() {
+  const Instant needed = last_required_at().value_or(Instant());
+  std::erase_if(timed_, [&](const auto& timed) {
+    return timed.first > needed && scenario_.steps[timed.second].trigger == Trigger::kAt;
+  });
 }
 
 const Step* Script::first_not_run() const {
@@ -231,8 +263,7 @@ std::string Script::why_not_run(const Step& step) const {
   if (std::find(polled_.begin(), polled_.end(), place) != polled_.end()) return why_waiting(step);
   for (const auto& [due, each] : timed_) {
     if (each != place) continue;
-    return fmt::format("it is due at {}, but the duration is {}", format_duration(due - Instant()),
-                       format_duration(scenario_.duration));
+    return fmt::format("it is due only at {}", format_duration(due - Instant()));
   }
   for (const Rule& rule : rules_) {
     if (rule.step != place) continue;
@@ -249,10 +280,10 @@ std::string Script::why_not_run(const Step& step) const {
 }
 
 std::string Script::why_waiting(const Step& step) const {
-  if (step.trigger == Trigger::kWhen && !step.when.holds(*this))
+  if (step.trigger == Trigger::kWhen && !step.when.holds(in_round(step.round)))
     return fmt::format("it waits for \"{}\", and at the end {}", step.when.text(),
-                       step.when.values(*this));
-  MissingNode missing{stage_, {}};
+                       step.when.values(in_round(step.round)));
+  MissingNode missing{stage_, step.round, {}};
   std::visit([&](auto each) { each.keys(missing); }, step.action);
   if (!missing.name.empty()) return fmt::format("no node is \"{}\"", missing.name);
   if (std::holds_alternative<actions::ByClient>(step.action))
@@ -274,7 +305,7 @@ void Script::aim(Rule& rule) const {
   const auto node_of = [&](const Selector& selector) -> std::optional<NodeId> {
     if (previous != triggered_.end() && selector.name == "sender") return previous->sender;
     if (previous != triggered_.end() && selector.name == "receiver") return previous->receiver;
-    return stage_.find(selector);
+    return stage_.find(selector, scenario_.steps[rule.step].round);
   };
   const auto matched_by = [&](std::span<const Selector> selectors) {
     std::bitset<limits::kNodes> nodes;
@@ -299,6 +330,14 @@ Fate Script::fate_of(std::size_t step, std::uint64_t count) const {
   return decide(action, RandomStream(Random(scenario_.seed), key));
 }
 
+// Other actions ask the guard when they run. These take effect at once, during the event.
+bool Script::must_spare(const Step& step, const node::Frame& frame) const {
+  if (!step.keep_quorum) return false;
+  if (is_mid_turn(step)) return !leaves_quorum(world_, {.nodes = {frame.from}});
+  return decides_on_messages(step.action) &&
+         !leaves_quorum(world_, {.links = {{frame.from, frame.to}}});
+}
+
 Fate Script::on_frame(const node::Frame& frame) {
   Fate fate;
   bool ends_turn = false;
@@ -310,6 +349,7 @@ Fate Script::on_frame(const node::Frame& frame) {
     if (!is_of_type(frame.body, match.type)) continue;
     if (rule.is_early) aim(rule);
     if (!rule.from[frame.from.value()] || !rule.to[frame.to.value()]) continue;
+    if (must_spare(step, frame)) continue;
     if (rule.is_early && !match.same_instant.has_value()) {
       passed_over_.insert(rule.step);
       continue;
@@ -341,6 +381,7 @@ DiskStop Script::on_disk_op(NodeId node, storage::DiskLane lane, const storage::
     if (!rule.from[node.value()]) continue;
     if (!match.op.empty() && match.op != kDiskOps[op.index()]) continue;
     if (match.lane && *match.lane != lane) continue;
+    if (step.keep_quorum && !leaves_quorum(world_, {.nodes = {node}})) continue;
     if (++rule.seen < match.nth) continue;
     rule.spent = true;
     triggered_.push_back({.step = rule.step, .sender = node, .receiver = node});
@@ -392,10 +433,10 @@ std::uint64_t Script::counter(const Counter& counter) const {
   return count;
 }
 
-std::optional<std::uint64_t> Script::past(const ConditionValue& value) const {
-  const auto asked = std::ranges::find(pasts_, value, &Past::value);
-  VESPER_CHECK(asked != pasts_.end());
-  return asked->then;
+std::optional<std::uint64_t> Script::InRound::past(const ConditionValue& value) const {
+  const auto asked = std::ranges::find(script_.pasts_, value, &Past::value);
+  VESPER_CHECK(asked != script_.pasts_.end());
+  return asked->then.in(round_);
 }
 
 // --- Steps ---
@@ -404,11 +445,13 @@ std::optional<std::uint64_t> Script::past(const ConditionValue& value) const {
 void Script::remember(const Step& step) {
   if (step.name.empty()) return;
   for (Past& past : pasts_) {
-    if (past.value.at == step.name) past.then = evaluate_now(past.value, *this);
+    if (past.value.at == step.name)
+      past.then.set(step.round, evaluate_now(past.value, in_round(step.round)));
   }
 }
 
 bool Script::run(const Step& step) {
+  stage_.round = step.round;
   remember(step);
   if (std::holds_alternative<actions::Calm>(step.action)) give_up_optional();
   std::vector<NodeId> nodes;
@@ -417,8 +460,14 @@ bool Script::run(const Step& step) {
     if (!found) return false;
     nodes = std::move(*found);
     // Before the step takes effect: "leader" is the node that leads now.
-    if (!on->as.empty() && !nodes.empty()) stage_.names[on->as] = nodes.front();
+    if (!on->as.empty() && !nodes.empty()) stage_.names[on->as].set(step.round, nodes.front());
     remember(step);
+  }
+  const bool has_struck = is_mid_turn(step) || step.trigger == Trigger::kOnDisk;
+  if (step.keep_quorum && !has_struck && is_fault(step.action) &&
+      !leaves_quorum(world_, harm_of(step.action, stage_, nodes))) {
+    skipped_.insert(place_of(step));
+    return true;
   }
   stage_.is_optional = step.optional;
   stage_.step = place_of(step);

@@ -61,8 +61,14 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   void stop_crashing();
 
   const Operator& admin() const { return stage_.admin; }
-  // When the step ran; nothing if it has not run.
-  std::optional<Instant> ran_at(const std::string& step_name) const;
+  // The steps that have run, in that order. A step that `keep_quorum` has skipped is not listed.
+  const std::vector<std::size_t>& history() const { return history_; }
+  // When the last step ran or the last fault ended by itself, or when a fault will yet do so.
+  Instant last_change() const;
+  // When the last timed step that is not optional is due; nothing if there is none.
+  std::optional<Instant> last_required_at() const;
+  // The scenario's duration is over, so optional steps with a fixed time will not run any more.
+  void drop_optional_times();
   // The first step that is not optional and has not run; nullptr if there is none.
   const Step* first_not_run() const;
   // What such a step waits for, with the present values.
@@ -76,12 +82,38 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   // The steps that would have counted another message with `same_instant`, and do not have the key.
   const std::set<std::size_t>& passed_over() const { return passed_over_; }
 
+  // The values for a condition that belongs to one round (Step::round).
+  class InRound final : public ConditionContext {
+   public:
+    InRound(const Script& script, std::uint64_t round) : script_(script), round_(round) {}
+    std::optional<NodeId> find(const Selector& selector) const override {
+      return script_.stage_.find(selector, round_);
+    }
+    std::optional<std::uint64_t> field(NodeId node, const Field& field) const override {
+      return script_.field(node, field);
+    }
+    std::uint64_t counter(const Counter& counter) const override {
+      return script_.counter(counter);
+    }
+    std::optional<std::uint64_t> past(const ConditionValue& value) const override;
+    std::optional<std::uint64_t> stored(Stored what, const std::string& name) const override {
+      return script_.stored(what, name);
+    }
+
+   private:
+    const Script& script_;
+    std::uint64_t round_;
+  };
+  InRound in_round(std::uint64_t round) const { return {*this, round}; }
+
   std::optional<NodeId> find(const Selector& selector) const override {
-    return stage_.find(selector);
+    return in_round(0).find(selector);
   }
   std::optional<std::uint64_t> field(NodeId node, const Field& field) const override;
   std::uint64_t counter(const Counter& counter) const override;
-  std::optional<std::uint64_t> past(const ConditionValue& value) const override;
+  std::optional<std::uint64_t> past(const ConditionValue& value) const override {
+    return in_round(0).past(value);
+  }
   std::optional<std::uint64_t> stored(Stored what, const std::string& name) const override;
 
   Fate on_frame(const node::Frame& frame) override;
@@ -110,6 +142,8 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   void remember(const Step& step);
   // Returns false if the step cannot run yet.
   bool run(const Step& step);
+  // Whether `keep_quorum` forbids the step to strike this frame's link or sender.
+  bool must_spare(const Step& step, const node::Frame& frame) const;
   void give_up_optional();
   bool is_optional(std::size_t step) const {
     return step >= listed_ || scenario_.steps[step].optional;
@@ -133,6 +167,9 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   StepWatcher* const watcher_;
   Stage stage_;
   std::vector<std::optional<Instant>> ran_;  // by step
+  std::vector<std::size_t> history_;
+  std::set<std::size_t> skipped_;
+  Instant changed_at_;  // by the last step or the last end of a fault
   std::set<std::size_t> deciders_;
   std::set<std::size_t> passed_over_;
   std::set<std::pair<Instant, std::size_t>> timed_;  // armed by time
@@ -151,7 +188,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   // The values at earlier steps that conditions use.
   struct Past {
     ConditionValue value;
-    std::optional<std::uint64_t> then;
+    PerRound<std::uint64_t> then;
   };
   std::vector<Past> pasts_;
 };

@@ -113,6 +113,9 @@ std::string text_of(const std::vector<T>& items) {
 std::string text_of(const std::vector<Selector>& nodes) {
   return nodes.size() == 1 ? text_of(nodes[0]) : list_of(nodes);
 }
+std::string text_of(const std::vector<PartitionShape>& shapes) {
+  return shapes.size() == 1 ? text_of(shapes[0]) : list_of(shapes);
+}
 std::string text_of(const std::vector<std::vector<Selector>>& groups) {
   std::string text = "[";
   for (const auto& group : groups) text += (text.size() > 1 ? ", " : "") + list_of(group);
@@ -227,17 +230,27 @@ std::string text_of_trigger(const Step& step) {
 
 class Writer {
  public:
-  std::string take() { return std::move(out_); }
+  std::vector<TableText> take() { return std::move(tables_); }
 
-  void line(std::string_view key, const std::string& text) {
-    out_ += fmt::format("{} = {}\n", key, text);
+  void line(std::string_view key, std::string text, bool is_implied = false) {
+    TableText& table = tables_.back();
+    // Several actions of one step may share a key.
+    if (!table.find(key)) table.pairs.push_back({std::string(key), std::move(text), is_implied});
   }
-  void table(std::string_view name) { out_ += fmt::format("\n{}\n", name); }
+  void lines(const std::vector<std::string>& pairs) {
+    for (const std::string& pair : pairs) {
+      const std::size_t sign = pair.find(" = ");
+      line(pair.substr(0, sign), pair.substr(sign + 3));
+    }
+  }
+  void table(std::string_view name, Line from = {}) {
+    tables_.push_back({.header = std::string(name), .line = from.value});
+  }
 
   // Writes only the keys whose texts differ from those of `base`.
   template <class Spec>
   void differences(const Spec& spec, const Spec& base) {
-    for (const std::string& pair : pairs_of(spec, base)) out_ += pair + '\n';
+    lines(pairs_of(spec, base));
   }
   template <class Spec>
   void changed_table(std::string_view name, const Spec& spec, const Spec& base) {
@@ -246,19 +259,32 @@ class Writer {
     differences(spec, base);
   }
 
-  void step(const Step& step) {
-    table("[[step]]");
+  void step(const Step& step, bool is_first) {
+    table("[[step]]", step.line);
     if (!step.name.empty()) line("name", sim::quoted(step.name));
-    line(name_in_file(step.trigger), text_of_trigger(step));
-    line("do", sim::quoted(word_of(step.action).name));
-    const auto pairs = std::visit([](const auto& each) { return pairs_of(each); }, step.action);
-    for (const std::string& pair : pairs) out_ += pair + '\n';
+    const std::string trigger = text_of_trigger(step);
+    const bool follows_client_rule = is_first
+                                         ? trigger == R"("leader exists")"
+                                         : step.trigger == Trigger::kAfter && trigger == R"("0s")";
+    line(name_in_file(step.trigger), trigger,
+         std::holds_alternative<actions::ByClient>(step.action) && !step.repeats &&
+             follows_client_rule);
+    if (step.repeats) lines(pairs_of(*step.repeats));
+    std::vector<Action> actions{step.action};
+    actions.insert(actions.end(), step.alternatives.begin(), step.alternatives.end());
+    std::vector<std::string> words;
+    for (const Action& action : actions) words.emplace_back(word_of(action).name);
+    line("do", words.size() == 1 ? text_of(words[0]) : list_of(words));
+    for (const Action& action : actions)
+      lines(std::visit([](const auto& each) { return pairs_of(each); }, action));
     if (step.lasts) line("for", text_of(step.lasts));
     if (step.optional) line("optional", "true");
+    if (step.keep_quorum) line("keep_quorum", "true");
+    if (step.round != 0) line("round", text_of(step.round));
   }
 
   void call_fault(const CallFault& fault) {
-    table("[[fault]]");
+    table("[[fault]]", {fault.line});
     line("on_call", inline_table(pairs_of(fault.aim)));
     line("do", text_of(fault.kind));
     if (fault.error) line("error", text_of(fault.error));
@@ -266,7 +292,7 @@ class Writer {
   }
 
   void expectation(const Expectation& expect) {
-    table("[[expect]]");
+    table("[[expect]]", expect.line);
     if (expect.kind == Expectation::Kind::kWithin) {
       line("within", sim::quoted(format_span(expect.within)));
       line("that", sim::quoted(expect.that.text()));
@@ -298,7 +324,7 @@ class Writer {
   }
 
  private:
-  std::string out_;
+  std::vector<TableText> tables_ = std::vector<TableText>(1);
 };
 
 // Writes a table for all nodes, and a sub-table for each node with values of its own.
@@ -318,7 +344,29 @@ std::string format_answer(const AnswerSpec& answer) {
   return answer == AnswerSpec() ? "success" : text_of(answer);
 }
 
+const TableText::Pair* TableText::find(std::string_view key) const {
+  const auto found = std::ranges::find(pairs, key, &Pair::key);
+  return found == pairs.end() ? nullptr : &*found;
+}
+
+std::string toml_string(std::string_view text) {
+  return sim::quoted(text);
+}
+
+std::string join_tables(const std::vector<TableText>& tables) {
+  std::string text;
+  for (const TableText& table : tables) {
+    if (!table.header.empty()) text += '\n' + table.header + '\n';
+    for (const TableText::Pair& pair : table.pairs) text += pair.key + " = " + pair.value + '\n';
+  }
+  return text;
+}
+
 std::string serialize_scenario(const Scenario& scenario) {
+  return join_tables(tables_of(scenario));
+}
+
+std::vector<TableText> tables_of(const Scenario& scenario) {
   Writer writer;
   writer.line("version", "1");
   writer.line("name", sim::quoted(scenario.name));
@@ -326,11 +374,11 @@ std::string serialize_scenario(const Scenario& scenario) {
   writer.line("seed", text_of(scenario.seed));
   if (scenario.seed_dependent) writer.line("seed_dependent", "true");
   if (!scenario.written_by.empty()) writer.line("written_by", text_of(scenario.written_by));
-  writer.line("duration", text_of(scenario.duration));
+  writer.line("duration", text_of(scenario.duration), scenario.duration == Scenario().duration);
   writer.changed_table("[cluster]", scenario.cluster, ClusterSpec());
   writer.changed_table("[network]", scenario.network, LinkSpec());
   for (const LinkOverride& link : scenario.links) {
-    writer.table("[[link]]");
+    writer.table("[[link]]", link.line);
     writer.line("from", fmt::format("\"n{}\"", link.from));
     writer.line("to", fmt::format("\"n{}\"", link.to));
     writer.differences(link.link, scenario.network);
@@ -348,7 +396,11 @@ std::string serialize_scenario(const Scenario& scenario) {
     writer.differences(*scenario.service, ServiceSpec());
   }
   for (const PresetSpec& preset : scenario.presets) writer.preset(preset);
-  for (const Step& step : scenario.steps) writer.step(step);
+  for (const Step& step : scenario.steps) writer.step(step, &step == &scenario.steps.front());
+  if (scenario.nemesis) {
+    writer.table("[nemesis]", scenario.nemesis->line);
+    writer.differences(*scenario.nemesis, NemesisSpec());
+  }
   for (const CallFault& fault : scenario.call_faults) writer.call_fault(fault);
   for (const Expectation& expect : scenario.expectations) writer.expectation(expect);
   writer.at_end(scenario.at_end);

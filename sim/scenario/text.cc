@@ -307,11 +307,12 @@ Result<Selector> parse_selector(std::string_view text) {
     if (!state) return expected("in[STATE] with " + one_of(kTransientNames), text);
     return Selector{.kind = Selector::Kind::kIn, .number = static_cast<std::uint32_t>(*state)};
   }
-  if (is_free_name(text)) {
+  if (is_free_name(text) || text == "follower[random]") {
     return Selector{.kind = Selector::Kind::kName, .number = 0, .name = std::string(text)};
   }
   return expected(
-      "a node: n0, leader, follower[0], followers, all, up, down, rest or a name given by `as`",
+      "a node: n0, leader, follower[0], followers, all, up, down, rest, random, minority, majority "
+      "or a name given by `as`",
       text);
 }
 

@@ -60,6 +60,11 @@ inline constexpr std::string_view kNames<DamagePart>[] = {
     "record", "first-record", "last-record",       "segment",    "snapshot", "sector",
     "name",   "old-name",     "misdirected-write", "lost-write", "framing",  "small-file"};
 template <>
+inline constexpr std::string_view kNames<PartitionShape>[] = {"isolated", "minority", "bridge",
+                                                              "ring", "one-way"};
+template <>
+inline constexpr std::string_view kNames<LostMessages>[] = {"incoming", "outgoing"};
+template <>
 inline constexpr auto kNames<DiskOperation> = kDiskOperationNames;
 template <>
 inline constexpr std::string_view kNames<storage::DiskLane>[] = {"log", "background"};

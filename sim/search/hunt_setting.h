@@ -1,7 +1,7 @@
 // What the random search draws before any fault: the machines, and the workload.
 #pragma once
 
-#include "sim/search/hunt_chain.h"
+#include "sim/scenario/random/hunt_chain.h"
 
 namespace vesper::sim::hunt {
 

@@ -61,10 +61,12 @@ Status Controller::add_step(const std::string& keys) {
   Result<Scenario> parsed = parse("step", keys);
   if (!parsed.ok()) return parsed.error();
   Step& step = parsed.value().steps.back();
-  if (is_any_of<actions::ByClient>(step.action) || !step.when.stored_values().empty() ||
-      !step.when.past_values().empty() || replays_frames(parsed.value()) != replays_frames(named_))
+  if (is_any_of<actions::ByClient>(step.action) || step.round != 0 ||
+      !step.when.stored_values().empty() || !step.when.past_values().empty() ||
+      replays_frames(parsed.value()) != replays_frames(named_))
     return invalid(
-        "named clients, replays, and conditions on keys or on the past, need a scenario file");
+        "named clients, replays, repeated steps, and conditions on keys or on the past, need a "
+        "scenario file");
   const OnNodes* const on = nodes_of(step.action);
   if (!step.name.empty() || (on != nullptr && !on->as.empty())) named_.steps.push_back(step);
   step.line = {static_cast<std::uint32_t>(kFirstControlLine + asked_steps_)};

@@ -1,6 +1,6 @@
 #include "sim/serve/recipes.h"
 
-#include "sim/search/hunt_chain.h"
+#include "sim/scenario/random/hunt_chain.h"
 
 namespace vesper::sim {
 

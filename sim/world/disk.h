@@ -8,6 +8,7 @@
 // write that went to a wrong place or was lost.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <deque>
@@ -118,6 +119,9 @@ class SimDisk final : public storage::Disk {
     bool lasts = false;
   };
   void refuse(Refusal refusal);
+  bool has_refusal() const {
+    return std::ranges::any_of(refusals_, [](Refusals each) { return each.next || each.all; });
+  }
   // Ends stalls and errors. Returns false if there were none.
   bool mend();
   // The next record that the log writes goes to a wrong place in the log's segments, durably. The

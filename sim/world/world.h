@@ -231,6 +231,8 @@ class World : private WorldImpl {
   // Whether the node stopped itself, for example after a failed sync or because it refused its data
   // directory. Its process still exists.
   bool has_stopped(NodeId node) const { return member(node).has_stopped; }
+  // Whether a graceful stop has begun, and the process has not ended yet.
+  bool is_terminating(NodeId node) const { return member(node).terminated_life == life_of(node); }
   // Whether the node's disk was emptied.
   bool is_wiped(NodeId node) const { return member(node).is_wiped; }
   // Whether the node was ever started. A spare starts after the cluster has given it its id.

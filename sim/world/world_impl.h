@@ -210,6 +210,7 @@ class Member final : public node::Network,
   std::size_t inbox_traffic = 0;  // frames and requests in it
   Frontend* frontend = nullptr;
   std::map<RequestId, OperationId> frontend_puts;  // that wait for the node
+  std::optional<std::uint32_t> terminated_life;    // the life in which the last graceful stop began
   std::optional<Duration> down_for;  // after a graceful stop; none: until it is restarted
 
  private:

@@ -84,6 +84,7 @@ bool World::terminate(NodeId id, std::optional<Duration> down_for) {
   if (!asked.node || asked.starter || asked.has_stopped || !asked.frontend) return false;
   tell(ProcessFault{ProcessFault::Kind::kTerminated, id});
   asked.down_for = down_for;
+  asked.terminated_life = asked.life;
   asked.frontend->on_terminate();
   return true;
 }

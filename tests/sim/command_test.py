@@ -25,7 +25,7 @@ FILES = {
     "older.toml": HEAD + 'written_by = "0.1.0"\n',
     "keepers.toml": HEAD + "[[clients]]\nkeepers = true\n",
     "calls.toml": HEAD.replace("1s", "3s") + "[[clients]]\ncalls = true\ncount = 4\n",
-    "late.toml": HEAD + 'seed_dependent = true\n[[step]]\nat = "30s"\ndo = "heal"\n',
+    "late.toml": HEAD + 'seed_dependent = true\n[[step]]\nwhen = "leader.term > 99"\ndo = "heal"\n',
     "long.toml": HEAD + "#" + "x" * 1024 * 1024,
     "dots.toml": HEAD + ".".join(["a"] * 200_000) + " = 1\n",
     "overflow.toml": HEAD + '[[clients]]\nkeys = 0\n',
@@ -65,7 +65,7 @@ CASES = [
     (["run", "good.toml", "--trace", "-"], 0, " is candidate in term 1"),
     (["run", "older.toml"], 0, 'older.toml: warning: written by version "0.1.0", and this is "'),
     (["run", "keepers.toml"], 0, 'keepers.toml:5:11: warning: "keepers" has no effect'),
-    (["run", "late.toml"], 1, "step: the step heal never ran (line 5)\nfound: it is due at 30s, but the duration is 1s\n"),
+    (["run", "late.toml"], 1, "step: the step heal never ran (line 5)\nfound: it waits for \"leader.term > 99\""),
     (["run", "late.toml", "--seed", "2"], 1, "says that it depends on its own seed, 1"),
     (["words", "get"], 0, "keys of expect: error, may_fail, value"),
     (["--version"], 0, "vesper-sim 0."),
@@ -210,8 +210,8 @@ class Commands(unittest.TestCase):
                                 text=True, timeout=60, check=False)
         self.assertEqual(shrink.returncode, 1, shrink.stderr)
         self.assertIn("before: steps=3 nodes=5 clients=3 duration=20.000s deliveries=", shrink.stdout)
-        self.assertIn("after:  steps=1 nodes=1 clients=0 duration=10.00", shrink.stdout)
-        again = subprocess.run([program, "run", "a_1_small.toml"], cwd=self.folder, capture_output=True, text=True,
+        self.assertIn("after:  steps=1 nodes=5 clients=3 duration=20.00", shrink.stdout)
+        again = subprocess.run([program, "run", "broken_1_small.toml"], cwd=self.folder, capture_output=True, text=True,
                                timeout=60, check=False)
         self.assertEqual(again.returncode, 1, again.stdout)
         rule = "expectation: within 1s: leader.term >= 100, after late"

@@ -92,6 +92,9 @@ struct KeyList {
   Value value(Name, const std::vector<std::vector<Selector>>&) const {
     return {R"(such as `[["n0", "n1"], ["rest"]]`)"};
   }
+  Value value(Name, const std::vector<PartitionShape>&) const {
+    return {words(kNames<PartitionShape>) + ", or a list"};
+  }
   Value value(Name, const std::vector<FrameSpan>&) const {
     return {R"(such as `["3", "5..8", "12.."]`)"};
   }
@@ -116,8 +119,9 @@ struct KeyList {
   }
   template <class T>
   Value value(Name key, const Range<T>& usual) const {
-    const Value one = value(key, usual.value());
-    return {"~" + one.type, one.usual};
+    const Value low = value(key, usual.low);
+    if (usual.is_drawn()) return {"~" + low.type, low.usual};
+    return {"~" + low.type, fmt::format("[{}, {}]", low.usual, value(key, usual.high).usual)};
   }
 };
 

@@ -12,6 +12,7 @@
 
 #include "sim/scenario/fields.h"
 #include "sim/scenario/parser.h"
+#include "sim/scenario/random/nemesis.h"
 #include "tests/sim/key_list.h"
 
 namespace vesper::sim::scenario_keys_test {
@@ -110,12 +111,14 @@ void add_world(Page& page) {
   top.needs({"name", "a title"}, usual.name);
   top.may({"description", "what happens, and what is expected"}, usual.description);
   top.may({"seed", "decides everything random"}, usual.seed);
-  top.may({"duration", "simulated time before the final checks"}, usual.duration);
+  top.may({"duration",
+           "simulated time before the final checks, [at least](README.md#how-long-a-run-lasts)"},
+          usual.duration);
   top.may({"seed_dependent", "the scenario needs this seed"}, usual.seed_dependent);
   top.may({"written_by", "the simulator version that wrote the file"}, usual.written_by);
   page.table("## Top level", top, offered("zz = 1"),
              {"cluster", "network", "link", "disk", "clock", "cpu", "clients", "service", "preset",
-              "step", "fault", "expect", "final"});
+              "step", "nemesis", "fault", "expect", "final"});
 
   const auto add = [&](const std::string& table, const char* note, const auto& spec) {
     page.table("## `" + table + "`" + note, fields_of(table, spec), offered(table + "\nzz = 1"));
@@ -123,8 +126,8 @@ void add_world(Page& page) {
   add("[cluster]", "", usual.cluster);
   add("[network]", "", usual.network);
   KeyList link{"[[link]]"};
-  link.add({"from", "the sender, or a list"}, {"n0, n1, ..."}, true);
-  link.add({"to", "the receiver, or a list"}, {"n0, n1, ..."}, true);
+  link.add({"from", "the sender, or a list"}, {"n0, n1, ..., `all`, `rest`"}, true);
+  link.add({"to", "the receiver, or a list"}, {"n0, n1, ..., `all`, `rest`"}, true);
   link.may({"lose", "numbers of lost messages, from 1"}, LinkOverride().lose);
   page.table("## `[[link]]`\n\nThis table overrides any key of `[network]` for one direction.",
              link, offered("link = [{from = 'n0', to = 'n1', zz = 1}]"), offered("network.zz = 1"));
@@ -151,7 +154,7 @@ void add_expectations(Page& page) {
   expect.may({"eventually", "true at some moment"}, usual.that);
   expect.may({"within", "the deadline for `that`"}, usual.within);
   expect.may({"that", "true at some moment before it"}, usual.that);
-  expect.may({"after", "applies from the step with this name"}, usual.after);
+  expect.may({"after", "applies from the step with this name, in each of its rounds"}, usual.after);
   expect.may({"until", "applies until the step with this name"}, usual.until);
   Names accepted = offered("expect = [{within = '1s', that = 'leader exists', zz = 1}]");
   for (const std::string_view kind : kNames<Expectation::Kind>) accepted.emplace(kind);
@@ -199,10 +202,15 @@ void add_step(Page& page) {
   step.may({"when", "runs as soon as this is true"}, usual.when);
   step.add({"on_message", "runs when this message is sent"}, {"table"});
   step.add({"on_disk", "runs at this disk operation"}, {"table"});
-  step.add({"do", "the action"}, {"text"}, true);
+  step.add({"do", "the action; the seed chooses from a list"}, {"text, or a list"}, true);
   step.may({"name", "lets others refer to the step"}, usual.name);
   step.may({"for", "ends the fault after this time"}, usual.lasts);
   step.may({"optional", "the step need not happen, or change anything"}, usual.optional);
+  step.may({"keep_quorum", "skips a fault that would leave no healthy quorum"}, usual.keep_quorum);
+  Repetition().keys(step);
+  step.may(
+      {"round", "marks a round of [a repeated step](README.md#repeated-steps) that is written out"},
+      usual.round);
   Names accepted = offered("step = [{at = '1s', do = 'pause', node = 'n0', zz = 1}]");
   for (const std::string_view trigger : kNames<Trigger>) accepted.emplace(trigger);
   page.table("## `[[step]]`\n\nThe first five keys are [triggers](README.md#steps).", step,
@@ -226,6 +234,18 @@ void add_step(Page& page) {
   disk.may({"nth", "which match triggers the step"}, usual.disk.nth);
   disk.may({"after", "crashes after the operation, not before"}, usual.disk.after);
   page.table("### `on_disk`", disk, offered("[[step]]\non_disk.zz = 1"));
+}
+
+void add_nemesis(Page& page) {
+  page.table("## `[nemesis]`\n\nThis table turns on [the faults of a hunt](README.md#the-nemesis).",
+             keys_of("[nemesis]", NemesisSpec()), offered("nemesis.zz = 1"));
+  const std::vector<std::string> usual = usual_nemesis_kinds();
+  std::vector<std::string> rare = nemesis_kinds();
+  std::erase_if(rare,
+                [&](const std::string& kind) { return std::ranges::count(usual, kind) != 0; });
+  page.heading("These are the kinds:");
+  page.item("by default", fmt::format("`{}`", fmt::join(usual, "`, `")));
+  page.item("only if `kinds` names them", fmt::format("`{}`", fmt::join(rare, "`, `")));
 }
 
 std::vector<Key> keys_of(const Action& action) {
@@ -359,6 +379,7 @@ TEST_CASE("scenarios/KEYS.md describes every key that the parser accepts") {
   add_expectations(page);
   add_fault(page);
   add_step(page);
+  add_nemesis(page);
   add_all_actions(page);
   add_inline_tables(page);
   add_quantities(page);

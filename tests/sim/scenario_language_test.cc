@@ -88,7 +88,8 @@ constexpr BadCase kBadCases[] = {
      "f:3:1: [[step]]: expected exactly one of the keys at, after, when, on_message"},
     {"[[step]]\nat = \"1s\"\n", "f:3:1: [[step]]: expected the key \"do\""},
     {"[[step]]\nat = \"1s\"\ndo = \"heel\"\n",
-     "f:5:6: [[step]]: do: expected one of partition, cut,"},
+     "f:5:6: [[step]]: do: \"heel\" is not an action (vesper-sim words lists all actions); did you "
+     "mean 'heal'?"},
     {"[[step]]\nat = \"1s\"\ndo = \"crash\"\n", "f:3:1: [[step]]: crash needs the key \"node\""},
     {"[[step]]\nat = \"1s\"\ndo = \"heal\"\nnode = \"n1\"\n",
      "f:6:1: [[step]]: unknown key \"node\" of the action heal"},
@@ -96,7 +97,7 @@ constexpr BadCase kBadCases[] = {
      "f:6:8: [[step]]: node: expected a node below n5"},
     {"[[step]]\nat = \"1s\"\ndo = \"crash\"\nnode = \"lead er\"\n",
      "f:6:8: [[step]]: node: expected a node: n0, leader, follower[0], followers, all, up, down, "
-     "rest or a name given by `as`, not \"lead er\""},
+     "rest, random, minority, majority or a name given by `as`, not \"lead er\""},
     {"[[step]]\nat = \"1s\"\ndo = \"crash\"\nnode = \"old\"\n",
      "f:6:8: [[step]]: node: \"old\" is not a node, and no earlier step gives this name"},
     {"[[step]]\nat = \"1s\"\ndo = \"partition\"\ngroups = [[\"leader\"]]\n",
@@ -409,7 +410,7 @@ TEST_CASE("the error about an unknown key names its line and the valid keys") {
   REQUIRE(!parsed.ok());
   CHECK(parsed.error().message ==
         "f:7:1: [[step]]: unknown key \"time\" of the action pause: expected one of name, at, do, "
-        "node, as, for, optional");
+        "node, as, for, optional, keep_quorum, every, times, until, round");
 }
 
 TEST_CASE("a scenario is the same after it is written and read back") {

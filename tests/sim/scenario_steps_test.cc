@@ -141,7 +141,7 @@ TEST_CASE("a wrong step of a client is refused, with the reason") {
       {"{at='1s', do='get', node='n0', key='x'}", R"(each get of it needs the key "client")"},
       {"{at='1s', do='crsh'}", "; did you mean 'crash'?"},
       {"{client='a', do='wacth'}", "; did you mean 'watch'?"},
-      {"{client='a', do='heal'}", "expected one of put, get, delete"},
+      {"{client='a', do='heal'}", "heal does not take the key \"client\""},
       {"{client='a b', do='get', key='x'}", "client: expected a name"},
       {"{client='a', do='delete-user', user=''}", "user: expected a name"},
       {"{client='A', do='get', key='x'}", R"(an earlier step spells it "a")"},
@@ -211,11 +211,11 @@ TEST_CASE("a step can wait for the frames of forwarded calls") {
 
 TEST_CASE("a step that never ran says what it was waiting for") {
   const Case cases[] = {
-      {"{at='30s', do='heal'}", "it is due at 30s, but the duration is 8s"},
       {"{when='n0.keys > 5', do='heal'}", R"("n0.keys > 5", and at the end n0.keys is 1)"},
       {"{at='2s', do='crash', node='follower[2]'}", R"(no node is "follower[2]")"},
       {"{on_message={type='TimeoutNow'}, do='drop'}", "message number 1, and there were 0"},
-      {"{at='9s', do='heal', optional=true}, {after='0s', do='heal'}", "optional step in line 5"},
+      {"{when='n0.keys > 5', do='heal', optional=true}, {after='0s', do='heal'}",
+       "optional step in line 5"},
       {"{client='a', do='pause'}, {client='a', do='get', key='x'}", "a is paused"},
   };
   for (const Case& each : cases) {

@@ -24,7 +24,7 @@ FaultReport faults_of(const sim::Scenario& scenario, const LiveResult& live,
     const std::string word(sim::word_of(step.action).name);
     if (!live.steps_run.contains(i) && !step.optional)
       list("never fired", "the step " + word, step.line.value);
-    if (!live.steps_run.contains(i) || !is_fault(step)) continue;
+    if (!live.steps_run.contains(i) || !sim::is_fault(step.action)) continue;
     if (i < scenario.steps.size()) report.steps_run.push_back(i);
     const auto is_idle = [&](const sim::Remark& each) {
       return each.line == step.line.value && each.kind == std::string(sim::Remark::kNoEffect);

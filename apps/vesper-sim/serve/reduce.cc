@@ -17,11 +17,6 @@ constexpr std::size_t kSinglesFirst = 6;  // then halves are the better guess
 // Later, one rerun that fails is enough.
 constexpr double kSecondsToConfirm = 20;
 
-bool makes_calls(const sim::Step& step) {
-  using namespace sim::actions;
-  return node::is_any_of<Put, Get, Clients, ByClient>(step.action);
-}
-
 // What can be removed: the fault of a call, or else steps.
 struct Suspect {
   std::optional<std::size_t> call;
@@ -33,9 +28,9 @@ std::vector<Suspect> suspects_of(const sim::Scenario& scenario) {
   std::vector<Suspect> all;
   for (const sim::StepSpan chain : sim::chains_of(scenario.steps)) {
     const auto steps = std::span(scenario.steps).subspan(chain.begin, chain.end - chain.begin);
-    const bool goes_whole = std::none_of(steps.begin(), steps.end(), makes_calls);
+    const bool goes_whole = std::ranges::none_of(steps, sim::makes_calls, &sim::Step::action);
     for (std::size_t i = chain.begin; i < chain.end; ++i) {
-      if (!is_fault(scenario.steps[i])) continue;
+      if (!sim::is_fault(scenario.steps[i].action)) continue;
       all.push_back({.steps = goes_whole ? chain : sim::StepSpan{i, i + 1}});
       if (goes_whole) break;
     }
@@ -165,14 +160,8 @@ class Reducer {
 
 }  // namespace
 
-bool is_fault(const sim::Step& step) {
-  using namespace sim::actions;
-  return !makes_calls(step) && !node::is_any_of<Note, Calm, Heal, Mend, Restart, Resume, Release,
-                                                Unclog, DiskRoom, DiskMend>(step.action);
-}
-
 bool has_faults(const sim::Scenario& scenario) {
-  return !suspects_of(scenario).empty();
+  return scenario.nemesis || !suspects_of(scenario).empty();
 }
 
 sim::Scenario without_faults(const sim::Scenario& scenario) {

@@ -6,8 +6,6 @@
 
 namespace vesper::app {
 
-// Other steps make calls, or end a fault.
-bool is_fault(const sim::Step& step);
 bool has_faults(const sim::Scenario& scenario);
 // Steps that other lines refer to remain. Requires: the scenario is drawn.
 sim::Scenario without_faults(const sim::Scenario& scenario);

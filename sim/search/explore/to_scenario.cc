@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "sim/search/hunt_chain.h"
+#include "sim/scenario/random/hunt_chain.h"
 
 namespace vesper::sim::explore {
 

@@ -5,15 +5,19 @@
 
 #include <span>
 
-#include "sim/search/hunt_chain.h"
+#include "sim/scenario/random/hunt_chain.h"
 
 namespace vesper::sim::hunt {
 
 struct FaultKind {
+  std::string_view word;  // its main action, by which [nemesis] chooses it
   void (*add)(StepChain& chain, const Selector& who);
   std::uint64_t weight = 1;
   bool may_last = false;  // for good
 };
+
+// The faults of all three files.
+std::vector<FaultKind> all_faults();
 
 // hunt_faults.cc: faults that strike one machine.
 std::span<const FaultKind> process_faults();

@@ -6,6 +6,8 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -136,9 +138,23 @@ class StepChain : public Dice {
   // The fault of the last step ends by itself, while the chain goes on.
   void lasts(Duration time) {
     if (are_for_good) return;
+    if (length) time = between(length->low, length->high);
     scenario.steps.back().lasts = time;
     end_ = std::max(end_, time_ + time);
   }
+
+  // Calls `add`, and takes its steps back if one is not permitted. Returns whether they stay.
+  bool attempt(const std::function<void()>& add) {
+    const std::size_t before = scenario.steps.size();
+    const std::pair times(time_, end_);
+    add();
+    if (!permits || std::ranges::all_of(std::span(scenario.steps).subspan(before), permits))
+      return true;
+    scenario.steps.resize(before);
+    std::tie(time_, end_) = times;
+    return false;
+  }
+  bool has_service_workload() const { return scenario.service && scenario.service->has_clients(); }
 
   // A name that no other chain uses.
   std::string fresh_name() const { return fmt::format("x{}", scenario.steps.size()); }
@@ -174,7 +190,9 @@ class StepChain : public Dice {
   Scenario& scenario;
   const std::uint64_t nodes = scenario.cluster.nodes.value();
   const Duration election = scenario.cluster.election_timeout_max.value();
-  bool are_for_good = false;  // the faults that follow
+  bool are_for_good = false;                 // the faults that follow
+  std::function<bool(const Step&)> permits;  // empty: every step
+  std::optional<Range<Duration>> length;     // of each fault that ends by itself; none: its own
 
  private:
   template <class Does>

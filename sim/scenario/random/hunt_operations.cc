@@ -1,5 +1,5 @@
 // What operators do in the random search: transfers, restarts, membership changes and recoveries.
-#include "sim/search/hunt_faults.h"
+#include "sim/scenario/random/hunt_faults.h"
 
 namespace vesper::sim::hunt {
 
@@ -98,8 +98,10 @@ void force_and_regrow(StepChain& chain) {
 }
 
 constexpr FaultKind kOperations[] = {
-    {hand_over, 2},    {hand_over_in_vain, 3}, {save_snapshot, 2}, {hand_over_often, 2},
-    {restart_in_turn}, {raise_version, 3},     {copy_or_move, 2},  {change_members, 8},
+    {"transfer", hand_over, 2},           {"transfer", hand_over_in_vain, 3},
+    {"snapshot", save_snapshot, 2},       {"transfer", hand_over_often, 2},
+    {"rolling-restart", restart_in_turn}, {"raise-version", raise_version, 3},
+    {"clone", copy_or_move, 2},           {"members", change_members, 8},
 };
 
 }  // namespace

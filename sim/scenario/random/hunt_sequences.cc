@@ -1,5 +1,5 @@
 // Faults of messages and of several nodes, in orders that are critical for consensus.
-#include "sim/search/hunt_faults.h"
+#include "sim/scenario/random/hunt_faults.h"
 
 namespace vesper::sim::hunt {
 
@@ -218,22 +218,22 @@ void hand_over_late(StepChain& chain, const Selector& /*who*/) {
 }
 
 constexpr FaultKind kSequences[] = {
-    {strike_several, 6},
-    {partition, 3},
-    {degrade_network, 3},
-    {decide_on_messages<actions::Drop>, 3},
-    {decide_on_messages<actions::Duplicate>},
-    {delay_messages, 2},
-    {hold_messages, 3},
-    {replay_messages, 2},
-    {send_strays},
-    {crash_after_vote},
-    {churn},
-    {read_at_old_leader, 3},
-    {answer_earlier_term, 3},
-    {acknowledge_truncated_entries, 3},
-    {read_beside_successor, 3},
-    {hand_over_late, 2},
+    {"crash", strike_several, 6},
+    {"partition", partition, 3},
+    {"network", degrade_network, 3},
+    {"drop", decide_on_messages<actions::Drop>, 3},
+    {"duplicate", decide_on_messages<actions::Duplicate>},
+    {"delay", delay_messages, 2},
+    {"hold", hold_messages, 3},
+    {"replay", replay_messages, 2},
+    {"stray", send_strays},
+    {"crash", crash_after_vote},
+    {"drop", churn},
+    {"cut", read_at_old_leader, 3},
+    {"hold", answer_earlier_term, 3},
+    {"hold", acknowledge_truncated_entries, 3},
+    {"partition", read_beside_successor, 3},
+    {"hold", hand_over_late, 2},
 };
 
 }  // namespace

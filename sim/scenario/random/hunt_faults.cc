@@ -1,4 +1,4 @@
-#include "sim/search/hunt_faults.h"
+#include "sim/scenario/random/hunt_faults.h"
 
 namespace vesper::sim::hunt {
 
@@ -77,7 +77,7 @@ void alter_memory(StepChain& chain, const Selector& who) {
   const bool has_quota = cluster.store.bytes_max != StoreSpec().bytes_max ||
                          cluster.store.quota.value() != 0 || scenario.disk.size.value() != Size();
   if (cluster.check_interval.value() == Duration() || chain.nodes < 3 ||
-      cluster.spares.value() > 0 || has_quota || scenario.service->has_clients() ||
+      cluster.spares.value() > 0 || has_quota || chain.has_service_workload() ||
       has_step<actions::ByClient>(scenario) || has_disaster(scenario) ||
       has_step<actions::Alter>(scenario))
     return;
@@ -208,29 +208,30 @@ void tear_value(StepChain& chain, const Selector& who) {
 }
 
 constexpr FaultKind kProcessFaults[] = {
-    {crash, 5, true},      {pause_process, 2, true}, {slow_down, 1, true}, {crash_repeatedly, 2},
-    {crash_at_message, 3}, {stop_gracefully, 2},     {disturb_clock, 2},   {alter_memory, 2},
+    {"crash", crash, 5, true},      {"pause", pause_process, 2, true}, {"slow", slow_down, 1, true},
+    {"crash", crash_repeatedly, 2}, {"crash", crash_at_message, 3},    {"stop", stop_gracefully, 2},
+    {"clock", disturb_clock, 2},    {"alter", alter_memory, 2},
 };
 
 constexpr FaultKind kLinkFaults[] = {
-    {isolate, 3, true},
-    {break_links<actions::Cut>, 3, true},
-    {break_links<actions::Clog>, 2, true},
-    {lose_entries, 2, true},
-    {narrow_links, 3, true},
-    {degrade_links, 2, true},
+    {"cut", isolate, 3, true},
+    {"cut", break_links<actions::Cut>, 3, true},
+    {"clog", break_links<actions::Clog>, 2, true},
+    {"link", lose_entries, 2, true},
+    {"link", narrow_links, 3, true},
+    {"link", degrade_links, 2, true},
 };
 
 constexpr FaultKind kDiskFaults[] = {
-    {slow_disk, 2, true},
-    {stall_disk, 4, true},
-    {fill_disk, 7, true},
-    {crash_at_disk, 6},
-    {fail_disk, 3},
-    {damage, 2},
-    {rot, 3},
-    {return_cut_segment},
-    {tear_value},
+    {"disk", slow_disk, 2, true},
+    {"disk-stall", stall_disk, 4, true},
+    {"disk-full", fill_disk, 7, true},
+    {"crash", crash_at_disk, 6},
+    {"disk-error", fail_disk, 3},
+    {"damage", damage, 2},
+    {"damage", rot, 3},
+    {"damage", return_cut_segment},
+    {"crash", tear_value},
 };
 
 }  // namespace
@@ -255,7 +256,7 @@ void isolate(StepChain& chain, const Selector& who) {
 void narrow_links(StepChain& chain, const Selector& who) {
   constexpr std::uint64_t kControlBytes = 200;
   const std::uint64_t share = chain.between(1, 10);
-  std::uint64_t bytes = kControlBytes * (chain.scenario.service->has_clients() ? 100 : 40);
+  std::uint64_t bytes = kControlBytes * (chain.has_service_workload() ? 100 : 40);
   for (const ClientsSpec& each : chain.scenario.clients)
     bytes += each.rate.value().per_kilosecond *
              (kControlBytes + each.value_bytes.value() * share / 100) / 1000;
@@ -298,6 +299,14 @@ std::span<const FaultKind> link_faults() {
 
 std::span<const FaultKind> disk_faults() {
   return kDiskFaults;
+}
+
+std::vector<FaultKind> all_faults() {
+  std::vector<FaultKind> kinds;
+  for (const auto all :
+       {process_faults(), link_faults(), disk_faults(), fault_sequences(), operations()})
+    kinds.insert(kinds.end(), all.begin(), all.end());
+  return kinds;
 }
 
 FaultKind draw_lasting_fault(Dice& draws) {

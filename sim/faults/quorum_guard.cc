@@ -1,0 +1,50 @@
+#include "sim/faults/quorum_guard.h"
+
+#include <algorithm>
+
+#include "sim/check/liveness/quorums.h"
+
+namespace vesper::sim {
+
+Harm harm_of(const Action& action, const Stage& stage, const std::vector<NodeId>& nodes) {
+  if (!is_fault(action)) return {};
+  if (std::holds_alternative<actions::Network>(action)) return {.nodes = stage.all()};
+  // The operator takes one node down at a time, but not now, so nothing can vouch for the others.
+  if (std::holds_alternative<actions::RollingRestart>(action)) return {.nodes = stage.all()};
+  // These add messages or members, and take nothing away.
+  if (node::is_any_of<actions::Replay, actions::Stray, actions::Members>(action)) return {};
+  const auto of_links = [](const std::optional<std::vector<LinkEnds>>& links) {
+    return Harm{.links = links.value_or(std::vector<LinkEnds>())};
+  };
+  return std::visit(
+      [&]<class Each>(const Each& each) -> Harm {
+        if constexpr (std::is_same_v<Each, actions::Partition>) {
+          return of_links(each.lost_links(stage));
+        } else if constexpr (std::derived_from<Each, OnLinks>) {
+          return of_links(links_of(each, stage));
+        } else {
+          return {.nodes = nodes};
+        }
+      },
+      action);
+}
+
+bool leaves_quorum(const World& world, const Harm& harm) {
+  if (world.had_disaster()) return false;  // no single quorum exists then
+  const Works is_healthy = at_least(world, Reach::kFair);
+  const auto is_touched = [&](NodeId from, NodeId to) {
+    return std::ranges::count(harm.links, LinkEnds(from, to)) != 0;
+  };
+  Group cluster = whole_cluster(world);
+  if (cluster.voters.empty()) {  // before the bootstrap
+    cluster.voters = {cluster.nodes};
+    cluster.voters.front().resize(world.config().nodes);
+  }
+  return has_quorum(cluster, [&](NodeId a, NodeId b) {
+    if (a != b) return !is_touched(a, b) && !is_touched(b, a) && must_cooperate(world, a, b);
+    return !raft::has(harm.nodes, a) && is_healthy(a, a) && !world.is_terminating(a) &&
+           !world.is_struck(a) && !world.disk(a).has_refusal();
+  });
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,22 @@
+// Decides whether a fault would leave a healthy quorum, for steps with `keep_quorum = true`. The
+// guard is cautious: every node or link that a fault touches counts as lost, however mild the fault
+// is, and so does a node with a fault that has not taken effect yet.
+#pragma once
+
+#include <vector>
+
+#include "sim/faults/list.h"
+
+namespace vesper::sim {
+
+struct Harm {
+  std::vector<NodeId> nodes;
+  std::vector<LinkEnds> links;
+};
+
+// What the action would touch now. `nodes` are those of nodes_of (list.h).
+Harm harm_of(const Action& action, const Stage& stage, const std::vector<NodeId>& nodes);
+// Whether a majority of healthy voters would still reach each other in both directions.
+bool leaves_quorum(const World& world, const Harm& harm);
+
+}  // namespace vesper::sim

@@ -1,0 +1,106 @@
+#include "sim/scenario/random/nemesis.h"
+
+#include <algorithm>
+
+#include "sim/scenario/random/hunt_episodes.h"
+#include "sim/scenario/random/repetition.h"
+
+namespace vesper::sim {
+
+namespace {
+
+constexpr const char* kRareNemesisKinds[] = {"damage", "members", "stray"};
+
+bool has_word(const std::vector<std::string>& words, std::string_view word) {
+  return std::find(words.begin(), words.end(), word) != words.end();
+}
+
+// A hunt's own partitions have random groups. This one has one of the named shapes.
+void partition_in_shape(StepChain& chain, const Selector& who) {
+  using enum PartitionShape;
+  auto& partition = chain.on<actions::Partition>(who);
+  partition.shapes = {kIsolated, kMinority, kBridge, kRing, kOneWay};
+  choose_shape(chain, chain.nodes, partition);
+  chain.lasts(chain.some_time() * 2);
+}
+
+std::vector<hunt::FaultKind> faults_of_kind(std::string_view word) {
+  std::vector<hunt::FaultKind> faults = hunt::all_faults();
+  faults.push_back({"partition", partition_in_shape, 8});
+  std::erase_if(faults, [&](const hunt::FaultKind& each) { return each.word != word; });
+  return faults;
+}
+
+// Some sequences put and get the key k0. They may do so only if [[clients]] use that key anyway.
+bool shares_key_with_clients(const Scenario& scenario, const Action& action) {
+  const auto* put = std::get_if<actions::Put>(&action);
+  const auto* get = std::get_if<actions::Get>(&action);
+  const auto is_plain = [](const ClientsSpec& group) { return !group.uses_store(); };
+  return ((put != nullptr && put->key == "k0") || (get != nullptr && get->key == "k0")) &&
+         std::ranges::any_of(scenario.clients, is_plain);
+}
+
+std::function<bool(const Step&)> permits_only(std::vector<std::string> kinds,
+                                              const Scenario& scenario) {
+  // These faults show only after a restart.
+  if (has_word(kinds, "damage") || has_word(kinds, "disk-error")) kinds.emplace_back("crash");
+  return [kinds = std::move(kinds), &scenario](const Step& step) {
+    if (makes_calls(step.action)) return shares_key_with_clients(scenario, step.action);
+    return !is_fault(step.action) || has_word(kinds, word_of(step.action).name);
+  };
+}
+
+// Gives the new steps, from `first` on, what the table says about each fault.
+void label_faults(Scenario& scenario, std::size_t first, const NemesisSpec& spec) {
+  std::uint64_t round = last_round(scenario.steps);
+  bool has_fault = false;
+  for (Step& step : std::span(scenario.steps).subspan(first)) {
+    step.line = spec.line;
+    if (!is_fault(step.action)) continue;
+    has_fault = true;
+    step.keep_quorum = spec.keep_quorum;
+    step.name = spec.name;
+    if (!spec.name.empty()) step.round = ++round;
+  }
+  if (has_fault || spec.name.empty()) return;
+  // Expectations refer to the name, so some step must have it.
+  scenario.steps[first].name = spec.name;
+  scenario.steps[first].round = ++round;
+}
+
+}  // namespace
+
+std::vector<std::string> usual_nemesis_kinds() {
+  return {"crash",      "pause",    "slow",           "stop",    "clock",      "partition",
+          "cut",        "clog",     "link",           "network", "drop",       "duplicate",
+          "delay",      "hold",     "replay",         "disk",    "disk-stall", "disk-full",
+          "disk-error", "transfer", "rolling-restart"};
+}
+
+std::vector<std::string> nemesis_kinds() {
+  std::vector<std::string> kinds = usual_nemesis_kinds();
+  kinds.insert(kinds.end(), std::begin(kRareNemesisKinds), std::end(kRareNemesisKinds));
+  return kinds;
+}
+
+void draw_nemesis(Scenario& scenario) {
+  if (!scenario.nemesis) return;
+  const NemesisSpec spec = *std::exchange(scenario.nemesis, std::nullopt);
+  const std::vector<std::string> kinds = spec.kinds.value_or(usual_nemesis_kinds());
+  const Duration until = spec.until.value_or(scenario.duration);
+  const std::size_t first = scenario.steps.size();
+
+  StepChain chain(choices_for(scenario.seed, "nemesis", 0), scenario);
+  chain.permits = permits_only(kinds, scenario);
+  chain.length = spec.lasts;
+  for (Duration at = spec.from; at < until; at = at + draw_interval(chain, spec.every)) {
+    chain.begin(at);
+    hunt::draw_episode(chain, faults_of_kind(kinds[chain.below(kinds.size())]), false);
+  }
+  add_step<actions::Calm>(scenario, Trigger::kAt, until);
+  scenario.steps.back().name = spec.end_name;
+  scenario.steps.back().optional = false;
+  label_faults(scenario, first, spec);
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,36 @@
+// Turns the repeated and random steps of a scenario into fixed ones. A step that repeats becomes
+// one step for each round, and the seed then chooses the action, the nodes and the shape of each.
+// `drawn` (scenario.h) calls these functions, so the runner sees only fixed steps.
+#pragma once
+
+#include <span>
+#include <string_view>
+
+#include "sim/scenario/random/hunt_chain.h"
+
+namespace vesper::sim {
+
+// "random", "follower[random]", "minority" or "majority". A step may still give one of these words
+// to a node with `as`, and then the word means that node.
+bool is_random_word(std::string_view name);
+// Whether the word stands for several nodes.
+bool is_random_group(std::string_view name);
+
+// How many rounds a step has at most. Requires: the step repeats.
+std::uint64_t rounds_at_most(const Step& step, Duration duration);
+// The highest Step::round; 0 if no step has one.
+std::uint64_t last_round(std::span<const Step> steps);
+
+// Replaces each repeated step, together with the steps that follow it, by all its rounds.
+void unroll_steps(Scenario& scenario);
+// Makes the seed's choices in each step. Requires: the size of the cluster is drawn.
+void choose_in_steps(Scenario& scenario);
+
+// The random numbers for one part of a scenario. They do not depend on the other parts.
+RandomStream choices_for(std::uint64_t seed, std::string_view part, std::uint64_t place);
+// A whole number of milliseconds, which keeps the times in a saved file short.
+Duration draw_interval(Dice& dice, const Range<Duration>& range);
+// Leaves one shape, and lists the nodes in the order in which they take their places in it.
+void choose_shape(Dice& dice, std::uint64_t nodes, actions::Partition& partition);
+
+}  // namespace vesper::sim

@@ -1,0 +1,250 @@
+// Repeated steps, the seed's choices in a step, shapes of partitions, and the table [nemesis].
+#include <doctest/doctest.h>
+
+#include <set>
+
+#include "sim/check/liveness/quorums.h"
+#include "sim/clients/crowd.h"
+#include "sim/scenario/random/nemesis.h"
+#include "sim/scenario/script.h"
+#include "sim/scenario/serializer.h"
+#include "tests/sim/written_scenario.h"
+
+namespace vesper::sim::random_steps_test {
+namespace {
+
+using written::run;
+using written::verdict;
+
+std::vector<Step> steps_of(const std::string& body, std::uint64_t seed = 1) {
+  return drawn(written::scenario(body), seed).steps;
+}
+
+std::vector<std::int64_t> seconds_of(const std::vector<Step>& steps) {
+  std::vector<std::int64_t> all;
+  for (const Step& step : steps) all.push_back(step.time.value().nanoseconds() / 1'000'000'000);
+  return all;
+}
+
+TEST_CASE("a step repeats until the duration, a time, or a number of rounds") {
+  const std::pair<const char*, std::vector<std::int64_t>> cases[] = {
+      {"every = '3s'", {3, 6, 9}},
+      {"every = '5s'", {5}},
+      {"every = '2s', at = '1s', until = '7s'", {1, 3, 5}},
+      {"every = '6s', times = 3", {6, 12, 18}},
+      {"every = '2s', times = 9, until = '5s'", {2, 4}},
+      {"after = '1s', every = '2s', times = 3", {1, 2, 2}},
+  };
+  for (const auto& [keys, seconds] : cases)
+    CHECK(seconds_of(steps_of(std::string("step = [{do = 'note', ") + keys + "}]")) == seconds);
+}
+
+TEST_CASE("the steps that follow repeat too, up to one with a fixed time") {
+  const auto steps = steps_of(
+      "step = [{every = '4s', do = 'pause', node = 'n0'}, {after = '1s', do = 'resume', node = "
+      "'n0'}, {at = '9s', do = 'note'}]");
+  CHECK(seconds_of(steps) == std::vector<std::int64_t>{4, 1, 8, 1, 9});
+}
+
+TEST_CASE("each round draws its own action, nodes and length") {
+  std::set<std::string> actions;
+  std::set<std::uint32_t> nodes;
+  std::set<Duration> lengths;
+  for (const Step& step : steps_of("duration = '60s'\nstep = [{every = '1s', do = ['crash', "
+                                   "'pause'], node = 'random', for = ['1ms', '1s']}]")) {
+    actions.emplace(word_of(step.action).name);
+    nodes.insert(nodes_of(step.action)->nodes.at(0).number);
+    lengths.insert(step.lasts->value());
+  }
+  CHECK(actions == std::set<std::string>{"crash", "pause"});
+  CHECK(nodes.size() == 5);
+  CHECK(lengths.size() == 59);
+}
+
+TEST_CASE("the random words of one step get different nodes") {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    const auto steps = steps_of(
+        "step = [{at = '1s', do = 'partition', groups = [['minority'], ['majority']]},"
+        "{at = '2s', do = 'cut', from = 'random', to = ['n0', 'n1', 'n2', 'random']}]",
+        seed);
+    const auto& groups = std::get<actions::Partition>(steps[0].action).groups;
+    CHECK(groups[0].size() == 2);
+    CHECK(groups[1].size() == 3);
+    CHECK_FALSE(check(steps[0].action));
+    const auto& cut = std::get<actions::Cut>(steps[1].action);
+    CHECK(cut.from[0].number + cut.to[3].number == 3 + 4);
+  }
+}
+
+TEST_CASE("a name that a step gives keeps its meaning, even if it is a random word") {
+  const auto steps = steps_of(
+      "step = [{at = '1s', do = 'crash', node = 'n3', as = 'random'},"
+      "{after = '1s', do = 'restart', node = 'random'}]");
+  CHECK(nodes_of(steps[1].action)->nodes.at(0).name == "random");
+}
+
+// For each node, the nodes that its messages reach.
+std::string reach_after(const std::string& steps, const std::string& nodes = "5") {
+  const Scenario scenario =
+      drawn(written::scenario("cluster.nodes = " + nodes + "\nstep = [" + steps + "]"), 1);
+  World world(world_config_of(scenario), {});
+  Crowd crowd(world);
+  Script script(scenario, world, crowd);
+  world.start();
+  script.start();
+  script.run_due(world.now());
+  std::string text;
+  for (const NodeId from : all_machines(world.config())) {
+    for (const NodeId to : all_machines(world.config())) {
+      if (from != to && world.network().passes(from, to)) text += std::to_string(to.value());
+    }
+    text += '|';
+  }
+  return text;
+}
+
+TEST_CASE("each shape of a partition lets the right nodes reach each other") {
+  const std::string first = "{at = '0s', do = 'partition', ";
+  const std::string all = first + "node = ['n0', 'n1', 'n2', 'n3', 'n4'], shape = ";
+  CHECK(reach_after(first + "node = 'n0'}") == "|234|134|124|123|");
+  CHECK(reach_after(all + "'minority'}") == "1|0|34|24|23|");
+  CHECK(reach_after(all + "'bridge'}") == "1234|03|04|01|02|");
+  CHECK(reach_after(all + "'ring'}") == "14|02|13|24|03|");
+  CHECK(reach_after(first + "node = 'n0', shape = 'ring'}", "3") == "12|0|0|");
+  const std::string one_way = first + "node = 'n0', shape = 'one-way', loses = ";
+  CHECK(reach_after(one_way + "'incoming'}", "3") == "12|2|1|");
+  CHECK(reach_after(one_way + "'outgoing'}", "3") == "|02|01|");
+}
+
+TEST_CASE("a partition replaces one of another shape, and leaves the cuts of other steps") {
+  CHECK(reach_after("{at = '0s', do = 'cut', from = 'n1', to = 'n2'},"
+                    "{at = '0s', do = 'partition', node = 'n0', shape = 'bridge'},"
+                    "{at = '0s', do = 'partition', node = 'n0'}",
+                    "3") == "||1|");
+}
+
+TEST_CASE("an expectation applies in each round") {
+  const RunResult result =
+      run("step = [{name = 'hit', every = '3s', do = 'crash', node = 'leader'}]\n"
+          "expect = [{after = 'hit', within = '2900ms', that = 'leader exists'}]");
+  CHECK(result.violation == "expectation");
+  CHECK(result.found == "leader does not exist; this hit was at 9s");
+}
+
+TEST_CASE("overlapping rounds keep their own names and values") {
+  const std::string rounds =
+      "step = [{name = 'hit', at = '3s', every = '1s', times = 2, do = 'crash', node = "
+      "'follower[0]', as = 'v'}, {name = 'back', after = '2500ms', do = 'restart', node = 'v'}]\n"
+      "final.that = 'running == 5'\n";
+  CHECK(verdict(run(rounds + "expect = [{after = 'hit', until = 'back', always = 'v.up == 0'},"
+                             "{after = 'hit', within = '2500ms', that = 'v.up == 1'}]")) == "pass");
+  // The first round has seen five nodes, and the second one four.
+  const RunResult result =
+      run(rounds + "expect = [{after = 'hit', within = '2s', that = 'running at hit == 4'}]");
+  CHECK(result.found.ends_with("this hit was at 3s"));
+}
+
+TEST_CASE(
+    "keep_quorum skips the faults that would leave no quorum, and they begin no expectation") {
+  const std::string crashes = "step = [{name = 'c', every = '500ms', do = 'crash', node = 'random'";
+  const std::string rest = "}]\nexpect = [{always = 'running >= 3'}]\nfinal.that = 'running == 3'";
+  CHECK(verdict(run(crashes + ", keep_quorum = true" + rest)) == "pass");
+  CHECK(run(crashes + rest).violation == "expectation");
+
+  const RunResult skipped =
+      run("step = [{name = 'c', every = '2s', do = 'crash', node = 'all', keep_quorum = true}]\n"
+          "expect = [{after = 'c', within = '1ms', that = 'running == 0'}]");
+  REQUIRE(skipped.remarks.size() == 1);
+  CHECK(skipped.remarks[0].text.ends_with("never applied, because no c happened"));
+}
+
+TEST_CASE("the nemesis draws each kind that it is asked for, no other, and only in its span") {
+  for (const std::string& kind : nemesis_kinds()) {
+    CAPTURE(kind);
+    std::set<std::string> faults;
+    const auto steps = steps_of(
+        "duration = '60s'\ncluster.spares = " + std::string(kind == "members" ? "2" : "0") +
+        "\nnemesis = {from = '5s', until = '50s', kinds = ['" + kind + "']}");
+    for (const Step& step : steps) {
+      if (is_fault(step.action)) faults.emplace(word_of(step.action).name);
+      CHECK_FALSE(makes_calls(step.action));
+      if (step.trigger != Trigger::kAt) continue;
+      CHECK(step.time.value() >= Duration::seconds(5));
+      CHECK(step.time.value() <= Duration::seconds(50));
+    }
+    if (kind == "damage" || kind == "disk-error") faults.erase("crash");
+    CHECK(faults == std::set{kind});
+    CHECK(word_of(steps.back().action).name == "calm");
+  }
+}
+
+TEST_CASE("the nemesis takes the quorum away, unless it must keep it") {
+  const std::string body =
+      "expect = [{always = 'running >= 3'}]\n[nemesis]\nkinds = ['crash', 'stop', 'disk-error']\n"
+      "every = '300ms'\n";
+  int failures = 0;
+  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+    failures += run(body, seed).passed ? 0 : 1;
+    const RunResult kept = run(body + "keep_quorum = true", seed);
+    CHECK(verdict(kept) == "pass");
+    CHECK(kept.counts.faults > 5);
+  }
+  CHECK(failures >= 4);
+}
+
+TEST_CASE("a seed's choices can be written out as fixed steps, which give the same run") {
+  const Scenario random = written::scenario(
+      "clients = [{rate = '20/s'}]\nnemesis = {name = 'chaos', end_name = 'quiet', until = '6s'}\n"
+      "step = [{name = 'hit', every = ['1s', '2s'], do = ['pause', 'partition'], node = 'random', "
+      "shape = ['ring', 'one-way', 'minority'], for = '500ms'}]\n"
+      "expect = [{after = 'chaos', eventually = 'leader exists'}, {after = 'quiet', within = '1m', "
+      "that = 'running == 5'}]");
+  CHECK(parse_scenario(serialize_scenario(random), "again").value() == random);
+  for (std::uint64_t seed = 1; seed <= 6; ++seed) {
+    const Scenario fixed = drawn(random, seed);
+    CHECK(drawn(fixed, seed) == fixed);
+    const Result<Scenario> read = parse_scenario(serialize_scenario(fixed), "fixed");
+    REQUIRE_MESSAGE(read.ok(), (read.ok() ? "" : read.error().message));
+    CHECK(run_scenario(read.value(), {.seed = seed}).hash ==
+          run_scenario(random, {.seed = seed}).hash);
+  }
+}
+
+TEST_CASE("a link of the file may have all or rest as an end") {
+  const Scenario sites = written::scenario(
+      "link = [{from = ['n0', 'n1'], to = 'rest', delay = '30ms'}, {from = 'n4', to = 'all'}]");
+  CHECK(sites.links.size() == 2 * 3 + 4);
+}
+
+TEST_CASE("a wrong repetition or nemesis is refused with its reason") {
+  const std::pair<const char*, const char*> cases[] = {
+      {"step = [{at = '1s', times = 3, do = 'heal'}]", "needs the key \"every\""},
+      {"step = [{every = '0s', do = 'heal'}]", "a duration from 1ms"},
+      {"step = [{every = '1ms', do = 'heal'}]", "the limit is 6000"},
+      {"step = [{after = '1s', every = '1s', until = '5s', do = 'heal'}]", "with \"times\""},
+      {"step = [{every = '1s', do = 'put', node = 'n0', key = 'k', value = '1'}]",
+       "this put repeats"},
+      {"step = [{at = '1s', do = []}]", "at least one action"},
+      {"step = [{at = '1s', do = 'kill'}]", "did you mean 'crash'?"},
+      {"step = [{at = '1s', do = 'isolate'}]", "did you mean 'partition'?"},
+      {"step = [{at = '1s', do = 'grant'}]", "grant needs the key \"client\""},
+      {"step = [{at = '1s', do = ['crash', 'stop'], node = 'n0', for = '1s'}]", "down_for"},
+      {"step = [{at = '1s', do = 'transfer', to = 'minority'}]", "expected one node"},
+      {"step = [{at = '1s', do = 'partition', shape = 'ring', loses = 'incoming'}]", "one-way"},
+      {"step = [{at = '1s', do = 'partition', shape = 'star'}]", "isolated, minority, bridge"},
+      {"link = [{from = 'leader', to = 'rest'}]", "use the step link"},
+      {"nemesis.kinds = ['kill']", "did you mean 'crash'?"},
+      {"nemesis.kinds = ['members']", "needs spares"},
+      {"nemesis.from = '20s'", "earlier than"},
+      {"nemesis.every = '1ms'", "the limit is 6000"},
+  };
+  for (const auto& [body, message] : cases) {
+    const Result<Scenario> parsed = written::read(body);
+    const std::string said =
+        parsed.ok() ? std::string("accepted: ") + body : parsed.error().message;
+    CHECK_MESSAGE(said.find(message) != std::string::npos, said);
+  }
+}
+
+}  // namespace
+}  // namespace vesper::sim::random_steps_test
