@@ -106,6 +106,8 @@ struct ShrinkCommand {
   std::size_t jobs = 1;
   std::string file;  // output file; empty: named after the scenario
   std::uint64_t seconds = 25;
+  std::vector<std::string> cure;  // edits that the result must pass with (sim/search/edits.h)
+  std::string fixed_program;      // another vesper-sim that the result must pass with
 };
 int shrink_command(const ShrinkCommand& command);
 
@@ -188,7 +190,5 @@ std::string fail_line(const std::string& scenario, const sim::RunResult& result)
 std::string remark_line(const sim::Remark& remark);
 // What follows "scenario=": the name of the file without its folder and extension.
 std::string scenario_stem(const std::string& file);
-// Makes a file name from a scenario's name.
-std::string slug(const std::string& name);
 
 }  // namespace vesper::app

@@ -241,7 +241,7 @@ void add_shrink(CLI::App& app, Work& work) {
   auto command = std::make_shared<ShrinkCommand>();
   CLI::App& shrink = *app.add_subcommand(
       "shrink",
-      "Makes a failing scenario small, and writes it to a file that violates the same invariant");
+      "Makes a failing scenario small, and writes it to a file that fails for the same reason");
   shrink.add_option("SCENARIO", command->scenario,
                     "Scenario file, or a name that the command list shows. Without it: the random "
                     "scenario that hunt draws for --seed");
@@ -253,6 +253,18 @@ void add_shrink(CLI::App& app, Work& work) {
       .add_option("--seconds", command->seconds,
                   "Stops making it smaller after this time, in seconds, and runs the result twice")
       ->capture_default_str();
+  shrink
+      .add_option("--cure", command->cure,
+                  "An edit that makes the scenario pass, and must make the result pass too, such "
+                  "as cluster.nodes=5, expect.within=10s or STEP.for=1s. STEP.do=note takes the "
+                  "effect out of a step. Repeat it for a cure with several edits")
+      ->type_name("WHERE.KEY=VALUE")
+      ->allow_extra_args(false);
+  shrink
+      .add_option("--fixed-sim", command->fixed_program,
+                  "Another build of vesper-sim that passes the scenario, and must pass the result")
+      ->type_name("PROGRAM")
+      ->check(CLI::ExistingFile);
   shrink.callback([command, &work] { work = [command] { return shrink_command(*command); }; });
 }
 

@@ -30,7 +30,7 @@
 #include "sim/picture/operation_log.h"
 #include "sim/scenario/bounds.h"
 #include "sim/scenario/parser.h"
-#include "sim/scenario/serializer.h"
+#include "sim/scenario/rewriter.h"
 #include "sim/scenario/trace.h"
 #include "sim/search/hunt.h"
 
@@ -399,7 +399,7 @@ Result<sim::Scenario> load_or_draw(const std::string& name, std::optional<std::u
 std::string scenario_file_text(const sim::Scenario& scenario) {
   sim::Scenario stamped = scenario;
   stamped.written_by = own_version();
-  return sim::serialize_scenario(stamped);
+  return sim::rewrite_scenario(stamped);
 }
 
 bool write_scenario(const std::string& path, const sim::Scenario& scenario) {
@@ -436,18 +436,6 @@ std::string remark_line(const sim::Remark& remark) {
 
 std::string scenario_stem(const std::string& file) {
   return fs::path(file).stem();
-}
-
-std::string slug(const std::string& name) {
-  std::string out;
-  for (const char c : name) {
-    if (is_letter_or_digit(c)) {
-      out += c;
-    } else if (!out.empty() && out.back() != '_') {
-      out += '_';
-    }
-  }
-  return out;
 }
 
 int run_command(const RunCommand& command) {

@@ -1,7 +1,10 @@
 #include "apps/vesper-sim/shrink.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
+#include <cstdio>
+#include <filesystem>
 #include <functional>
 #include <map>
 #include <optional>
@@ -11,11 +14,15 @@
 #include "apps/shell_word.h"
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/failure_file.h"
+#include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/jobs.h"
 #include "apps/vesper-sim/picture.h"
+#include "apps/vesper-sim/progress.h"
 #include "sim/picture/operation_log.h"
 #include "sim/scenario/parser.h"
 #include "sim/scenario/serializer.h"
+#include "sim/search/edits.h"
 #include "sim/search/hunt.h"
 #include "sim/search/shrink.h"
 #include "sim/search/shrink_parts.h"
@@ -24,16 +31,11 @@ namespace vesper::app {
 
 namespace {
 
-// Whether the scenario itself contains the violated rule: then `detail` identifies the rule. For an
-// invariant, `detail` has nodes and numbers, which may differ in a smaller run.
-bool is_own_rule(const sim::RunResult& result) {
-  return result.violation == "expectation" || result.violation == "step" ||
-         result.violation == "final" || result.violation == "answer";
-}
-bool is_same(const sim::RunResult& a, const sim::RunResult& b) {
-  if (a.violation == "answer" && a.found != b.found) return false;
-  if (a.violation == kCrash && a.detail != b.detail) return false;
-  return a.violation == b.violation && (!is_own_rule(a) || a.detail == b.detail);
+// Between two lines of progress. Shrinking seldom takes as long as a hunt.
+constexpr double kSecondsBetweenLines = 3;
+
+bool always(const sim::RunResult& /*result*/) {
+  return true;
 }
 
 using Runner = std::function<sim::RunResult(const sim::Scenario&, const sim::RunOptions&)>;
@@ -42,10 +44,11 @@ using Runner = std::function<sim::RunResult(const sim::Scenario&, const sim::Run
 std::vector<sim::RunResult> run_all(const std::vector<sim::Scenario>& scenarios,
                                     std::size_t processes,
                                     const std::function<bool(const sim::RunResult&)>& go_on,
-                                    const Runner& runner = sim::run_scenario) {
+                                    const Runner& runner = sim::run_scenario,
+                                    const std::function<void()>& on_wait = {}) {
   std::vector<sim::RunResult> results;
   run_jobs(
-      {.items = scenarios.size(), .processes = processes},
+      {.items = scenarios.size(), .processes = processes, .on_wait = on_wait},
       [&](std::size_t item, LastEvent& last) {
         const sim::Scenario& scenario = scenarios[item];
         return runner(scenario,
@@ -65,7 +68,6 @@ sim::RunResult run_explained(const sim::Scenario& scenario, const sim::RunOption
 
 // In a separate process, like every run of code that has a bug. The first run finds its last event.
 sim::Scenario list_turns_apart(const sim::Scenario& scenario) {
-  const auto always = [](const sim::RunResult&) { return true; };
   const std::vector<sim::RunResult> failed = run_all({scenario}, 1, always);
   if (failed.empty()) return scenario;
   const auto list = [&](const sim::Scenario& same, sim::RunOptions options) {
@@ -113,63 +115,157 @@ void print_removed(const std::vector<std::string>& removed) {
   }
 }
 
-}  // namespace
-
-std::string small_file_of(const sim::Scenario& scenario) {
-  return fmt::format("{}_{}_small.toml", slug(scenario.name), scenario.seed);
+// Whether another build of vesper-sim passes the scenario.
+bool passes_with(const std::string& program, const sim::Scenario& scenario) {
+  // The program inherits this file, which nothing has to remove.
+  const File file(std::tmpfile());
+  if (!file || !write_all(fileno(file.get()), sim::serialize_scenario(scenario))) return false;
+  const std::string command =
+      fmt::format("{} run /dev/fd/{} >/dev/null 2>&1",
+                  shell_word(std::filesystem::absolute(program).string()), fileno(file.get()));
+  std::FILE* const child = popen(command.c_str(), "r");
+  return child != nullptr && pclose(child) == 0;
 }
 
+// One call of shrink_and_write.
+class Shrinking {
+ public:
+  Shrinking(const ShrinkJob& job, sim::RunResult original)
+      : job_(job),
+        original_(std::move(original)),
+        same_(original_, [this](const auto& all, const auto& go_on) { return run(all, go_on); }) {}
+
+  // Errors: kInvalid, if the user's cure does not cure the original.
+  Status require_cures() {
+    if (!job_.cure.empty()) {
+      const Result<sim::Scenario> cured = sim::with_edits(job_.scenario, job_.cure);
+      if (!cured.ok()) return invalid("--cure: " + cured.error().message);
+      VESPER_TRY(require("--cure", [this](const sim::Scenario& scenario) {
+        const Result<sim::Scenario> edited = sim::with_edits(scenario, job_.cure);
+        if (!edited.ok()) return false;
+        const auto results = run_all({sim::drawn(edited.value(), edited.value().seed)}, 1, always);
+        return !results.empty() && results.front().passed;
+      }));
+    }
+    if (job_.fixed_program.empty()) return {};
+    return require("--fixed-sim " + job_.fixed_program, [this](const sim::Scenario& scenario) {
+      return passes_with(job_.fixed_program, scenario);
+    });
+  }
+
+  sim::Shrunk shrink() {
+    const std::function<bool()> is_over = [this] { return is_time_over(); };
+    if (sim::is_own_rule(original_)) return sim::shrink_own_rule(job_.scenario, same_, is_over);
+    const bool is_handwritten = job_.scenario.source.value && job_.scenario.written_by.empty();
+    const sim::FindFailed find = [this](const auto& all) { return same_.find(all); };
+    // A client's failure must not move into the calls at the end of a run, which cannot be shrunk.
+    sim::Scenario large = job_.scenario;
+    large.at_end.progress = false;
+    if (is_handwritten || original_.witnesses.empty() || !find({large})) large = job_.scenario;
+    return sim::shrink_scenario(
+        large, {.at = original_.at, .is_time_over = is_over, .is_handwritten = is_handwritten},
+        find, list_turns_apart);
+  }
+
+  int write_and_report(const sim::Shrunk& shrunk) const {
+    sim::Scenario small = shrunk.scenario;
+    if (!small.source.value) {
+      small.description = fmt::format("Made small from {} with seed {}. Breaks {}", job_.name,
+                                      job_.scenario.seed, original_.violation);
+    }
+    if (!write_scenario(job_.file, small)) return kExitBadInput;
+    print_removed(shrunk.removed);
+    if (is_time_over()) {
+      fmt::print("{}, so a smaller scenario may exist\n",
+                 is_interrupted() ? "interrupted" : "the time of --seconds is over");
+    }
+    if (const std::vector<std::string> cures = same_.known_cures(); !cures.empty()) {
+      fmt::print("like the original, it passes {}\n", fmt::join(cures, "; or "));
+    } else if (sim::is_own_rule(original_) && job_.cure.empty() && job_.fixed_program.empty()) {
+      fmt::print(
+          "no simple edit cures the original, so it keeps its settings and writes. To "
+          "remove more, name a cure with --cure\n");
+    }
+    fmt::print("before: {}{}\n", size_of(job_.scenario), deliveries_of(original_));
+    // The text that was written has other line numbers than the original.
+    const Result<std::string> text = read_file(job_.file);
+    const auto saved = sim::parse_scenario(text.ok() ? text.value() : "", job_.file);
+    if (saved.ok()) small = saved.value();
+    const auto twice = run_all({small, small}, job_.processes, always, run_explained);
+    fmt::print("after:  {}{}{} (of {} smaller ones tried, in {:.1f} s)\n", size_of(small),
+               twice.empty() ? "" : deliveries_of(twice[0]), listed_turns_of(small), shrunk.tried,
+               progress_.seconds());
+    const std::string replay = "replay: vesper-sim run " + shell_word(job_.file);
+    if (is_interrupted()) {
+      fmt::print("{}\n", replay);
+      return kExitViolation;
+    }
+    if (twice.size() != 2 || !sim::is_same_violation(twice[0], original_) ||
+        twice[0].hash != twice[1].hash || twice[0].event != twice[1].event) {
+      return refuse_input(
+          "two runs of the same scenario differ: the simulation is not deterministic");
+    }
+    fmt::print("{}\n{}\n", fail_line(scenario_stem(job_.file), twice[0]), replay);
+    return write_picture_beside(small, twice[0], job_.file) ? kExitViolation : kExitBadInput;
+  }
+
+ private:
+  Status require(const std::string& option, std::function<bool(const sim::Scenario&)> is_cured) {
+    if (!is_cured(job_.scenario) && !is_interrupted()) {
+      return invalid(fmt::format("{} does not make {} pass with seed {}, so it is not a cure",
+                                 option, job_.name, job_.scenario.seed));
+    }
+    same_.require_cure(std::move(is_cured));
+    return {};
+  }
+
+  bool is_time_over() const { return is_interrupted() || progress_.seconds() >= job_.seconds; }
+
+  std::vector<sim::RunResult> run(const std::vector<sim::Scenario>& scenarios,
+                                  const std::function<bool(const sim::RunResult&)>& go_on) {
+    if (is_time_over() || scenarios.empty()) return {};
+    const auto take = [&](const sim::RunResult& result) {
+      ++runs_;
+      return go_on(result) && !is_time_over();
+    };
+    return run_all(scenarios, job_.processes, take, sim::run_scenario, [this] { show_progress(); });
+  }
+
+  void show_progress() {
+    if (!progress_.take_turn()) return;
+    fmt::print(stderr,
+               "shrink: {} runs in {:.0f} of at most {:.0f} s; Ctrl-C keeps the smallest scenario "
+               "so far\n",
+               runs_, progress_.seconds(), job_.seconds);
+  }
+
+  const ShrinkJob& job_;
+  const sim::RunResult original_;
+  sim::SameFailure same_;
+  ProgressTimer progress_{kSecondsBetweenLines};
+  std::uint64_t runs_ = 0;
+};
+
+}  // namespace
+
 int shrink_and_write(const ShrinkJob& job) {
-  const double start = wall_seconds();
-  const auto always = [](const sim::RunResult&) { return true; };
   const std::vector<sim::RunResult> first = run_all({job.scenario}, 1, always, run_explained);
-  if (first.empty() || first.front().passed) {
+  if (first.empty()) {
+    refuse_input(job.name + ": the first run did not end, so there is nothing to save");
+    return is_interrupted() ? interrupted_status() : kExitBadInput;
+  }
+  if (is_undecided(first.front())) {
+    fmt::print("{}\n", fail_line(scenario_stem(job.name), first.front()));
+    return kExitUndecided;
+  }
+  if (first.front().passed) {
     return refuse_input(fmt::format("{} with seed {} passes: there is nothing to shrink", job.name,
                                     job.scenario.seed));
   }
-  const sim::RunResult& wanted = first.front();
-  const auto is_time_left = [&] { return wall_seconds() - start < job.seconds; };
-  const sim::FindFailed find =
-      [&](const std::vector<sim::Scenario>& candidates) -> std::optional<sim::FailedCandidate> {
-    if (!is_time_left()) return std::nullopt;
-    const auto results = run_all(candidates, job.processes, [&](const sim::RunResult& result) {
-      return !is_same(result, wanted) && is_time_left();
-    });
-    if (results.empty() || !is_same(results.back(), wanted)) return std::nullopt;
-    return sim::FailedCandidate{.index = results.size() - 1,
-                                .at = results.back().at,
-                                .deliveries = results.back().counts.deliveries};
-  };
-  // A client's failure must not move into the calls at the end of a run, which cannot be shrunk.
-  sim::Scenario large = job.scenario;
-  large.at_end.progress = false;
-  if (wanted.witnesses.empty() || !find({large})) large = job.scenario;
-  sim::Shrunk shrunk = sim::shrink_scenario(large,
-                                            {.at = wanted.at,
-                                             .may_come_earlier = !is_own_rule(wanted),
-                                             .is_standstill = wanted.violation == "progress",
-                                             .is_time_over = std::not_fn(is_time_left),
-                                             .is_wrong_answer = wanted.violation == "answer"},
-                                            find, list_turns_apart);
-  sim::Scenario& small = shrunk.scenario;
-  const std::vector<sim::RunResult> twice =
-      run_all({small, small}, job.processes, always, run_explained);
-  if (twice.size() != 2 || !is_same(twice[0], wanted) || !is_same(twice[1], wanted) ||
-      twice[0].hash != twice[1].hash || twice[0].event != twice[1].event) {
-    return refuse_input(
-        "two runs of the same scenario differ: the simulation is not deterministic");
-  }
-  small.description = fmt::format("Made small from {} with seed {}. Breaks {}: {}", job.name,
-                                  job.scenario.seed, twice[0].violation, twice[0].detail);
-  if (!write_scenario(job.file, small)) return kExitBadInput;
-  print_removed(shrunk.removed);
-  fmt::print("before: {}{}\nafter:  {}{} (of {} smaller ones tried, in {:.1f} s)\n",
-             size_of(job.scenario), deliveries_of(wanted), size_of(small),
-             deliveries_of(twice[0]) + listed_turns_of(small), shrunk.tried,
-             wall_seconds() - start);
-  fmt::print("{}\nreplay: vesper-sim run {}\n", fail_line(small.name, twice[0]),
-             shell_word(job.file));
-  return write_picture_beside(small, twice[0], job.file) ? kExitViolation : kExitBadInput;
+  Shrinking shrinking(job, first.front());
+  if (const Status cures = shrinking.require_cures(); !cures.ok())
+    return refuse_input(cures.error().message);
+  return shrinking.write_and_report(shrinking.shrink());
 }
 
 int shrink_command(const ShrinkCommand& command) {
@@ -177,7 +273,9 @@ int shrink_command(const ShrinkCommand& command) {
                 .name = "hunt",
                 .processes = command.jobs,
                 .file = command.file,
-                .seconds = static_cast<double>(command.seconds)};
+                .seconds = static_cast<double>(command.seconds),
+                .cure = command.cure,
+                .fixed_program = command.fixed_program};
   if (command.scenario.empty()) {
     if (!command.seed) {
       return refuse_input(
@@ -191,7 +289,9 @@ int shrink_command(const ShrinkCommand& command) {
     job.name = command.scenario;
     job.scenario = sim::drawn(loaded.value(), command.seed.value_or(loaded.value().seed));
   }
-  if (job.file.empty()) job.file = small_file_of(job.scenario);
+  if (job.file.empty())
+    job.file = failure_file(failure_stem(job.name, job.scenario.seed) + "_small");
+  catch_interrupts();
   return shrink_and_write(job);
 }
 

@@ -3,13 +3,11 @@
 
 #include <cstddef>
 #include <string>
+#include <vector>
 
 #include "sim/scenario/scenario.h"
 
 namespace vesper::app {
-
-// The default name of the output file.
-std::string small_file_of(const sim::Scenario& scenario);
 
 struct ShrinkJob {
   sim::Scenario scenario;  // without random ranges (sim::drawn)
@@ -18,6 +16,10 @@ struct ShrinkJob {
   std::string file;  // output file
   // Wall-clock limit, after which the smallest scenario found so far is the result.
   double seconds = 25;
+  // What makes the scenario pass, and must make the result pass too: edits (sim/search/edits.h),
+  // and another build of vesper-sim.
+  std::vector<std::string> cure;
+  std::string fixed_program;
 };
 // Prints what was removed, and how to run the smaller scenario. The exit status: kExitViolation if
 // the scenario fails, as it should; kExitBadInput if it passes, if the file cannot be written, or

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "sim/scenario/parser.h"
+#include "sim/scenario/rewriter.h"
 #include "sim/scenario/serializer.h"
 #include "sim/search/shrink_parts.h"
 
@@ -31,17 +32,8 @@ struct Candidate {
   std::size_t place = 0;  // in the list that it was made from
 };
 
-// A scenario that changes when it is written and read back cannot be replayed from its file.
-bool is_a_file(const Scenario& scenario) {
-  const Result<Scenario> read = parse_scenario(serialize_scenario(scenario), "candidate");
-  return read.ok() && read.value() == scenario;
-}
-
-std::ptrdiff_t client_steps_except_gets(const Scenario& scenario) {
-  return std::count_if(scenario.steps.begin(), scenario.steps.end(), [](const Step& step) {
-    const auto* by = std::get_if<actions::ByClient>(&step.action);
-    return by != nullptr && !by->is<verbs::Get>();
-  });
+std::size_t lines_of(const Scenario& scenario) {
+  return count_content_lines(rewrite_scenario(scenario));
 }
 
 class Shrinker {
@@ -53,19 +45,13 @@ class Shrinker {
 
   Shrunk run(const ListTurns& list_turns) {
     take_away();
-    if (shrunk_.scenario.steps.size() > kLong) {
+    if (!failure_.is_handwritten && shrunk_.scenario.steps.size() > kLong) {
       other_seeds_ = kOtherSeeds;
       take_away();
       other_seeds_ = 0;
     }
     // Only now: listed turns fit one seed and one cluster, while rates find the failure anew.
-    if (list_turns) remove_operations(list_turns);
-    // With fewer frames, some steps that only lost frames are not needed any more.
-    if (lose_frames()) {
-      take_away();
-      lose_frames();
-      deliver_what_is_not_sent();
-    }
+    if (!failure_.is_handwritten && list_turns) remove_operations(list_turns);
     return std::move(shrunk_);
   }
 
@@ -73,10 +59,10 @@ class Shrinker {
   // Adopts the first candidate that fails. Returns false if none does.
   bool try_all(std::vector<Candidate> candidates) {
     if (failure_.is_time_over && failure_.is_time_over()) return false;
-    std::erase_if(candidates, [this](const Candidate& each) {
-      return (failure_.is_wrong_answer && client_steps_except_gets(each.scenario) <
-                                              client_steps_except_gets(shrunk_.scenario)) ||
-             !is_a_file(each.scenario);
+    const std::size_t lines = failure_.is_handwritten ? lines_of(shrunk_.scenario) : 0;
+    std::erase_if(candidates, [&](const Candidate& each) {
+      return !is_a_file(each.scenario) ||
+             (failure_.is_handwritten && lines_of(each.scenario) > lines);
     });
     if (candidates.empty()) return false;
     if (adopt_first(candidates, 0, 1)) return true;
@@ -92,12 +78,11 @@ class Shrinker {
     }
     const auto failed = find_failed_(scenarios);
     shrunk_.tried += failed ? failed->index + 1 : scenarios.size();
-    if (!failed) return false;
+    if (!failed || failed->at >= must_fail_before_) return false;
     shrunk_.scenario = std::move(scenarios[failed->index]);
     shrunk_.removed.push_back(std::move(candidates[failed->index / each].removed));
     place_ = candidates[failed->index / each].place;
     failure_.at = failed->at;
-    deliveries_ = failed->deliveries;
     return true;
   }
 
@@ -128,7 +113,7 @@ class Shrinker {
     Scenario listed = list_turns(shrunk_.scenario);
     if (listed == shrunk_.scenario) return;
     // If the failure depends on timing, it needs most turns before it. Another seed may have fewer.
-    if (failure_.may_come_earlier && count_listed(listed, Grain::kTurn) > kManyTurns) {
+    if (count_listed(listed, Grain::kTurn) > kManyTurns) {
       other_seeds_ = 4 * kOtherSeeds;
       while (begin_earlier()) cut_time();
       other_seeds_ = kOtherSeeds;
@@ -172,9 +157,13 @@ class Shrinker {
   // Removes the time after the violation. A violation at the end may also come at an earlier end.
   void cut_time() {
     const Duration duration = shrunk_.scenario.duration;
-    const std::int64_t at_ms = (failure_.at - Instant()).nanoseconds() / 1'000'000;
-    const Duration half = failure_.may_come_earlier ? duration / 2 : duration;
-    for (const Duration shorter : {Duration::milliseconds(at_ms + 1), half}) {
+    // A person's file keeps some time to spare, in which the failure may come after a small change.
+    const Duration unit = Duration::milliseconds(failure_.is_handwritten ? 1000 : 1);
+    const auto next_unit = [&](Duration time) {
+      return unit * (time.nanoseconds() / unit.nanoseconds() + 1);
+    };
+    const Duration needed = next_unit(failure_.at - Instant());
+    for (const Duration shorter : {needed, next_unit(duration / 2)}) {
       if (shorter >= duration || shorter < Duration::milliseconds(1)) continue;
       Candidate candidate{shrunk_.scenario, "the time after the violation"};
       candidate.scenario.duration = shorter;
@@ -183,7 +172,11 @@ class Shrinker {
       };
       for (ClientsSpec& group : candidate.scenario.clients) cut_turns(group.only);
       if (candidate.scenario.service) cut_turns(candidate.scenario.service->only);
-      if (try_all({std::move(candidate)})) return;
+      // The run goes on for a step that is not optional, so a shorter duration may change nothing.
+      must_fail_before_ = shorter == needed ? Instant::never() : failure_.at;
+      const bool is_adopted = try_all({std::move(candidate)});
+      must_fail_before_ = Instant::never();
+      if (is_adopted) return;
     }
   }
 
@@ -232,63 +225,6 @@ class Shrinker {
     }
   }
 
-  // Loses all frames that the failure does not need. Returns whether fewer frames arrive now.
-  bool lose_frames() {
-    // A scenario that waits in vain would then wait for the lost frames.
-    if (!failure_.may_come_earlier || failure_.is_standstill) return false;
-    bool any = false;
-    for (const Direction& direction : directions_of(shrunk_.scenario)) {
-      any |= lose_last_frames(direction);
-      any |= lose_single_frames(direction);
-    }
-    return any;
-  }
-
-  // Loses all frames from some number on, the lowest that still fails.
-  bool lose_last_frames(const Direction& direction) {
-    if (arriving(shrunk_.scenario, direction).has_end()) return false;
-    if (!try_arriving(direction, shortest_first())) return false;
-    std::uint64_t end = arriving(shrunk_.scenario, direction).end;
-    std::uint64_t too_low = end / 2 + 1;  // the next shorter one of shortest_first()
-    while (too_low + 1 < end) {
-      const std::uint64_t middle = too_low + (end - too_low) / 2;
-      (try_arriving(direction, {first_frames(middle)}) ? end : too_low) = middle;
-    }
-    return true;
-  }
-
-  bool lose_single_frames(const Direction& direction) {
-    const auto numbers = [&] { return arriving(shrunk_.scenario, direction).numbers; };
-    const std::size_t before = numbers().size();
-    std::size_t size = before;
-    while (size > 0 && !numbers().empty()) {
-      const auto fewer = without_stretches(arriving(shrunk_.scenario, direction), size);
-      if (!try_arriving(direction, fewer)) size /= 2;
-      if (failure_.at - Instant() < shrunk_.scenario.duration / 2) cut_time();
-    }
-    return numbers().size() < before;
-  }
-
-  // Removes the losses from directions in which nothing is sent anyway.
-  void deliver_what_is_not_sent() {
-    for (const Direction& direction : directions_of(shrunk_.scenario)) {
-      const Scenario whole = without_losses(shrunk_.scenario, direction);
-      if (whole == shrunk_.scenario || !is_a_file(whole)) continue;
-      const auto failed = find_failed_({whole});
-      ++shrunk_.tried;
-      if (failed && failed->deliveries <= deliveries_) shrunk_.scenario = whole;
-    }
-  }
-
-  bool try_arriving(const Direction& direction, const std::vector<Arriving>& all) {
-    std::vector<Candidate> candidates;
-    const std::string what = fmt::format("frames from n{} to n{}", direction.from, direction.to);
-    for (const Arriving& each : all) {
-      candidates.push_back({with_arriving(shrunk_.scenario, direction, each), what});
-    }
-    return try_all(std::move(candidates));
-  }
-
   // Makes times easier to read.
   void round_times() {
     for (const Duration unit : {Duration::seconds(1), Duration::milliseconds(100),
@@ -303,12 +239,17 @@ class Shrinker {
   const FindFailed& find_failed_;
   Failure failure_;
   std::size_t other_seeds_ = 0;
-  std::uint64_t deliveries_ = 0;  // of the last adopted candidate
-  std::size_t place_ = 0;         // likewise
+  Instant must_fail_before_ = Instant::never();
+  std::size_t place_ = 0;  // of the last adopted candidate
   Shrunk shrunk_;
 };
 
 }  // namespace
+
+bool is_a_file(const Scenario& scenario) {
+  const Result<Scenario> read = parse_scenario(serialize_scenario(scenario), "candidate");
+  return read.ok() && read.value() == scenario;
+}
 
 Shrunk shrink_scenario(Scenario scenario, const Failure& failure, const FindFailed& find_failed,
                        const ListTurns& list_turns) {

@@ -1,6 +1,10 @@
-// Makes a failing scenario small: removes steps, operations, clients, nodes and time while the
-// rest still breaks the same invariant (delta debugging: Zeller and Hildebrandt, 2002). It runs
-// nothing itself. The caller says which of several candidates fails, and can run them in parallel.
+// Makes a failing scenario small: removes steps, operations, clients, nodes and time while the rest
+// still has the same failure (delta debugging: Zeller and Hildebrandt, 2002). It runs nothing
+// itself. The caller says which of several candidates fails, and can run them in parallel.
+//
+// An invariant holds in every scenario, so any scenario that breaks it shows a bug, and
+// shrink_scenario may change everything. A scenario's own rule can fail for many reasons, so
+// shrink_own_rule is more careful.
 #pragma once
 
 #include <cstddef>
@@ -12,14 +16,10 @@
 
 #include "sim/scenario/runner.h"
 #include "sim/scenario/scenario.h"
+#include "sim/search/same_failure.h"
 
 namespace vesper::sim {
 
-struct FailedCandidate {
-  std::size_t index = 0;
-  Instant at;  // of the violation
-  std::uint64_t deliveries = 0;
-};
 // The first candidate that fails in the same way as the scenario; nothing if none does.
 using FindFailed =
     std::function<std::optional<FailedCandidate>(const std::vector<Scenario>& candidates)>;
@@ -38,15 +38,10 @@ struct Shrunk {
 
 struct Failure {
   Instant at;
-  // Whether a shorter run can fail in the same way. Not if the scenario waits in vain.
-  bool may_come_earlier = true;
-  // The cluster makes no progress. A correct one makes none either if enough frames are lost.
-  bool is_standstill = false;
   // Optional. Once it is true, no more candidates are tried.
   std::function<bool()> is_time_over;
-  // A step has not got the answer that it expects. It would not get it from correct code either
-  // without the put that it reads, so named clients lose only their gets.
-  bool is_wrong_answer = false;
+  // A person wrote the scenario. It keeps its seed, and its file never gets longer.
+  bool is_handwritten = false;
 };
 // Requires: the scenario is drawn and fails in this way. Ensures: the result is the last candidate
 // that failed, or the scenario itself. It can be written to a file and read back unchanged, and may
@@ -54,5 +49,10 @@ struct Failure {
 // With `list_turns`, it also removes single random clients, and single operations of them.
 Shrunk shrink_scenario(Scenario scenario, const Failure& failure, const FindFailed& find_failed,
                        const ListTurns& list_turns = {});
+
+// Requires: the scenario is drawn, and fails as `same` knows it, with is_own_rule. Ensures: as for
+// shrink_scenario, but the seed stays, and `same` has learned its controls.
+Shrunk shrink_own_rule(Scenario scenario, SameFailure& same,
+                       const std::function<bool()>& is_time_over = {});
 
 }  // namespace vesper::sim

@@ -31,8 +31,13 @@ std::vector<Step> without(const std::vector<Step>& steps, StepSpan span);
 // The steps without one node of a list in `from` or `to`, for each such node.
 std::vector<std::vector<Step>> with_fewer_ends(const std::vector<Step>& steps);
 
-// Rounds times to the nearest multiple of `unit`.
+// Rounds times to the nearest multiple of `unit`. No fault's length becomes zero.
 std::vector<Step> rounded(std::vector<Step> steps, Duration unit);
+// Without the key `round`, which a single round does not need.
+std::vector<Step> without_rounds(std::vector<Step> steps);
+
+// A scenario that changes when it is written and read back cannot be replayed from its file.
+bool is_a_file(const Scenario& scenario);
 
 // --- What random clients do, if the scenario lists their turns (shrink_turns.cc) ---
 
@@ -43,35 +48,6 @@ std::size_t remove_listed(Scenario& scenario, Grain grain, std::size_t begin, st
 inline std::size_t count_listed(Scenario scenario, Grain grain) {
   return remove_listed(scenario, grain, 0, 0);
 }
-
-// --- Frames that are lost by number (shrink_frames.cc) ---
-
-struct Direction {
-  std::uint32_t from = 0;
-  std::uint32_t to = 0;
-};
-std::vector<Direction> directions_of(const Scenario& scenario);
-
-// The frames that still arrive in one direction: those in `numbers`, ascending, and none from `end`
-// on. Without an end, no frame is lost for good and `numbers` is not filled.
-struct Arriving {
-  std::vector<std::uint64_t> numbers;
-  std::uint64_t end = FrameSpan::kNoLast;
-  bool has_end() const { return end != FrameSpan::kNoLast; }
-};
-Arriving arriving(const Scenario& scenario, const Direction& direction);
-// The scenario in which only these frames arrive in this direction. Requires: has_end().
-Scenario with_arriving(Scenario scenario, const Direction& direction, const Arriving& arriving);
-
-// The scenario without losses by number in this direction.
-Scenario without_losses(Scenario scenario, const Direction& direction);
-
-// Only the first 0, 1, 2, 4, 8 and so on frames arrive, the fewest first.
-std::vector<Arriving> shortest_first();
-// For each group of `size` neighbours in `numbers`: the frames without that group.
-std::vector<Arriving> without_stretches(const Arriving& arriving, std::size_t size);
-// All frames before `end`.
-Arriving first_frames(std::uint64_t end);
 
 // --- Everything else (shrink_settings.cc) ---
 

@@ -59,6 +59,11 @@ const std::vector<Simplification> kUsualSettings = {
      defaults_in(&Scenario::cluster, &ClusterSpec::election_timeout_min,
                  &ClusterSpec::election_timeout_max, &ClusterSpec::heartbeat_interval,
                  &ClusterSpec::request_timeout)},
+    {"the numbers of rounds", [](Scenario& s) { s.steps = without_rounds(s.steps); }},
+    {"the guards of the quorum",
+     [](Scenario& s) {
+       for (Step& step : s.steps) step.keep_quorum = false;
+     }},
     {"the names of the members", [](Scenario& s) { s.cluster.named = false; }},
     {"the forming of the cluster", [](Scenario& s) { s.cluster.preformed = true; }},
 };

@@ -68,11 +68,19 @@ std::vector<std::vector<Step>> with_fewer_ends(const std::vector<Step>& steps) {
 }
 
 std::vector<Step> rounded(std::vector<Step> steps, Duration unit) {
+  const auto nearest = [&](Duration time) {
+    return unit * ((time + unit / 2).nanoseconds() / unit.nanoseconds());
+  };
   for (Step& step : steps) {
-    if (step.trigger != Trigger::kAt && step.trigger != Trigger::kAfter) continue;
-    const std::int64_t units = (step.time.value() + unit / 2).nanoseconds() / unit.nanoseconds();
-    step.time = Duration::nanoseconds(units * unit.nanoseconds());
+    if (step.lasts && step.lasts->value() >= unit) step.lasts = nearest(step.lasts->value());
+    if (step.trigger == Trigger::kAt || step.trigger == Trigger::kAfter)
+      step.time = nearest(step.time.value());
   }
+  return steps;
+}
+
+std::vector<Step> without_rounds(std::vector<Step> steps) {
+  for (Step& step : steps) step.round = 0;
   return steps;
 }
 

@@ -20,6 +20,7 @@ COPY = WORK / "source"
 UNITY = ("-Dunity=on", "-Dunity_size=128", "-Db_staticpic=false")
 BUILD = COPY / "build"
 PROGRAM = WORK / "vesper-sim"
+CORRECT_PROGRAM = WORK / "vesper-sim-without-bug"
 TESTS = WORK / "sim_test"
 TESTS_TARGET = "tests/sim/sim_test"
 FOLDERS = ("core", "sim", "net", "apps", "tests", "scenarios")
@@ -44,6 +45,7 @@ class Shrunk:
     after: int
     seconds: float
     is_same: bool  # it failed twice, with the same invariant as in the hunt
+    is_cured: bool  # it passes without the bug
 
 
 def run(command, **options):
@@ -140,4 +142,5 @@ def shrink(planted, seed, invariant):
     if not done.failed or len(steps) != 2 or not seconds:
         return None
     return Shrunk(int(steps["before"]), int(steps["after"]), float(seconds.group(1)),
-                  f" violation={invariant} at=" in done.output)
+                  f" violation={invariant} at=" in done.output,
+                  run([CORRECT_PROGRAM, "run", WORK / f"{planted.name}.toml"]).status == 0)

@@ -27,6 +27,7 @@ class Row:
         if self.shrunk is None:
             return "-"
         end = "" if self.shrunk.is_same else ", ANOTHER INVARIANT"
+        end += "" if self.shrunk.is_cured else ", FAILS WITHOUT THE BUG"
         return f"{self.shrunk.before} -> {self.shrunk.after} in {self.shrunk.seconds:.1f} s{end}"
 
     def cells(self, with_shrink):

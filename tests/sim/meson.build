@@ -7,7 +7,7 @@ names = ['altered', 'blame', 'check_damage', 'check_lineages', 'check_members', 
          'disasters', 'disk', 'disk_faults', 'draws',
          'event_queue', 'explore', 'history', 'history_checker', 'limits', 'linearizability', 'links', 'liveness', 'memory_budget', 'observers',
          'overload', 'progress', 'reach', 'recovery', 'replay', 'scenario_files', 'scenario_keys', 'scenario_language', 'scenario_links',
-         'random_steps', 'scenario_time',
+         'random_steps', 'rewriter', 'same_failure', 'scenario_time',
          'scenario_meaning', 'scenario_refusals', 'scenario_steps', 'serve_plan', 'service', 'shrink', 'sparse_bytes',
          'scenario_hunt', 'store', 'thresholds', 'turns', 'witnesses', 'world', 'world_nodes']
 sources = [playground_source, '../../apps/vesper-sim/jobs.cc', '../../apps/vesper-sim/result.cc',
@@ -26,6 +26,8 @@ endforeach
 test('sim_command', find_program('python3'),
   args: [files('command_test.py'), '--vesper-sim', vesper_sim],
   env: {'PYTHONDONTWRITEBYTECODE': '1'},
+  suite: 'sim', timeout: 300)
+test('sim_shrink_command', find_program('python3'), args: [files('shrink_command_test.py'), vesper_sim],
   suite: 'sim', timeout: 300)
 test('sim_verdict', find_program('python3'), args: [files('verdict_test.py'), vesper_sim], suite: 'sim', timeout: 300)
 test('sim_long_work', find_program('python3'), args: [files('long_work_test.py'), vesper_sim], suite: 'sim', timeout: 300)

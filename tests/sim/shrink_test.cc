@@ -8,6 +8,7 @@
 #include <string>
 
 #include "sim/scenario/parser.h"
+#include "sim/scenario/rewriter.h"
 #include "sim/scenario/serializer.h"
 #include "sim/search/shrink_parts.h"
 
@@ -16,30 +17,11 @@ namespace {
 
 using Fails = std::function<bool(const Scenario&)>;
 
-// Pretends that this many frames are sent in three directions, and none in the others.
-struct Sent {
-  Direction direction;
-  std::uint64_t frames;
-};
-constexpr Sent kSent[] = {{{0, 1}, 20}, {{2, 0}, 5}, {{2, 1}, 3}};
-
-std::uint64_t arrivals(const Scenario& scenario) {
-  std::uint64_t count = 0;
-  for (const Sent& sent : kSent) {
-    const Arriving left = arriving(scenario, sent.direction);
-    count += left.has_end() ? static_cast<std::uint64_t>(std::count_if(
-                                  left.numbers.begin(), left.numbers.end(),
-                                  [&](std::uint64_t number) { return number <= sent.frames; }))
-                            : sent.frames;
-  }
-  return count;
-}
-
 FindFailed first_of(Fails fails) {
   return [fails](const std::vector<Scenario>& candidates) -> std::optional<FailedCandidate> {
     for (std::size_t i = 0; i < candidates.size(); ++i) {
       if (fails(candidates[i])) {
-        return FailedCandidate{.index = i, .at = Instant(), .deliveries = arrivals(candidates[i])};
+        return FailedCandidate{.index = i, .at = Instant()};
       }
     }
     return std::nullopt;
@@ -85,14 +67,6 @@ Scenario large() {
   return scenario;
 }
 
-TEST_CASE("no frames are lost to shrink a standstill, because that alone would cause one") {
-  const FindFailed always =
-      first_of([](const Scenario& s) { return s.cluster.nodes.value() >= 3; });
-
-  CHECK_FALSE(shrink_scenario(large(), {}, always).scenario.links.empty());
-  CHECK(shrink_scenario(large(), {.is_standstill = true}, always).scenario.links.empty());
-}
-
 TEST_CASE("what the failure needs is left, and all else is removed or has its default") {
   const Scenario before = large();
   const std::set<std::string> needed = {"s7", "s8", "s30"};
@@ -127,54 +101,25 @@ TEST_CASE("if nothing smaller fails, the scenario does not change") {
   CHECK(shrunk.removed.empty());
 }
 
-TEST_CASE("a run that fails because it waits in vain is not cut before its failure") {
-  Scenario before = large();
-  const Shrunk shrunk = shrink_scenario(
-      before, {.at = Instant() + Duration::seconds(40), .may_come_earlier = false},
-      [&](const std::vector<Scenario>& candidates) {
-        return std::optional(FailedCandidate{.index = candidates.size() - 1,
-                                             .at = Instant() + Duration::seconds(40),
-                                             .deliveries = 0});
-      });
+TEST_CASE("the duration is not cut below a failure that a late step causes") {
+  const Instant late = Instant() + Duration::seconds(40);
+  const Shrunk shrunk = shrink_scenario(large(), {.at = late}, [&](const auto& /*candidates*/) {
+    return std::optional(FailedCandidate{.index = 0, .at = late});
+  });
   CHECK(shrunk.scenario.duration == Duration::milliseconds(40'001));
-  // It loses no frames either, because it may be waiting for them.
-  CHECK(shrunk.scenario.links.empty());
 }
 
-bool arrives(const Scenario& scenario, const Direction& direction, std::uint64_t frame) {
-  const Arriving left = arriving(scenario, direction);
-  return !left.has_end() ||
-         std::find(left.numbers.begin(), left.numbers.end(), frame) != left.numbers.end();
-}
-
-TEST_CASE("only the frames that the failure needs still arrive") {
-  Scenario before = large();
-  before.cluster.nodes = 3;
-  before.links.push_back(
-      {.from = 0, .to = 1, .link = before.network, .lose = {{5, 5}, {900, 1'000}}});
-  const Shrunk shrunk = shrink_scenario(
-      before, {.at = Instant() + Duration::seconds(50)}, first_of([&](const Scenario& s) {
-        return s.cluster.nodes.value() == 3 && arrives(s, {0, 1}, 3) && arrives(s, {0, 1}, 17) &&
-               arrives(s, {2, 0}, 1);
-      }));
-  CHECK(arriving(shrunk.scenario, {0, 1}).numbers == std::vector<std::uint64_t>{3, 17});
-  CHECK(arriving(shrunk.scenario, {2, 0}).numbers == std::vector<std::uint64_t>{1});
-  CHECK(arriving(shrunk.scenario, {2, 1}).has_end());
-  CHECK(arriving(shrunk.scenario, {2, 1}).numbers.empty());
-  // Nothing is sent in the other directions, so they need no [[link]].
-  CHECK(shrunk.scenario.links.size() == 3);
-  const auto read = parse_scenario(serialize_scenario(shrunk.scenario), "small");
-  REQUIRE(read.ok());
-  CHECK(read.value() == shrunk.scenario);
-}
-
-TEST_CASE("a direction whose frames are all needed loses none") {
-  const Shrunk shrunk = shrink_scenario(
-      large(), {.at = Instant() + Duration::seconds(50)}, first_of([&](const Scenario& s) {
-        return s.cluster.nodes.value() >= 2 && !arriving(s, {0, 1}).has_end();
-      }));
-  CHECK_FALSE(arriving(shrunk.scenario, {0, 1}).has_end());
-  CHECK(shrunk.scenario.cluster.nodes.value() == 2);
+TEST_CASE("a person's file keeps its seed, and gets no further line") {
+  const std::string text =
+      "version = 1\nname = 'a'\n[[clients]]\n[[step]]\nat = '1s'\ndo = 'heal'\n";
+  const Scenario before = parse_scenario(text, "f").value();
+  const Shrunk shrunk =
+      shrink_scenario(before, {.is_handwritten = true},
+                      first_of([](const Scenario& s) { return s.steps.size() == 1; }));
+  CHECK(shrunk.scenario.seed == before.seed);
+  CHECK(shrunk.scenario.clients.empty());
+  // Only the line of the seed is new. A smaller cluster would have needed two more lines.
+  CHECK(count_content_lines(rewrite_scenario(shrunk.scenario)) == count_content_lines(text));
 }
 
 TEST_CASE("a scenario that stays long is tried with other seeds too") {

@@ -84,7 +84,7 @@ TEST_CASE("shrinking leaves only the operations that a failure needs") {
   CHECK(operations_of(small.scenario).size() == 2);
 }
 
-TEST_CASE("a named client goes as a whole, unless an expected answer may need its writes") {
+TEST_CASE("a named client goes as a whole") {
   std::string steps;
   for (const char* client : {"ann", "bob", "ann", "bob"})
     steps += std::string("[[step]]\ndo = 'delete'\nkey = 'k'\nclient = '") + client + "'\n";
@@ -102,7 +102,6 @@ TEST_CASE("a named client goes as a whole, unless an expected answer may need it
   };
 
   CHECK(shrink_scenario(large, {}, in_pairs).scenario.steps.size() == 2);
-  CHECK(shrink_scenario(large, {.is_wrong_answer = true}, in_pairs).scenario.steps.size() == 4);
 }
 
 TEST_CASE("a wrong list of turns is refused with its reason") {

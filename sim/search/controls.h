@@ -1,0 +1,34 @@
+// Controls keep the cause of a failure while a scenario shrinks. A scenario that expects something
+// good still fails if the shrinker removes what would make it happen, such as the clients or a
+// restart. So the same violation does not prove the same cause. A control is an edit that might
+// cure the scenario: one step has no effect, one setting has its default, a deadline is longer. If
+// such an edit cures the original, it must cure every smaller scenario too (same_failure.h).
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "core/base/result.h"
+#include "sim/scenario/scenario.h"
+
+namespace vesper::sim {
+
+struct Control {
+  std::string what;  // completes "it passes ...", such as "without its faults"
+  // Works for the scenario that the control was made for, and for smaller ones made from it.
+  std::function<Result<Scenario>(Scenario)> apply;
+  // It changes the whole scenario, so a run that then passes does not pass merely by other timing.
+  bool is_broad = false;
+};
+
+// Gives every expectation and every call several times as long.
+Control more_time();
+// All controls that are worth a try, except for more_time. `failed_line` is that of the step or
+// expectation that failed, which no control takes away.
+std::vector<Control> controls_for(const Scenario& scenario, std::uint32_t failed_line);
+
+// Whether the table describes the machines or the random clients, and not what happens to them.
+bool is_setting(std::string_view header);
+
+}  // namespace vesper::sim

@@ -1,0 +1,66 @@
+// Decides whether a smaller scenario has the same failure as the original: it has the same
+// violation, it reacts to each control (controls.h) as the original does, and each cure that the
+// user has named cures it. This class runs nothing itself; the caller may use other processes.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "sim/scenario/runner.h"
+#include "sim/search/controls.h"
+
+namespace vesper::sim {
+
+// Runs each scenario with its own seed. Returns the results in order, up to the first one for which
+// `go_on` is false. Returns fewer if there is no time left.
+using RunScenarios = std::function<std::vector<RunResult>(
+    const std::vector<Scenario>& scenarios, const std::function<bool(const RunResult&)>& go_on)>;
+
+struct FailedCandidate {
+  std::size_t index = 0;
+  Instant at;  // of the violation
+};
+
+// Whether a line of the scenario failed, such as an expectation, and not an invariant.
+bool is_own_rule(const RunResult& result);
+// For an invariant only its name counts, because nodes and numbers differ in a smaller run.
+bool is_same_violation(const RunResult& a, const RunResult& b);
+
+class SameFailure {
+ public:
+  SameFailure(RunResult original, RunScenarios run);
+
+  // From now on, only a scenario for which `is_cured` is true has the same failure.
+  void require_cure(std::function<bool(const Scenario&)> is_cured);
+  // Tries all controls on a scenario that has the failure, and keeps those that tell something.
+  void learn_controls(const Scenario& failing);
+  // What cures the original, such as "without its faults", each named once.
+  std::vector<std::string> known_cures() const;
+
+  // The first candidate that has the same failure; nothing if none has.
+  std::optional<FailedCandidate> find(const std::vector<Scenario>& candidates) const;
+
+ private:
+  struct Check {
+    Control control;
+    std::uint64_t seed = 0;
+    bool passes = true;  // false: the control does not help, and must not begin to
+  };
+
+  // Nothing: the control does not change the scenario, or makes it invalid.
+  static std::optional<Scenario> prepare(const Check& check, const Scenario& scenario);
+  bool is_expected(const Check& check, const RunResult& result) const;
+  // Those of the checks whose outcome is the expected one for this scenario.
+  std::vector<Check> confirmed(const std::vector<Check>& checks, const Scenario& scenario) const;
+  std::optional<std::uint64_t> other_failing_seed(const Scenario& failing) const;
+  bool passes_checks(const Scenario& candidate) const;
+
+  RunResult original_;
+  RunScenarios run_;
+  std::vector<Check> checks_;
+  std::vector<std::function<bool(const Scenario&)>> cures_;
+};
+
+}  // namespace vesper::sim

@@ -1,0 +1,215 @@
+// Shrinks a scenario that fails on one of its own lines, such as an expectation. It only deletes:
+// steps, tables and keys go, while the seed, the size of the cluster and the duration stay.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "sim/search/edits.h"
+#include "sim/search/shrink.h"
+#include "sim/search/shrink_parts.h"
+
+namespace vesper::sim {
+
+namespace {
+
+using StepPlaces = std::set<std::size_t>;
+
+// False only if the two steps clearly work on different nodes.
+bool may_share_nodes(const Action& fault, const Action& ending) {
+  const OnNodes* const struck = nodes_of(fault);
+  const OnNodes* const healed = nodes_of(ending);
+  if (struck == nullptr || healed == nullptr) return true;
+  return std::ranges::any_of(healed->nodes, [&](const Selector& node) {
+    if (node.kind == Selector::Kind::kName && node.name == struck->as) return true;
+    return std::ranges::any_of(struck->nodes, [&](const Selector& other) {
+      const bool are_comparable = node.kind == other.kind && node.is_one();
+      return are_comparable ? node == other : node.kind != Selector::Kind::kName;
+    });
+  });
+}
+
+// The first later step that ends the fault, unless the fault ends by itself.
+std::optional<std::size_t> ending_of(const std::vector<Step>& steps, std::size_t fault) {
+  for (std::size_t i = fault + 1; i < steps.size() && !steps[fault].lasts; ++i) {
+    if (can_undo(steps[i].action, steps[fault].action) &&
+        may_share_nodes(steps[fault].action, steps[i].action))
+      return i;
+  }
+  return std::nullopt;
+}
+
+// Whether the step may be what lets a good thing happen.
+bool may_help(const Step& step) {
+  const auto* named = std::get_if<actions::ByClient>(&step.action);
+  if (named != nullptr) return !named->is<verbs::Get>();
+  return node::is_any_of<actions::Put, actions::Clients, actions::Members, actions::Transfer>(
+      step.action);
+}
+
+// A step that waited for a condition passes that wait on, because later steps rely on it.
+std::vector<Step> without_step(std::vector<Step> steps, std::size_t gone) {
+  const bool passes_wait_on = steps[gone].trigger == Trigger::kWhen && gone + 1 < steps.size() &&
+                              steps[gone + 1].trigger == Trigger::kAfter;
+  if (passes_wait_on) {
+    steps[gone + 1].trigger = Trigger::kWhen;
+    steps[gone + 1].when = steps[gone].when;
+    steps[gone + 1].time = {};
+  }
+  return without(steps, {gone, gone + 1});
+}
+
+class OwnRuleShrinker {
+ public:
+  OwnRuleShrinker(Scenario scenario, SameFailure& same, const std::function<bool()>& is_time_over)
+      : same_(same), is_time_over_(is_time_over), shrunk_{.scenario = std::move(scenario)} {}
+
+  Shrunk run() {
+    // First, because a control would not show its effect if another expectation failed next.
+    remove_other_rules();
+    same_.learn_controls(shrunk_.scenario);
+    has_controls_ = !same_.known_cures().empty();
+    remove_chains();
+    while (remove_single_steps()) {
+    }
+    if (has_controls_) remove_settings();
+    take_effects_out();
+    tidy();
+    return std::move(shrunk_);
+  }
+
+ private:
+  const std::vector<Step>& steps() const { return shrunk_.scenario.steps; }
+
+  bool adopt(const Result<Scenario>& candidate, std::string what) {
+    if (!candidate.ok() || candidate.value() == shrunk_.scenario || !is_a_file(candidate.value()) ||
+        (is_time_over_ && is_time_over_()))
+      return false;
+    ++shrunk_.tried;
+    if (!same_.find({candidate.value()})) return false;
+    shrunk_.scenario = candidate.value();
+    shrunk_.removed.push_back(std::move(what));
+    return true;
+  }
+  bool adopt(const std::function<void(Scenario&)>& change, std::string what) {
+    Scenario candidate = shrunk_.scenario;
+    change(candidate);
+    return adopt(Result<Scenario>(std::move(candidate)), std::move(what));
+  }
+
+  void remove_other_rules() {
+    for (std::size_t i = shrunk_.scenario.expectations.size(); i-- > 0;) {
+      const auto place = static_cast<std::ptrdiff_t>(i);
+      adopt([&](Scenario& s) { s.expectations.erase(s.expectations.begin() + place); },
+            "an expectation");
+    }
+    adopt([](Scenario& s) { s.at_end.that.reset(); }, "the condition of [final]");
+    adopt([](Scenario& s) { s.at_end.values.clear(); }, "the values of [final]");
+  }
+
+  // A fault that stays keeps the step that ends it, even after the violation: otherwise the file
+  // could not pass after a fix. Without controls, nothing could tell if a helpful step is needed.
+  bool may_lose(const StepPlaces& gone) const {
+    for (std::size_t i = 0; i < steps().size(); ++i) {
+      if (gone.contains(i) ? !has_controls_ && may_help(steps()[i])
+                           : gone.contains(ending_of(steps(), i).value_or(i)))
+        return false;
+    }
+    return true;
+  }
+
+  bool remove(const StepPlaces& gone, std::string what) {
+    if (!may_lose(gone)) return false;
+    return adopt(
+        [&](Scenario& s) {
+          for (auto each = gone.rbegin(); each != gone.rend(); ++each)
+            s.steps = without_step(std::move(s.steps), *each);
+        },
+        std::move(what));
+  }
+
+  // Random faults come as many chains, of which few matter. Large groups of them go first.
+  void remove_chains() {
+    for (std::size_t size = chains_of(steps()).size() / 2; size > 0; size /= 2) {
+      for (std::size_t end = chains_of(steps()).size(); end > 0; end -= std::min(end, size)) {
+        const std::vector<StepSpan> chains = chains_of(steps());
+        StepPlaces gone;
+        for (std::size_t i = chains[end - std::min(end, size)].begin; i < chains[end - 1].end; ++i)
+          gone.insert(i);
+        // A final calm stays for the faults before it, but must not keep its neighbours.
+        if (!gone.empty() && !may_lose({*gone.rbegin()})) gone.erase(*gone.rbegin());
+        if (gone.size() > 1) remove(gone, "a group of steps");
+      }
+    }
+  }
+
+  bool remove_single_steps() {
+    bool any = false;
+    for (std::size_t i = steps().size(); i-- > 0;) {
+      const std::string what = fmt::format("a step {}", word_of(steps()[i].action).name);
+      const std::optional<std::size_t> ending = ending_of(steps(), i);
+      any |= (ending && remove({i, *ending}, what + " and its end")) || remove({i}, what);
+    }
+    return any;
+  }
+
+  // A step that only gives a name or marks a moment becomes a note.
+  void take_effects_out() {
+    for (std::size_t i = 0; i < steps().size(); ++i) {
+      if (!is_fault(steps()[i].action) || !may_lose({i})) continue;
+      adopt([&](Scenario& s) { s.steps[i] = without_effect(s.steps[i]); },
+            fmt::format("the effect of a step {}", word_of(steps()[i].action).name));
+    }
+  }
+
+  void remove_settings() {
+    for (std::size_t i = tables_of(shrunk_.scenario).size(); i-- > 0;) {
+      const Tables tables = tables_of(shrunk_.scenario);
+      if (i >= tables.size() || !is_setting(tables[i].header)) continue;
+      const TableText& table = tables[i];
+      // One [[link]] of the author may stand for several, which are all tried with the first.
+      if (table.line != 0 && tables[i - 1].line == table.line) continue;
+      if (table.header != "[cluster]" && remove_table(i, table)) continue;
+      if (table.header.starts_with("[[")) continue;  // their defaults are no simpler
+      for (const TableText::Pair& pair : table.pairs) {
+        if (pair.key == "nodes" || pair.key == "spares") continue;
+        const auto edit = [&](Tables& all) {
+          for (TableText& each : all) {
+            if (each.header == table.header) set_key(each, pair.key, "");
+          }
+        };
+        adopt(edited(shrunk_.scenario, edit), fmt::format("{} in {}", pair.key, table.header));
+      }
+    }
+  }
+
+  bool remove_table(std::size_t place, const TableText& table) {
+    const auto edit = [&](Tables& all) {
+      all.erase(all.begin() + static_cast<std::ptrdiff_t>(place));
+      std::erase_if(all, [&](const TableText& each) {
+        return table.line != 0 && each.line == table.line && each.header == table.header;
+      });
+    };
+    return adopt(edited(shrunk_.scenario, edit), "a table " + table.header);
+  }
+
+  void tidy() {
+    adopt([](Scenario& s) { s.steps = rounded(s.steps, Duration::milliseconds(1)); },
+          "the fractions of times");
+    adopt([](Scenario& s) { s.steps = without_rounds(s.steps); }, "the numbers of rounds");
+  }
+
+  SameFailure& same_;
+  const std::function<bool()>& is_time_over_;
+  Shrunk shrunk_;
+  bool has_controls_ = false;
+};
+
+}  // namespace
+
+Shrunk shrink_own_rule(Scenario scenario, SameFailure& same,
+                       const std::function<bool()>& is_time_over) {
+  return OwnRuleShrinker(std::move(scenario), same, is_time_over).run();
+}
+
+}  // namespace vesper::sim

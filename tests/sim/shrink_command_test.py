@@ -1,0 +1,104 @@
+#!/usr/bin/env python3
+"""The command `vesper-sim shrink`: the file that it writes, cures, and Ctrl-C. shrink_command_test.py VESPER-SIM"""
+
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import unittest
+
+PROGRAM = pathlib.Path(sys.argv[1]).resolve()
+SLOW = """version = 1
+name = "failover takes at most two seconds"
+
+[cluster]
+nodes = 3
+election_timeout_min = "3s"  # far too long
+election_timeout_max = "4s"
+
+# Noise.
+[[step]]
+name = "hiccup"
+when = "leader exists"
+do = "pause"
+node = "follower[0]"
+for = "100ms"
+
+# The outage.
+[[step]]
+name = "outage"
+after = "1s"
+do = "crash"
+node = "leader"
+
+[[expect]]
+after = "outage"
+within = "2s"
+that = "leader exists"
+"""
+
+
+class Shrink(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.folder = pathlib.Path(folder.name)
+        (self.folder / "slow.toml").write_text(SLOW)
+
+    def sim(self, *words, status=1):
+        done = subprocess.run([PROGRAM, *words], cwd=self.folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              text=True, timeout=200, check=False)
+        self.assertEqual(done.returncode, status, done.stdout)
+        return done.stdout
+
+    def shrink(self, *words, status=1):
+        return self.sim("shrink", "slow.toml", "--seconds", "150", *words, status=status)
+
+    def small(self):
+        return (self.folder / "slow_1_small.toml").read_text()
+
+    def test_the_small_file_keeps_the_comments_and_the_report_counts_its_lines(self):
+        said = self.shrink()
+        self.assertIn('election_timeout_min = "3s"  # far too long\n', self.small())
+        self.assertIn('# The outage.\n[[step]]\nname = "outage"\n', self.small())
+        self.assertNotIn("Noise", self.small())
+        self.assertIn("like the original, it passes with more time", said)
+        self.assertIn("FAIL scenario=slow_1_small seed=1 ", said)
+        line = int(re.search(r"^expectation: .* \(line (\d+)\)$", said, re.MULTILINE).group(1))
+        self.assertEqual(self.small().splitlines()[line - 1], "[[expect]]")
+
+    def test_a_named_cure_keeps_the_step_that_it_edits(self):
+        self.shrink("--cure", "hiccup.for=1ms", "--cure", "expect.within=20s")
+        self.assertIn('name = "hiccup"', self.small())
+
+    def test_an_edit_that_is_no_cure_is_refused(self):
+        self.assertIn("so it is not a cure", self.shrink("--cure", "hiccup.for=1ms", status=2))
+        self.assertIn('no step or table named "hicup"', self.shrink("--cure", "hicup.for=1ms", status=2))
+        self.assertIn("so it is not a cure", self.shrink("--fixed-sim", PROGRAM, status=2))
+        self.assertFalse((self.folder / "slow_1_small.toml").exists())
+
+    def test_the_result_passes_with_the_fixed_program(self):
+        fixed = self.folder / "fixed sim"
+        fixed.write_text('#!/bin/sh\ntest "$1" = run && grep -q hiccup "$2"\n')
+        fixed.chmod(0o755)
+        self.shrink("--fixed-sim", fixed.name)
+        self.assertIn('name = "hiccup"', self.small())
+
+    def test_ctrl_c_leaves_the_smallest_scenario_so_far(self):
+        busy = 'duration = "10m"\n' + SLOW + '[[clients]]\nrate = "500/s"\n'
+        (self.folder / "slow.toml").write_text(busy)
+        with subprocess.Popen([PROGRAM, "shrink", "slow.toml", "--seconds", "200"], cwd=self.folder, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, start_new_session=True,
+                              preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)) as shrink:
+            self.assertIn("Ctrl-C keeps the smallest", shrink.stderr.readline())
+            os.killpg(shrink.pid, signal.SIGINT)
+            self.assertIn("interrupted, so a smaller scenario may exist", shrink.communicate(timeout=100)[0])
+        self.assertEqual(shrink.returncode, 1)
+        self.assertIn("violation=expectation", self.sim("run", "slow_1_small.toml"))
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1] + sys.argv[2:])
