@@ -11,6 +11,7 @@ sim_world_sources = files(
   'clients/session_client.cc', 'clients/store_clients.cc', 'clients/turns.cc', 'clients/watch_stream.cc',
   'clients/workloads.cc',
   'serve/recording.cc', 'serve/remote_clients.cc',
+  'service/backups.cc',
   'service/call.cc', 'service/call_fault.cc', 'service/connection.cc', 'service/connection_faults.cc',
   'service/injector.cc', 'service/injector_cluster.cc', 'service/server.cc', 'service/target.cc',
   # What drives a run.

@@ -158,7 +158,8 @@ int words_command(const std::string& action);
 int check_command(const std::string& history_file);
 
 // Reads a scenario from a file, or by its name (catalog.h).
-Result<sim::Scenario> load_scenario(const std::string& name);
+Result<sim::Scenario> load_scenario(const std::string& name,
+                                    sim::ScenarioUse use = sim::ScenarioUse::kRun);
 // The same. Without a name: the random scenario of a hunt for this seed.
 Result<sim::Scenario> load_or_draw(const std::string& name, std::optional<std::uint64_t> seed);
 // A text file (core/base/text.h). Errors: kIo, kInvalid.

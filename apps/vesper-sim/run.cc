@@ -373,7 +373,7 @@ std::string read_line(std::FILE* file) {
   return line;
 }
 
-Result<sim::Scenario> load_scenario(const std::string& name) {
+Result<sim::Scenario> load_scenario(const std::string& name, sim::ScenarioUse use) {
   const Result<std::string> found = find_scenario(name);
   if (!found.ok()) return found.error();
   const fs::path path = found.value();
@@ -386,7 +386,7 @@ Result<sim::Scenario> load_scenario(const std::string& name) {
   }
   const Result<std::string> text = read_file(path.string());
   if (!text.ok()) return text.error();
-  Result<sim::Scenario> parsed = sim::parse_scenario(text.value(), file);
+  Result<sim::Scenario> parsed = sim::parse_scenario(text.value(), file, use);
   if (parsed.ok()) print_warnings(file, parsed.value());
   return parsed;
 }

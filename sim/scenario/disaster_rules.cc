@@ -40,7 +40,19 @@ std::optional<RuleProblem> check_restore(const Scenario& before, const actions::
   return std::nullopt;
 }
 
+std::optional<RuleProblem> check_needs_one_history(const Scenario& before) {
+  if (has_step<actions::Alter>(before)) return RuleProblem{"do", kNoAlter};
+  if (before.service && before.service->operators.high > 0) return RuleProblem{"do", kNoOperators};
+  if (!condition_values(before, &Condition::stored_values).empty())
+    return RuleProblem{"do", kNoModel};
+  return std::nullopt;
+}
+
 }  // namespace
+
+std::optional<RuleProblem> check_disasters(const Scenario& with) {
+  return has_disaster(with) ? check_needs_one_history(with) : std::nullopt;
+}
 
 std::optional<RuleProblem> check_disasters(const Scenario& before, const Step& step) {
   if (saves_backup(step) && step.name.empty())
@@ -48,11 +60,8 @@ std::optional<RuleProblem> check_disasters(const Scenario& before, const Step& s
   if (std::holds_alternative<actions::Alter>(step.action) && has_disaster(before))
     return RuleProblem{"do", kNoAlter};
   if (!is_disaster(step.action)) return std::nullopt;
-  if (has_step<actions::Alter>(before)) return RuleProblem{"do", kNoAlter};
-  if (before.service && before.service->operators.high > 0) return RuleProblem{"do", kNoOperators};
-  if (!step.when.stored_values().empty() ||
-      !condition_values(before, &Condition::stored_values).empty())
-    return RuleProblem{"do", kNoModel};
+  if (auto problem = check_needs_one_history(before)) return problem;
+  if (!step.when.stored_values().empty()) return RuleProblem{"do", kNoModel};
   const auto* restore = std::get_if<actions::Restore>(&step.action);
   return restore == nullptr ? std::nullopt : check_restore(before, *restore);
 }

@@ -8,6 +8,8 @@
 namespace vesper::sim {
 
 std::optional<RuleProblem> check_disasters(const Scenario& before, const Step& step);
+// `with`: the scenario up to and including a [[fault]].
+std::optional<RuleProblem> check_disasters(const Scenario& with);
 // `key` is where the condition stands.
 std::optional<RuleProblem> check_disasters(const Scenario& before, std::string_view key,
                                            const Condition& condition);

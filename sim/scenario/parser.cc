@@ -25,7 +25,7 @@ namespace {
 
 class Parser {
  public:
-  explicit Parser(std::string_view file) : problems_(file) {}
+  Parser(std::string_view file, ScenarioUse use) : use_(use), problems_(file) {}
 
   Result<Scenario> run(const toml::table& root) {
     TableReader reader(root, "scenario", problems_);
@@ -49,6 +49,8 @@ class Parser {
     if (const toml::table* table = sub_table(reader, "nemesis")) nemesis(*table);
     for_each(reader, "fault", [&](const toml::table& table) {
       scenario_.call_faults.push_back(read_call_fault(table, scenario_, problems_));
+      TableReader fault(table, "[[fault]]", problems_);
+      report(fault, check_disasters(scenario_));
     });
     for_each(reader, "expect", [&](const toml::table& table) { expectation(table); });
     if (const toml::table* table = sub_table(reader, "final")) at_end(*table);
@@ -61,7 +63,7 @@ class Parser {
 
  private:
   void warn_of_unused_keys(const toml::table& root) {
-    for (const UnusedKey& each : unused_keys(scenario_)) {
+    for (const UnusedKey& each : unused_keys(scenario_, use_)) {
       const toml::node* const node = root.at_path(each.table)[each.key].node();
       if (node == nullptr || node->value_exact<bool>() == false) continue;
       scenario_.warnings.value.push_back(problems_.located(
@@ -547,6 +549,7 @@ class Parser {
     reader.finish();
   }
 
+  const ScenarioUse use_;
   Problems problems_;
   Scenario scenario_;
   Rules rules_;
@@ -559,7 +562,7 @@ class Parser {
 
 }  // namespace
 
-Result<Scenario> parse_scenario(std::string_view text, std::string_view file) {
+Result<Scenario> parse_scenario(std::string_view text, std::string_view file, ScenarioUse use) {
   if (const auto problem = find_text_problem(text)) {
     return invalid(
         fmt::format("{}:{}:{}: {}", file, problem->line, problem->column, problem->what));
@@ -567,7 +570,7 @@ Result<Scenario> parse_scenario(std::string_view text, std::string_view file) {
   // toml++ throws on errors. No exception leaves this function.
   try {
     const toml::table root = toml::parse(text, file);
-    Result<Scenario> parsed = Parser(file).run(root);
+    Result<Scenario> parsed = Parser(file, use).run(root);
     if (parsed.ok()) parsed.value().source = {std::make_shared<const std::string>(text)};
     return parsed;
   } catch (const toml::parse_error& error) {

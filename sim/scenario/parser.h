@@ -11,6 +11,7 @@
 namespace vesper::sim {
 
 // `file` is the name of the text in errors. Errors: kInvalid, "file:line:column: expected ...".
-Result<Scenario> parse_scenario(std::string_view text, std::string_view file);
+Result<Scenario> parse_scenario(std::string_view text, std::string_view file,
+                                ScenarioUse use = ScenarioUse::kRun);
 
 }  // namespace vesper::sim

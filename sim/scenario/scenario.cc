@@ -108,7 +108,11 @@ std::vector<ConditionValue> condition_values(const Scenario& scenario, Condition
 }
 
 bool has_disaster(const Scenario& scenario) {
-  return std::ranges::any_of(scenario.steps, is_disaster, &Step::action);
+  const bool has_own_calls = has_step<actions::ByClient>(scenario) ||
+                             (scenario.service && scenario.service->has_clients());
+  return std::ranges::any_of(scenario.steps, is_disaster, &Step::action) ||
+         (has_own_calls && std::ranges::count(scenario.call_faults, CallFault::Kind::kRestore,
+                                              &CallFault::kind) > 0);
 }
 
 Scenario drawn(Scenario scenario, std::uint64_t seed) {

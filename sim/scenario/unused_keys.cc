@@ -10,7 +10,7 @@ class UnusedKeyFinder {
  public:
   explicit UnusedKeyFinder(const Scenario& scenario) : scenario_(scenario) {}
 
-  std::vector<UnusedKey> run() {
+  std::vector<UnusedKey> run(ScenarioUse use) {
     table_ = "cluster";
     if (!scenario_.cluster.lease_reads) add({"lease_drift_ppm"}, "without lease_reads = true");
     in_links();
@@ -23,7 +23,7 @@ class UnusedKeyFinder {
     table_ = "service";
     if (scenario_.service && !scenario_.service->has_clients())
       add({"think_time", "fault_every"}, "without random clients, such as writers");
-    if (!has_users(scenario_)) add({"token_seconds"}, "without users");
+    if (use == ScenarioUse::kRun && !has_users(scenario_)) add({"token_seconds"}, "without users");
     for (std::size_t i = 0; i < scenario_.steps.size(); ++i) {
       table_ = fmt::format("step[{}]", i);
       in_step(scenario_.steps[i]);
@@ -115,8 +115,8 @@ class UnusedKeyFinder {
 
 }  // namespace
 
-std::vector<UnusedKey> unused_keys(const Scenario& scenario) {
-  return UnusedKeyFinder(scenario).run();
+std::vector<UnusedKey> unused_keys(const Scenario& scenario, ScenarioUse use) {
+  return UnusedKeyFinder(scenario).run(use);
 }
 
 }  // namespace vesper::sim

@@ -15,6 +15,6 @@ struct UnusedKey {
   std::string why;  // follows "KEY has no effect"
 };
 
-std::vector<UnusedKey> unused_keys(const Scenario& scenario);
+std::vector<UnusedKey> unused_keys(const Scenario& scenario, ScenarioUse use);
 
 }  // namespace vesper::sim

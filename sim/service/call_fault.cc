@@ -113,6 +113,8 @@ std::string tell_of(const CallFault& fault, Duration lasts, bool has_committed) 
       return fmt::format("the member of {} shut down for {}", call, time);
     case kOutage:
       return fmt::format("all members crashed at {}, and were down for {}", call, time);
+    case kRestore:
+      return fmt::format("an operator restored the cluster from an earlier backup at {}", call);
     case kCompact:
       if (fault.aim.method == "Range") return "the revision of " + call + " was compacted";
       return fmt::format("the watch was interrupted at {}, and compacted before it resumed", call);

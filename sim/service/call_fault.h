@@ -78,6 +78,7 @@ struct CallFault {
     kCutMember,      // it loses the other members [20 s]
     kRestartMember,  // it stops gracefully, and is down [1 s]
     kOutage,         // all members crash, and are down [12 s]
+    kRestore,        // all members return with a backup, and writes wait for [3 s]
   };
   Kind kind = Kind::kLoseReply;
   CallAim aim;
@@ -95,7 +96,7 @@ inline constexpr std::string_view kCallFaultWords[] = {
     "lose_request", "lose_reply", "silence",        "reset",       "late_request",
     "hold_request", "hold_reply", "stall_request",  "stall_reply", "withhold_keep_alives",
     "compact",      "error",      "error_reply",    "end_lease",   "late_watch",
-    "lag_member",   "cut_member", "restart_member", "outage"};
+    "lag_member",   "cut_member", "restart_member", "outage",      "restore"};
 
 struct FiredFault {
   CallFault fault;  // hits the same call in another run

@@ -100,7 +100,9 @@ void Connection::carry_to_client(Output output) {
 
 Connection::Input Connection::opening(const Attempt& attempt) {
   return [this, attempt](service::Service& running) {
-    streams_.emplace(attempt.id, std::make_shared<Stream>(Stream{attempt}));
+    const auto stream = std::make_shared<Stream>(Stream{attempt});
+    faults_.tokens().translate(stream->attempt.options.credentials.authorization);
+    streams_.emplace(attempt.id, stream);
     waiting_.insert(attempt.id);
     if (is_going_away_) return refuse_waiting();
     if (free_slots_ == 0) cluster_.marks.hit("call waited for a slot");
@@ -132,6 +134,13 @@ void Connection::to_client(std::uint64_t id, Output output) {
 void Connection::open(const Attempt& attempt, Listener listener) {
   if (client_.empty() && !attempt.is_relayed)
     client_ = cluster_.client_name(attempt.options.credentials.client);
+  if (attempt.call->as<service::Authenticate>()) {
+    listener.on_reply = [this, tell_client = listener.on_reply](service::Reply reply) {
+      if (auto* const token = std::get_if<service::Token>(&reply.body))
+        *token = faults_.tokens().for_client(*token);
+      tell_client(reply);
+    };
+  }
   listeners_.emplace(attempt.id, Awaited{std::move(listener), attempt});
   Input input = opening(attempt);
   if (!faults_.is_aiming()) return to_server(attempt.id, std::move(input));

@@ -101,6 +101,8 @@ void Connection::send_aimed(const Attempt& attempt, const Target& target, const 
   if (target.method == "LeaseKeepAlive" && faults_.is_withheld(target.lease))
     faults_.wait({}, hold(up_, id),
                  [this, lease = target.lease] { return !faults_.is_withheld(lease); });
+  if (target.writes && faults_.holds_writes())
+    faults_.wait({}, hold(up_, id), [this] { return !faults_.holds_writes(); });
   to_server(id, input);
 }
 
@@ -190,6 +192,8 @@ void Connection::strike(const Injector::Hit& hit, Direction& way, std::uint64_t 
     }
     case kError:
     case kErrorReply: {
+      if (hit.fault.error == CallError::kInvalidToken && listeners_.contains(id))
+        faults_.tokens().end(listeners_.at(id).attempt.options.credentials.authorization);
       // etcd lets clients repeat the calls of leases, whatever their effect was.
       const bool may_act = hit.fault.kind == kErrorReply && hit.target.writes &&
                            !hit.target.method.starts_with("Lease");
@@ -217,6 +221,7 @@ void Connection::strike(const Injector::Hit& hit, Direction& way, std::uint64_t 
     case kCutMember:
     case kRestartMember:
     case kOutage:
+    case kRestore:
       return;
   }
 }

@@ -65,6 +65,7 @@ Duration usual_length(CallFault::Kind kind, Duration lease_time) {
     return Duration::seconds(1);
   if (kind == kCutMember) return Duration::seconds(20);
   if (kind == kOutage) return Duration::seconds(12);
+  if (kind == kRestore) return Duration::seconds(3);
   if (kind == kCompact) return Duration::milliseconds(300);
   return kind == kWithholdKeepAlives ? lease_time : lease_time + kRivalTime;
 }
@@ -90,6 +91,7 @@ void Injector::count(Target& target) {
 std::optional<Injector::Hit> Injector::aim(Target target) {
   if (target.method.empty() || target.client == kOperatorName) return std::nullopt;
   if (target.lease != 0) on_lease(target.lease, target.client);
+  if (may_restore()) backups_.update(cluster_.world);
   target.test = test_;
   std::optional<Hit> hit;
   for (std::size_t place = 0; place < listed_.size(); ++place) {
@@ -117,6 +119,7 @@ std::optional<Duration> Injector::fire(const Hit& hit, bool has_committed) {
                    target.client, target.call,          lasts};
   if ((fault.kind == kWithholdKeepAlives || fault.kind == kEndLease) && leases.ids.empty())
     return std::nullopt;
+  if (fault.kind == kRestore && !backups_.can_restore(revision())) return std::nullopt;
   if (fault.kind >= kHoldRequest && fault.kind <= kStallReply && !leases.ids.empty()) {
     withhold(leases, lasts);
     fired.sentence += ", as were the keep-alives";
@@ -143,6 +146,8 @@ std::optional<Duration> Injector::fire(const Hit& hit, bool has_committed) {
     // Not within the member's turn.
     cluster_.world.after(
         {}, [this, kind = fault.kind, member, lasts] { strike_members(kind, member, lasts); });
+  } else if (fault.kind == kRestore) {
+    cluster_.world.after({}, [this, lasts] { restore(lasts); });
   }
   return lasts;
 }

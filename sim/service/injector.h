@@ -8,8 +8,10 @@
 #include <map>
 #include <set>
 
+#include "sim/service/backups.h"
 #include "sim/service/call_fault.h"
 #include "sim/service/target.h"
+#include "sim/service/tokens.h"
 
 namespace vesper::kv {
 class Store;
@@ -64,7 +66,10 @@ class Injector {
   void calm();
   // Ends all faults, and begins no more.
   void stop();
-  void begin_test(std::string name) { test_ = std::move(name); }
+  void begin_test(std::string name) {
+    test_ = std::move(name);
+    backups_ = {};
+  }
   bool has_test() const { return !test_.empty(); }
 
   // False: nothing changes.
@@ -90,7 +95,7 @@ class Injector {
   void on_lease(kv::LeaseId lease, const std::string& client);
   using Then = std::function<void()>;
   // Records it, and does its part at leases and members. Returns its length; nothing if the call
-  // has no lease for it to act on.
+  // has no lease for it to act on, or if there is no earlier backup to restore.
   std::optional<Duration> fire(const Hit& hit, bool has_committed = false);
   // The fault that has just fired counts as idle until the result is called.
   Then await_effect();
@@ -99,6 +104,9 @@ class Injector {
   // What a serializable read sees there; nothing unless the member lags.
   std::optional<kv::Revision> read_stale(NodeId member);
   bool is_withheld(kv::LeaseId lease) const { return withheld_.contains(lease); }
+  // After a restore, so that clients can see that the revision has gone back.
+  bool holds_writes() const { return restores_ > 0; }
+  EndedTokens& tokens() { return tokens_; }
   // The highest of any member.
   kv::Revision revision() const;
   // Makes a watch from this revision impossible, as another client could.
@@ -138,6 +146,8 @@ class Injector {
   Leases leases_of(const Target& target) const;
   void withhold(const Leases& leases, std::optional<Duration> length);
   void strike_members(CallFault::Kind kind, NodeId member, Duration length);
+  bool may_restore() const;
+  void restore(Duration without_writes);
   void revoke(std::vector<kv::LeaseId> leases, const Then& then);
   void note(const std::string& client, NodeId member, const std::string& text, Duration lasts = {},
             std::uint64_t call = 0) const;
@@ -161,6 +171,9 @@ class Injector {
   std::multiset<std::pair<ClientLink, ClientLink::Fault>> links_;
   std::list<Wait> waits_;
   std::map<NodeId, Lag> lags_;
+  FaultBackups backups_;
+  int restores_ = 0;  // that still hold writes
+  EndedTokens tokens_;
 };
 
 }  // namespace vesper::sim

@@ -7,6 +7,8 @@ namespace vesper::sim {
 
 constexpr std::uint64_t kOperatorClient = 899;
 constexpr std::string_view kCompactorKey = "~vesper-sim/compact";
+// From the end of the members to their start with a backup.
+constexpr Duration kRestoreTime = Duration::milliseconds(100);
 
 // --- Members ---
 
@@ -34,6 +36,28 @@ void Injector::strike_members(CallFault::Kind kind, NodeId member, Duration leng
       });
     }
   }
+}
+
+// A run that has rules can follow a restore only if its scenario announces one.
+bool Injector::may_restore() const {
+  return !cluster_.has_rules || std::ranges::any_of(listed_, [](const Listed& each) {
+    return each.fault.kind == CallFault::Kind::kRestore;
+  });
+}
+
+void Injector::restore(Duration without_writes) {
+  if (is_stopped_) return;
+  World& world = cluster_.world;
+  backups_.restore(world);
+  lags_.clear();
+  wait(kRestoreTime, [&world] {
+    for (NodeId id; id.value() < world.config().nodes; id = id.next()) world.restart(id);
+  });
+  ++restores_;
+  wait(without_writes, [this] {
+    --restores_;
+    end_waits();
+  });
 }
 
 void Injector::on_shown(NodeId member, kv::Revision revision) {

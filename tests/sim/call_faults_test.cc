@@ -55,6 +55,23 @@ TEST_CASE_FIXTURE(Outside, "a chosen fault is aimed without the id in its key") 
         "the reply to the second Txn on jobs/ was lost after its commit");
 }
 
+TEST_CASE_FIXTURE(Outside, "a chosen restore takes back at least half of the revisions") {
+  cluster.has_rules = false;
+  cluster.faults.set_chooser([](const Target& target) {
+    return target.nth_of_method == 12 ? std::optional(FaultChoice{Kind::kRestore}) : std::nullopt;
+  });
+  for (int i = 0; i < 11; ++i) execute("one", {kv::Put{"k"}});
+  CHECK(cluster.faults.revision() == 12);
+
+  execute("one", {kv::Put{"k"}});
+  world.run_until(world.now() + Duration::seconds(2));
+  execute("one", {kv::Put{"k"}});
+  CHECK(cluster.faults.revision() == 5);
+
+  world.run_until(world.now() + Duration::seconds(1));
+  CHECK(cluster.faults.revision() == 6);  // the last put has waited
+}
+
 TEST_CASE("a stall outlasts the lease of a lock's holder, and spares that of its rival") {
   for (const char* writer : {"shared", "another connection"}) {
     Outside run;
@@ -109,7 +126,26 @@ TEST_CASE("random faults break no invariant, and their file hits the same calls"
     CHECK(listed.hash == chosen.hash);
     CHECK(listed.remarks.empty());
   }
-  CHECK(kinds.size() == std::size(kCallFaultWords));
+  // The rules of these runs do not expect a restore.
+  CHECK(!kinds.contains(Kind::kRestore));
+  CHECK(kinds.size() == std::size(kCallFaultWords) - 1);
+}
+
+TEST_CASE("restores and ended tokens break no invariant of random clients") {
+  const Scenario restores = parse(R"(service = {writers = 2, watchers = 2, lease_holders = 2}
+    fault = [{do = 'restore', on_call.nth = 40}, {do = 'restore', on_call.nth = 100}])")
+                                .value();
+  const Scenario tokens = parse(R"(service = {writers = 2, watchers = 2, users = true}
+    fault = [{do = 'error', error = 'invalid_token', on_call.nth = 60},
+             {do = 'error', error = 'invalid_token', on_call.nth = 90}])")
+                              .value();
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    CAPTURE(seed);
+    for (const Scenario& scenario : {restores, tokens}) {
+      const RunResult result = run_scenario(scenario, {.seed = seed, .strict = true});
+      CHECK_MESSAGE(result.passed, result.violation << ": " << result.detail);
+    }
+  }
 }
 
 TEST_CASE("a fault that never fires gets a remark, and shrinking removes it") {
@@ -146,6 +182,10 @@ TEST_CASE("the parser says what is wrong with a fault") {
       {"fault = [{do = 'reset', on_call.nth = 0}]", "nth"},
       {"fault = [{do = 'reset', on_call.client = 'b'}]", "no step has client"},
       {"fault = [{do = 'reset', on_call = {method = 'LeaseGrant', key = 'k'}}]", "has no key"},
+      {"service.operators = 1\nfault = [{do = 'restore', on_call = {}}]", "only one cluster"},
+      {"service.writers = 1\nfault = [{do = 'restore', on_call = {}}]\nexpect = [{never = "
+       "'count(a) > 1'}]",
+       "each cluster has its own"},
       {"step = [{do = 'reset', on_call = {}}]", "[[fault]]"},
       {steps + "do = 'cut', to = 'a'}]", "no link between two clients"},
       {steps + "do = 'link', to = 'n0', drop = 0.5}]", "only cut, mend"}};

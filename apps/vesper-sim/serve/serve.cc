@@ -356,7 +356,7 @@ int serve_command(const ServeCommand& command) {
   const bool has_file = !command.scenario.empty();
   const bool has_words = !command.words.empty();
   const Result<sim::Scenario> loaded =
-      has_file ? load_scenario(command.scenario)
+      has_file ? load_scenario(command.scenario, sim::ScenarioUse::kServe)
                : sim::Scenario{.name = "serve", .cluster = {.nodes = 3}};
   if (!loaded.ok())
     return refuse_input(loaded.error().message +

@@ -1,0 +1,43 @@
+// The tokens that the error `invalid_token` has ended for good. A member gives all logins of a user
+// at about the same time an equal token, so a client that logs in again gets an alias of it.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "core/service/passwords.h"
+
+namespace vesper::sim {
+
+class EndedTokens {
+ public:
+  void end(const service::Authorization& presented) {
+    if (const auto* token = std::get_if<service::Token>(&presented)) ended_.insert(*token);
+  }
+
+  // What a client gets for this token of a member.
+  service::Token for_client(const service::Token& genuine) {
+    service::Token alias = genuine;
+    while (ended_.contains(alias)) ++alias.expires;
+    if (alias != genuine) genuine_.emplace(alias, genuine);
+    return alias;
+  }
+
+  // Turns what a client presents into what the member sees. An ended token gets a wrong proof, so
+  // that the member itself decides which calls fail, and how.
+  void translate(service::Authorization& presented) const {
+    auto* const token = std::get_if<service::Token>(&presented);
+    if (token == nullptr) return;
+    if (ended_.contains(*token)) {
+      token->proof = {};
+    } else if (const auto alias = genuine_.find(*token); alias != genuine_.end()) {
+      *token = alias->second;
+    }
+  }
+
+ private:
+  std::set<service::Token> ended_;
+  std::map<service::Token, service::Token> genuine_;  // by alias
+};
+
+}  // namespace vesper::sim
