@@ -29,6 +29,7 @@ sim_check_sources = files(
   'check/promotions.cc', 'check/recovery.cc', 'check/room.cc', 'check/safety.cc', 'check/terms.cc',
   # What a run has reached.
   'check/coverage.cc', 'check/evidence.cc', 'check/marker.cc', 'check/witness.cc',
+  'check/explain/chronicle.cc', 'check/explain/refusals.cc',
   'picture/client_words.cc', 'picture/operation_log.cc', 'picture/pack.cc', 'picture/picture.cc',
   'picture/summaries.cc', 'picture/watch_gaps.cc',
   # What clients see.
@@ -48,8 +49,10 @@ sim_check_sources = files(
   'check/node/health.cc', 'check/node/leases.cc', 'check/node/memory.cc', 'check/node/snapshots.cc',
   'check/node/upkeep.cc', 'check/node/versions.cc',
 )
-# These read, draw, shrink and write scenarios, or run once for a step.
+# These read, draw, shrink and write scenarios, or run once for a step or a failure.
 sim_cold_sources = files(
+  'check/explain/consensus.cc', 'check/explain/explainer.cc', 'check/explain/machines.cc', 'check/explain/network.cc',
+  'check/meanings.cc',
   'faults/by_client.cc', 'faults/by_name.cc', 'faults/clients.cc', 'faults/disasters.cc', 'faults/links.cc',
   'scenario/call_fault_reader.cc', 'scenario/disaster_rules.cc', 'scenario/knobs.cc', 'scenario/parser.cc',
   'scenario/random_reader.cc', 'scenario/reader.cc', 'scenario/rewriter.cc', 'scenario/rules.cc', 'scenario/scenario.cc',

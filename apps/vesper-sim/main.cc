@@ -350,8 +350,11 @@ void add_list(CLI::App& app, Work& work) {
 
 void add_words(CLI::App& app, Work& work) {
   auto action = std::make_shared<std::string>();
-  CLI::App& words = *app.add_subcommand("words", "Lists what a step of a scenario can do");
-  words.add_option("ACTION", *action, "Shows an example and all keys of this action");
+  CLI::App& words = *app.add_subcommand(
+      "words", "Lists what a step of a scenario can do, or explains a violation");
+  words.add_option("NAME", *action,
+                   "An action, to see an example and all its keys; or the violation in a FAIL "
+                   "line, to see what it means");
   words.callback([action, &work] { work = [action] { return words_command(*action); }; });
 }
 

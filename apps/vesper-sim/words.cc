@@ -3,6 +3,8 @@
 
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/commands.h"
+#include "core/base/text.h"
+#include "sim/check/meanings.h"
 #include "sim/faults/list.h"
 
 namespace vesper::app {
@@ -35,6 +37,14 @@ void print_action(sim::Action action) {
   if (!keys.needed.empty() || !keys.others.empty()) fmt::print("\n");
 }
 
+std::vector<std::string> all_words() {
+  std::vector<std::string> words;
+  for (const sim::Action& action : sim::all_actions())
+    words.emplace_back(sim::word_of(action).name);
+  for (const sim::Meaning& each : sim::all_meanings()) words.emplace_back(each.violation);
+  return words;
+}
+
 }  // namespace
 
 int words_command(const std::string& name) {
@@ -45,6 +55,7 @@ int words_command(const std::string& name) {
       fmt::print("{:<19}{}{}\n", word.name, is_named ? "a named client " : "", word.effect);
     }
     fmt::print("\nvesper-sim words ACTION shows an example and all keys.\n");
+    fmt::print("vesper-sim words VIOLATION says what the violation in a FAIL line means.\n");
     return kExitPassed;
   }
   bool is_known = false;
@@ -53,9 +64,14 @@ int words_command(const std::string& name) {
     if (std::exchange(is_known, true)) fmt::print("\n");
     print_action(action);
   }
+  if (const sim::Meaning* const meaning = sim::meaning_of(name)) {
+    fmt::print("{}violation {}: {}\n", is_known ? "\n" : "", name, meaning->text);
+    is_known = true;
+  }
   if (is_known) return kExitPassed;
-  return refuse_input(
-      fmt::format("{}: no action has this name; vesper-sim words lists them", name));
+  const std::string hint = suggestion(name, all_words());
+  return refuse_input(fmt::format("{}: no action or violation has this name{}", name,
+                                  hint.empty() ? "; vesper-sim words lists the actions" : hint));
 }
 
 }  // namespace vesper::app

@@ -184,7 +184,8 @@ void CallChecker::judge(NodeId node, Taken& taken, Index place,
     }
   } else if (place < taken.newest && !StoreModel::may_be_stale(operation)) {
     return report("stale-read", node, taken,
-                  fmt::format("reads the state after entry {}, but entry {} was applied before",
+                  fmt::format("returns the old state after entry {}, although a node had applied "
+                              "entry {} before the read began",
                               place.value(), taken.newest.value()),
                   {{taken.newest, "was applied before the read began"}});
   } else {

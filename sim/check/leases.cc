@@ -15,14 +15,16 @@ void LeaseChecker::promise(Life& life, Instant from, std::int64_t seconds, Opera
 
 void LeaseChecker::check(NodeId node, kv::LeaseId id, const Life& life) {
   if (!life.expired || *life.expired >= life.promised) return;
-  violations_.report("lease-time",
-                     fmt::format("entry {} ends lease {} {} us too early", life.ended->value(), id,
-                                 (life.promised - *life.expired).nanoseconds() / 1000),
-                     {.nodes = {node},
-                      .entries = {*life.ended},
-                      .witnesses = {{*life.ended, "ends the lease too early"},
-                                    {life.promised_to, "is promised more time"},
-                                    {life.granted, "grants the lease"}}});
+  violations_.report(
+      "lease-time",
+      fmt::format(
+          "entry {} ends lease {} {} us before the TTL that a grant or a keep-alive has promised",
+          life.ended->value(), id, (life.promised - *life.expired).nanoseconds() / 1000),
+      {.nodes = {node},
+       .entries = {*life.ended},
+       .witnesses = {{*life.ended, "ends the lease too early"},
+                     {life.promised_to, "is promised more time"},
+                     {life.granted, "grants the lease"}}});
 }
 
 void LeaseChecker::on_done(Instant at, NodeId node, LogPosition entry,
@@ -36,7 +38,11 @@ void LeaseChecker::on_done(Instant at, NodeId node, LogPosition entry,
   } else if (const auto* revoke = std::get_if<kv::Revoke>(&operation.what)) {
     Life& life = lives_.at(revoke->lease).back();
     life.ended = entry.index;
-    if (!is_of_client) life.expired = at + jumps_;
+    if (!is_of_client) {
+      life.expired = at + jumps_;
+      last_expiry_ = {revoke->lease, life.seconds, at, life.renewed,
+                      last_expiry_ ? last_expiry_->earlier + 1 : 0};
+    }
     check(node, revoke->lease, life);
   }
 }
@@ -71,6 +77,7 @@ void LeaseChecker::on_answer(Instant at, NodeId node, RequestId id, const node::
         {.nodes = {node}, .witnesses = witnesses_of(node, asked, *time)});
   }
   if (meant->size() != 1) return;
+  if (asked.what.renews) meant->front()->renewed = at;
   promise(*meant->front(), asked.at, time->left, id);
   check(node, asked.what.lease, *meant->front());
 }

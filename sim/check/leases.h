@@ -36,6 +36,16 @@ class LeaseChecker {
     if (std::exchange(term_, term) != term) term_began_ = at;
   }
 
+  // A lease that a leader has ended, for the explanation of a failure.
+  struct Expiry {
+    kv::LeaseId lease = 0;
+    std::int64_t seconds = 0;
+    Instant at;
+    std::optional<Instant> renewed;  // when a keep-alive was last answered
+    std::uint64_t earlier = 0;       // expiries before this one
+  };
+  const std::optional<Expiry>& last_expiry() const { return last_expiry_; }
+
  private:
   // One lease. Its id may be used again.
   struct Life {
@@ -46,6 +56,7 @@ class LeaseChecker {
     Instant touched;  // the last time that it may have been renewed
     std::optional<Index> ended;
     std::optional<Instant> expired;  // with jumps
+    std::optional<Instant> renewed;  // as in Expiry
   };
   struct Asked {
     node::KeepAlive what;
@@ -73,6 +84,7 @@ class LeaseChecker {
   Term term_;                                    // of the last entry
   Instant term_began_;
   Instant last_write_;
+  std::optional<Expiry> last_expiry_;
 };
 
 }  // namespace vesper::sim

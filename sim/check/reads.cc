@@ -6,7 +6,7 @@
 #include <variant>
 
 #include "core/raft/quorum.h"
-
+#include "sim/check/phrases.h"
 #include "sim/world/answers.h"
 
 namespace vesper::sim {
@@ -90,21 +90,35 @@ void ReadChecker::on_answer(Instant at, OperationId id, const node::Answer& answ
   if (!is_read) return;
   if (is_confirmed(at, get.node, get)) return;
   const Node& node = nodes_[get.node.value()];
+  NodeId leader = get.node;
   for (std::uint32_t other = 0; other < nodes_.size(); ++other) {
-    if (node.asked_at[other] >= get.invoked && is_confirmed(at, NodeId(other), get)) return;
+    if (node.asked_at[other] < get.invoked) continue;
+    leader = NodeId(other);
+    if (is_confirmed(at, leader, get)) return;
   }
   violations_.set_now(at);
-  violations_.report("read-confirmed",
-                     fmt::format("n{} answers get {}, but no majority has confirmed the leader "
-                                 "since the get was sent",
-                                 get.node.value(), id.value()),
+  violations_.report("read-confirmed", why_unconfirmed(id, get, leader),
                      {.nodes = {get.node}, .operations = {id}});
+}
+
+// `leader` is the node that answered, or the one that it asked for a read index.
+std::string ReadChecker::why_unconfirmed(OperationId id, const Asked& get, NodeId leader) const {
+  const std::string answer =
+      fmt::format("{} answers get {}{}", name_of(get.node), id.value(),
+                  leader == get.node ? "" : " with a read index from " + name_of(leader));
+  const Term led = nodes_[leader.value()].term;
+  if (!has_leases_ || led == Term() || led >= get.newest.term)
+    return answer + ", but no majority has confirmed the leader since the get was sent";
+  return fmt::format(
+      "{}. {} relied on its lease as leader of term {}, while {} already led term {}, since {}",
+      answer, name_of(leader), led.value(), name_of(get.newest.leader), get.newest.term.value(),
+      time_text(get.newest.at));
 }
 
 bool ReadChecker::is_confirmed(Instant at, NodeId id, const Asked& get) {
   confirm(at, id);  // a cluster of one needs no heartbeats
   const Node& leader = nodes_[id.value()];
-  return leader.confirmed >= get.invoked || (has_leases_ && leader.term >= get.newest);
+  return leader.confirmed >= get.invoked || (has_leases_ && leader.term >= get.newest.term);
 }
 
 void ReadChecker::end(OperationId id) {

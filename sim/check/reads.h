@@ -10,6 +10,7 @@
 
 #include <deque>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "sim/check/violation.h"
@@ -28,8 +29,9 @@ class ReadChecker final : public Checker {
   void on_send(Instant at, const node::NodeView& view, const raft::Message& message) override;
   void on_configuration(Instant at, const node::NodeView& view, Index index,
                         const raft::Configuration& configuration) override;
-  void on_node_event(Instant, const node::NodeEvent& event) override {
-    if (event.view.role == node::Role::kLeader) newest_ = std::max(newest_, event.view.term);
+  void on_node_event(Instant at, const node::NodeEvent& event) override {
+    if (event.view.role == node::Role::kLeader && event.view.term > newest_.term)
+      newest_ = {event.view.id, event.view.term, at};
   }
   void on_invoke(Instant at, const Operation& operation) override;
   void on_answer(Instant at, OperationId id, const node::Answer& answer) override;
@@ -47,10 +49,15 @@ class ReadChecker final : public Checker {
     // When it last asked each other node for its read index.
     std::vector<Instant> asked_at;
   };
+  struct Elected {
+    NodeId leader;
+    Term term;
+    Instant at;
+  };
   struct Asked {
     NodeId node;
     Instant invoked;
-    Term newest;  // the newest term with a leader at that time
+    Elected newest;  // the leader of the highest term at that time
     bool is_get = false;
     bool is_over = false;
   };
@@ -58,11 +65,12 @@ class ReadChecker final : public Checker {
   void note_acknowledgement(Instant at, const raft::Message& message, Round round);
   void confirm(Instant at, NodeId leader);
   bool is_confirmed(Instant at, NodeId leader, const Asked& get);
+  std::string why_unconfirmed(OperationId id, const Asked& get, NodeId leader) const;
   void end(OperationId id);
 
   std::vector<Node> nodes_;
   bool has_leases_;
-  Term newest_;
+  Elected newest_;
   std::uint64_t first_asked_ = 1;
   std::deque<Asked> asked_;  // by operation
 };

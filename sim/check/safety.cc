@@ -134,7 +134,9 @@ void SafetyChecker::on_node_event(Instant at, const node::NodeEvent& event) {
   violations_.set_now(at);
   if (std::holds_alternative<node::Formed>(event.body) && cluster_ != ClusterId() &&
       event.view.cluster != cluster_) {
-    violations_.blame({event.view.id}, "one-cluster", " forms a second cluster");
+    violations_.blame(
+        {event.view.id}, "one-cluster",
+        " has an empty disk, and forms a second cluster instead of waiting for the first");
   }
   terms_.on_view(event.view);
   if (const auto* doubt = std::get_if<node::InDoubt>(&event.body)) {

@@ -10,6 +10,7 @@
 #include "core/base/json_object.h"
 #include "core/base/text.h"
 #include "core/node/wire.h"
+#include "sim/check/meanings.h"
 #include "sim/picture/summaries.h"
 #include "sim/scenario/trace.h"
 #include "sim/world/disk.h"
@@ -438,6 +439,9 @@ std::string Picture::json(std::string_view scenario, const RunResult& result,
   for (const Remark& each : result.remarks) remarks.push_back(each.text);
   json.add("idle", fmt::to_string(fmt::join(remarks, "; "))).add("nodes", nodes_.size());
   json.add("violation", result.violation).add("detail", result.detail).add("found", result.found);
+  // A run that has ended its process, or whose command has failed, has no explanation of its own.
+  json.add("explanation",
+           result.explanation.empty() ? rule_line(result.violation) : result.explanation);
   json.add("stuck", result.stuck).add("limits", limits_);
   json.add("witnesses", result.evidence.nodes).add("entries", result.evidence.entries);
   std::vector<std::string_view> patterns(patterns_.size());

@@ -89,6 +89,13 @@ function describeWitness(operation, place) {
   p.onclick = () => select(operation.start);
   return p;
 }
+// A line "TOPIC: text" of the failure's explanation.
+function describeTopic(line) {
+  const p = document.createElement("p"), topic = document.createElement("b"), end = line.indexOf(":") + 1;
+  topic.textContent = line.slice(0, end);
+  p.append(topic, line.slice(end));
+  return p;
+}
 function describeResult() {
   document.title = $("name").textContent = run.scenario + (run.recorded === undefined ? `, seed ${run.seed}` : "");
   const isHistory = run.violation === "linearizability" && causes.operations.size;
@@ -110,6 +117,7 @@ function describeResult() {
   // A long detail must not push the witnesses out of sight.
   if (!$("why").children.length) $("why").append(...causes.story.map(describeWitness));
   else $("why").children[run.detail.length > 200 && !isHistory && !run.isOfProgram ? 0 : $("why").children.length - 1].after(...causes.story.map(describeWitness));
+  $("explanation").replaceChildren(...run.explanation.split("\n").filter(Boolean).map(describeTopic));
   $("output").textContent = output.map(line => line.replace(/^ *\| /, "")).join("\n");
   $("output").scrollTop = $("output").scrollHeight;
   $("viewer").classList.toggle("of-clients", Boolean(causes.isOfClients));

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/check/explain/explainer.h"
 #include "sim/check/liveness/blame.h"
 #include "sim/check/marker.h"
 #include "sim/faults/scripted.h"
@@ -237,6 +238,7 @@ class Run final : private StepWatcher, OpenScenario {
     }
     observers.add(marker_);
     observers.add(effects_);
+    observers.add_all(explainer_.observers());
     if (has_step<actions::Put>(scenario_) || has_step<actions::Get>(scenario_))
       observers.add(requests_);
     observers.add_all(options.observers);
@@ -251,6 +253,7 @@ class Run final : private StepWatcher, OpenScenario {
     if (failed()) return;
     if (id == "progress")
       detail = why_not_formed(world_, faults_).value_or(detail + lasting_hindrances(world_));
+    result_.explanation = explainer_.explain(id, world_, checks_.calls().leases());
     result_.found = std::move(found);
     result_.line = line.value;
     result_.violation = std::move(id);
@@ -476,6 +479,7 @@ class Run final : private StepWatcher, OpenScenario {
   Checks checks_;
   NamedKeys named_keys_{scenario_};
   Marker marker_;
+  Explainer explainer_{scenario_.cluster.machines()};
   const FaultLedger& faults_ = checks_.liveness().faults();
   SingleRequests requests_;
   StepEffects effects_;

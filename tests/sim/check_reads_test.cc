@@ -136,4 +136,22 @@ TEST_CASE("a read by lease is valid only if no later leader was elected before i
   }
 }
 
+TEST_CASE("a stale read by lease names the old leader and the new one") {
+  for (const std::uint32_t asked : {0U, 2U}) {
+    Fed fed(true);
+    fed.elect(0, 1);
+    fed.round(at(10), 1);
+    fed.elect(1, 2);
+    fed.ask(at(20), asked);
+    if (asked != 0) fed.send(at(20), asked, 0, 1, raft::ReadIndexRequest{});
+
+    REQUIRE(fed.answer(at(21)) == "read-confirmed");
+    CHECK(fed.checker.violation()->detail ==
+          std::string(asked == 0 ? "n0 answers get 1"
+                                 : "n2 answers get 1 with a read index from n0") +
+              ". n0 relied on its lease as leader of term 1, while n1 already led term 2, since "
+              "0.000 s");
+  }
+}
+
 }  // namespace vesper::sim::check_reads_test

@@ -3,6 +3,7 @@
 same with runs that found a planted bug."""
 
 import argparse
+import json
 import pathlib
 import subprocess
 import sys
@@ -37,6 +38,15 @@ duration = "5s"
 cluster = { nodes = 3 }
 service = { writers = 1, watchers = 3, lease_holders = 1, candidates = 2 }
 final = { progress = false }
+"""
+REFUSED = """version = 1
+name = "refused"
+[[step]]
+at = "3s"
+client = "bob"
+do = "get"
+key = "<img>"
+revision = 99
 """
 WRONG_ANSWER = """
 version = 1
@@ -112,6 +122,19 @@ class Pictures(unittest.TestCase):
         self.assertRegex(self.tab.text("#why"), r'bob at n\d: get "<img>"')
         done = subprocess.run([self.program, "run", scenario], text=True, capture_output=True, check=False)
         self.assertRegex(done.stdout, r'(?m)^witness: 3\.\d+s bob at n\d: get "<img>" -> "<img>" = "1" at revision 2')
+
+    def test_shows_the_explanation_of_a_failure_as_text(self):
+        scenario = self.folder / "refused.toml"
+        scenario.write_text(REFUSED)
+        done = subprocess.run([self.program, "run", scenario, "--json"], text=True, capture_output=True, check=False)
+        explanation = json.loads(done.stdout.splitlines()[0])["explanation"].splitlines()
+        self.assertRegex(explanation[-1], r"^refused: .*'<img>'.* future revision")
+        self.check(self.draw(scenario, status=1), "answer")
+        self.assertEqual(self.tab.value("[...$('explanation').children].map(line => line.textContent)"), explanation)
+        self.assertEqual(self.tab.value("document.images.length"), 0)
+        self.assertGreater(self.tab.value("$('explanation').clientHeight"), 0)
+        self.check(self.draw("leader_crash"))
+        self.assertEqual(self.tab.value("$('explanation').clientHeight"), 0)
 
     def test_a_run_of_100000_events_is_a_small_page(self):
         busy = self.folder / "busy.toml"

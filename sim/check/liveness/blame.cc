@@ -5,17 +5,12 @@
 
 #include <algorithm>
 
-#include "core/raft/quorum.h"
 #include "sim/check/liveness/capacity.h"
+#include "sim/check/phrases.h"
 
 namespace vesper::sim {
 
 namespace {
-
-std::string time_text(Instant at) {
-  const std::int64_t ms = (at - Instant()).nanoseconds() / 1'000'000;
-  return fmt::format("{}.{:03} s", ms / 1'000, ms % 1'000);
-}
 
 struct Absence {
   std::string text;
@@ -50,13 +45,6 @@ std::optional<Absence> reason_of(const World& world, const FaultLedger& faults, 
   if (!of.stalled && !of.full) return Absence{"its disk is too small", true};
   return of.stalled ? Absence{"its disk has been stalled since " + time_text(*of.stalled), true}
                     : Absence{"its disk has been full since " + time_text(*of.full), true};
-}
-
-// "2 of {n0, n1, n2}"
-std::string needed_of(const std::vector<NodeId>& voters) {
-  std::vector<std::string> names;
-  for (const NodeId node : voters) names.push_back(name_of(node));
-  return fmt::format("{} of {{{}}}", raft::majority_of(voters.size()), fmt::join(names, ", "));
 }
 
 std::string first_few_of(std::vector<std::string> all) {
@@ -141,11 +129,9 @@ Blame find_blame(const World& world, const FaultLedger& faults, const Group& gro
     }
   }
   if (!pairs.empty()) reasons.push_back(first_few_of(pairs));
-  std::vector<std::string> texts;
-  for (const std::vector<NodeId>& each : all) texts.push_back(needed_of(each));
   return {.is_stuck = true,
           .is_proved = is_explained,
-          .text = fmt::format("needs {}; {}", fmt::join(texts, " and "), fmt::join(reasons, "; "))};
+          .text = fmt::format("needs {}; {}", quorum_text(all), fmt::join(reasons, "; "))};
 }
 
 std::string lasting_hindrances(const World& world) {

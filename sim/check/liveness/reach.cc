@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "core/node/disk_use.h"
+#include "sim/check/phrases.h"
 #include "sim/world/draws.h"
 #include "sim/world/world.h"
 
@@ -27,14 +28,6 @@ constexpr std::int64_t kExchangeInputs = 8;
 Duration shortest_timeout(const World& world) {
   const node::NodeConfig& node = world.config().node;
   return std::min(node.raft.election_timeout_min, node.request_timeout);
-}
-
-std::string percent_lost(std::uint64_t arriving) {
-  const std::uint64_t lost = kAllArrive - arriving;
-  std::string text = fmt::format("{}.{:04}", lost / 10'000, lost % 10'000);
-  text.erase(text.find_last_not_of('0') + 1);
-  if (text.back() == '.') text.pop_back();
-  return text + '%';
 }
 
 // One direction of a link.
@@ -100,7 +93,7 @@ class OneWay {
     if (is_partial()) return "long messages or entries are lost " + ends;
     if (arriving_at_worst() == kAllArrive) return {};
     return fmt::format("the link {} loses {} of its messages{}", ends,
-                       percent_lost(arriving_at_worst()),
+                       percent_text(kAllArrive - arriving_at_worst()),
                        arriving_at_worst() == arriving_on_average() ? "" : " in long bursts");
   }
 
@@ -201,6 +194,10 @@ std::string obstacles_between(const World& world, NodeId a, NodeId b) {
                               shortest_timeout(world).nanoseconds() / 1'000'000));
   }
   return fmt::format("{}", fmt::join(all, " and "));
+}
+
+bool is_withheld(const World& world, NodeId from, NodeId to) {
+  return OneWay(world, from, to).is_withheld();
 }
 
 bool is_filtered(const World& world, NodeId a, NodeId b) {

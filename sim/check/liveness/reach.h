@@ -43,6 +43,8 @@ Reach worst_reach(const World& world);
 
 // "the link from n0 to n1 loses 90% of its messages". Empty: only a cut, or nothing, is in the way.
 std::string obstacles_between(const World& world, NodeId a, NodeId b);
+// Whether a step has lately dropped, held or long delayed a message in this direction.
+bool is_withheld(const World& world, NodeId from, NodeId to);
 // Whether a step withholds some of their messages and lets others pass. If heartbeats pass, no
 // node can tell that another leader would do better.
 bool is_filtered(const World& world, NodeId a, NodeId b);

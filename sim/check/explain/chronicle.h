@@ -1,0 +1,99 @@
+// Remembers when things happened, because the world knows only how they are now: when each link was
+// cut or changed, when a machine became slow, and when the cluster last had a leader or made
+// progress. Explainer owns it. It runs in every run, so it makes no text.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <optional>
+#include <vector>
+
+#include "sim/world/observer.h"
+
+namespace vesper::sim {
+
+class Chronicle final : public WorldObserver {
+ public:
+  // Each time is that of a fault that still lasts, or of the last change.
+  struct Link {
+    std::optional<Instant> cut;
+    std::optional<Instant> partitioned;
+    std::optional<Instant> clogged;
+    std::optional<Instant> changed;
+  };
+  struct Machine {
+    std::optional<Instant> disk_changed;
+    std::optional<Instant> slowed;
+    std::optional<Instant> clock_stopped;
+    std::optional<Instant> drift_changed;
+    Duration longest_jump;
+    Instant jumped;  // by longest_jump
+    bool leads = false;
+    Instant elected;  // when it last began to lead
+  };
+  // Faults of one kind at one instant, such as the cuts of one step.
+  struct Strike {
+    Instant at;
+    Fault first;
+    std::size_t others = 0;
+  };
+
+  const Link& link(NodeId from, NodeId to) const { return links_[place_of(from, to)]; }
+  const Machine& machine(NodeId node) const { return machines_[node.value()]; }
+  // The last few, oldest first, and the number of faults before them.
+  const std::deque<Strike>& strikes() const { return strikes_; }
+  std::size_t forgotten_faults() const { return forgotten_faults_; }
+  // When a leader last stepped down, crashed, stopped or was paused.
+  std::optional<Instant> leader_lost() const { return leader_lost_; }
+
+  // Longer than a healthy cluster needs to commit an entry and to apply it everywhere.
+  Duration patience() const { return patience_; }
+  // The next two know only one history. When an entry was last applied for the first time:
+  Instant progressed() const { return newest_.at; }
+  // An entry that some node has applied at least patience() ago, and not much earlier.
+  Index long_applied(Instant now) const;
+
+  void on_world(const WorldConfig& config) override;
+  void on_crash(Instant at, NodeId node) override { end_reign(at, node); }
+  void on_stopped(Instant at, NodeId node, const Error& /*reason*/) override {
+    end_reign(at, node);
+  }
+  void on_pause(Instant at, NodeId node) override;
+  void on_node_event(Instant at, const node::NodeEvent& event) override;
+  void on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
+                  const node::Applied& applied) override;
+  void on_fault(Instant at, const Fault& fault) override;
+
+ private:
+  // By this time, some node had applied this entry.
+  struct Reached {
+    Instant at;
+    Index entry;
+  };
+  std::size_t place_of(NodeId from, NodeId to) const {
+    return from.value() * machines_.size() + to.value();
+  }
+  void end_reign(Instant at, NodeId node);
+  void add_strike(Instant at, const Fault& fault);
+  void note(Instant at, const Partition& fault);
+  void note(Instant at, const LinkFault& fault);
+  void note(Instant at, const NetworkFault& fault);
+  void note(Instant at, const ProcessFault& fault);
+  void note(Instant at, const DiskFault& fault);
+  void note(Instant at, const ClockFault& fault);
+  // The FaultLedger has what matters of the others.
+  template <class Other>
+  void note(Instant /*at*/, const Other& /*fault*/) {}
+
+  std::vector<Link> links_;
+  std::vector<Machine> machines_;
+  std::deque<Strike> strikes_;
+  std::size_t forgotten_faults_ = 0;
+  std::optional<Instant> leader_lost_;
+  Duration patience_;
+  Reached newest_;
+  Reached recent_;  // at least patience_ after older_
+  Reached older_;
+};
+
+}  // namespace vesper::sim
