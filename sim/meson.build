@@ -66,6 +66,10 @@ sim_cold_sources = files(
   'serve/control.cc', 'serve/plan.cc', 'serve/recipes.cc',
   'service/invalid_operations.cc',
 )
+# The judge of the calls of a user's program.
+sim_remarks_sources = files(
+  'remarks/call_remark.cc', 'remarks/facts.cc', 'remarks/judge.cc', 'remarks/leases.cc', 'remarks/program.cc',
+  'remarks/refusals.cc', 'remarks/watch_verdicts.cc', 'remarks/watches.cc')
 # The page of a picture, as C++.
 picture_page = custom_target('picture_page', input: 'picture/page.html', output: 'picture_page.cc',
   depend_files: files('picture/causes.js', 'picture/draw.js', 'picture/input.js', 'picture/run.js', 'picture/view.js',
@@ -79,7 +83,9 @@ sim_check = static_library('vesper_sim_check', sim_check_sources, cpp_pch: '../a
   dependencies: [core, isal, tomlplusplus, rapidjson])
 sim_cold = static_library('vesper_sim_cold', sim_cold_sources, picture_page, cpp_pch: '../apps/pch/sim.h',
   dependencies: [core, tomlplusplus, rapidjson], override_options: cold)
-sim_libs = [sim_world, sim_check, sim_cold]
+sim_remarks = static_library('vesper_sim_remarks', sim_remarks_sources, cpp_pch: '../apps/pch/sim.h',
+  dependencies: [core, tomlplusplus, rapidjson])
+sim_libs = [sim_world, sim_check, sim_cold, sim_remarks]
 sim = declare_dependency(link_with: sim_libs, include_directories: root, dependencies: [core, tomlplusplus])
 # For the library in apps/property.
 property_header = files('property/vesper/property.h')

@@ -121,6 +121,8 @@ void print_case(const std::string& name, const Trial& trial) {
   const bool has_failed = trial.report.has_failed();
   if (has_failed)
     fmt::print("{:>9}  {}: {}\n", seconds_of(to_time(result.at)), result.violation, result.detail);
+  fmt::print("{}{}", lines_of_remarks(trial.report.remarks),
+             has_failed ? lines_of_suspicions(trial.report.remarks) : "");
   std::set<int> clients;
   for (const History::Call& call : history.calls) clients.insert(call.client);
   fmt::print("\n{} property={}{} clients={} operations={} calls={} faults={} hash={:016x}\n",

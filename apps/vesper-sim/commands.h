@@ -73,6 +73,8 @@ struct ServeCommand {
   bool no_faults = false;
   bool no_errors = false;
   bool strict = false;
+  bool fails_on_remarks = false;
+  std::optional<double> run_seconds;  // then a command that still runs is ended, and has passed
   bool has_stand_in = false;
   bool prints_control = false;
   std::vector<std::string> variables;  // NAME or NAME=TEXT

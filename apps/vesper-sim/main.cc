@@ -149,6 +149,19 @@ void add_suite_options(CLI::App& serve, ServeCommand& command) {
   group(serve, "Existing suites", {"--etcd", "--env", "--unset", "--port", "--no-errors"});
 }
 
+void add_remark_options(CLI::App& serve, ServeCommand& command) {
+  serve.add_flag("--fail-on-remarks", command.fails_on_remarks,
+                 "Fails a run whose calls show a mistake, such as a watch that is never resumed");
+  serve
+      .add_option("--run-for", command.run_seconds,
+                  "For a daemon: ends the command after this time, or once it has had time to "
+                  "react to the last fault, and counts that as a pass")
+      ->transform(CLI::Validator(to_seconds, ""))
+      ->excludes("--timeout")
+      ->type_name("TIME");
+  group(serve, "Remarks", {"--fail-on-remarks", "--run-for"});
+}
+
 // `words`: those after "--".
 void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words) {
   auto command = std::make_shared<ServeCommand>(ServeCommand{.words = words});
@@ -204,6 +217,7 @@ void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words)
   serve.add_option("--html", command->picture_file, "Writes a picture of that run to this file");
   add_junit(serve, command->junit_file);
   add_suite_options(serve, *command);
+  add_remark_options(serve, *command);
   group(serve, "Output", {"--out", "--record", "--record-size", "--control", "--html", "--junit"});
   serve.footer(
       "The command runs without faults, and then once for each seed, with faults that are planned "

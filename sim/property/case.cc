@@ -9,6 +9,7 @@
 #include "sim/property/node_faults.h"
 #include "sim/property/observed_state.h"
 #include "sim/property/process.h"
+#include "sim/remarks/judge.h"
 
 namespace vesper::property {
 
@@ -67,11 +68,12 @@ Task<> write_given(Client& client, const std::map<std::string, std::string>& giv
 class PlanDriver final : public sim::Driver {
  public:
   PlanDriver(sim::Cluster& cluster, const sim::StoreModel& model, const Plan<Program>& plan,
-             Settings settings, CaseReport& report)
+             Settings settings, const sim::CallJudge& judge, CaseReport& report)
       : world_(cluster.world),
         model_(model),
         plan_(plan),
         settings_(std::move(settings)),
+        judge_(judge),
         report_(report),
         shared_{cluster, report.history, {settings_.timeout, settings_.long_fault}},
         faults_(cluster, model, shared_.timeline, report.history) {}
@@ -199,6 +201,7 @@ class PlanDriver final : public sim::Driver {
     if (!open.empty()) return std::nullopt;
     if (!is_late && !settings_.background.empty() && world_.now() < last_change + kSettleTime)
       return std::nullopt;
+    if (!is_late && judge_.has_suspicion()) return std::nullopt;
     phase_ = Phase::kDone;
     for (Process& process : processes_) process.stop();
     return std::nullopt;
@@ -263,6 +266,7 @@ class PlanDriver final : public sim::Driver {
   const sim::StoreModel& model_;
   const Plan<Program>& plan_;
   Settings settings_;
+  const sim::CallJudge& judge_;
   CaseReport& report_;
   const Operation<Program> setup_{
       .what = [this](Client& client) { return write_given(client, settings_.given); }};
@@ -350,12 +354,16 @@ class CaseSimulation final : public Simulation {
     require_valid(plan);
     Settings said = std::move(settings("run"));
     settings_.reset();
+    sim::CallJudge judge(sim::CallJudge::Subject::kSimulatedClients);
+    sim::Observers observers = observers_;
+    observers.add(judge);
     const auto make_driver = [&](sim::Cluster& cluster, const sim::StoreModel& model) {
-      return std::make_unique<PlanDriver>(cluster, model, plan, std::move(said), report_);
+      return std::make_unique<PlanDriver>(cluster, model, plan, std::move(said), judge, report_);
     };
     report_.result = sim::run_scenario(
         scenario_of(plan.cluster),
-        {.seed = plan.cluster.seed, .observers = observers_, .make_driver = make_driver});
+        {.seed = plan.cluster.seed, .observers = observers, .make_driver = make_driver});
+    report_.remarks = judge.remarks();
     if (!report_.result.passed) throw RunFailed();
   }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "sim/property/history.h"
+#include "sim/remarks/call_remark.h"
 #include "sim/scenario/runner.h"
 
 namespace vesper::property {
@@ -16,6 +17,7 @@ struct CaseReport {
   bool is_accepted = false;   // by RC_SUCCEED
   History history;
   std::map<std::string, bool> sometimes;  // whether each such condition has held
+  sim::CallRemarks remarks;               // they fail no case
 
   bool has_failed() const { return !is_discarded && !is_accepted && !result.violation.empty(); }
   bool fails_like(const CaseReport& other) const {

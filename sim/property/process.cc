@@ -111,6 +111,9 @@ void Process::end_operation(std::optional<Duration> delay) {
   program_.reset();
   leases_->clear();
   watchers_->close_all();
+  if (!error_)  // the report of the error needs the judge's suspicions
+    world_.audience().tell<&sim::WorldObserver::on_client_step>(
+        world_.now(), sim::ClientStep{name_, sim::ClientStep::Left()});
   failed_call_.clear();
   if (!is_background_) shared_.timeline.changes_at(world_.now());
   if (!is_background_ || !delay) operations_.pop_front();

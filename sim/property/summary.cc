@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 namespace vesper::property {
 
@@ -17,6 +18,11 @@ void Summary::add(const CaseReport& report) {
   }
   if (!history.last_error.empty()) sum_.last_error = history.last_error;
   for (const auto& [name, has_held] : report.sometimes) sometimes_[name] += has_held ? 1 : 0;
+  std::set<sim::CallRemark::Kind> kinds;
+  for (const sim::CallRemark& each : report.remarks) {
+    if (each.is_certain && kinds.insert(each.kind).second)
+      ++remarks_.try_emplace(each.kind, Remarked{each}).first->second.cases;
+  }
 }
 
 std::string Summary::details() const {
@@ -30,6 +36,11 @@ std::string Summary::details() const {
   }
   if (!sum_.last_error.empty())
     text += fmt::format("uncaught even without a fault: {:.300}\n", sum_.last_error);
+  for (const auto& [kind, remarked] : remarks_) {
+    text += fmt::format("remark: {} in {} of {} cases. In the first ({}): {}\n",
+                        sim::kCallRemarkWords[static_cast<std::size_t>(kind)], remarked.cases,
+                        cases_, remarked.first.source.client, remarked.first.text);
+  }
   for (const auto& [name, count] : sometimes_)
     text += fmt::format("sometimes: {} held in {} of {} cases\n", quote(name), count, cases_);
   return text;

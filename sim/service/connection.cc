@@ -16,6 +16,12 @@ void Connection::tell(const Stream& stream, const CallStep::What& what) const {
       cluster_.world.now(), CallStep{stream.attempt.call->id, what});
 }
 
+void Connection::tell_of_client(std::uint64_t id, const ClientStep::What& what) const {
+  if (client_.empty()) return;  // a member relays calls
+  cluster_.world.audience().tell<&WorldObserver::on_client_step>(
+      cluster_.world.now(), ClientStep{client_, what, id, is_outside_});
+}
+
 class Connection::Responder final : public service::Responder {
  public:
   Responder(std::shared_ptr<Connection> connection, SharedStream stream)
@@ -142,6 +148,7 @@ void Connection::open(const Attempt& attempt, Listener listener) {
     };
   }
   listeners_.emplace(attempt.id, Awaited{std::move(listener), attempt});
+  tell_of_client(attempt.id, &attempt);
   Input input = opening(attempt);
   if (!faults_.is_aiming()) return to_server(attempt.id, std::move(input));
   pass(up_, attempt.id,
@@ -150,6 +157,7 @@ void Connection::open(const Attempt& attempt, Listener listener) {
 
 void Connection::send(std::uint64_t id, const service::Message& message) {
   if (!listeners_.contains(id)) return;
+  tell_of_client(id, &message);
   Input input = for_stream(id, [this, message](service::Service& running, Stream& stream) {
     stream.early.push_back(message);
     pass_on(running, stream);
@@ -178,17 +186,21 @@ void Connection::acknowledge(std::uint64_t id, std::size_t bytes) {
 
 void Connection::cancel(std::uint64_t id) {
   to_stream(id, [this](service::Service& running, Stream& stream) { drop(running, stream); });
-  listeners_.erase(id);
+  if (listeners_.erase(id) > 0) tell_of_client(id, ClientStep::Cancelled());
 }
 
 void Connection::reset(Duration silence) {
+  tell_of_client(kAllCalls, ClientStep::Left());
   up_.last_arrival = std::max(up_.last_arrival, cluster_.world.now() + silence);
   to_server(kAllCalls, [this](service::Service& running) { break_at_server(running); });
   break_at_client();
 }
 
 void Connection::end_at_client(std::uint64_t id, const service::Ending& ending, Cause cause) {
-  if (const auto listener = listeners_.extract(id)) listener.mapped().on_end(ending, cause);
+  const auto listener = listeners_.extract(id);
+  if (!listener) return;
+  tell_of_client(id, &ending);
+  listener.mapped().on_end(ending, cause);
 }
 
 void Connection::break_at_client() {
@@ -197,6 +209,7 @@ void Connection::break_at_client() {
   const service::RpcError error{service::Code::kUnavailable, "the connection is broken"};
   while (!listeners_.empty())
     end_at_client(listeners_.begin()->first, {error, service::Effect::kPossible}, Cause::kBroken);
+  tell_of_client(kAllCalls, ClientStep::Disconnected());
 }
 
 // --- The server's side ---
@@ -256,8 +269,10 @@ void Connection::flush(Stream& stream) {
     stream.unsent_bytes -= size;
     stream.unread_bytes += size;
     deliver(&stream.unsent.front(), [this, id, reply = stream.unsent.front()] {
+      if (!listeners_.contains(id)) return;
+      tell_of_client(id, &reply);
       // A copy, because the client may cancel the call.
-      if (listeners_.contains(id)) std::function{listeners_.at(id).on_reply}(reply);
+      std::function{listeners_.at(id).on_reply}(reply);
     });
   }
   cluster_.observer().on_unsent(stream.attempt, stream.unsent_bytes);

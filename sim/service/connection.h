@@ -3,6 +3,7 @@
 #pragma once
 
 #include "core/service/service.h"
+#include "sim/service/client_step.h"
 #include "sim/service/cluster.h"
 
 namespace vesper::sim {
@@ -119,6 +120,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void drop(service::Service& running, Stream& stream);
   void refuse_waiting();
   void tell(const Stream& stream, const CallStep::What& what) const;
+  void tell_of_client(std::uint64_t id, const ClientStep::What& what) const;
   void note(const Stream& stream, const char* verb, const auto&... what) const;
 
   Cluster& cluster_;

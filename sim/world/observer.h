@@ -83,6 +83,7 @@ struct StoreContents {
 // Both in sim/service/call.h.
 struct Attempt;
 struct CallStep;
+struct ClientStep;  // sim/service/client_step.h
 class SimDisk;
 
 class WorldObserver {
@@ -171,6 +172,7 @@ class WorldObserver {
   virtual void on_client_turn(Instant /*at*/, std::optional<std::uint32_t> /*group*/,
                               const ClientTurn& /*turn*/) {}
   virtual void on_call_step(Instant /*at*/, const CallStep& /*step*/) {}
+  virtual void on_client_step(Instant /*at*/, const ClientStep& /*step*/) {}
   // A member's service gives this reply to the transport.
   virtual void on_reply(Instant /*at*/, const Attempt& /*attempt*/,
                         const service::Reply& /*reply*/) {}

@@ -11,7 +11,7 @@ FUNCTION_LINES_MAX = 70
 # From the bottom to the top.
 CORE_LAYERS = ("base", "raft", "store", "storage", "snapshot", "node", "offline", "bootstrap", "record", "service")
 SIM_LAYERS = ("world", "service", "check", "clients", "faults", "scenario", "picture", "replay", "search", "serve",
-              "property")
+              "remarks", "property")
 NET_LAYERS = ("buffers.", "histogram.", "bolt/", "json/", "loop/", "logger.", "log/", "peer_vitals.", "vitals.",
               "disk/", "address/", "tls/", "http/",
               "http1/", "grpc/", "websocket/", "server/", "auth/", "peers/", "page/", "runtime.", "api/")

@@ -57,7 +57,9 @@ def check_example(program, fix, violation, seeds=(1,)):
         fields = dict(re.findall(r"(\w+)=(\w+)", line_of(output, "FAIL")))
         assert fields["violation"] == violation, output
         assert int(fields["clients"]) <= 3 and int(fields["calls"]) <= 12, output
-    assert "cases=100" in line_of(run([program, fix], RC_PARAMS="seed=1"), "PASS")
+    fixed = run([program, fix], RC_PARAMS="seed=1")
+    assert "cases=100" in line_of(fixed, "PASS") and "remark: " not in fixed, fixed
+    return output
 
 
 def check_replay():
@@ -96,7 +98,7 @@ def main():
         check_example("./lock", "--fenced", "always", seeds=(2, 3))
         check_example(arguments.queue, "--idempotent", "assertion")
         check_example(arguments.transfers, "--guarded", "always")
-        check_example(arguments.controller, "--relist", "eventually")
+        assert "skipped events" in line_of(check_example(arguments.controller, "--relist", "eventually"), "remark:")
         check_replay()
 
 

@@ -29,7 +29,8 @@ def check_example(name, *command):
     assert 1 <= len(scenario.get("fault", []) + scenario.get("step", [])) <= 2, report
     assert simulate("replay", smallest.with_suffix(".rec")).split("hash=")[1][:16] in report
     simulate("serve", smallest, "--", *command, "--fixed")
-    fixed = simulate("serve", "--seeds", "1..50" if ARGUMENTS.all else "1..2", "--jobs", "4", "--", *command, "--fixed")
+    fixed = simulate("serve", "--seeds", "1..50" if ARGUMENTS.all else "1..2", "--jobs", "4", "--fail-on-remarks",
+                     "--", *command, "--fixed")
     assert "\nfired: " in fixed, fixed
     print(f"ok {command[-1]}\n   broken: {report.splitlines()[-1]}\n   fixed: {fixed.splitlines()[-1]}", flush=True)
 

@@ -1,5 +1,5 @@
 # `python` is that of tests/cluster: it has etcd's client.
-foreach name : ['command', 'examples', 'suites']
+foreach name : ['command', 'examples', 'remarks', 'suites']
   test('serve_' + name, python, args: [files(name + '_test.py'), '--vesper-sim', vesper_sim],
     env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'sim', timeout: 300)
 endforeach

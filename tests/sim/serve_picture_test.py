@@ -52,6 +52,17 @@ def watches_late() -> None:
         call("watch", {"create_request": {**keys, "start_revision": start}})
 
 
+def abandons_watch() -> None:
+    call("kv/range", {"key": KEY})
+    call("kv/put", {"key": KEY})
+    member = http.client.HTTPConnection(os.environ["ETCD_HOST"], int(os.environ["ETCD_PORT"]))
+    watch = {"key": base64.b64encode(KEY).decode(), "start_revision": 2}
+    member.request("POST", "/v3/watch", json.dumps({"create_request": watch}))
+    stream = member.getresponse()
+    assert b"created" in stream.readline() and b"compact_revision" in stream.readline()
+    time.sleep(22)
+
+
 @unittest.skipUnless(browser.PROGRAM, "there is no chromium: apps/install-packages browser")
 class Pictures(unittest.TestCase):
     tab: browser.Browser
@@ -96,6 +107,10 @@ class Pictures(unittest.TestCase):
     def test_marks_the_change_between_a_list_and_its_watch(self) -> None:
         self.assertIn('missed: r5 put "wrong/a" = "1"', self.open("watches_late"))
         self.assertIn('watch "wrong/" from now', self.tab.text("#why"))
+
+    def test_shows_a_remark_at_its_watch(self) -> None:
+        self.open("abandons_watch", 'fault = [{ on_call = { method = "Watch" }, do = "compact" }]')
+        self.assertIn("remark: abandoned watch", self.tab.text("#why"))
 
 
 if __name__ == "__main__":

@@ -70,10 +70,11 @@ std::string account_of(const TrialResult& failed) {
     if (test.failure) (repeats_error(test) ? repeaters : tests) += account_of(test);
   }
   tests += repeaters;
-  return fmt::format("{}: {}{}\n{}{}{}{}", run.violation, run.detail,
+  return fmt::format("{}: {}{}\n{}{}{}{}{}", run.violation, run.detail,
                      run.line == 0 ? "" : fmt::format(" (line {})", run.line),
                      run.found.empty() ? "" : "found: " + run.found + '\n', tail_of(failed.output),
                      tests.empty() ? failed.story : tests,
+                     lines_of_remarks(failed.remarks) + lines_of_suspicions(failed.remarks),
                      repeats_error(failed) ? "it seems to repeat only the injected error. For "
                                              "tests that expect no errors, pass --no-errors\n"
                                            : "");

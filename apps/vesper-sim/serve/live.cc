@@ -14,6 +14,7 @@
 #include "apps/vesper-sim/serve/member_socket.h"
 #include "apps/vesper-sim/serve/stand_in.h"
 #include "core/base/version.h"
+#include "sim/remarks/judge.h"
 #include "sim/scenario/serializer.h"
 #include "sim/serve/remote_clients.h"
 
@@ -36,6 +37,9 @@ constexpr Duration kQuietUntilHang = Duration::seconds(9);
 constexpr Duration kReconnectBackoff = Duration::seconds(25);
 // A longer lease collects garbage: no test waits for it.
 constexpr Duration kLongestLockLease = Duration::seconds(60);
+constexpr Duration kJudgingInterval = Duration::milliseconds(100);
+// After LiveOptions::run_for, for the faults of a scenario that never end.
+constexpr Duration kLongestOvertime = Duration::seconds(120);
 
 class RecordingFile {
  public:
@@ -94,6 +98,7 @@ struct LiveRun final : sim::WorldObserver {
   net::Addresses addresses;
   sim::Facade facade;
   RecordingFile recording;
+  sim::CallJudge judge{sim::CallJudge::Subject::kRealProgram};
   LiveResult result;
   Status status;
   bool is_new = true;
@@ -134,7 +139,7 @@ class LiveClients final : public sim::RemoteClients {
           target.method == "Watch" || target.method == "Lock" || target.method == "Campaign";
       awaits_lease_until_ = waits ? target.at + lease : Instant();
     }
-    if (!run_.options.chooser || is_controlled_) return std::nullopt;
+    if (!run_.options.chooser || is_controlled_ || is_past(Duration())) return std::nullopt;
     const auto choice = run_.options.chooser(target);
     if (choice) run_.recording.write(sim::recording::Choice{questions_, *choice});
     return choice;
@@ -187,6 +192,22 @@ class LiveClients final : public sim::RemoteClients {
     }
   }
 
+  // Whether LiveOptions::run_for has been over for so long.
+  bool is_past(Duration overtime) const {
+    const std::optional<Duration> wanted = run_.options.run_for;
+    return wanted && cluster_.world.now() >= Instant() + *wanted + overtime;
+  }
+
+  void tell_remarks() {
+    judged_at_ = cluster_.world.now();
+    const sim::CallRemarks remarks = run_.judge.remarks();
+    if (std::exchange(remarks_, remarks) != remarks) run_.options.tell(news::Judged{remarks});
+    if (has_run_enough_ || !is_past(Duration())) return;
+    has_run_enough_ =
+        is_past(kLongestOvertime) || (!controller_->has_timed_step() && !run_.judge.needs_time());
+    if (has_run_enough_) run_.options.tell(news::RanEnough());
+  }
+
   std::optional<sim::recording::Arrival> await(std::uint64_t turn, Instant next) override {
     if (turn == 1) begin();
     if (run_.recording.bytes() >= run_.options.recording_bytes_max &&
@@ -194,6 +215,7 @@ class LiveClients final : public sim::RemoteClients {
       run_.recording.write(
           sim::recording::End{cluster_.world.counts().events, cluster_.world.hash(), turn});
     watch_pause();
+    if (cluster_.world.now() >= judged_at_ + kJudgingInterval) tell_remarks();
     const net::LoopTime due = origin_ + std::chrono::nanoseconds(next.nanoseconds());
     while (shared_.inputs.empty()) {
       const net::LoopTime now = LiveClock::now();
@@ -303,6 +325,9 @@ class LiveClients final : public sim::RemoteClients {
   std::uint64_t accepted_ = 0;
   bool is_controlled_ = false;  // until the next test begins
   bool is_clearing_ = false;    // the store, for a new stand-in
+  bool has_run_enough_ = false;
+  sim::CallRemarks remarks_;  // as they were told
+  Instant judged_at_;
   std::optional<Instant> called_at_;
   std::optional<Instant> hangs_at_;
   Instant awaits_lease_until_;
@@ -349,9 +374,11 @@ Result<LiveResult> run_live(const LiveOptions& options) {
   };
   sim::Observers observers = options.observers;
   observers.add(run);
+  observers.add(run.judge);
   run.result.run = sim::run_for_remote_clients(
       options.scenario,
       {.seed = options.scenario.seed, .observers = observers, .make_driver = make});
+  options.tell(news::Judged{run.judge.remarks()});
   run.recording.write(sim::recording::End{run.result.run.counts.events, run.result.run.hash});
   VESPER_TRY(run.status);
   VESPER_TRY(run.recording.flush());

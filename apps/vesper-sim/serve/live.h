@@ -3,6 +3,7 @@
 // when it is stopped or fails, whatever the scenario's duration is. It starts no thread.
 #pragma once
 
+#include "sim/remarks/call_remark.h"
 #include "sim/scenario/runner.h"
 #include "sim/serve/inputs.h"
 #include "sim/service/injector.h"
@@ -23,8 +24,15 @@ struct Fault {
   Duration lease;  // the longest so far
 };
 struct Hangs {};
+// LiveOptions::run_for is over, and the program has had time to react to all faults.
+struct RanEnough {};
+// The remarks so far. It comes when they have changed, and at the end of the run.
+struct Judged {
+  sim::CallRemarks remarks;
+};
 }  // namespace news
-using LiveNews = std::variant<news::Ready, news::Fault, news::Hangs, sim::inputs::Control>;
+using LiveNews = std::variant<news::Ready, news::Fault, news::Hangs, news::RanEnough, news::Judged,
+                              sim::inputs::Control>;
 
 struct LiveOptions {
   sim::Scenario scenario;        // drawn
@@ -35,7 +43,8 @@ struct LiveOptions {
   std::uint64_t recording_bytes_max = 0;
   // If the calls stop for much longer after a fault, all faults end. Soon after, the command hangs.
   std::optional<Duration> usual_pause;
-  int stop_descriptor = -1;  // the run stops when this is readable or closed
+  std::optional<Duration> run_for;  // after this time, the chooser is no longer asked
+  int stop_descriptor = -1;         // the run stops when this is readable or closed
   std::function<void(const LiveNews&)> tell;
   sim::Observers observers;
 };

@@ -6,6 +6,7 @@
 #include "apps/vesper-sim/mapped_file.h"
 #include "net/api/etcd/snapshot_form.h"
 #include "net/peers/address_book.h"
+#include "sim/check/evidence.h"
 #include "sim/picture/pack.h"
 #include "sim/picture/page.h"
 #include "sim/picture/picture.h"
@@ -69,9 +70,18 @@ struct FirstFault final : sim::WorldObserver {
   }
 };
 
+sim::Witnesses witnesses_of(const sim::CallRemarks& remarks) {
+  sim::Witnesses all;
+  for (const sim::CallRemark& each : remarks) {
+    if (each.is_certain)
+      all.push_back({sim::CallRef{each.source.call, each.source.watcher}, describe(each)});
+  }
+  return all;
+}
+
 // The first replay has given the result and the fault. This one records the picture.
 std::string picture_json(const sim::recording::Reader& recording, sim::RunResult result,
-                         const FirstFault& fault) {
+                         const FirstFault& fault, const sim::CallRemarks& remarks) {
   constexpr std::uint64_t kMost = sim::Picture::kEventsMost;
   const sim::Evidence& named = result.evidence;
   const bool blames_program =
@@ -84,7 +94,7 @@ std::string picture_json(const sim::recording::Reader& recording, sim::RunResult
   if (blames_program) picture.set_program(events - end);
   sim::WatchGaps gaps(fault.at.value_or(Instant()));
   result.at = replay_live(recording, {&picture, &gaps}, end < events ? end : events + 1).value().at;
-  if (blames_program) result.evidence.witnesses = gaps.witnesses();
+  if (blames_program) result.evidence.witnesses = witnesses_of(remarks) + gaps.witnesses();
   return picture.json(sim::parse_scenario(recording.head().scenario, {}).value().name, result);
 }
 
@@ -122,7 +132,8 @@ Result<sim::RunResult> replay_live(const sim::recording::Reader& recording,
 }
 
 Status draw_recording(const std::string& recording, const std::string& picture_file,
-                      const std::string& violation, const std::string& detail) {
+                      const std::string& violation, const std::string& detail,
+                      const sim::CallRemarks& remarks) {
   const auto named = [&](const Error& error) {
     return Error{error.code, recording + ": " + error.message};
   };
@@ -139,7 +150,7 @@ Status draw_recording(const std::string& recording, const std::string& picture_f
     result.violation = violation;
     result.detail = detail;
   }
-  const std::string json = picture_json(reader.value(), result, fault);
+  const std::string json = picture_json(reader.value(), result, fault, remarks);
   if (write_file(picture_file, sim::page_with(sim::pack(json)))) return {};
   return Error{ErrorCode::kIo, "the picture " + picture_file + " is not written"};
 }

@@ -1,6 +1,7 @@
 // Repeats the cluster's side of a live run from its recording.
 #pragma once
 
+#include "sim/remarks/call_remark.h"
 #include "sim/scenario/runner.h"
 #include "sim/serve/recording.h"
 #include "sim/service/server.h"
@@ -20,6 +21,7 @@ Result<sim::RunResult> replay_live(const sim::recording::Reader& recording,
 // violation, unless that is empty or the cluster's side has one of its own. Further lines of the
 // detail are the end of the program's output. Errors name the file.
 Status draw_recording(const std::string& recording, const std::string& picture_file,
-                      const std::string& violation = {}, const std::string& detail = {});
+                      const std::string& violation = {}, const std::string& detail = {},
+                      const sim::CallRemarks& remarks = {});
 
 }  // namespace vesper::app

@@ -269,6 +269,8 @@ class Serving {
       line +=
           fmt::format(" --seed {}{}", result.run.seed, command_.no_errors ? " --no-errors" : "");
     if (command_.has_stand_in) line += " --etcd";
+    if (command_.fails_on_remarks) line += " --fail-on-remarks";
+    if (command_.run_seconds) line += fmt::format(" --run-for {}", *command_.run_seconds);
     for (const std::string& each : command_.variables) line += " --env " + shell_word(each);
     for (const std::string& each : command_.unset) line += " --unset " + shell_word(each);
     if (command_.port != 0) line += fmt::format(" --port {}", command_.port);
@@ -294,8 +296,9 @@ class Serving {
                     : fmt::format("recording: {} hash={:016x}\n", recording, result.run.hash);
     }
     if (picture.empty()) return text;
-    const Status drawn = draw_recording(source, picture, result.run.violation,
-                                        result.run.detail + '\n' + tail_of(result.output));
+    const Status drawn =
+        draw_recording(source, picture, result.run.violation,
+                       result.run.detail + '\n' + tail_of(result.output), result.remarks);
     if (!drawn.ok()) status_ = kExitBadInput;
     return text +
            fmt::format("picture: {}\n", drawn.ok() ? picture : "none: " + drawn.error().message);
@@ -375,6 +378,8 @@ int serve_command(const ServeCommand& command) {
     return refuse_input("--seeds needs a command after --. Without one, use --seed");
   if (!has_words && (command.has_stand_in || command.max_seconds || !command.variables.empty()))
     return refuse_input("--etcd, --env and --max-time need a command after --");
+  if (!has_words && (command.fails_on_remarks || command.run_seconds))
+    return refuse_input("--fail-on-remarks and --run-for need a command after --");
   std::ranges::for_each(command.variables, warn_of_unknown_placeholders);
   if (command.no_errors && has_faults(base))
     return refuse_input("--no-errors limits what seeds draw, but the scenario has its own faults");

@@ -7,6 +7,7 @@
 
 #include <cctype>
 #include <climits>
+#include <cmath>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
@@ -86,6 +87,10 @@ class Trial {
       options.stand_in_folder = folder_ =
           create_temporary([](char* path) { return mkdtemp(path) != nullptr; });
     if (!command.timeout && !command.words.empty()) options.usual_pause = limits.usual_pause;
+    if (command.run_seconds) {
+      options.usual_pause.reset();
+      options.run_for = Duration::milliseconds(std::llround(*command.run_seconds * 1000));
+    }
     if (error_.empty()) {
       cluster_.emplace([&](WatchedProcess::Shared& shared) {
         options.observers.add(shared.last);
@@ -113,16 +118,18 @@ class Trial {
     while (const auto message = take_message<ClusterMessage>(arrived_)) take(*message);
     if (program_) {
       take_output();
-      if (elapsed() > kQuietSeconds + extension_ && !std::exchange(is_slow_, true)) {
+      const bool must_exit = !command_.run_seconds;
+      if (must_exit && elapsed() > kQuietSeconds + extension_ && !std::exchange(is_slow_, true)) {
         print_as_text(
             fmt::format("note: the command still runs, and has {:.0f} s in all (--timeout)\n",
                         timeout_ + extension_),
             STDERR_FILENO);
       }
       const bool has_ended = program_->has_ended();
-      is_late_ = !has_ended && (is_quiet_ || elapsed() > timeout_ + extension_);
+      is_late_ = must_exit && !has_ended && (is_quiet_ || elapsed() > timeout_ + extension_);
       is_cut_ = !has_ended && !is_serving;
-      if (has_ended || is_late_ || is_cut_ || ending_signal != 0) stop();
+      has_outlived_ = !has_ended && has_run_enough_;
+      if (has_ended || is_late_ || is_cut_ || has_outlived_ || ending_signal != 0) stop();
     } else if (ending_signal != 0 ||
                (command_.words.empty() &&
                 (!is_serving || (command_.timeout && elapsed() > timeout_)))) {
@@ -193,6 +200,12 @@ class Trial {
   }
 
   void take(const news::Hangs& /*news*/) { is_quiet_ = true; }
+  void take(const news::RanEnough& /*news*/) { has_run_enough_ = true; }
+
+  // A command that is being ended may clean up, which is no repair of its mistake.
+  void take(const news::Judged& judged) {
+    if (!is_late_ && !has_outlived_) result_.remarks = judged.remarks;
+  }
 
   void take(const sim::inputs::Control& request) {
     using enum sim::inputs::Control::Kind;
@@ -211,6 +224,7 @@ class Trial {
     result_.run = read_result(in);
     result_.scenario.call_faults = report.faults.fired;
     result_.report = report;
+    result_.report.notes += lines_of_remarks(result_.remarks);
     end_test();
   }
 
@@ -266,7 +280,10 @@ class Trial {
     if (ending_signal != 0) return fail(kInterrupted, "the command was ended");
     if (end_.start_error != 0)
       return fail(kNotTested, why_not_started(command_.words[0], end_.start_error));
-    if (!is_cut_) return judge_command(end_.wait_status);
+    if (!is_cut_) {
+      judge_command(has_outlived_ ? 0 : end_.wait_status);
+      return judge_remarks();
+    }
     if (!result_.tests.empty() && !result_.run.passed)
       result_.tests.back().cut_off = result_.run.violation + ": " + result_.run.detail;
   }
@@ -300,15 +317,29 @@ class Trial {
            "or its port with --port; if it starts etcd itself, pass --etcd";
   }
 
+  bool has_remark() const {
+    return std::ranges::any_of(result_.remarks, &sim::CallRemark::is_certain);
+  }
+
+  // A remark names a cause, so it comes before a failure of the command, which is the symptom.
+  void judge_remarks() {
+    const sim::RunResult& run = result_.run;
+    if (!command_.fails_on_remarks || !has_remark()) return;
+    if (run.passed) return fail(kHasRemark, "the calls of the command show a mistake");
+    if (run.violation == kCommandFailed || run.violation == kCommandHangs)
+      fail(kHasRemark, run.detail);
+  }
+
   void judge_command(int status) {
     const bool is_absent = result_.report.traffic.connections == 0 &&
                            (result_.story.empty() || (status == 0 && result_.faults() == 0));
     std::string how = fmt::format("the command exited with status {}", WEXITSTATUS(status));
     if (WIFSIGNALED(status)) how = signal_text(WTERMSIG(status)) + " ended the command";
     if (is_late_)
-      how = fmt::format(
-          "the command {} after {:.1f} s, and was ended. If it does not hang, raise --timeout",
-          is_quiet_ ? "had long stopped calling" : "still ran", result_.seconds);
+      how = fmt::format("the command {} after {:.1f} s, and was ended. {}",
+                        is_quiet_ ? "had long stopped calling" : "still ran", result_.seconds,
+                        has_remark() ? "Its calls show a mistake: see the remark"
+                                     : "If it does not hang, raise --timeout");
     how += advice(is_absent);
     if (is_late_ && !result_.tests.empty()) result_.tests.back().failure = how;
     if (is_late_) return fail(kCommandHangs, how);
@@ -339,6 +370,8 @@ class Trial {
   std::string error_;
   std::size_t left_out_ = 0;  // of the output
   bool is_quiet_ = false;
+  bool has_run_enough_ = false;  // for --run-for
+  bool has_outlived_ = false;    // that time, so its exit status does not count
   bool is_slow_ = false;
   bool is_late_ = false;
   bool is_cut_ = false;  // the cluster's side failed while the command ran

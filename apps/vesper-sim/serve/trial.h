@@ -15,6 +15,7 @@ namespace vesper::app {
 // Violations, besides those of the cluster's side.
 inline constexpr std::string_view kCommandFailed = "command";
 inline constexpr std::string_view kCommandHangs = "timeout";
+inline constexpr std::string_view kHasRemark = "remark";
 inline constexpr std::string_view kNotTested = "setup";
 inline constexpr std::string_view kInterrupted = "interrupted";
 
@@ -44,6 +45,7 @@ struct TrialResult {
   sim::Scenario scenario;  // with the faults of calls that fired, and no others
   ClusterReport report;
   std::string story;  // a line for each fault that fired
+  sim::CallRemarks remarks;
   std::vector<TestResult> tests;
   double seconds = 0;
   std::string output;             // its beginning and its end

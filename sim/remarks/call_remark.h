@@ -1,0 +1,55 @@
+// A mistake of the user's program that its calls show. sim/remarks/judge.h finds them.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/base/time.h"
+
+namespace vesper::sim {
+
+struct CallRemark {
+  enum class Kind : std::uint8_t {
+    kAbandonedWatch,
+    kCompactionLoop,
+    kSkippedEvents,
+    kLateWatch,
+    kLostRevision,
+    kDeadLease,
+    kLostRegistration,
+    kRefusedToken,
+  };
+  // The call that shows the mistake.
+  struct Source {
+    std::string client;
+    std::uint64_t call = 0;     // ClientCall::id
+    std::int64_t watcher = -1;  // in that stream
+    bool operator==(const Source&) const = default;
+  };
+
+  Kind kind = Kind::kAbandonedWatch;
+  Duration at;  // since the start of the run
+  Source source;
+  std::string text;  // what has happened, and what a correct client does
+  // Otherwise it is a suspicion: the program had too little time to react, or may have reacted on
+  // another connection. A suspicion can explain a failure, but proves nothing.
+  bool is_certain = false;
+
+  bool operator==(const CallRemark&) const = default;
+};
+using CallRemarks = std::vector<CallRemark>;
+
+// In reports and in the manual, in the order of the kinds.
+inline constexpr std::string_view kCallRemarkWords[] = {
+    "abandoned watch", "compaction loop", "skipped events",    "late watch",
+    "lost revision",   "dead lease",      "lost registration", "refused token"};
+
+// "remark: dead lease at 1.250s (connection 2): ...", or the same with "suspicion".
+std::string describe(const CallRemark& remark);
+// A line for each. Suspicions are only for the report of a failure.
+std::string lines_of_remarks(const CallRemarks& remarks);
+std::string lines_of_suspicions(const CallRemarks& remarks);
+
+}  // namespace vesper::sim

@@ -1,0 +1,126 @@
+#include "sim/remarks/leases.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "sim/picture/client_words.h"
+
+namespace vesper::sim::remarks {
+
+constexpr std::size_t kLeasesMax = 1024;
+constexpr std::size_t kLossesMax = 64;
+constexpr std::size_t kRegisteredKeyBytesMax = 4096;
+
+// --- What the program sends ---
+
+void Leases::on_renewal(kv::LeaseId lease) {
+  const auto found = leases_.find(lease);
+  if (found == leases_.end()) return;
+  Lease& kept = found->second;
+  if (facts_.now - kept.confirmed_at <= kept.time_to_live) kept.is_being_renewed = true;
+}
+
+// The name of a key often contains its lease, so any key with another lease may be the replacement.
+void Leases::on_use(kv::LeaseId lease) {
+  last_used_ = lease;
+  last_used_at_ = facts_.now;
+  std::erase_if(losses_, [&](const Loss& each) { return each.lease != lease; });
+}
+
+void Leases::on_delete(kv::KeyRange keys) {
+  const auto is_deleted = [&](const std::string& key) {
+    return key >= keys.key && keys.reaches(key);
+  };
+  for (auto& [id, lease] : leases_) {
+    if (is_deleted(lease.key)) lease.key.clear();
+  }
+  std::erase_if(losses_, [&](const Loss& each) { return is_deleted(each.key); });
+}
+
+void Leases::on_revoke(kv::LeaseId lease) {
+  if (leases_.contains(lease)) leases_.at(lease).key.clear();
+  std::erase_if(losses_, [&](const Loss& each) { return each.lease == lease; });
+}
+
+void Leases::on_claim(kv::LeaseId lease) {
+  on_use(lease);
+  if (leases_.contains(lease)) leases_.at(lease).is_for_claim = true;
+}
+
+// --- What it is told ---
+
+void Leases::on_alive(kv::LeaseId lease, std::int64_t seconds) {
+  if (leases_.size() == kLeasesMax && !leases_.contains(lease)) leases_.clear();
+  Lease& alive = leases_[lease];
+  alive.confirmed_at = facts_.now;
+  alive.time_to_live = Duration::seconds(std::min<std::int64_t>(seconds, INT32_MAX));
+  alive.is_being_renewed = false;
+  if (!refusals_.is_empty()) refusals_.end(Refusal::Of::kLease, name_of_lease(lease));
+}
+
+void Leases::on_registered(const kv::Put& put) {
+  if (leases_.contains(put.lease) && put.key.size() <= kRegisteredKeyBytesMax)
+    leases_.at(put.lease).key = put.key;
+}
+
+void Leases::on_ended(kv::LeaseId lease, const CallRemark::Source& source) {
+  const auto found = leases_.find(lease);
+  if (found == leases_.end()) return;  // a test may use a lease that never existed
+  refusals_.add({Refusal::Of::kLease, name_of_lease(lease)}, source);
+  Lease& ended = found->second;
+  const std::string key = std::exchange(ended.key, {});
+  // A client may give a lease up by its own clock, before it is told.
+  const bool is_replaced = last_used_ != lease && last_used_at_ >= ended.confirmed_at;
+  if (key.empty() || !ended.is_being_renewed || ended.is_for_claim || is_replaced ||
+      losses_.size() == kLossesMax)
+    return;
+  const std::string text = fmt::format(
+      "the program was told that {} has ended while it was renewing it, and has not written {} "
+      "again. A correct client asks for a new lease, and registers the key again",
+      name_of_lease(lease), Keys{key}.words());
+  losses_.push_back(
+      {lease, key, {CallRemark::Kind::kLostRegistration, facts_.now - Instant(), source, text}});
+}
+
+// --- The verdict ---
+
+void Leases::on_new_topic() {
+  std::erase_if(losses_, [](const Loss& each) { return !each.remark.is_certain; });
+}
+
+void Leases::on_disconnected(const std::string& client) {
+  for (Loss& each : losses_) {
+    if (each.remark.source.client == client) each.is_connected = false;
+  }
+}
+
+void Leases::forget() {
+  for (const Loss& each : std::exchange(losses_, {})) {
+    if (each.remark.is_certain) facts_.keep(each.remark);
+  }
+  leases_.clear();
+}
+
+void Leases::review() {
+  std::erase_if(losses_, [this](const Loss& each) {
+    const bool is_overdue = facts_.is_overdue(Instant() + each.remark.at);
+    return !facts_.changes.is_deleted(each.key) ||
+           (is_overdue && !each.is_connected && !each.remark.is_certain);
+  });
+  for (Loss& each : losses_)
+    each.remark.is_certain |= facts_.is_overdue(Instant() + each.remark.at);
+}
+
+bool Leases::has_suspicion() const {
+  return std::ranges::any_of(
+      losses_, [](const Loss& each) { return each.is_connected && !each.remark.is_certain; });
+}
+
+void Leases::report(CallRemarks& remarks) const {
+  for (const Loss& each : losses_) {
+    if (facts_.changes.is_deleted(each.key)) remarks.push_back(each.remark);
+  }
+}
+
+}  // namespace vesper::sim::remarks

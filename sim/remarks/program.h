@@ -1,0 +1,53 @@
+// The calls of one program. It translates each step of a client into what the rules for watches,
+// leases and refusals need to know.
+#pragma once
+
+#include "sim/remarks/leases.h"
+#include "sim/remarks/watches.h"
+#include "sim/service/client_step.h"
+
+namespace vesper::sim::remarks {
+
+class Program {
+ public:
+  explicit Program(Facts& facts) : facts_(facts) {}
+  Program(const Program&) = delete;
+  Program& operator=(const Program&) = delete;
+
+  void take(const ClientStep& step);
+  // What the program does from now on has nothing to do with its earlier calls.
+  void forget();
+
+  void review();
+  bool has_suspicion() const {
+    return watches_.has_suspicion() || leases_.has_suspicion() || refusals_.has_suspicion();
+  }
+  bool awaits_resumption() const { return watches_.awaits_resumption(); }
+  void report(CallRemarks& remarks) const;
+
+ private:
+  struct OpenCall {
+    Attempt attempt;
+    CallRemark::Source source;
+    std::set<kv::LeaseId> leases;  // that it gives to keys
+  };
+
+  void on_open(OpenCall& open);
+  void on_sent(OpenCall& open, const kv::Operation& operation, bool is_conditional);
+  void on_message(const OpenCall& open, const service::Message& message);
+  void on_reply(const OpenCall& open, const service::Reply& reply);
+  void on_executed(const OpenCall& open, const kv::Outcome& outcome);
+  void on_transacted(const kv::Transaction& transaction, const Watches::Read& compared,
+                     const std::string& client);
+  void on_error(const OpenCall& open, std::string_view message);
+  void note_topic(kv::KeyRange keys);
+
+  Facts& facts_;
+  Refusals refusals_{facts_};
+  Watches watches_{facts_, refusals_};
+  Leases leases_{facts_, refusals_};
+  std::map<std::uint64_t, OpenCall> calls_;  // by the id of the attempt
+  std::set<std::uint64_t> topics_;           // hashes of the directories that it has used
+};
+
+}  // namespace vesper::sim::remarks

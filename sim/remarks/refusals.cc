@@ -1,0 +1,80 @@
+#include "sim/remarks/refusals.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace vesper::sim::remarks {
+
+namespace {
+
+constexpr std::size_t kSeriesMax = 256;
+// Fewer may be requests that were under way, or a library's own retries.
+constexpr int kRefusalsForRemark = 5;
+// One refusal is normal. If no second one follows within this time, nobody waits for it.
+constexpr Duration kSecondRefusalTime = Duration::seconds(5);
+
+std::pair<CallRemark::Kind, std::string> verdict_on(const Refusal& refusal, int count) {
+  using enum CallRemark::Kind;
+  switch (refusal.of) {
+    case Refusal::Of::kWatch:
+      return {kCompactionLoop,
+              fmt::format("the program has tried {} times to watch {} from revision {}, which is "
+                          "compacted. A correct client reads the keys again, and watches from the "
+                          "revision after that read",
+                          count, refusal.subject, refusal.detail)};
+    case Refusal::Of::kRead:
+      return {kCompactionLoop,
+              fmt::format("the program has tried {} times to read {} at revision {}, which is "
+                          "compacted. A correct client starts again at the current revision",
+                          count, refusal.subject, refusal.detail)};
+    case Refusal::Of::kLease:
+      return {kDeadLease,
+              fmt::format("the program has been told {} times that {} has ended, and still renews "
+                          "or uses it. A correct client asks for a new lease, and writes its keys "
+                          "again",
+                          count, refusal.subject)};
+    case Refusal::Of::kToken:
+      return {kRefusedToken,
+              fmt::format("a token of {} has been refused {} times, and the program has not logged "
+                          "in since. A correct client authenticates again, and repeats the call "
+                          "with the new token",
+                          refusal.subject, count)};
+  }
+  VESPER_UNREACHABLE();
+}
+
+}  // namespace
+
+void Refusals::add(const Refusal& refusal, const CallRemark::Source& source) {
+  end_unless(refusal);
+  const std::pair name(refusal.of, refusal.subject);
+  if (series_.size() == kSeriesMax && !series_.contains(name)) return;
+  Series& series = series_.try_emplace(name, Series{refusal.detail, facts_.now}).first->second;
+  series.last = facts_.now;
+  if (series.has_remark || ++series.count < kRefusalsForRemark || !facts_.is_overdue(series.first))
+    return;
+  series.has_remark = true;
+  auto [kind, text] = verdict_on(refusal, series.count);
+  facts_.keep({kind, series.first - Instant(), source, std::move(text), /*is_certain=*/true});
+}
+
+void Refusals::end_unless(const Refusal& same) {
+  const auto found = series_.find({same.of, same.subject});
+  if (found != series_.end() && found->second.detail != same.detail) series_.erase(found);
+}
+
+bool Refusals::has_suspicion() const {
+  return std::ranges::any_of(series_, [this](const auto& each) {
+    const Series& series = each.second;
+    return !series.has_remark &&
+           (series.count > 1 || facts_.now < series.last + kSecondRefusalTime);
+  });
+}
+
+void Refusals::review() {
+  std::erase_if(series_,
+                [this](const auto& each) { return facts_.now > each.second.last + kFairTime; });
+}
+
+}  // namespace vesper::sim::remarks
