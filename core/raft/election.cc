@@ -97,7 +97,7 @@ void Raft::become_leader() {
 
   Leader leader;
   leader.first_of_term = log_.last_index().next();
-  leader.next_heartbeat = now_ + config_.heartbeat_interval;
+  leader.next_heartbeat = now_ + round_interval_;
   role_ = std::move(leader);
   // Paper section 5.3: nextIndex starts just after the leader's last entry.
   rebuild_progress();

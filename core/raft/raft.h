@@ -275,11 +275,11 @@ class Raft {
   Index durable() const { return durability_.durable(); }
   const Log& log() const { return log_; }
   const RaftConfig& config() const { return config_; }
-  // From the next heartbeat on.
-  void set_heartbeat_interval(Duration interval) {
-    VESPER_CHECK(interval > Duration() && interval < config_.election_timeout_min);
-    config_.heartbeat_interval = interval;
-  }
+  // The time between a leader's regular rounds of heartbeats. It is the heartbeat interval, unless
+  // the simulator stretches it in an idle cluster. All other timers keep the configured interval.
+  Duration round_interval() const { return round_interval_; }
+  // Also moves the next round, so next_deadline changes.
+  void set_round_interval(Duration interval);
   // The configuration in force: the latest in the log, committed or not. Configurations::at finds
   // the one for an index.
   const Configuration& configuration() const { return configurations_.latest(); }
@@ -417,6 +417,7 @@ class Raft {
   void encode_log(ByteWriter& out) const;
 
   RaftConfig config_;
+  Duration round_interval_ = config_.heartbeat_interval;
   RandomStream timeouts_;
   Instant now_;
   RoleState role_;

@@ -21,7 +21,7 @@ Status Raft::read_index(RequestId request) {
 void Raft::send_heartbeats() {
   auto& leader = std::get<Leader>(role_);
   leader.last_round = leader.last_round.next();
-  leader.next_heartbeat = now_ + config_.heartbeat_interval;
+  leader.next_heartbeat = now_ + round_interval_;
   note_round_sent();
 
   // Until an entry of this term is committed, the commit index may be lower than one that an
@@ -50,7 +50,16 @@ void Raft::send_heartbeats() {
 // heartbeat interval if reads wait that no round covers.
 Instant Raft::next_round() const {
   const Instant regular = std::get<Leader>(role_).next_heartbeat;
-  return reads_need_round() ? regular - config_.heartbeat_interval * 9 / 10 : regular;
+  if (!reads_need_round()) return regular;
+  const Duration stretch = round_interval_ - config_.heartbeat_interval;
+  return regular - stretch - config_.heartbeat_interval * 9 / 10;
+}
+
+void Raft::set_round_interval(Duration interval) {
+  VESPER_CHECK(interval >= config_.heartbeat_interval && interval < config_.election_timeout_min);
+  if (auto* const leader = std::get_if<Leader>(&role_))
+    leader->next_heartbeat = leader->next_heartbeat - round_interval_ + interval;
+  round_interval_ = interval;
 }
 
 bool Raft::reads_need_round() const {

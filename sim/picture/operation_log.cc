@@ -97,9 +97,10 @@ void OperationLog::on_call_step(Instant at, const CallStep& step) {
       call->notes.emplace_back(stamp(at), "asks " + name_of(attempt.member));
     call->is_internal = attempt.is_relayed;
     call->caller = caller_in(attempt);
-    if (call->end || attempt.call->takes_messages()) return;
-    call->outcome = Outcome::kUnknown;
+    if (attempt.call->takes_messages()) return;
+    // A request that arrives after its client has given up may still change the store.
     unanswered_[step.call] = {call};
+    if (!call->end) call->outcome = Outcome::kUnknown;
   } else if (const auto* finished = std::get_if<CallStep::Finished>(&step.what)) {
     const auto& error = finished->error;
     std::string answer = error ? error->message : call->answer;
@@ -126,8 +127,9 @@ void OperationLog::on_call_step(Instant at, const CallStep& step) {
       call->asked.subject = won->key;
     if (const auto* won = std::get_if<service::Elected>(&(*reply)->body))
       call->asked.subject = won->key;
-  } else if (const auto& ending = *std::get<const service::Ending*>(step.what);
-             ending.error && !call->end) {
+  } else if (call->end) {
+    unanswered_.erase(step.call);
+  } else if (const auto& ending = *std::get<const service::Ending*>(step.what); ending.error) {
     call->answer = ending.error->message;
     if (ending.effect == service::Effect::kNone) call->outcome = Outcome::kFailed;
   }

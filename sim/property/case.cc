@@ -24,6 +24,8 @@ constexpr Duration kSettleTime = Duration::seconds(10);
 struct Rule {
   std::string name;
   Simulation::Condition holds;
+  // The revision and World::finished_tasks at its last check, if it has read only keys then.
+  std::optional<std::pair<Revision, std::uint64_t>> checked_at;
 };
 
 // All that the property says before it runs its plan.
@@ -63,6 +65,19 @@ Task<> write_given(Client& client, const std::map<std::string, std::string>& giv
       // No fault has begun, so a later attempt succeeds.
     }
   }
+}
+
+// The label of a witness, such as: reads "a", answered at revision 5
+std::string role_of(const History::Call& call) {
+  constexpr const char* kVerbs[] = {"reads", "asks to change", "watches"};
+  const bool has_keys = !call.keys.empty();
+  const bool has_others =
+      std::ranges::any_of(call.keys, [&](const Keys& each) { return each != call.keys.front(); });
+  return fmt::format("{} {:.60}{}, {}", kVerbs[static_cast<std::size_t>(call.kind)],
+                     has_keys ? quote(call.keys.front().key) : "a lease",
+                     has_others ? " and other keys" : "",
+                     call.revision == 0 ? "without an answer"
+                                        : fmt::format("answered at revision {}", call.revision));
 }
 
 class PlanDriver final : public sim::Driver {
@@ -154,24 +169,38 @@ class PlanDriver final : public sim::Driver {
     const raft::RaftConfig& usual = world_.config().node.raft;
     const Duration rare =
         usual.election_timeout_min * 9 / 10 - to_duration(plan_.cluster.latency) * 5;
-    world_.set_heartbeat_interval(
+    world_.set_round_interval(
         std::max(usual.heartbeat_interval,
                  is_idle ? rare / (plan_.cluster.loss_percent == 0 ? 1 : 3) : Duration()));
+  }
+
+  // Most events are heartbeats. They change neither keys nor the property's variables, because
+  // programs run only in tasks. So the rule's last answer still holds.
+  bool is_unchanged(const Rule& rule, Revision at) const {
+    return rule.checked_at == std::pair(at, world_.finished_tasks());
+  }
+
+  bool holds(Rule& rule, const ObservedState& state) {
+    const Running running(report_.history.running, rule.name);
+    const bool does = rule.holds(state);
+    rule.checked_at.reset();
+    if (!state.has_read_world()) rule.checked_at.emplace(state.revision(), world_.finished_tasks());
+    return does;
   }
 
   // One event may commit several revisions, or none.
   std::optional<sim::Violation> check_always() {
     const Revision newest = model_.now().revision;
     for (Revision at = std::min(checked_ + 1, newest); at <= newest; ++at) {
-      for (const Rule& rule : settings_.always) {
+      for (Rule& rule : settings_.always) {
         const ObservedState state(world_, model_, at);
-        const Running running(report_.history.running, rule.name);
-        if (!rule.holds(state)) return blame(rule, state, "always", "is false");
+        if (!is_unchanged(rule, at) && !holds(rule, state))
+          return blame(rule, state, "always", "is false");
       }
-      for (const Rule& rule : settings_.sometimes) {
-        const Running running(report_.history.running, rule.name);
+      for (Rule& rule : settings_.sometimes) {
+        if (is_unchanged(rule, at)) continue;
         bool& has_held = report_.sometimes[rule.name];
-        has_held = has_held || rule.holds(ObservedState(world_, model_, at));
+        has_held = has_held || holds(rule, ObservedState(world_, model_, at));
       }
     }
     checked_ = newest;
@@ -190,13 +219,12 @@ class PlanDriver final : public sim::Driver {
     std::vector<Rule>& open = settings_.eventually;
     for (auto rule = open.begin(); rule != open.end();) {
       const ObservedState state(world_, model_, checked_);
-      const Running running(report_.history.running, rule->name);
-      const bool holds = rule->holds(state);
-      if (!holds && is_late) {
+      const bool is_met = (is_late || !is_unchanged(*rule, checked_)) && holds(*rule, state);
+      if (!is_met && is_late) {
         return blame(*rule, state, "eventually",
                      fmt::format("is still false after {} ms,", settings_.timeout.count()));
       }
-      rule = holds ? open.erase(rule) : rule + 1;
+      rule = is_met ? open.erase(rule) : rule + 1;
     }
     if (!open.empty()) return std::nullopt;
     if (!is_late && !settings_.background.empty() && world_.now() < last_change + kSettleTime)
@@ -225,26 +253,31 @@ class PlanDriver final : public sim::Driver {
              settings_.timeout.count(), process.last_call(), hint)});
   }
 
-  // The witnesses are the last calls with the keys that the condition has read.
+  // The witnesses are the write that has just made the condition false, if there is one, and the
+  // last calls with the keys that the condition has read.
   sim::Violation blame(const Rule& rule, const ObservedState& state, const char* kind,
                        std::string_view what) {
     report_.subject = rule.name;
+    sim::Evidence evidence =
+        last_calls([&](const History::Call& call) { return state.has_read(call.keys); });
+    if (state.revision() > checked_ && state.has_read_change()) {
+      evidence.witnesses.insert(
+          evidence.witnesses.begin(),
+          {sim::RevisionRef(static_cast<std::uint64_t>(state.revision())),
+           fmt::format("makes revision {}, at which the condition is false", state.revision())});
+    }
     return {kind, fmt::format("\"{}\" {} {}", rule.name, what, state.describe_reads()),
-            world_.now(), last_calls("uses a key of the condition", [&](const History::Call& call) {
-              return state.has_read(call.keys);
-            })};
+            world_.now(), std::move(evidence)};
   }
 
   sim::Violation blame(const Process& process, const sim::Violation& violation) const {
     return {violation.invariant, fmt::format("{}: {}", process.name(), violation.detail),
-            world_.now(), last_calls("a call of this client", [&](const History::Call& call) {
-              return call.client == process.id();
-            })};
+            world_.now(),
+            last_calls([&](const History::Call& call) { return call.client == process.id(); })};
   }
 
   // A missed change comes first, if a call of that client with that key would be a witness.
-  sim::Evidence last_calls(const char* role,
-                           const std::function<bool(const History::Call&)>& is_witness) const {
+  sim::Evidence last_calls(const std::function<bool(const History::Call&)>& is_witness) const {
     sim::Evidence evidence;
     for (const Process& process : processes_) {
       const std::optional<KeyValue> missed = report_.history.missed_by(process.id(), model_);
@@ -257,7 +290,7 @@ class PlanDriver final : public sim::Driver {
     for (auto call = calls.rbegin(); call != calls.rend(); ++call) {
       if (evidence.witnesses.size() < kWitnessesMax && is_witness(*call) &&
           told.insert(call->id).second)
-        evidence.witnesses.push_back({sim::CallRef{call->id}, role});
+        evidence.witnesses.push_back({sim::CallRef{call->id}, role_of(*call)});
     }
     return evidence;
   }

@@ -19,7 +19,10 @@ class ObservedState final : public State {
   ObservedState(const sim::World& world, const sim::StoreModel& model, Revision at)
       : world_(world), model_(model), revision_(at) {}
 
-  Time now() const override { return to_time(world_.now()); }
+  Time now() const override {
+    has_read_world_ = true;
+    return to_time(world_.now());
+  }
   Revision revision() const override { return revision_; }
   KeyValue get(std::string_view key) const override {
     return find(read_.emplace_back(Keys::only(key))).front();
@@ -28,6 +31,7 @@ class ObservedState final : public State {
     return find(read_.emplace_back(Keys::with_prefix(prefix)));
   }
   std::vector<Node> nodes() const override {
+    has_read_world_ = true;
     std::vector<Node> all(world_.config().nodes);
     for (NodeId id; id.value() < all.size(); id = id.next()) {
       if (!world_.is_up(id)) continue;
@@ -42,6 +46,14 @@ class ObservedState final : public State {
   bool has_read(const std::vector<Keys>& keys) const {
     return std::find_first_of(keys.begin(), keys.end(), read_.begin(), read_.end(),
                               std::mem_fn(&Keys::overlaps)) != keys.end();
+  }
+  // The time or the nodes, which any event may change.
+  bool has_read_world() const { return has_read_world_; }
+  // Whether the write that made this revision has changed a key that was read.
+  bool has_read_change() const {
+    return std::ranges::any_of(read_, [this](const Keys& keys) {
+      return !model_.events({keys.view()}, revision_, revision_).empty();
+    });
   }
   std::string describe_reads() const {
     std::string text = fmt::format("at revision {}", revision_);
@@ -69,6 +81,7 @@ class ObservedState final : public State {
   const sim::StoreModel& model_;
   const Revision revision_;
   mutable std::vector<Keys> read_;
+  mutable bool has_read_world_ = false;
 };
 
 }  // namespace vesper::property

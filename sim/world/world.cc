@@ -69,6 +69,7 @@ void WorldImpl::step() {
       break;
     case EventKind::kTask:
       tasks.take(event.generation)();
+      ++tasks_run;
       break;
   }
   observers.tell<&WorldObserver::on_event_end>(now, number);
@@ -94,10 +95,11 @@ void World::run_until(Instant at) {
   advance_to(at);
 }
 
-void World::set_heartbeat_interval(Duration interval) {
+void World::set_round_interval(Duration interval) {
   for (const auto& each : WorldImpl::members) {
-    if (each->node != nullptr && each->node->raft() != nullptr)
-      const_cast<raft::Raft*>(each->node->raft())->set_heartbeat_interval(interval);
+    if (each->node == nullptr || each->node->raft() == nullptr) continue;
+    const_cast<raft::Raft*>(each->node->raft())->set_round_interval(interval);
+    if (each->node->raft()->is_leader()) wake(each->id);
   }
 }
 

@@ -40,10 +40,12 @@ class World : private WorldImpl {
   using WorldImpl::advance_to;
   // Processes every event up to and including `at`, then advances to `at`.
   void run_until(Instant at);
-  // Of the nodes that run. Heartbeats are nearly all that idle time costs.
-  void set_heartbeat_interval(Duration interval);
+  // Raft::set_round_interval of the nodes that run. Heartbeats are nearly all that idle time costs.
+  void set_round_interval(Duration interval);
   // Runs the task as an event of its own.
   using WorldImpl::after;
+  // Counts those that have run. The other events concern only the nodes.
+  std::uint64_t finished_tasks() const { return tasks_run; }
 
   // --- Faults. Each call that changes something counts as a fault. The observers are told. ---
   // Messages between different groups are lost. A node that is in no group is isolated. Replaces an

@@ -349,6 +349,7 @@ class WorldImpl {
   DiskWatcher* disk_watcher = nullptr;
 
   Slots<std::function<void()>> tasks;
+  std::uint64_t tasks_run = 0;
   std::uint32_t last_task = 0;
 
   DirectClients* direct_clients = nullptr;

@@ -1,6 +1,7 @@
 // Single cases: what each fault does to a program, and how each kind of failure is reported.
 #include <doctest/doctest.h>
 
+#include "sim/picture/operation_log.h"
 #include "tests/property/cases.h"
 
 namespace vesper::property::case_test {
@@ -101,16 +102,18 @@ TEST_CASE("always sees each revision, even if several commit at once") {
 
 TEST_CASE("a failed condition names what it has read, and the calls with those keys") {
   const auto is_zero = [](const State& state) { return state.get("k").value == "0"; };
-  const CaseReport report = run_case([&](Simulation& simulation) {
+  sim::OperationLog log(0);
+  const auto property = [&](Simulation& simulation) {
     simulation.given("k", "0");
     simulation.always("zero", is_zero);
     run_once(simulation, [](Client& client) -> Task<> {
       co_await client.get("other");
       co_await put_one(client);
     });
-  });
+  };
+  const CaseReport report = run_case(property, {&log});
   CHECK(report.result.detail == R"("zero" is false at revision 3, where "k" = "1")");
-  CHECK(report.result.evidence.witnesses.size() == 1);
+  CHECK(log.witnesses(report.result.evidence).size() == 1);
 
   const auto only_at_first = [&](Simulation& simulation) {
     simulation.given("k", "0");
@@ -120,6 +123,67 @@ TEST_CASE("a failed condition names what it has read, and the calls with those k
   };
   CHECK(verdict_of(only_at_first) ==
         R"(eventually: "zero" is still false after 2000 ms, at revision 3, where "k" = "1")");
+}
+
+TEST_CASE("the first witness is the call that made the failing revision, even if it arrived late") {
+  const auto body = [](Client& client) -> Task<> {
+    try {
+      co_await client.put("k", "late");
+    } catch (const Unknown&) {
+      // The request is still on its way.
+    }
+    co_await client.put("k", "repair");
+    co_await client.get("k");
+    co_await client.sleep(3s);
+  };
+  const auto property = [&](Simulation& simulation) {
+    simulation.always("not late",
+                      [](const State& state) { return state.get("k").value != "late"; });
+    run_once(simulation, body, ClientFault{ClientFault::kDelayRequest, 1, 2s});
+  };
+  sim::OperationLog log(0);
+  const auto witnesses = log.witnesses(run_case(property, {&log}).result.evidence);
+
+  REQUIRE(witnesses.size() == 3);
+  CHECK(witnesses[0].operation->client == "client 0");
+  CHECK(witnesses[0].operation->asked.text.find("late") != std::string::npos);
+  CHECK(witnesses[0].role == "makes revision 3, at which the condition is false");
+  CHECK(witnesses[1].role == R"(reads "k", answered at revision 2)");
+  CHECK(witnesses[2].role == R"(asks to change "k", answered at revision 2)");
+}
+
+TEST_CASE("a condition sees each change of a variable, but is not asked after each heartbeat") {
+  int value = 0;
+  std::set<int> seen;
+  int checks = 0;
+  int checks_of_time = 0;
+  const auto property = [&](Simulation& simulation) {
+    simulation.always("variable", [&](const State&) { return seen.insert(value), ++checks > 0; });
+    simulation.always("time",
+                      [&](const State& state) { return ++checks_of_time, state.now() > 0s; });
+    run_once(simulation, [&](Client& client) -> Task<> {
+      for (; value < 5; ++value) co_await client.sleep(1ms);
+      co_await client.sleep(10s);
+    });
+  };
+  CHECK(verdict_of(property) == "passes");
+  CHECK(seen.size() == 6);
+  CHECK(checks * 5 < checks_of_time);
+}
+
+TEST_CASE("a correct program passes when heartbeats become rare, and frequent again") {
+  const Body body = [](Client& client) -> Task<> {
+    co_await client.sleep(17s);
+    const Lease lease = co_await client.grant(10s);
+    client.keep_alive(lease);
+    for (int i = 0; i < 30; ++i) co_await put_one(client);
+  };
+  for (std::uint32_t seed = 1; seed <= 150; ++seed) {
+    CAPTURE(seed);
+    const Plan<Body> plan{.cluster = {.nodes = 3, .latency = 5ms, .loss_percent = 10, .seed = seed},
+                          .operations = {{.what = body}}};
+    CHECK(verdict_of([&](Simulation& simulation) { run_plan(simulation, plan); }) == "passes");
+  }
 }
 
 TEST_CASE("a program that hangs, throws or makes an invalid call fails its case") {

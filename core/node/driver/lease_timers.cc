@@ -183,7 +183,7 @@ void LeaseTimers::note_stall(Instant since, Instant now) {
   const raft::RaftConfig& times = in_.raft.config();
   std::optional<Stall>& stall = leading_->stall;
   if (stall && stall->grace_ends <= now) stall.reset();
-  if (!stall && now - since > times.heartbeat_interval * 2)
+  if (!stall && now - since > in_.raft.round_interval() * 2)
     stall = Stall{since, now + times.election_timeout_min};
 }
 

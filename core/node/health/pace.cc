@@ -117,7 +117,7 @@ Workload Pace::measured() const {
   const std::size_t peers = std::max<std::size_t>(in_.raft.configuration().members().size(), 3) - 2;
   const auto windows =
       static_cast<std::uint32_t>(sample_.commits / in_.raft.config().inflight_appends_max);
-  return {sample_.age - in_.raft.config().heartbeat_interval,
+  return {sample_.age - in_.raft.round_interval(),
           sample_.bytes / peers + sample_.turn_effort * kTurnsOfCommit, std::max(windows, 1U)};
 }
 

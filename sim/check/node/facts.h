@@ -58,7 +58,7 @@ struct NodeFacts {
   const raft::Raft& raft = *node.raft();
   const kv::StateMachine& machine = *node.machine();
   const ClusterId cluster = node.view().cluster;
-  const Duration& heartbeat = raft.config().heartbeat_interval;  // longer in an idle property test
+  const Duration heartbeat = config.raft.heartbeat_interval;
   const Duration election = config.raft.election_timeout_max;
 
   Instant last_turn = node.now();
