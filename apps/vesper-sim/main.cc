@@ -189,8 +189,9 @@ void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words)
   add_jobs(serve, command->jobs, "Number of runs at the same time, each with its own cluster");
   serve
       .add_option("--timeout", command->timeout,
-                  "Ends a run after this time, such as 30s or 5m (default: 2m, or 20s more than "
-                  "three times the run without faults; faults and leases extend it)")
+                  "Ends a run after this time, such as 30s or 5m (default: 20s more than three "
+                  "times the run without faults, which gets 2m or a longer --max-time; faults and "
+                  "leases extend it)")
       ->transform(CLI::Validator(to_seconds, ""))
       ->type_name("TIME");
   serve

@@ -48,7 +48,13 @@ Status Controller::carry_out(const inputs::Control& request, const Injector::The
 
 // As the last table of the run's file, so that it may use the names that earlier steps gave.
 Result<Scenario> Controller::parse(const char* table, const std::string& keys) const {
-  Scenario file = named_;
+  Scenario file = file_;
+  // Only the names that it may mention, so that its cost does not grow with the run.
+  const bool has_escapes = keys.find('\\') != std::string::npos;
+  for (const Step& each : namers_) {
+    const std::string& name = each.name.empty() ? nodes_of(each.action)->as : each.name;
+    if (has_escapes || keys.find(name) != std::string::npos) file.steps.push_back(each);
+  }
   file.duration = Scenario().duration;
   const Result<Scenario> parsed =
       parse_scenario(fmt::format("{}\n[[{}]]\n{}", serialize_scenario(file), table, keys), "");
@@ -57,18 +63,32 @@ Result<Scenario> Controller::parse(const char* table, const std::string& keys) c
   return Error{ErrorCode::kInvalid, located.substr(located.find(' ') + 1)};
 }
 
+// Each name gets a plain step that only gives it, and so needs no other name itself.
+void Controller::keep_names(const Step& step) {
+  const std::vector<Selector> any_node{{Selector::Kind::kNode}};
+  if (!step.name.empty()) {
+    Step& namer = namers_.emplace_back();
+    namer.name = step.name;
+    if (is_any_of<actions::Snapshot>(step.action)) namer.action = actions::Snapshot{{any_node}};
+  }
+  const OnNodes* const on = nodes_of(step.action);
+  if (on == nullptr || on->as.empty()) return;
+  const auto gives_it = [on](const Step& each) { return nodes_of(each.action)->as == on->as; };
+  if (std::ranges::none_of(namers_, gives_it))
+    namers_.emplace_back().action = actions::Note{{any_node, on->as}};
+}
+
 Status Controller::add_step(const std::string& keys) {
   Result<Scenario> parsed = parse("step", keys);
   if (!parsed.ok()) return parsed.error();
   Step& step = parsed.value().steps.back();
   if (is_any_of<actions::ByClient>(step.action) || step.round != 0 ||
       !step.when.stored_values().empty() || !step.when.past_values().empty() ||
-      replays_frames(parsed.value()) != replays_frames(named_))
+      replays_frames(parsed.value()) != replays_frames(file_))
     return invalid(
         "named clients, replays, repeated steps, and conditions on keys or on the past, need a "
         "scenario file");
-  const OnNodes* const on = nodes_of(step.action);
-  if (!step.name.empty() || (on != nullptr && !on->as.empty())) named_.steps.push_back(step);
+  keep_names(step);
   step.line = {static_cast<std::uint32_t>(kFirstControlLine + asked_steps_)};
   step.optional |= is_any_of<actions::Calm>(step.action);
   run_.add_step(step);

@@ -26,13 +26,15 @@ class Controller {
 
  private:
   Result<Scenario> parse(const char* table, const std::string& keys) const;
+  void keep_names(const Step& step);
   Status add_step(const std::string& keys);
   Status calm(const Injector::Then& done);
 
   Cluster& cluster_;
   OpenScenario& run_;
   const std::vector<Step>& steps_ = run_.scenario().steps;
-  Scenario named_ = run_.scenario();  // of the later steps, it has only those that give a name
+  const Scenario file_ = run_.scenario();  // without the steps that were asked for
+  std::vector<Step> namers_;               // one for each name that those have given
   std::size_t asked_steps_ = 0;
   bool needs_calm_ = false;
 };

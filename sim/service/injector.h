@@ -112,7 +112,7 @@ class Injector {
   // Makes a watch from this revision impossible, as another client could.
   void compact_beyond(kv::Revision needed, const Then& then);
   void end_leases(const Target& of, const Then& then) { revoke(leases_of(of).ids, then); }
-  // Removes all keys, and the latest leases.
+  // Removes all keys, users and roles, and the latest leases.
   void clear_store(const Then& then);
   // `then` runs as an event of its own: after the time, once `is_over` holds, or at the stop.
   void wait(std::optional<Duration> most, Then then, std::function<bool()> is_over = {});
@@ -149,6 +149,7 @@ class Injector {
   bool may_restore() const;
   void restore(Duration without_writes);
   void revoke(std::vector<kv::LeaseId> leases, const Then& then);
+  void clear_rules(const Then& then);
   void note(const std::string& client, NodeId member, const std::string& text, Duration lasts = {},
             std::uint64_t call = 0) const;
   void execute(const kv::Operation& operation, const Then& then);

@@ -148,7 +148,28 @@ void Injector::clear_store(const Then& then) {
   std::vector<kv::LeaseId> leases;
   for (const auto& [lease, client] : std::exchange(lease_uses_, {})) leases.push_back(lease);
   constexpr std::string_view kAny("\0", 1);
-  execute({kv::Delete{{kAny, kAny}}}, [this, leases, then] { revoke(leases, then); });
+  execute({kv::Delete{{kAny, kAny}}},
+          [this, leases, then] { revoke(leases, [this, then] { clear_rules(then); }); });
+}
+
+void Injector::clear_rules(const Then& then) {
+  const kv::Store* newest = nullptr;
+  for (const kv::Store* each : running_stores()) {
+    if (newest == nullptr || each->users().revision() > newest->users().revision()) newest = each;
+  }
+  if (newest == nullptr) return then();
+  // Each change runs the next one, and owns the copy of the rules that has its names.
+  const auto rules = std::make_shared<const kv::Users>(newest->users());
+  Then first = then;
+  const auto prepend = [&](const kv::ChangeRules& change) {
+    first = [this, rules, change, next = std::make_shared<Then>(std::move(first))] {
+      execute({change}, [rules, next] { (*next)(); });
+    };
+  };
+  for (const auto& role : rules->roles()) prepend({kv::DropRole{role.first}});
+  for (const auto& user : rules->users()) prepend({kv::DropUser{user.first}});
+  if (rules->is_enabled()) prepend({kv::SetAuth{false}});
+  first();
 }
 
 }  // namespace vesper::sim

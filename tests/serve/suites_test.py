@@ -159,6 +159,46 @@ class Suites(ServeCase):
         self.assertEqual(re.findall("<(.*)>", text), ["", "1", ""])
         self.assertFalse(os.path.exists(read("path").strip()))
 
+    def test_the_stand_in_refuses_a_directory_whose_keys_it_lacks(self):
+        text = self.controlled("""use() { start --data-dir $1 --listen-client-urls http://127.0.0.1:0; cat log
+              [ -z "$url" ] || { etcdctl --endpoints $url put a 1; kill $pid; }; wait; }
+            unset ETCDCTL_ENDPOINTS; mkdir -p restored/member/snap; : >restored/member/snap/db
+            use one; cp -r one copy; mv one moved; use moved; use copy; use restored; use two; use moved""", "--etcd")
+        self.assertEqual(re.findall("cannot serve the data directory (\\w+)", text), ["copy", "restored", "moved"])
+        self.assertEqual(text.count("OK\n"), 3)
+        self.controlled("start --data-dir moved --listen-client-urls http://127.0.0.1:0; "
+                        "ETCDCTL_ENDPOINTS=$url etcdctl put a 1", "--etcd")
+
+    def test_a_stand_in_with_a_new_directory_has_no_users(self):
+        text = self.controlled("""for folder in one two; do
+              start --data-dir $folder --listen-client-urls http://127.0.0.1:0; export ETCDCTL_ENDPOINTS=$url
+              for words in 'put a 1' 'user add root:pw' 'role add root' 'user grant-role root root' 'auth enable'; do
+                etcdctl $words || exit 1
+              done; kill $pid; wait
+            done""", "--etcd")
+        self.assertEqual(text.count("Authentication Enabled"), 2)
+
+    def test_a_long_failure_keeps_its_beginning_and_its_end(self):
+        with open("message", "w", encoding="utf-8") as file:
+            file.write("expected " + "é" * 5_000_000 + " but got less")
+        text = self.serve("--no-faults", *shell(control("test", "long") + A + "; " + control("fail", "@message")), status=1)
+        self.assertRegex(text, r"test long fails\n  \| expected é+ \[\d+ bytes are left out\] é+ but got less\n")
+
+    def test_later_steps_know_the_names_of_earlier_ones(self):
+        steps = [{"do": "note", "node": "n1", "as": "one", "name": "first"}, {"do": "note", "node": "one", "as": "two"},
+                 {"do": "snapshot", "node": "two", "name": "backup"}, {"do": "pause", "node": "two", "for": "1ms"},
+                 {"after": "1h", "do": "restore", "node": "all", "from": "backup"},
+                 {"do": "note", "name": "first"}, {"do": "crash", "node": "three"}]
+        text = self.controlled("".join(control("step", each) for each in steps) + A)
+        self.assertRegex(text, "(?s)pause n1.*a name that no other step has.*three")
+        self.assertEqual(text.count('"success"'), 5)
+
+    def test_the_first_run_may_use_the_time_of_the_search(self):
+        process = self.start("--max-time", "10m", *shell("sleep 999"))
+        self.assertIn("has 595 s in all", process.stdout.readline())
+        process.terminate()
+        process.wait()
+
     def test_faults_end_when_the_calls_have_stopped_and_then_it_hangs(self):
         script = f"{A} || {{ {control('step', {'do': 'pause', 'node': 'n2'})} sleep 999; }}"
         # The lease extends the limit for busy commands.

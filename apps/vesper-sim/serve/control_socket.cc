@@ -47,9 +47,24 @@ std::string toml_of(net::JsonReader& json) {
   return text;
 }
 
+// Its beginning and its end, which together fit into a report.
+std::string kept_of_failure(std::string_view message) {
+  constexpr std::size_t kPartBytes = 1900;
+  if (message.size() <= 2 * kPartBytes + 100) return std::string(message);
+  const auto start_of_character = [message](std::size_t at) {
+    for (int left = 3; left > 0 && (message[at] & 0xc0) == 0x80; --left) --at;
+    return at;
+  };
+  const std::size_t from = start_of_character(kPartBytes);
+  const std::size_t to = start_of_character(message.size() - kPartBytes);
+  return fmt::format("{} [{} bytes are left out] {}", message.substr(0, from), to - from,
+                     message.substr(to));
+}
+
 Result<std::string> control_text_of(ControlKind kind, std::string_view body) {
   if (body.starts_with("\xef\xbb\xbf")) body.remove_prefix(3);
-  if (kind == ControlKind::kCalm || kind == ControlKind::kFail) return std::string(body);
+  if (kind == ControlKind::kCalm) return std::string(body);
+  if (kind == ControlKind::kFail) return kept_of_failure(body);
   if (kind == ControlKind::kTest) {
     body = body.substr(0, body.find_last_not_of(" \r\n") + 1);
     if (!body.empty() && body.find('\n') == std::string::npos && net::is_utf8(body))

@@ -19,7 +19,9 @@ class ControlSocket final : public ServedSocket, net::HttpHandler {
 
  private:
   bool is_from_peer(std::string_view /*path*/) const override { return false; }
-  std::size_t body_bytes_max(std::string_view /*target*/) const override { return 65'536; }
+  std::size_t body_bytes_max(std::string_view target) const override {
+    return target == "/fail" ? std::size_t{64} << 20 : 65'536;
+  }
   std::optional<net::HttpReply> refusal(const net::HttpHead& head) override {
     return shared_.names.refusal(head);
   }

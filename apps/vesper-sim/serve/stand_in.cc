@@ -5,6 +5,7 @@
 #include <sys/un.h>
 
 #include <filesystem>
+#include <fstream>
 
 #include "apps/shell_word.h"
 #include "apps/vesper-sim/commands.h"
@@ -12,6 +13,7 @@
 #include "apps/vesper-sim/serve/program.h"
 #include "apps/vesperd/etcd/adapter.h"
 #include "apps/vesperd/etcd/invocation.h"
+#include "core/storage/identity.h"
 
 namespace vesper::app {
 
@@ -104,10 +106,41 @@ Result<std::string> StandIns::start(const EtcdStart& asked, Process& process) {
     VESPER_TRY(port.listen());
     text += fmt::format("the simulated member {} listens at {}\n", name_of(member), port.url.line);
   }
-  const bool is_new =
-      std::filesystem::create_directories(options.data_directory + "/member", ignored);
-  must_clear_ |= std::exchange(was_used_, true) && is_new && taken.empty();
+  VESPER_TRY(take_directory(options.data_directory, taken.empty()));
   return text;
+}
+
+// Each start leaves a new mark in its directory, so an older copy of that can be told from it.
+Status StandIns::take_directory(const std::string& directory, bool is_alone) {
+  const auto refuse = [&](const char* why) {
+    return Error{ErrorCode::kMismatch,
+                 fmt::format("the stand-in of vesper-sim serve cannot serve the data directory {}: "
+                             "{}. Start it with an empty directory",
+                             directory, why)};
+  };
+  std::error_code ignored;
+  for (const char* name : {"member/snap/db", "member/wal", storage::kIdentityFile}) {
+    if (std::filesystem::exists(directory + '/' + name, ignored))
+      return refuse("it cannot load the data of a real server or of a restored snapshot");
+  }
+  const std::string path = directory + "/member/vesper-sim";
+  const std::string of_this_run = entrance_.url.host + ' ';
+  std::string old_mark;
+  std::getline(std::ifstream(path), old_mark, '\0');
+  const bool is_known = old_mark.starts_with(of_this_run);
+  if (is_known && !marks_.contains(old_mark))
+    return refuse("its keys are gone, because the one cluster has served another directory since");
+  const std::string mark = of_this_run + std::to_string(++starts_);
+  std::filesystem::create_directories(directory + "/member", ignored);
+  if (!(std::ofstream(path) << mark << std::flush))
+    return Error{ErrorCode::kIo, fmt::format("cannot write {}: check --data-dir", path)};
+  if (!is_known && is_alone && !marks_.empty()) {
+    must_clear_ = true;
+    marks_.clear();
+  }
+  marks_.erase(old_mark);
+  marks_.insert(mark);
+  return {};
 }
 
 int stand_in_command(const std::string& socket, const std::vector<std::string>& words) {

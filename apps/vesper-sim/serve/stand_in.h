@@ -5,6 +5,7 @@
 #include <poll.h>
 
 #include <list>
+#include <set>
 
 #include "apps/vesper-sim/serve/served_port.h"
 
@@ -33,11 +34,14 @@ class StandIns {
   };
   // Returns what it prints. It goes on if it has ports.
   Result<std::string> start(const EtcdStart& asked, Process& process);
+  // `is_alone`: no other stand-in runs. Errors: kMismatch (the cluster lacks its keys), kIo.
+  Status take_directory(const std::string& directory, bool is_alone);
 
   ServedPort entrance_;
   std::size_t members_ = 0;
   std::list<Process> processes_;
-  bool was_used_ = false;
+  std::uint64_t starts_ = 0;
+  std::set<std::string> marks_;  // of the data directories whose keys the cluster has
   bool must_clear_ = false;
 };
 

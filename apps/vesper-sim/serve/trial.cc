@@ -31,6 +31,12 @@ constexpr std::size_t kTextKept = 512 * 1024;  // of the output's beginning, and
 constexpr double kQuietSeconds = 20;           // then a note tells what the run waits for
 constexpr double kExtensionMost = 600;         // of a default timeout, by faults
 constexpr std::size_t kTestsKept = 100'000;
+constexpr double kDefaultSeconds = 120;  // of a run, unless one without faults is known
+constexpr double kReportSeconds = 5;     // of --max-time, to end and report a first run that hangs
+
+double limit_after(const TrialResult& usual) {
+  return 20 + 3 * usual.seconds;
+}
 
 // As --env and --unset ask.
 Program::Variables variables_of(const ServeCommand& command, const news::Ready& ready) {
@@ -74,7 +80,7 @@ class Trial {
   Trial(const ServeCommand& command, const TrialPlan& plan, const TrialLimits& limits)
       : command_(command),
         is_shown_(plan.is_shown),
-        timeout_(command.timeout.value_or(limits.seconds)),
+        limits_(limits),
         result_{.scenario = plan.scenario} {
     result_.scenario.call_faults.clear();
     LiveOptions options{.scenario = plan.scenario,
@@ -122,17 +128,17 @@ class Trial {
       if (must_exit && elapsed() > kQuietSeconds + extension_ && !std::exchange(is_slow_, true)) {
         print_as_text(
             fmt::format("note: the command still runs, and has {:.0f} s in all (--timeout)\n",
-                        timeout_ + extension_),
+                        timeout() + extension_),
             STDERR_FILENO);
       }
       const bool has_ended = program_->has_ended();
-      is_late_ = must_exit && !has_ended && (is_quiet_ || elapsed() > timeout_ + extension_);
+      is_late_ = must_exit && !has_ended && (is_quiet_ || elapsed() > timeout() + extension_);
       is_cut_ = !has_ended && !is_serving;
       has_outlived_ = !has_ended && has_run_enough_;
       if (has_ended || is_late_ || is_cut_ || has_outlived_ || ending_signal != 0) stop();
     } else if (ending_signal != 0 ||
                (command_.words.empty() &&
-                (!is_serving || (command_.timeout && elapsed() > timeout_)))) {
+                (!is_serving || (command_.timeout && elapsed() > *command_.timeout)))) {
       stop();
     }
     if (is_serving) return std::nullopt;
@@ -145,6 +151,15 @@ class Trial {
 
  private:
   double elapsed() const { return wall_seconds() - start_; }
+
+  // A first run may have to download and compile. Once it has met a fault, that is over.
+  double timeout() const {
+    if (command_.timeout) return *command_.timeout;
+    if (limits_.seconds) return *limits_.seconds;
+    const double most =
+        std::max(kDefaultSeconds, command_.max_seconds.value_or(0) - kReportSeconds);
+    return first_fault_at_ ? std::min(most, *first_fault_at_ + kDefaultSeconds) : most;
+  }
 
   // Empty: it has failed.
   std::string create_temporary(const std::function<bool(char*)>& create) {
@@ -190,6 +205,7 @@ class Trial {
   void take(const news::Fault& fault) {
     const std::string line = fmt::format("at {:.3f}s: {}\n", in_seconds(fault.at), fault.sentence);
     if (is_shown_) print_as_text(line);
+    if (!first_fault_at_) first_fault_at_ = elapsed();
     if (result_.story.size() >= kTextKept) return;
     result_.story += line;
     if (!result_.tests.empty()) result_.tests.back().story += line;
@@ -355,7 +371,8 @@ class Trial {
 
   const ServeCommand& command_;
   const bool is_shown_;
-  const double timeout_;
+  const TrialLimits& limits_;
+  std::optional<double> first_fault_at_;
   double extension_ = 0;
   double fault_seconds_ = 0;
   double test_began_ = 0;
@@ -396,7 +413,7 @@ int Trials::interruption() {
 }
 
 void Trials::expect(const TrialResult& usual) {
-  limits_ = {20 + 3 * usual.seconds, usual.report.traffic.longest_pause};
+  limits_ = {limit_after(usual), usual.report.traffic.longest_pause};
 }
 
 void Trials::run(const std::function<std::optional<TrialPlan>()>& next,
@@ -415,6 +432,8 @@ void Trials::run(const std::function<std::optional<TrialPlan>()>& next,
     for (auto each = running.begin(); each != running.end();) {
       std::optional<TrialResult> result = each->advance();
       each = result ? running.erase(each) : std::next(each);
+      if (result && !limits_.seconds)
+        limits_.seconds = std::max(kDefaultSeconds, result->run.passed ? limit_after(*result) : 0);
       if (result && !take(std::move(*result))) return;
     }
   }

@@ -54,7 +54,7 @@ struct TrialResult {
 
 // These hold until a run without faults is known.
 struct TrialLimits {
-  double seconds = 120;
+  std::optional<double> seconds;  // none: no run has ended yet
   Duration usual_pause = Duration::seconds(50);
 };
 
@@ -76,7 +76,7 @@ class Trials {
  private:
   const ServeCommand& command_;
   const double deadline_;
-  TrialLimits limits_;
+  mutable TrialLimits limits_;  // the first run that ends sets `seconds`
 };
 
 // A path for this process and its forks.

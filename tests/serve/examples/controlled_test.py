@@ -12,14 +12,17 @@ def control(request):
     def post(path, text="", **table):
         if "VESPER_CONTROL" not in os.environ:
             return pytest.skip("needs vesper-sim serve") if table else None
-        reply = requests.post(os.environ["VESPER_CONTROL"] + path, data=text.encode(), json=table or None)
+        body = text.encode(errors="replace")
+        reply = requests.post(os.environ["VESPER_CONTROL"] + path, data=body, json=table or None)
         assert reply.ok, reply.text
     failures = request.session.testsfailed
     post("/test", request.node.nodeid)
     yield post
-    if request.session.testsfailed > failures:
-        post("/fail", repr(getattr(sys, "last_value", "")))
-    post("/calm")
+    try:
+        if request.session.testsfailed > failures:
+            post("/fail", repr(getattr(sys, "last_value", "")))
+    finally:
+        post("/calm")
 
 
 @pytest.fixture

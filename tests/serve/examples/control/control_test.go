@@ -29,10 +29,10 @@ func control(t *testing.T, path, body string) {
 func begin(t *testing.T) {
 	control(t, "/test", t.Name())
 	t.Cleanup(func() {
+		defer control(t, "/calm", "")
 		if t.Failed() {
 			control(t, "/fail", "")
 		}
-		control(t, "/calm", "")
 	})
 }
 
