@@ -246,7 +246,8 @@ bool has_step(const Scenario& scenario) {
 
 // Those in the conditions of its steps, its expectations and its end.
 std::vector<ConditionValue> condition_values(const Scenario& scenario, Condition::Filter which);
-// Whether a step, or a fault at a call of its own clients, restores a backup or forces a new cluster.
+// Whether a step restores a backup or forces a new cluster, or a fault at a call of its own clients
+// restores one.
 bool has_disaster(const Scenario& scenario);
 // Under `serve`, a real program is a further client, and may do what the scenario does not mention.
 enum class ScenarioUse : std::uint8_t { kRun, kServe };

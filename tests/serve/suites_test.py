@@ -53,7 +53,7 @@ class Suites(ServeCase):
         self.assertEqual(process.wait(), 0)
 
     def test_bad_requests_change_nothing(self):
-        cases = [(control("step", {"do": "crush"}), "[[step]]: do: expected one of"),
+        cases = [(control("step", {"do": "crush"}), "[[step]]: do: \\\"crush\\\" is not an action"),
                  (control("step", {"do": "crash", "node": "n7"}), "node: "),
                  (control("step", {"do": "heal", "a\n[[step]]\nb": 1}), "unknown"),
                  (control("step", {"do": "heal", "when": "count(a) > 1"}), "need a scenario file"),

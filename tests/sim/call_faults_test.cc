@@ -133,7 +133,7 @@ TEST_CASE("random faults break no invariant, and their file hits the same calls"
 
 TEST_CASE("restores and ended tokens break no invariant of random clients") {
   const Scenario restores = parse(R"(service = {writers = 2, watchers = 2, lease_holders = 2}
-    fault = [{do = 'restore', on_call.nth = 40}, {do = 'restore', on_call.nth = 100}])")
+    fault = [{do = 'restore', on_call.nth = 40}, {do = 'restore', on_call.nth = 150}])")
                                 .value();
   const Scenario tokens = parse(R"(service = {writers = 2, watchers = 2, users = true}
     fault = [{do = 'error', error = 'invalid_token', on_call.nth = 60},
