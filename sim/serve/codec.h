@@ -4,6 +4,7 @@
 
 #include "core/record/values.h"
 #include "core/service/answers.h"
+#include "core/service/requests.h"
 
 namespace vesper::sim::codec {
 

@@ -98,19 +98,22 @@ class Suites(ServeCase):
 
     def test_a_restore_takes_keys_leases_and_the_revision_back(self):
         state = "echo state $(at 2 get '' --prefix --keys-only) $(at 2 lease list | head -1) $(at 2 get a -w json); "
-        text = self.controlled("at 1 put a 1; at 1 put b 1; at 1 put c 1 --lease $(at 1 lease grant 600 | cut -d' ' -f2); "
+        text = self.controlled("at 1 put a 1; at 1 put b 1; "
+                               + "at 1 put c 1 --lease $(at 1 lease grant 600 | cut -d' ' -f2); "
                                + fault("restore", "Put", **{"for": "1s"}) + "at 1 put d 1; at 1 put e 1; " + state)
         self.assertRegex(text, 'state a e found 0 leases .*"revision":3,')
         self.assertIn("fired: restore 1\n", text)
 
     def test_an_invalid_token_stays_invalid_whoever_logs_in(self):
-        tools = """post() { curl -s --noproxy '*' $(echo $ETCD_ENDPOINTS | cut -d, -f$1)/v3/$2 -d "$3" -H "Authorization: $4"; }
-            login() { post 1 auth/authenticate '{"name":"root","password":"pw"}' | sed 's/.*"token":"\\([^"]*\\).*/\\1/'; }
+        tools = """post() { curl -s --noproxy '*' \\
+              $(echo $ETCD_ENDPOINTS | cut -d, -f$1)/v3/$2 -d "$3" -H "Authorization: $4"; }
+            login() { post 1 auth/authenticate '{"name":"root","password":"pw"}' |
+              sed 's/.*"token":"\\([^"]*\\).*/\\1/'; }
             put() { post $1 kv/put '{"key":"YQ=="}' $2 | grep -o 'invalid auth token\\|revision' | sed 's/^/got /;q'; }
             at 1 user add root:pw; at 1 user grant-role root root; at 1 auth enable; old=$(login); """
         end = fault("error", "Put", error="invalid_token")
-        text = self.controlled(tools + "put 1 $old; " + end + "put 1 $old; put 1 $old; new=$(login); put 2 $old; put 3 $new; "
-                               + end + "put 1 $new; put 2 $new; put 2 $(login)")
+        text = self.controlled(tools + "put 1 $old; " + end + "put 1 $old; put 1 $old; new=$(login); "
+                               + "put 2 $old; put 3 $new; " + end + "put 1 $new; put 2 $new; put 2 $(login)")
         self.assertEqual([each == "revision" for each in re.findall("got (.*)", text)],
                          [True, False, False, False, True, False, False, True])
 
@@ -181,7 +184,8 @@ class Suites(ServeCase):
     def test_a_long_failure_keeps_its_beginning_and_its_end(self):
         with open("message", "w", encoding="utf-8") as file:
             file.write("expected " + "é" * 5_000_000 + " but got less")
-        text = self.serve("--no-faults", *shell(control("test", "long") + A + "; " + control("fail", "@message")), status=1)
+        text = self.serve("--no-faults", *shell(control("test", "long") + A + "; " + control("fail", "@message")),
+                          status=1)
         self.assertRegex(text, r"test long fails\n  \| expected é+ \[\d+ bytes are left out\] é+ but got less\n")
 
     def test_later_steps_know_the_names_of_earlier_ones(self):

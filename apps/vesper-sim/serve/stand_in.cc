@@ -1,6 +1,7 @@
 #include "apps/vesper-sim/serve/stand_in.h"
 
 #include <fmt/format.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 
