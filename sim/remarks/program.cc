@@ -206,6 +206,7 @@ void Program::review() {
 }
 
 void Program::report(CallRemarks& remarks) const {
+  refusals_.report(remarks);
   watches_.report(remarks);
   leases_.report(remarks);
 }

@@ -52,6 +52,7 @@ void Refusals::add(const Refusal& refusal, const CallRemark::Source& source) {
   if (series_.size() == kSeriesMax && !series_.contains(name)) return;
   Series& series = series_.try_emplace(name, Series{refusal.detail, facts_.now}).first->second;
   series.last = facts_.now;
+  series.source = source;
   if (series.has_remark || ++series.count < kRefusalsForRemark || !facts_.is_overdue(series.first))
     return;
   series.has_remark = true;
@@ -70,6 +71,19 @@ bool Refusals::has_suspicion() const {
     return !series.has_remark &&
            (series.count > 1 || facts_.now < series.last + kSecondRefusalTime);
   });
+}
+
+bool Refusals::is_repeated(Refusal::Of of, const std::string& subject) const {
+  const auto found = series_.find({of, subject});
+  return found != series_.end() && found->second.count >= kRefusalsForRemark;
+}
+
+void Refusals::report(CallRemarks& remarks) const {
+  for (const auto& [name, series] : series_) {
+    if (series.has_remark || series.count < kRefusalsForRemark) continue;
+    auto [kind, text] = verdict_on({name.first, name.second, series.detail}, series.count);
+    remarks.push_back({kind, series.first - Instant(), series.source, std::move(text)});
+  }
 }
 
 void Refusals::review() {

@@ -26,14 +26,19 @@ class Refusals {
   bool is_empty() const { return series_.empty(); }
   // Whether a series goes on, and has not got its remark yet.
   bool has_suspicion() const;
+  // Whether it has been refused often enough for a remark, though perhaps not for long enough.
+  bool is_repeated(Refusal::Of of, const std::string& subject) const;
   // Forgets the series that have stopped.
   void review();
+  // The suspicions. Remarks are final, so they are among the facts.
+  void report(CallRemarks& remarks) const;
 
  private:
   struct Series {
     std::int64_t detail = 0;
     Instant first;
     Instant last;
+    CallRemark::Source source;  // of the last refusal
     int count = 0;
     bool has_remark = false;
   };

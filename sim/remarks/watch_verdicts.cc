@@ -15,7 +15,8 @@ std::optional<CallRemark> Watches::suspicion_of(const Orphan& orphan) const {
   if (orphan.end != End::kCompacted) return std::nullopt;
   const Need& need = orphan.watcher.need;
   const std::optional<std::string> missed = facts_.changes.missed(need);
-  if (!missed) return std::nullopt;
+  // A program that repeats the watch has not abandoned it, and gets the remark for the loop.
+  if (!missed || refusals_.is_repeated(Refusal::Of::kWatch, need.keys.words())) return std::nullopt;
   return CallRemark{
       CallRemark::Kind::kAbandonedWatch, orphan.at - Instant(), orphan.watcher.source,
       fmt::format("the watch of {} was cancelled because its revision is compacted. The program "

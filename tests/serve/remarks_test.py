@@ -76,7 +76,8 @@ class Remarks(ServeCase):
         self.assertNotRegex(text, "remark: |suspicion: ")
 
     def test_a_daemon_may_not_fail_or_stay_away(self):
-        self.assertIn("exited with status 3", self.serve("--no-faults", "--run-for", "1m", *shell(A + "; exit 3"), status=1))
+        failing = shell(A + "; exit 3")
+        self.assertIn("exited with status 3", self.serve("--no-faults", "--run-for", "1m", *failing, status=1))
         self.assertIn("never connected", self.serve("--no-faults", "--run-for", "100ms", "--", "sleep", "99", status=2))
 
     def test_bad_options_are_refused(self):

@@ -163,6 +163,8 @@ TEST_CASE_FIXTURE(Served, "a compacted watch needs a new read") {
   }
   SUBCASE("a few tries before the read") {
     for (int tries = 0; tries < 6; ++tries) watch(2);
+    REQUIRE(judge.remarks().size() == 1);
+    CHECK(describe(judge.remarks()[0]).starts_with("suspicion: compaction loop"));
     watch(list() + 1);
     check_innocent();
   }
