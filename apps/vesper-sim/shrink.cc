@@ -183,7 +183,7 @@ class Shrinking {
       fmt::print("like the original, it passes {}\n", fmt::join(cures, "; or "));
     } else if (sim::is_own_rule(original_) && job_.cure.empty() && job_.fixed_program.empty()) {
       fmt::print(
-          "no simple edit cures the original, so it keeps its settings and writes. To "
+          "no simple edit cures the original, so it keeps [cluster] and its writes. To "
           "remove more, name a cure with --cure\n");
     }
     fmt::print("before: {}{}\n", size_of(job_.scenario), deliveries_of(original_));

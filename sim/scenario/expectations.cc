@@ -109,7 +109,7 @@ std::optional<Expectations::Failed> Expectations::check_all(Instant now, bool is
 
 Expectations::Failed Expectations::failed(const State& state) const {
   std::string found = state.expect->that.values(script_.in_round(state.round));
-  if (state.round != 0) {
+  if (state.round != 0 && (must_happen(*state.expect) || depends_on_round(state.expect->that))) {
     found += fmt::format("; this {} was at {}", state.expect->after,
                          format_duration(state.since - Instant()));
   }

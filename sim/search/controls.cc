@@ -116,12 +116,17 @@ void add_table_controls(const TableText& table, std::vector<Control>& all) {
   const auto is_size = [](const TableText::Pair& pair) {
     return pair.key == "nodes" || pair.key == "spares";
   };
-  all.push_back(control_of_tables(fmt::format("without its {}", table.header), [=](Tables& tables) {
-    for (TableText& each : tables) {
-      if (is_it(each)) std::erase_if(each.pairs, std::not_fn(is_size));
-    }
-    std::erase_if(tables, [&](const TableText& each) { return is_it(each) && each.pairs.empty(); });
-  }));
+  all.push_back(control_of_tables(
+      fmt::format(fmt::runtime(table.header.starts_with("[[") ? "without a table {}"
+                                                              : "with the defaults in {}"),
+                  table.header),
+      [=](Tables& tables) {
+        for (TableText& each : tables) {
+          if (is_it(each)) std::erase_if(each.pairs, std::not_fn(is_size));
+        }
+        std::erase_if(tables,
+                      [&](const TableText& each) { return is_it(each) && each.pairs.empty(); });
+      }));
   if (table.pairs.size() == 1 || table.header == "[[link]]" || table.header == "[[fault]]") return;
   for (const TableText::Pair& pair : table.pairs) {
     if (!is_size(pair)) add_key(pair.key);

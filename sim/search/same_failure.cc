@@ -9,6 +9,8 @@ namespace {
 
 // A failure that none of this many other seeds has depends on the timing of its own seed.
 constexpr std::uint64_t kSeedsToConfirm = 5;
+// So many of the other seeds that fail must go on failing.
+constexpr std::size_t kFailingSeedsKept = 4;
 
 }  // namespace
 
@@ -34,7 +36,9 @@ void SameFailure::require_cure(std::function<bool(const Scenario&)> is_cured) {
 // if it cures two seeds that both fail without it. The second seed also keeps a smaller scenario
 // from passing so narrowly that the user's own fix would miss the deadline.
 void SameFailure::learn_controls(const Scenario& failing) {
-  const std::optional<std::uint64_t> other_seed = other_failing_seed(failing);
+  const std::vector<std::uint64_t> other_seeds = other_failing_seeds(failing);
+  const std::optional<std::uint64_t> other_seed =
+      other_seeds.empty() ? std::nullopt : std::optional(other_seeds.front());
   std::vector<Check> tries{{more_time(), failing.seed}};
   for (Control& control : controls_for(failing, original_.line)) {
     if (control.is_broad || other_seed) tries.push_back({std::move(control), failing.seed});
@@ -45,7 +49,10 @@ void SameFailure::learn_controls(const Scenario& failing) {
   if (!time_helps) checks_ = confirmed({{more_time(), failing.seed, false}}, failing);
   // A failure that does not depend on the seed must not begin to.
   const auto unchanged = [](Scenario same) -> Result<Scenario> { return same; };
-  if (other_seed) checks_.push_back({{"with another seed", unchanged}, *other_seed, false});
+  // Two failing seeds of six may be chance, and any removal would then lose one of them.
+  const std::size_t kept = other_seeds.size() >= kFailingSeedsKept ? kFailingSeedsKept : 1;
+  for (std::size_t i = 0; i < std::min(kept, other_seeds.size()); ++i)
+    checks_.push_back({{"with another seed", unchanged}, other_seeds[i], false});
   std::vector<Check> again = cures;
   for (Check& each : again) each.seed = other_seed.value_or(0);
   again = other_seed ? confirmed(again, failing) : std::vector<Check>();
@@ -109,15 +116,16 @@ std::vector<SameFailure::Check> SameFailure::confirmed(const std::vector<Check>&
   return kept;
 }
 
-std::optional<std::uint64_t> SameFailure::other_failing_seed(const Scenario& failing) const {
+std::vector<std::uint64_t> SameFailure::other_failing_seeds(const Scenario& failing) const {
   std::vector<Scenario> others(kSeedsToConfirm, failing);
   for (std::size_t i = 0; i < others.size(); ++i) others[i].seed += i + 1;
-  const auto differs = [this](const RunResult& result) {
-    return result.violation != original_.violation || result.detail != original_.detail;
-  };
-  const std::vector<RunResult> results = run_(others, differs);
-  if (results.empty() || differs(results.back())) return std::nullopt;
-  return others[results.size() - 1].seed;
+  const std::vector<RunResult> results = run_(others, [](const RunResult&) { return true; });
+  std::vector<std::uint64_t> seeds;
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    if (results[i].violation == original_.violation && results[i].detail == original_.detail)
+      seeds.push_back(others[i].seed);
+  }
+  return seeds;
 }
 
 bool SameFailure::passes_checks(const Scenario& candidate) const {

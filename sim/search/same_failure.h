@@ -38,6 +38,8 @@ class SameFailure {
   void learn_controls(const Scenario& failing);
   // What cures the original, such as "without its faults", each named once.
   std::vector<std::string> known_cures() const;
+  // Whether a control or the user's cure would notice if a scenario lost its cause.
+  bool has_cure() const { return !cures_.empty() || !known_cures().empty(); }
 
   // The first candidate that has the same failure; nothing if none has.
   std::optional<FailedCandidate> find(const std::vector<Scenario>& candidates) const;
@@ -54,7 +56,7 @@ class SameFailure {
   bool is_expected(const Check& check, const RunResult& result) const;
   // Those of the checks whose outcome is the expected one for this scenario.
   std::vector<Check> confirmed(const std::vector<Check>& checks, const Scenario& scenario) const;
-  std::optional<std::uint64_t> other_failing_seed(const Scenario& failing) const;
+  std::vector<std::uint64_t> other_failing_seeds(const Scenario& failing) const;
   bool passes_checks(const Scenario& candidate) const;
 
   RunResult original_;

@@ -59,6 +59,11 @@ std::vector<Step> without_step(std::vector<Step> steps, std::size_t gone) {
   return without(steps, {gone, gone + 1});
 }
 
+std::string describe_step(const Step& step) {
+  const std::string word = fmt::format("a step {}", word_of(step.action).name);
+  return step.name.empty() ? word : fmt::format("{} ({})", word, step.name);
+}
+
 class OwnRuleShrinker {
  public:
   OwnRuleShrinker(Scenario scenario, SameFailure& same, const std::function<bool()>& is_time_over)
@@ -68,11 +73,11 @@ class OwnRuleShrinker {
     // First, because a control would not show its effect if another expectation failed next.
     remove_other_rules();
     same_.learn_controls(shrunk_.scenario);
-    has_controls_ = !same_.known_cures().empty();
+    has_cure_ = same_.has_cure();
     remove_chains();
     while (remove_single_steps()) {
     }
-    if (has_controls_) remove_settings();
+    remove_settings();
     take_effects_out();
     tidy();
     return std::move(shrunk_);
@@ -108,14 +113,30 @@ class OwnRuleShrinker {
   }
 
   // A fault that stays keeps the step that ends it, even after the violation: otherwise the file
-  // could not pass after a fix. Without controls, nothing could tell if a helpful step is needed.
+  // could not pass after a fix. A helpful step stays if no cure could tell that it is needed, or if
+  // it has a name, because the author's own fix may refer to that name.
   bool may_lose(const StepPlaces& gone) const {
     for (std::size_t i = 0; i < steps().size(); ++i) {
-      if (gone.contains(i) ? !has_controls_ && may_help(steps()[i])
+      const Step& step = steps()[i];
+      const bool has_own_name = !step.name.empty() && step.round == 0 && makes_calls(step.action);
+      if (gone.contains(i) ? may_help(step) && (!has_cure_ || has_own_name)
                            : gone.contains(ending_of(steps(), i).value_or(i)))
         return false;
     }
     return true;
+  }
+
+  // Without a cure, only what cannot be helpful goes: the flaws of machines and links, and random
+  // clients if nothing expects their work.
+  bool may_lose(const TableText& table) const {
+    if (!is_setting(table.header)) return false;
+    if (table.header == "[[clients]]" && !has_cure_)
+      return shrunk_.scenario.expectations.empty() && !shrunk_.scenario.at_end.that &&
+             std::ranges::none_of(steps(), [](const Step& step) {
+               return step.trigger == Trigger::kWhen && !makes_calls(step.action);
+             });
+    return has_cure_ || (table.header != "[cluster]" && table.header != "[service]" &&
+                         table.header != "[[preset]]");
   }
 
   bool remove(const StepPlaces& gone, std::string what) {
@@ -137,7 +158,7 @@ class OwnRuleShrinker {
         for (std::size_t i = chains[end - std::min(end, size)].begin; i < chains[end - 1].end; ++i)
           gone.insert(i);
         // A final calm stays for the faults before it, but must not keep its neighbours.
-        if (!gone.empty() && !may_lose({*gone.rbegin()})) gone.erase(*gone.rbegin());
+        if (!gone.empty() && !may_lose(StepPlaces{*gone.rbegin()})) gone.erase(*gone.rbegin());
         if (gone.size() > 1) remove(gone, "a group of steps");
       }
     }
@@ -146,9 +167,10 @@ class OwnRuleShrinker {
   bool remove_single_steps() {
     bool any = false;
     for (std::size_t i = steps().size(); i-- > 0;) {
-      const std::string what = fmt::format("a step {}", word_of(steps()[i].action).name);
+      const std::string what = describe_step(steps()[i]);
       const std::optional<std::size_t> ending = ending_of(steps(), i);
-      any |= (ending && remove({i, *ending}, what + " and its end")) || remove({i}, what);
+      any |= (ending && remove({i, *ending}, what + " and " + describe_step(steps()[*ending]))) ||
+             remove({i}, what);
     }
     return any;
   }
@@ -156,16 +178,16 @@ class OwnRuleShrinker {
   // A step that only gives a name or marks a moment becomes a note.
   void take_effects_out() {
     for (std::size_t i = 0; i < steps().size(); ++i) {
-      if (!is_fault(steps()[i].action) || !may_lose({i})) continue;
+      if (!is_fault(steps()[i].action) || !may_lose(StepPlaces{i})) continue;
       adopt([&](Scenario& s) { s.steps[i] = without_effect(s.steps[i]); },
-            fmt::format("the effect of a step {}", word_of(steps()[i].action).name));
+            "the effect of " + describe_step(steps()[i]));
     }
   }
 
   void remove_settings() {
     for (std::size_t i = tables_of(shrunk_.scenario).size(); i-- > 0;) {
       const Tables tables = tables_of(shrunk_.scenario);
-      if (i >= tables.size() || !is_setting(tables[i].header)) continue;
+      if (i >= tables.size() || !may_lose(tables[i])) continue;
       const TableText& table = tables[i];
       // One [[link]] of the author may stand for several, which are all tried with the first.
       if (table.line != 0 && tables[i - 1].line == table.line) continue;
@@ -175,7 +197,12 @@ class OwnRuleShrinker {
         if (pair.key == "nodes" || pair.key == "spares") continue;
         const auto edit = [&](Tables& all) {
           for (TableText& each : all) {
-            if (each.header == table.header) set_key(each, pair.key, "");
+            if (each.header != table.header) continue;
+            set_key(each, pair.key, "");
+            // The two election timeouts are the ends of one range.
+            if (!pair.key.starts_with("election_timeout")) continue;
+            set_key(each, "election_timeout_min", "");
+            set_key(each, "election_timeout_max", "");
           }
         };
         adopt(edited(shrunk_.scenario, edit), fmt::format("{} in {}", pair.key, table.header));
@@ -202,7 +229,7 @@ class OwnRuleShrinker {
   SameFailure& same_;
   const std::function<bool()>& is_time_over_;
   Shrunk shrunk_;
-  bool has_controls_ = false;
+  bool has_cure_ = false;
 };
 
 }  // namespace

@@ -95,6 +95,26 @@ TEST_CASE("what cures the original cures the small scenario") {
   }
 }
 
+TEST_CASE("a failure of every seed keeps all settings that make it certain") {
+  const Scenario large = drawn(written::scenario(kCases[0].body), 1);
+  SameFailure same(run_one(large), run_here);
+  CHECK(shrink_own_rule(large, same).scenario.cluster == large.cluster);
+}
+
+TEST_CASE("without any known cure, writes stay, and flaws of the machines go") {
+  const Scenario large =
+      drawn(written::scenario("clock.n1.drift_ppm = 50\nclients = [{rate = '5/s'}]\nstep = [\n"
+                              "{client = 'a', do = 'put', key = 'other', value = '1'},\n"
+                              "{client = 'a', do = 'get', key = 'k', expect.value = '1'}]"),
+            1);
+  SameFailure same(run_one(large), run_here);
+  const Scenario small = shrink_own_rule(large, same).scenario;
+  CHECK_FALSE(same.has_cure());
+  CHECK(words_of(small) == "put get ");
+  CHECK(small.clocks.empty());
+  CHECK(small.clients.empty());
+}
+
 TEST_CASE("a deadlock does not become a failure that more time would cure") {
   const std::string expect = "]\nexpect = [{after = 'x', within = '10ms', that = 'leader exists'}]";
   const std::string crash =
