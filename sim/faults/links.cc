@@ -79,8 +79,9 @@ bool is_lost_in_shape(const Partition& partition, std::size_t listed, std::size_
 }
 
 void mend_shape(Stage& stage) {
-  for (const auto& [from, to] : std::exchange(stage.cuts_of_partition, {}))
-    stage.world.mend(from, to);
+  for (const auto& [from, to] : std::exchange(stage.cuts_of_partition, {})) {
+    if (!stage.cuts_of_steps.contains({from, to})) stage.world.mend(from, to);
+  }
 }
 
 }  // namespace
@@ -148,9 +149,8 @@ bool Partition::run(Stage& stage) const {
   }
   undo(stage);
   for (const auto& [from, to] : *lost) {
-    if (!stage.world.network().passes(from, to)) continue;
     stage.world.cut(from, to);
-    stage.cuts_of_partition.emplace_back(from, to);
+    stage.cuts_of_partition.emplace(from, to);
   }
   return true;
 }
@@ -165,6 +165,7 @@ void Partition::undo(Stage& stage) const {
 
 bool Heal::run(Stage& stage) const {
   stage.world.heal();
+  stage.cuts_of_steps.clear();
   stage.cuts_of_partition.clear();
   if (stage.clients != nullptr) stage.clients->faults().heal();
   return true;

@@ -53,14 +53,20 @@ struct Cut : OnLinks {
   static constexpr ActionWord kWord{"cut", "all messages in one direction are lost",
                                     "from = \"leader\"\nto = \"rest\""};
 
-  void strike(Stage& stage, NodeId a, NodeId b) const { stage.world.cut(a, b); }
-  void undo(Stage& stage, NodeId a, NodeId b) const { stage.world.mend(a, b); }
+  void strike(Stage& stage, NodeId a, NodeId b) const {
+    stage.cuts_of_steps.emplace(a, b);
+    stage.world.cut(a, b);
+  }
+  void undo(Stage& stage, NodeId a, NodeId b) const {
+    stage.cuts_of_steps.erase({a, b});
+    if (!stage.cuts_of_partition.contains({a, b})) stage.world.mend(a, b);
+  }
 };
 
 struct Mend : OnLinks {
   static constexpr ActionWord kWord{"mend", "ends a cut", "from = \"n0\"\nto = \"rest\""};
 
-  void strike(Stage& stage, NodeId a, NodeId b) const { stage.world.mend(a, b); }
+  void strike(Stage& stage, NodeId a, NodeId b) const { Cut().undo(stage, a, b); }
 };
 
 struct Clog : OnLinks {

@@ -120,7 +120,7 @@ bool Calm::run(Stage& stage) const {
     for (const NodeId b : stage.all()) {
       if (a == b || !(raft::has(kept, a) || raft::has(kept, b))) continue;
       world.set_link(a, b, before.config(a, b));
-      if (!before.passes(a, b) || before.is_clogged(a, b)) world.cut(a, b);
+      if (!before.passes(a, b) || before.is_clogged(a, b)) Cut().strike(stage, a, b);
     }
   }
   world.release_held();

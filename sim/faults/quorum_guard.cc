@@ -6,12 +6,14 @@
 
 namespace vesper::sim {
 
+bool touches_everything(const Action& action) {
+  return node::is_any_of<actions::Network, actions::RollingRestart>(action);
+}
+
 Harm harm_of(const Action& action, const Stage& stage, const std::vector<NodeId>& nodes) {
   if (!is_fault(action)) return {};
-  if (std::holds_alternative<actions::Network>(action)) return {.nodes = stage.all()};
-  // The operator takes one node down at a time, but not now, so nothing can vouch for the others.
-  if (std::holds_alternative<actions::RollingRestart>(action)) return {.nodes = stage.all()};
-  // These add messages or members, and take nothing away.
+  if (touches_everything(action)) return {.nodes = stage.all()};
+  // These add messages, or change the members by joint consensus, which keeps a quorum.
   if (node::is_any_of<actions::Replay, actions::Stray, actions::Members>(action)) return {};
   const auto of_links = [](const std::optional<std::vector<LinkEnds>>& links) {
     return Harm{.links = links.value_or(std::vector<LinkEnds>())};

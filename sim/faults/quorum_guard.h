@@ -14,6 +14,8 @@ struct Harm {
   std::vector<LinkEnds> links;
 };
 
+// Whether the action works on all links or nodes, so that the guard could never allow it.
+bool touches_everything(const Action& action);
 // What the action would touch now. `nodes` are those of nodes_of (list.h).
 Harm harm_of(const Action& action, const Stage& stage, const std::vector<NodeId>& nodes);
 // Whether a majority of healthy voters would still reach each other in both directions.

@@ -61,7 +61,10 @@ struct Stage {
   // By step: the rest of an action that takes time. It is called after each event until it is true.
   std::map<std::size_t, std::function<bool()>> unfinished;
   std::map<std::string, SharedBytes> backups;  // of `snapshot` without a client, by its name
-  std::vector<LinkEnds> cuts_of_partition;     // the present one, if its shape is made of cuts
+  // The world has one kind of cut, but a step `cut` and a partition with a shape each own theirs.
+  // A link works again only when neither holds it.
+  std::set<LinkEnds> cuts_of_steps;
+  std::set<LinkEnds> cuts_of_partition;
 
   struct Ending {
     Instant at;

@@ -61,6 +61,7 @@ void Expectations::begin(const Expectation& expect, Instant since, std::uint64_t
     const Step& earlier = scenario_.steps[place];
     if ((earlier.round == 0 || earlier.round == round) && ends(earlier, state))
       state.has_ended = true;
+    if (round != 0 && earlier.round == 0 && state.has_ended) return;  // this round is too late
   }
   open_.insert(std::ranges::upper_bound(open_, &expect, {}, &State::expect), state);
 }
@@ -73,9 +74,9 @@ bool Expectations::ends(const Step& step, const State& state) const {
          });
 }
 
-bool Expectations::repeats(const Expectation& expect) const {
-  return std::ranges::any_of(scenario_.steps, [&](const Step& step) {
-    return step.name == expect.after && step.round != 0;
+bool Expectations::may_never_begin(const Expectation& expect) const {
+  return !expect.after.empty() && std::ranges::any_of(scenario_.steps, [&](const Step& step) {
+    return step.name == expect.after && (step.round != 0 || step.keep_quorum);
   });
 }
 
@@ -84,13 +85,15 @@ std::optional<Expectations::Failed> Expectations::check(Instant now) {
 }
 
 std::optional<Expectations::Failed> Expectations::check_end(Instant now) {
+  // Only a served program can end a run while steps or the ends of faults are still due.
+  is_cut_short_ = script_.last_required_at() || script_.last_change() > now;
   if (auto first = check_all(now, true)) return first;
   for (const Expectation& expect : scenario_.expectations) {
     const auto is_checked = [&](const State& state) {
       return state.expect == &expect && (must_happen(expect) || state.examined);
     };
-    // The seed decides whether a random fault happens at all, so that is only a remark.
-    if (std::ranges::any_of(closed_, is_checked) || repeats(expect)) continue;
+    if (std::ranges::any_of(closed_, is_checked) || may_never_begin(expect) || is_cut_short_)
+      continue;
     return Failed{in_words(expect) + ": never checked, because its time never came",
                   expect.that.values(script_), expect.line};
   }
@@ -174,7 +177,8 @@ std::optional<Expectations::Failed> Expectations::check_one(State& state, Instan
   if (state.has_ended && state.broken_at == now) state.broken_at.reset();
   if (!must_happen(expect) || state.satisfied) return std::nullopt;
   state.is_undecided =
-      expect.kind == Expectation::Kind::kWithin && !state.has_ended && now < deadline_of(state);
+      !state.has_ended &&
+      (expect.kind == Expectation::Kind::kWithin ? now < deadline_of(state) : is_cut_short_);
   return state.is_undecided ? std::nullopt : std::optional(failed(state));
 }
 
@@ -184,10 +188,8 @@ std::optional<Remark> Expectations::remark_on(const State& state) const {
     return Remark{kind, expect.line.value,
                   fmt::format("the expectation \"{}\" {}", in_words(expect), what)};
   };
-  if (state.is_undecided) {
-    return remark(Remark::kUndecided, fmt::format("had time until {}, but the run ended earlier",
-                                                  format_duration(deadline_of(state) - Instant())));
-  }
+  if (state.is_undecided)
+    return remark(Remark::kUndecided, "still had time when the program ended the run");
   if (must_happen(expect)) {
     if (state.was_certain) return std::nullopt;
     return remark(Remark::kUndefined, "held only on undefined values: " + state.found);
@@ -214,7 +216,7 @@ std::vector<Remark> Expectations::remarks() const {
       if (state.expect == &expect && !remark) remark = remark_on(state);
     }
     if (std::ranges::count(closed_, &expect, &State::expect) == 0) {
-      remark = {Remark::kNoEffect, expect.line.value,
+      remark = {is_cut_short_ ? Remark::kUndecided : Remark::kNoEffect, expect.line.value,
                 fmt::format("the expectation \"{}\" never applied, because no {} happened",
                             in_words(expect), expect.after)};
     }

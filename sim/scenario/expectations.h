@@ -45,7 +45,7 @@ class Expectations {
     Instant since;
     std::uint64_t round = 0;    // of the step that began it
     bool has_ended = false;     // by its `until`
-    bool is_undecided = false;  // kWithin: the run had to end before the deadline
+    bool is_undecided = false;  // the run had to end while it still had time
     bool closed = false;        // no more evaluation is needed
     bool satisfied = false;     // kWithin, kEventually: it has held in time
     bool examined = false;      // kAlways, kNever: was evaluated while it applied
@@ -66,14 +66,15 @@ class Expectations {
   Failed failed(const State& state) const;
   Instant deadline_of(const State& state) const;
   std::optional<Remark> remark_on(const State& state) const;
-  // Whether the step of its `after` is a repeated one.
-  bool repeats(const Expectation& expect) const;
+  // Whether the seed or `keep_quorum` decides if the step of its `after` happens at all.
+  bool may_never_begin(const Expectation& expect) const;
 
   const Scenario& scenario_;
   const Script& script_;
   std::size_t followed_ = 0;  // steps of Script::history
   std::vector<State> open_;   // in the order of the file
   std::vector<State> closed_;
+  bool is_cut_short_ = false;
 };
 
 }  // namespace vesper::sim

@@ -396,6 +396,10 @@ class Parser {
     for (const Action& action : actions) {
       step.action = action;
       report(reader, repetitions_.check(step, actions.size()));
+      for (std::uint64_t n = scenario_.cluster.nodes.low; n <= scenario_.cluster.nodes.high; ++n) {
+        if (!has_enough_nodes(step, n, names_))
+          reader.problem(fmt::format("its random words need more than the {} nodes", n));
+      }
       report(reader, rules_.check(step));
       report(reader, check_disasters(scenario_, step));
       name_node(reader, step);

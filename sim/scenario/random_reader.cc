@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "core/base/text.h"
+#include "sim/faults/quorum_guard.h"
 #include "sim/scenario/random/nemesis.h"
 #include "sim/scenario/random/repetition.h"
 
@@ -42,6 +43,10 @@ std::string unknown_action(const std::string& word, bool has_client) {
   }
   return fmt::format("{:?} is not an action{} (vesper-sim words lists all actions){}", word,
                      has_client ? " of a client" : "", suggest_action(word, known));
+}
+
+std::string cannot_keep_quorum(std::string_view word) {
+  return fmt::format("{} touches the whole cluster, so keep_quorum would always skip it", word);
 }
 
 }  // namespace
@@ -83,6 +88,12 @@ void RepetitionReader::read(TableReader& reader, Step& step) {
   if (repeats.times && !repeats.every && is_timed)
     return reader.problem_at("times", "needs the key \"every\", because \"at\" is one moment");
   if (repeats.every && repeats.every->low <= Duration()) return;  // reported by its bounds
+  if (repeats.until && *repeats.until <= step.time.high)
+    return reader.problem_at("until", "expected a time after the first round");
+  if (repeats.every && repeats.times && !repeats.until &&
+      step.time.high + repeats.every->high * static_cast<std::int64_t>(*repeats.times) >
+          bounds::kDay)
+    return reader.problem_at("times", "expected rounds that fit into one day");
   if (repeats.every || repeats.times) {
     step.repeats = repeats;
     rounds_ = rounds_at_most(step, scenario_.duration);
@@ -99,6 +110,8 @@ std::optional<RuleProblem> RepetitionReader::check(const Step& step, std::size_t
                        "this put repeats, but each put without a client needs a value of its own: "
                        "add the key \"client\""};
   }
+  if (step.keep_quorum && touches_everything(step.action))
+    return RuleProblem{"keep_quorum", cannot_keep_quorum(word)};
   if (choices == 1) return std::nullopt;
   // The rules about these actions need to know whether a scenario has them.
   if (is_disaster(step.action) || node::is_any_of<actions::Alter, actions::Snapshot>(step.action))
@@ -120,6 +133,8 @@ void RepetitionReader::read(TableReader& reader, NemesisSpec& spec) {
                         fmt::format("expected some of {}, not {:?}{}", fmt::join(known, ", "), kind,
                                     suggest_action(kind, known)));
     }
+    if (spec.keep_quorum && find_action(kind) && touches_everything(*find_action(kind)))
+      reader.problem_at("kinds", cannot_keep_quorum(kind));
     if (kind == "members" && scenario_.cluster.spares.low == 0)
       reader.problem_at("kinds", "members needs spares in [cluster], which can then join");
     if (kind == "clock" && scenario_.cluster.lease_reads)

@@ -194,6 +194,7 @@ class Run final : private StepWatcher, OpenScenario {
              "did not count a message sent during the previous step: set same_instant to true or "
              "false in its on_message");
     }
+    remark_on_skipped_steps();
     const Cluster* const cluster = service_.cluster();
     for (const CallFault& each : cluster ? cluster->faults.unfired() : scenario_.call_faults) {
       if (!failed())
@@ -202,6 +203,18 @@ class Run final : private StepWatcher, OpenScenario {
     }
     std::erase_if(result_.remarks, [](const Remark& each) { return each.line == 0; });
     std::ranges::stable_sort(result_.remarks, {}, &Remark::line);
+  }
+
+  // One skipped round is what `keep_quorum` is for, but a line whose faults all were skipped has
+  // tested nothing.
+  void remark_on_skipped_steps() {
+    std::set<std::uint32_t> lines;
+    for (const std::size_t step : script_.skipped()) lines.insert(scenario_.steps[step].line.value);
+    for (const std::size_t step : script_.history()) {
+      if (scenario_.steps[step].keep_quorum) lines.erase(scenario_.steps[step].line.value);
+    }
+    for (const std::uint32_t line : lines)
+      result_.remarks.push_back({Remark::kNoEffect, line, "keep_quorum has skipped every fault"});
   }
 
   void remark_on_final() {

@@ -163,7 +163,7 @@ void Script::run_steps() {
     }
     polled_.erase(polled_.begin() + static_cast<std::ptrdiff_t>(i));
     if (std::exchange(gives_up_optional_, false)) {
-      std::erase_if(polled_, [&](std::size_t waiting) { return is_optional(waiting); });
+      std::erase_if(polled_, [&](std::size_t waiting) { return yields_to_calm(waiting); });
     }
     mark_done(index);
     run_triggered_by_steps();
@@ -221,9 +221,25 @@ bool Script::has_disturbing_rule() const {
 }
 
 Instant Script::last_change() const {
+  // A `for` such as "24h" means for good, and nobody wants to wait for its end.
+  constexpr Duration kLongestOverrun = Duration::seconds(300);
+  const Instant horizon = std::max(changed_at_, Instant() + scenario_.duration) + kLongestOverrun;
   Instant last = changed_at_;
-  for (const auto& [fault, ending] : stage_.endings) last = std::max(last, ending.at);
+  for (const auto& [fault, ending] : stage_.endings) {
+    if (ending.at <= horizon) last = std::max(last, ending.at);
+  }
   return last;
+}
+
+// The rounds of a repeated step go on. An episode of [nemesis] may have rounds too, but they follow
+// an optional step without one.
+bool Script::yields_to_calm(std::size_t step) const {
+  for (std::size_t i = step; is_optional(step); --i) {
+    const Step& earlier = scenario_.steps[i];
+    if (earlier.round == 0 && is_optional(i)) return true;
+    if (i == 0 || earlier.trigger == Trigger::kAt) break;
+  }
+  return false;
 }
 
 std::optional<Instant> Script::last_required_at() const {
@@ -486,14 +502,15 @@ bool Script::run(const Step& step) {
 
 void Script::give_up_optional() {
   std::erase_if(timed_, [&](const auto& timed) {
-    return scenario_.steps[timed.second].trigger != Trigger::kAt && is_optional(timed.second);
+    return scenario_.steps[timed.second].trigger != Trigger::kAt && yields_to_calm(timed.second);
   });
   std::erase_if(awaited_, [&](std::size_t step) {
     return stage_.unfinished.contains(step) && is_optional(step) && is_optional(step + 1);
   });
   // run_steps is going through polled_ now, and removes them itself.
   gives_up_optional_ = true;
-  for (Rule& rule : rules_) rule.spent = rule.spent || (!rule.is_early && is_optional(rule.step));
+  for (Rule& rule : rules_)
+    rule.spent = rule.spent || (!rule.is_early && yields_to_calm(rule.step));
 }
 
 void Script::stop_crashing() {

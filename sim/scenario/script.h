@@ -63,6 +63,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   const Operator& admin() const { return stage_.admin; }
   // The steps that have run, in that order. A step that `keep_quorum` has skipped is not listed.
   const std::vector<std::size_t>& history() const { return history_; }
+  const std::set<std::size_t>& skipped() const { return skipped_; }
   // When the last step ran or the last fault ended by itself, or when a fault will yet do so.
   Instant last_change() const;
   // When the last timed step that is not optional is due; nothing if there is none.
@@ -148,6 +149,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   bool is_optional(std::size_t step) const {
     return step >= listed_ || scenario_.steps[step].optional;
   }
+  bool yields_to_calm(std::size_t step) const;
   bool has_disturbing_rule() const override;
   // Whether only a change of World::roles_version can let this polled step run.
   bool waits_for_roles(const Step& step) const;

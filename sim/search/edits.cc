@@ -51,6 +51,29 @@ bool is_single_table(std::string_view name) {
   return find_word(kSingle, name.substr(0, name.find('.'))).has_value();
 }
 
+// Of the table [nemesis] in the scenario's file, which its drawn steps have too; 0: there is none.
+std::uint32_t line_of_nemesis(const Scenario& scenario) {
+  if (!scenario.source.value) return 0;
+  const Result<Scenario> written = parse_scenario(*scenario.source.value, "");
+  return written.ok() && written.value().nemesis ? written.value().nemesis->line.value : 0;
+}
+
+// The steps are drawn already, so only the keys that each fault has can still change.
+Status edit_nemesis(const KeyEdit& edit, std::uint32_t line, Scenario& scenario) {
+  Result<Scenario> result = edited(scenario, [&](Tables& tables) {
+    for (TableText& table : tables) {
+      if (table.header != "[[step]]" || table.line != line) continue;
+      const std::string& word = table.find("do")->value;
+      if (edit.key == "for" ? table.find("for") != nullptr
+                            : is_fault(*find_action(word.substr(1, word.size() - 2))))
+        set_key(table, edit.key, edit.value);
+    }
+  });
+  if (!result.ok()) return result.error();
+  scenario = std::move(result.value());
+  return {};
+}
+
 // False: the scenario has no such step or table.
 bool apply_edit(const KeyEdit& edit, Tables& tables) {
   std::vector<TableText*> targets;
@@ -122,6 +145,17 @@ Result<Scenario> with_edits(Scenario scenario, const std::vector<std::string>& e
     const Result<KeyEdit> edit = parse_edit(text);
     if (!edit.ok()) return edit.error();
     const KeyEdit& one = edit.value();
+    const std::uint32_t nemesis = one.where == "nemesis" ? line_of_nemesis(scenario) : 0;
+    if (nemesis != 0 && (one.key == "keep_quorum" || one.key == "for")) {
+      VESPER_TRY(edit_nemesis(one, nemesis, scenario));
+      continue;
+    }
+    if (nemesis != 0 || one.key == "every" || one.key == "times") {
+      return invalid(fmt::format(
+          "{} cannot be a cure, because shrinking has already turned the seed's choices into fixed "
+          "steps. Edit the faults themselves, as with STEP.for or nemesis.keep_quorum",
+          one.key));
+    }
     const bool is_note = one.key == "do" && one.value == toml_string("note");
     for (Step& step : scenario.steps) {
       if (is_note && step.name == one.where) step = without_effect(step);

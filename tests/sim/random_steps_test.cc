@@ -123,6 +123,33 @@ TEST_CASE("a partition replaces one of another shape, and leaves the cuts of oth
                     "3") == "||1|");
 }
 
+TEST_CASE("a cut and a partition with a shape do not end each other") {
+  const std::string one_way =
+      "{at = '2s', do = 'partition', node = 'n0', shape = 'one-way', loses = 'outgoing'";
+  const std::string cut = "{at = '2s', do = 'cut', from = 'n0', to = 'rest'";
+  const std::string rest =
+      "}, {name = 'c', at = '5s', do = 'crash', node = 'n1'}, {after = '3s', do = 'note', name = "
+      "'d'}]\n"
+      "cluster.nodes = 3\nexpect = [{after = 'd', never = 'leader exists'}]";
+  CHECK(verdict(run("step = [" + one_way + ", for = '1s'}, " + cut + rest)) == "pass");
+  CHECK(verdict(run("step = [" + cut + ", for = '1s'}, " + one_way + rest)) == "pass");
+}
+
+TEST_CASE("rounds after the step of until begin no expectation") {
+  CHECK(
+      verdict(run("step = [{name = 'f', every = '2s', do = 'crash', node = 'n0', for = '500ms'},"
+                  "{name = 'end', at = '5s', do = 'note'}]\n"
+                  "expect = [{after = 'f', until = 'end', within = '3s', that = 'n0.up == 1'}]")) ==
+      "pass");
+}
+
+TEST_CASE("the calm of the nemesis does not end the user's repeated step") {
+  const std::string counted =
+      "step = [{when = 'leader exists', every = '2s', do = 'crash', node = 'follower[0]'}]\n"
+      "nemesis = {kinds = ['duplicate'], until = '2s'}\nfinal.that = 'running < 4'";
+  CHECK(verdict(run(counted)) == "pass");
+}
+
 TEST_CASE("an expectation applies in each round") {
   const RunResult result =
       run("step = [{name = 'hit', every = '3s', do = 'crash', node = 'leader'}]\n"
@@ -154,8 +181,9 @@ TEST_CASE(
   const RunResult skipped =
       run("step = [{name = 'c', every = '2s', do = 'crash', node = 'all', keep_quorum = true}]\n"
           "expect = [{after = 'c', within = '1ms', that = 'running == 0'}]");
-  REQUIRE(skipped.remarks.size() == 1);
-  CHECK(skipped.remarks[0].text.ends_with("never applied, because no c happened"));
+  REQUIRE(skipped.remarks.size() == 2);
+  CHECK(skipped.remarks[0].text == "keep_quorum has skipped every fault");
+  CHECK(skipped.remarks[1].text.ends_with("never applied, because no c happened"));
 }
 
 TEST_CASE("the nemesis draws each kind that it is asked for, no other, and only in its span") {
@@ -235,6 +263,11 @@ TEST_CASE("a wrong repetition or nemesis is refused with its reason") {
       {"link = [{from = 'leader', to = 'rest'}]", "use the step link"},
       {"nemesis.kinds = ['kill']", "did you mean 'crash'?"},
       {"nemesis.kinds = ['members']", "needs spares"},
+      {"step = [{every = '4s', until = '2s', do = 'heal'}]", "after the first round"},
+      {"step = [{every = '24h', times = 3, do = 'heal'}]", "fit into one day"},
+      {"step = [{at = '1s', do = 'crash', node = ['n0', 'minority', 'majority']}]",
+       "more than the 5"},
+      {"nemesis = {kinds = ['network'], keep_quorum = true}", "would always skip it"},
       {"nemesis.from = '20s'", "earlier than"},
       {"nemesis.every = '1ms'", "the limit is 6000"},
   };

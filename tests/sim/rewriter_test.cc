@@ -101,6 +101,15 @@ TEST_CASE("a file that cannot be edited line by line is still written correctly"
   CHECK(parse_scenario(rewrite_scenario(small), "again").value() == small);
 }
 
+TEST_CASE("an edit of the nemesis reaches the faults that it has drawn") {
+  const Scenario fixed = drawn(
+      parse_scenario("version = 1\nname = 'a'\n[nemesis]\nkinds = ['pause']", "f").value(), 1);
+  const Scenario cured = with_edits(fixed, {"nemesis.keep_quorum=true"}).value();
+  CHECK(std::ranges::count(cured.steps, true, &Step::keep_quorum) > 0);
+  for (const Step& step : cured.steps) CHECK(step.keep_quorum == is_fault(step.action));
+  CHECK(with_edits(fixed, {"nemesis.every=9s"}).error().message.starts_with("every cannot be"));
+}
+
 TEST_CASE("an edit finds a step by its name, or a table, and says what it cannot find") {
   const Scenario whole = parse_scenario(kFile, "f").value();
   const Scenario cured =

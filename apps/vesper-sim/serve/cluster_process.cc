@@ -22,7 +22,7 @@ FaultReport faults_of(const sim::Scenario& scenario, const LiveResult& live,
   for (std::size_t i = 0; i < live.steps.size(); ++i) {
     const sim::Step& step = live.steps[i];
     const std::string word(sim::word_of(step.action).name);
-    if (!live.steps_run.contains(i) && !step.optional)
+    if (!live.steps_run.contains(i) && !step.optional && word != "calm")
       list("never fired", "the step " + word, step.line.value);
     if (!live.steps_run.contains(i) || !sim::is_fault(step.action)) continue;
     if (i < scenario.steps.size()) report.steps_run.push_back(i);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "sim/faults/quorum_guard.h"
 #include "sim/scenario/random/hunt_episodes.h"
 #include "sim/scenario/random/repetition.h"
 
@@ -86,7 +87,10 @@ std::vector<std::string> nemesis_kinds() {
 void draw_nemesis(Scenario& scenario) {
   if (!scenario.nemesis) return;
   const NemesisSpec spec = *std::exchange(scenario.nemesis, std::nullopt);
-  const std::vector<std::string> kinds = spec.kinds.value_or(usual_nemesis_kinds());
+  std::vector<std::string> kinds = spec.kinds.value_or(usual_nemesis_kinds());
+  std::erase_if(kinds, [&](const std::string& kind) {
+    return spec.keep_quorum && touches_everything(*find_action(kind));
+  });
   const Duration until = spec.until.value_or(scenario.duration);
   const std::size_t first = scenario.steps.size();
 

@@ -48,28 +48,37 @@ void visit_node_lists(Step& step, std::function<void(std::vector<Selector>&)> vi
   std::visit([&](auto& action) { action.keys(visitor); }, step.action);
 }
 
-// Each random word in one step gets other nodes, as long as the cluster has enough of them.
-void choose_nodes(Dice& dice, std::uint64_t nodes, const std::set<std::string>& given, Step& step) {
-  std::vector<Selector> taken;
-  visit_node_lists(step, [&](std::vector<Selector>& list) {
-    taken.insert(taken.end(), list.begin(), list.end());
-  });
-  const auto take_node = [&] {
-    std::vector<Selector> free = other_nodes(dice, nodes, taken);
-    if (free.empty()) free = other_nodes(dice, nodes, {});
-    return taken.emplace_back(free.front());
-  };
+// How many of the initial members a random word other than "follower[random]" stands for.
+std::uint64_t size_of_word(std::string_view word, std::uint64_t nodes) {
   const std::uint64_t majority = nodes / 2 + 1;
+  if (word == "minority") return std::max<std::uint64_t>(nodes - majority, 1);
+  return word == "majority" ? majority : 1;
+}
+
+std::vector<Selector> all_selectors(Step& step) {
+  std::vector<Selector> all;
+  visit_node_lists(
+      step, [&](std::vector<Selector>& list) { all.insert(all.end(), list.begin(), list.end()); });
+  return all;
+}
+
+// Each random word in one step gets other nodes. Requires: has_enough_nodes.
+void choose_nodes(Dice& dice, std::uint64_t nodes, const std::set<std::string>& given, Step& step) {
+  std::vector<Selector> taken = all_selectors(step);
+  const auto take_follower = [&] {
+    Selector one = follower(dice.below(nodes - 1));
+    while (std::ranges::count(taken, one) != 0) one = follower((one.number + 1) % (nodes - 1));
+    return taken.emplace_back(one);
+  };
   visit_node_lists(step, [&](std::vector<Selector>& list) {
     for (const Selector& each : std::exchange(list, {})) {
       if (!is_random_word(each.name) || given.contains(each.name)) {
         list.push_back(each);
       } else if (each.name == "follower[random]") {
-        list.push_back(follower(dice.below(std::max<std::uint64_t>(nodes - 1, 1))));
+        list.push_back(take_follower());
       } else {
-        std::uint64_t count = each.name == "majority" ? majority : 1;
-        if (each.name == "minority") count = std::max<std::uint64_t>(nodes - majority, 1);
-        for (; count > 0; --count) list.push_back(take_node());
+        for (std::uint64_t left = size_of_word(each.name, nodes); left > 0; --left)
+          list.push_back(taken.emplace_back(other_nodes(dice, nodes, taken).front()));
       }
     }
   });
@@ -146,6 +155,25 @@ bool is_random_word(std::string_view name) {
   return name == "random" || name == "follower[random]" || is_random_group(name);
 }
 
+bool has_enough_nodes(Step step, std::uint64_t nodes, const std::set<std::string>& given) {
+  std::set<std::uint32_t> named_nodes;
+  std::set<std::uint32_t> named_followers;
+  std::uint64_t random_nodes = 0;
+  std::uint64_t random_followers = 0;
+  for (const Selector& each : all_selectors(step)) {
+    if (each.kind == Selector::Kind::kNode && each.number < nodes) named_nodes.insert(each.number);
+    if (each.kind == Selector::Kind::kFollower) named_followers.insert(each.number);
+    if (!is_random_word(each.name) || given.contains(each.name)) continue;
+    if (each.name == "follower[random]") {
+      ++random_followers;
+    } else {
+      random_nodes += size_of_word(each.name, nodes);
+    }
+  }
+  return random_nodes + named_nodes.size() <= nodes &&
+         (random_followers == 0 || random_followers + named_followers.size() < nodes);
+}
+
 std::uint64_t rounds_at_most(const Step& step, Duration duration) {
   const Repetition& repeats = *step.repeats;
   if (repeats.times) return *repeats.times;
@@ -182,11 +210,17 @@ void choose_in_steps(Scenario& scenario) {
   for (std::size_t i = 0; i < scenario.steps.size(); ++i) {
     Step& step = scenario.steps[i];
     Dice dice(choices_for(scenario.seed, "step.choice", i));
+    // As in the parser, a name counts as given if any of the step's choices gives it.
+    std::vector<std::string> names;
+    if (const OnNodes* on = nodes_of(step.action)) names.push_back(on->as);
+    for (const Action& each : step.alternatives) {
+      if (const OnNodes* on = nodes_of(each)) names.push_back(on->as);
+    }
     choose_action(dice, step);
     choose_nodes(dice, nodes, given, step);
     if (auto* partition = std::get_if<actions::Partition>(&step.action))
       choose_shape(dice, nodes, *partition);
-    if (const OnNodes* on = nodes_of(step.action)) given.insert(on->as);
+    given.insert(names.begin(), names.end());
   }
 }
 

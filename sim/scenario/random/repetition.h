@@ -3,6 +3,7 @@
 // `drawn` (scenario.h) calls these functions, so the runner sees only fixed steps.
 #pragma once
 
+#include <set>
 #include <span>
 #include <string_view>
 
@@ -15,6 +16,9 @@ namespace vesper::sim {
 bool is_random_word(std::string_view name);
 // Whether the word stands for several nodes.
 bool is_random_group(std::string_view name);
+
+// Whether each random word of the step can get nodes of its own. `given`: the names from `as`.
+bool has_enough_nodes(Step step, std::uint64_t nodes, const std::set<std::string>& given);
 
 // How many rounds a step has at most. Requires: the step repeats.
 std::uint64_t rounds_at_most(const Step& step, Duration duration);
