@@ -13,6 +13,8 @@
 #include <exception>
 #include <new>
 
+#include "sim/check/meanings.h"
+
 namespace vesper::app {
 
 namespace {
@@ -181,6 +183,7 @@ sim::RunResult WatchedProcess::failure() const {
   } else {
     result.detail = describe_end(status);
   }
+  result.explanation = sim::rule_line(result.violation);
   return result;
 }
 
