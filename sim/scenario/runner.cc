@@ -206,12 +206,18 @@ class Run final : private StepWatcher, OpenScenario {
   }
 
   // One skipped round is what `keep_quorum` is for, but a line whose faults all were skipped has
-  // tested nothing.
+  // tested nothing. Rounds that are written out have a line each, and share their name.
   void remark_on_skipped_steps() {
     std::set<std::uint32_t> lines;
-    for (const std::size_t step : script_.skipped()) lines.insert(scenario_.steps[step].line.value);
-    for (const std::size_t step : script_.history()) {
-      if (scenario_.steps[step].keep_quorum) lines.erase(scenario_.steps[step].line.value);
+    for (const std::size_t index : script_.skipped()) {
+      const Step& skipped = scenario_.steps[index];
+      const auto is_another_round = [&](std::size_t other) {
+        const Step& ran = scenario_.steps[other];
+        return ran.keep_quorum && (ran.line.value == skipped.line.value ||
+                                   (!ran.name.empty() && ran.name == skipped.name));
+      };
+      if (std::ranges::none_of(script_.history(), is_another_round))
+        lines.insert(skipped.line.value);
     }
     for (const std::uint32_t line : lines)
       result_.remarks.push_back({Remark::kNoEffect, line, "keep_quorum has skipped every fault"});

@@ -184,6 +184,9 @@ TEST_CASE(
   REQUIRE(skipped.remarks.size() == 2);
   CHECK(skipped.remarks[0].text == "keep_quorum has skipped every fault");
   CHECK(skipped.remarks[1].text.ends_with("never applied, because no c happened"));
+
+  const std::string round = "[[step]]\nname = 'c'\nat = '1s'\ndo = 'crash'\nkeep_quorum = true\n";
+  CHECK(run(round + "node = 'n0'\n" + round + "node = 'all'\n").remarks.empty());
 }
 
 TEST_CASE("the nemesis draws each kind that it is asked for, no other, and only in its span") {

@@ -23,8 +23,7 @@ std::optional<Absence> reason_of(const World& world, const FaultLedger& faults, 
   if (!world.has_begun(node)) return Absence{"it has not been started yet", true};
   if (world.is_wiped(node)) return Absence{"its disk was wiped at " + time_text(*of.wiped), true};
   if (!world.is_up(node)) {
-    return Absence{
-        "it has been down since " + time_text(of.changed_at) + ", and was not started again", true};
+    return Absence{"it has been down since " + time_text(of.changed_at), true};
   }
   if (world.has_stopped(node)) {
     return Absence{
