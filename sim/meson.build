@@ -63,7 +63,8 @@ sim_cold_sources = files(
   'search/hunt_workloads.cc', 'search/same_failure.cc', 'search/shrink.cc', 'search/shrink_own_rule.cc',
   'search/shrink_settings.cc', 'search/shrink_steps.cc', 'search/shrink_turns.cc',
   'search/explore/to_scenario.cc',
-  'serve/control.cc', 'serve/plan.cc', 'serve/recipes.cc',
+  'search/planner.cc', 'serve/call_log.cc', 'serve/control.cc', 'serve/moves.cc', 'serve/plan.cc',
+  'service/fault_model.cc',
   'service/invalid_operations.cc',
 )
 # The judge of the calls of a user's program.
@@ -91,4 +92,5 @@ sim = declare_dependency(link_with: sim_libs, include_directories: root, depende
 property_header = files('property/vesper/property.h')
 property_sources = files(
   'property/calls.cc', 'property/case.cc', 'property/generators.cc', 'property/history.cc', 'property/node_faults.cc',
+  'property/pair_search.cc', 'property/plan_shape.cc', 'property/plan_limits.cc',
   'property/process.cc', 'property/summary.cc', 'property/values.cc', 'property/watchers.cc')

@@ -72,6 +72,7 @@ struct ServeCommand {
   std::optional<std::string> seeds;  // A..B
   bool no_faults = false;
   bool no_errors = false;
+  sim::FaultModel model;
   bool strict = false;
   bool fails_on_remarks = false;
   std::optional<double> run_seconds;  // then a command that still runs is ended, and has passed

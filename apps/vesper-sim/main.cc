@@ -162,6 +162,54 @@ void add_remark_options(CLI::App& serve, ServeCommand& command) {
   group(serve, "Remarks", {"--fail-on-remarks", "--run-for"});
 }
 
+void add_fault_model(CLI::App& serve, sim::FaultModel& model) {
+  const auto add_list = [&](const char* name, const char* what, auto take) {
+    serve.add_option_function<std::vector<std::string>>(name, take, what)
+        ->delimiter(',')
+        ->allow_extra_args(false)
+        ->excludes("--no-faults")
+        ->type_name("KIND,...");
+  };
+  add_list("--faults",
+           "Plans only these kinds of faults, such as lose_reply,compact. The names are those of "
+           "[[fault]] in a scenario, and of its errors",
+           [&model](const std::vector<std::string>& names) { model.kinds = names; });
+  add_list("--without", "Leaves out these kinds of faults, such as end_lease,outage",
+           [&model](const std::vector<std::string>& names) { model.without = names; });
+  add_list("--with", "Adds rare kinds of faults, which are off by default: restore",
+           [&model](const std::vector<std::string>& names) { model.with = names; });
+  const auto take_longest = [&model](const std::string& text) {
+    Result<Duration> time = sim::parse_duration(text);
+    if (!time.ok()) time = sim::parse_duration(text + 's');
+    if (!time.ok() || time.value() < Duration())
+      throw CLI::ValidationError("--longest-fault", "needs a time, such as 500ms or 3s");
+    model.longest = time.value();
+  };
+  serve
+      .add_option_function<std::string>("--longest-fault", take_longest,
+                                        "No planned fault lasts longer than this, such as 3s")
+      ->excludes("--no-faults")
+      ->type_name("TIME");
+  group(serve, "Fault model", {"--faults", "--without", "--with", "--longest-fault"});
+}
+
+void add_serve_outputs(CLI::App& serve, ServeCommand& command) {
+  serve.add_option("--out", command.out, "Folder for the files of each failed seed")
+      ->capture_default_str();
+  serve.add_option("--record", command.recording,
+                   "Writes the recording of the failed run, or else the last one, to this file");
+  serve
+      .add_option("--record-size", command.recording_bytes_max,
+                  "Stops recording a run at this size (default: 256MiB)")
+      ->transform(CLI::Validator(to_bytes, ""))
+      ->type_name("SIZE");
+  serve.add_flag("--control", command.prints_control,
+                 "Prints the control URL, for a cluster without a command");
+  serve.add_option("--html", command.picture_file, "Writes a picture of that run to this file");
+  add_junit(serve, command.junit_file);
+  group(serve, "Output", {"--out", "--record", "--record-size", "--control", "--html", "--junit"});
+}
+
 // `words`: those after "--".
 void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words) {
   auto command = std::make_shared<ServeCommand>(ServeCommand{.words = words});
@@ -175,14 +223,16 @@ void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words)
       ->check(kSeeds);
   serve
       .add_option("--seeds", command->seeds,
-                  "Range of seeds, A..B, both included (default: 1..20, or the seed in the file)")
+                  "Range of seeds, A..B, both included (default: at least 1..20, and more while "
+                  "pairs are left and time remains; or the seed in the file)")
       ->excludes("--seed");
   serve.add_flag("--no-faults", command->no_faults, "Injects no fault, and by default runs once");
   serve.add_flag("--strict", command->strict,
                  "Fails if a fault of the scenario or of a test never fires, or has no effect");
   serve
       .add_option("--max-time", command->max_seconds,
-                  "Ends the whole search, with its reruns, after this time")
+                  "Ends the whole search, with its reruns, after this time. Without --seeds, the "
+                  "search uses all of it, instead of 100s")
       ->transform(CLI::Validator(to_seconds, ""))
       ->type_name("TIME");
   serve.add_flag("--keep-going", command->keep_going, "Does not stop at the first failed seed");
@@ -204,22 +254,10 @@ void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words)
       .add_option("--port", command->port,
                   "Port of the first member; the others follow it (default: free ones)")
       ->check(CLI::Range(0, 65535));
-  serve.add_option("--out", command->out, "Folder for the files of each failed seed")
-      ->capture_default_str();
-  serve.add_option("--record", command->recording,
-                   "Writes the recording of the failed run, or else the last one, to this file");
-  serve
-      .add_option("--record-size", command->recording_bytes_max,
-                  "Stops recording a run at this size (default: 256MiB)")
-      ->transform(CLI::Validator(to_bytes, ""))
-      ->type_name("SIZE");
-  serve.add_flag("--control", command->prints_control,
-                 "Prints the control URL, for a cluster without a command");
-  serve.add_option("--html", command->picture_file, "Writes a picture of that run to this file");
-  add_junit(serve, command->junit_file);
+  add_fault_model(serve, command->model);
   add_suite_options(serve, *command);
   add_remark_options(serve, *command);
-  group(serve, "Output", {"--out", "--record", "--record-size", "--control", "--html", "--junit"});
+  add_serve_outputs(serve, *command);
   serve.footer(
       "The command runs without faults, and then once for each seed, with faults that are planned "
       "from its calls. It gets the members' URLs in ETCD_ENDPOINTS and ETCDCTL_ENDPOINTS, the "

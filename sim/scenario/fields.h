@@ -75,6 +75,14 @@ void visit_fields(Visitor& visitor, ClockSpec& clock) {
 }
 
 template <class Visitor>
+void visit_fields(Visitor& visitor, FaultModel& model) {
+  visitor.field(KeyWord{"kinds", "only these faults of calls, or errors"}, model.kinds);
+  visitor.field(KeyWord{"without", "leaves these out"}, model.without);
+  visitor.field(KeyWord{"with", "adds rare faults, such as `restore`"}, model.with);
+  visitor.field(KeyWord{"longest", "no fault lasts longer"}, model.longest);
+}
+
+template <class Visitor>
 void visit_fields(Visitor& visitor, ClientsSpec& clients) {
   visitor.field(KeyWord{"count", "clients in the group"}, clients.count);
   visitor.field(KeyWord{"keys", "keys that they share"}, clients.keys);

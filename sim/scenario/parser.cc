@@ -52,6 +52,10 @@ class Parser {
       TableReader fault(table, "[[fault]]", problems_);
       report(fault, check_disasters(scenario_));
     });
+    if (const toml::table* table = sub_table(reader, "fault_model")) {
+      TableReader model = spec(*table, "[fault_model]", scenario_.fault_model);
+      if (const auto wrong = check_call_model(scenario_.fault_model)) model.problem(*wrong);
+    }
     for_each(reader, "expect", [&](const toml::table& table) { expectation(table); });
     if (const toml::table* table = sub_table(reader, "final")) at_end(*table);
     reader.finish();
@@ -565,6 +569,14 @@ class Parser {
 };
 
 }  // namespace
+
+Result<FaultModel> parse_fault_model(std::string_view keys) {
+  const Result<Scenario> parsed =
+      parse_scenario(fmt::format("version = 1\nname = 'a'\n[fault_model]\n{}", keys), "");
+  if (parsed.ok()) return parsed.value().fault_model;
+  const std::string& located = parsed.error().message;
+  return invalid(located.substr(located.find(' ') + 1));
+}
 
 Result<Scenario> parse_scenario(std::string_view text, std::string_view file, ScenarioUse use) {
   if (const auto problem = find_text_problem(text)) {

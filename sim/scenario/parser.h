@@ -13,5 +13,7 @@ namespace vesper::sim {
 // `file` is the name of the text in errors. Errors: kInvalid, "file:line:column: expected ...".
 Result<Scenario> parse_scenario(std::string_view text, std::string_view file,
                                 ScenarioUse use = ScenarioUse::kRun);
+// Reads only the keys of a table [fault_model]. Errors: kInvalid, without a position.
+Result<FaultModel> parse_fault_model(std::string_view keys);
 
 }  // namespace vesper::sim

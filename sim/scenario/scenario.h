@@ -17,6 +17,7 @@
 #include "sim/scenario/cluster_spec.h"
 #include "sim/scenario/condition.h"
 #include "sim/service/call_fault.h"
+#include "sim/service/fault_model.h"
 #include "sim/service/spec.h"
 
 namespace vesper::sim {
@@ -226,6 +227,7 @@ struct Scenario {
   std::vector<Step> steps;
   std::optional<NemesisSpec> nemesis;
   std::vector<CallFault> call_faults;
+  FaultModel fault_model;  // for the faults that `serve` plans
   std::vector<Expectation> expectations;
   FinalSpec at_end;
   // Its steps or expectations need the timing of its own seed. The rules hold for any seed.

@@ -402,6 +402,7 @@ std::vector<TableText> tables_of(const Scenario& scenario) {
     writer.differences(*scenario.nemesis, NemesisSpec());
   }
   for (const CallFault& fault : scenario.call_faults) writer.call_fault(fault);
+  writer.changed_table("[fault_model]", scenario.fault_model, FaultModel());
   for (const Expectation& expect : scenario.expectations) writer.expectation(expect);
   writer.at_end(scenario.at_end);
   return writer.take();

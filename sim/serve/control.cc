@@ -33,6 +33,12 @@ Status Controller::carry_out(const inputs::Control& request, const Injector::The
       cluster_.faults.add(parsed.value().call_faults.back(), /*is_asked_for=*/true);
       break;
     }
+    case kModel: {
+      const Result<FaultModel> model = parse_fault_model(request.text);
+      if (!model.ok()) return model.error();
+      cluster_.faults.limit_faults(model.value());
+      break;
+    }
     case kTest:
       cluster_.faults.begin_test(request.text);
       [[fallthrough]];

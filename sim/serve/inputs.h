@@ -25,7 +25,7 @@ struct Disconnect {};
 struct Stop {};
 // A request to the control URL (sim/SERVE.md), or one of `serve` itself. It ends like a call.
 struct Control {
-  enum class Kind : std::uint8_t { kStep, kFault, kCalm, kTest, kFail, kClear };
+  enum class Kind : std::uint8_t { kStep, kFault, kCalm, kTest, kFail, kClear, kModel };
   Kind kind = Kind::kCalm;
   std::string text;  // the keys of a table in TOML, a test's name, or its message
 };

@@ -2,201 +2,199 @@
 
 #include <algorithm>
 
-#include "core/base/hash.h"
 #include "core/base/random.h"
 
 namespace vesper::sim {
 
 namespace {
 
-using Harm = Recipe::Harm;
+using Harm = Move::Harm;
 
-constexpr std::size_t kRehearsedCallsMax = 50'000;
-constexpr std::size_t kTriedCallsOfSite = 8;
-constexpr std::size_t kLeasesToldApart = 2;
-constexpr std::size_t kFaultsOfRunMax = 32;
+constexpr std::size_t kStrikesOfRunMax = 32;
 // A correct program may bound its retries: of so many calls in a row, at most two meet a fault.
-constexpr std::size_t kCallsForTwoFaults = 8;
-constexpr std::size_t kRecoveryFaultsMax = 2;
+constexpr std::uint64_t kCallsForTwoFaults = 8;
+constexpr std::size_t kRecoverySitesMax = 6;  // after one strike
 constexpr Duration kTimeToRecover = Duration::seconds(5);
-// The faults of a run take this, and half the time of the rehearsal; or there is only one.
+// The faults of a run take this, and half the time of the rehearsal; or there is only one strike.
 constexpr Duration kFaultAllowance = Duration::seconds(3);
 constexpr Duration kUsualFaultTime = Duration::milliseconds(500);
 
-}  // namespace
-
-CallPlace CallPlaces::next(const Target& call) {
-  std::uint64_t site = hash64(as_bytes(call.test + ' ' + std::string(call.method) + call.prefix));
-  for (const bool form :
-       {call.writes, call.deletes, call.is_serializable, call.lease != 0, call.revision != 0})
-    site = mix64(site, form ? 1 : 0);
-  // The holder of a lock and its rival differ only in their leases.
-  if (call.method == "LeaseKeepAlive") {
-    std::vector<kv::LeaseId>& known = leases_[call.test];
-    const auto number =
-        static_cast<std::size_t>(std::ranges::find(known, call.lease) - known.begin());
-    if (number == known.size() && number < kLeasesToldApart) known.push_back(call.lease);
-    site = mix64(site, number);
-  }
-  return {site, counts_[site]++, call.at - Instant()};
+Harm harm_of_move(std::size_t move) {
+  return all_moves()[move].harm;
 }
+
+// With these costs, the first 25 runs have nearly all moves, the likeliest twice, and each long one
+// once.
+Planner::Group group_of_move(std::size_t move) {
+  const Harm harm = harm_of_move(move);
+  return {move, move, harm == Harm::kRare ? 4u : harm == Harm::kLong ? 30u : 11u};
+}
+
+// Recovery code fails most often if the same fault comes again, or if its own call fails. A lost
+// session leads to more such code than one failed call does.
+Planner::Group group_of_recovery(std::size_t first, std::size_t second, std::size_t failure) {
+  const Harm harm = harm_of_move(first);
+  const std::uint64_t wait = harm == Harm::kSession || harm == Harm::kRare ? 2 : 16;
+  const std::uint64_t later = second == first || second == failure ? 0 : 20 + second;
+  return {(first + 1) * all_moves().size() + second, first + wait + later,
+          harm == Harm::kLong ? 30u : 8u, true};
+}
+
+Duration time_of(const PlannedStrike& strike) {
+  return strike.first.fault.length.value_or(kUsualFaultTime) +
+         (strike.second ? strike.second->fault.length.value_or(kUsualFaultTime) : Duration());
+}
+
+bool has_room(const PlannedRun& run, const PlannedStrike& strike) {
+  const bool needs_recovery = strike.second || harm_of_move(strike.first.move) > Harm::kCall;
+  std::size_t near = 0;
+  for (const PlannedStrike& other : run) {
+    if (other.first.fault.aim.test != strike.first.fault.aim.test) continue;
+    const auto [early, late] =
+        std::minmax(strike.first.place, other.first.place,
+                    [](const CallPlace& a, const CallPlace& b) { return a.order < b.order; });
+    if (late.order - early.order < kCallsForTwoFaults ||
+        (needs_recovery && late.at - early.at < kTimeToRecover))
+      ++near;
+  }
+  return run.size() < kStrikesOfRunMax && near < (needs_recovery ? 1u : 2u);
+}
+
+}  // namespace
 
 // --- Planning ---
 
-void Rehearsal::add(const Target& call) {
-  if (calls_.size() == kRehearsedCallsMax) return;
-  places_.push_back(counter_.next(call));
-  calls_.push_back({call, !call.keys.empty()});
-  calls_.back().keys.clear();
-}
-
-void Rehearsal::look_ahead(Instant end) {
-  const bool uses_several = std::ranges::any_of(
-      calls_, [&](const SeenCall& each) { return each.member != calls_[0].member; });
-  for (auto first = calls_.begin(), last = first; first != calls_.end(); first = last) {
-    last = std::find_if(first, calls_.end(),
-                        [&](const SeenCall& each) { return each.test != first->test; });
-    const Instant over = last == calls_.end() ? end : last->at;
-    bool has_later_put = false;
-    for (auto each = last; each != first;) {
-      SeenCall& call = *--each;
-      call.time_left = over - call.at;
-      call.is_early = (call.at - first->at) * 3 < call.time_left ||
-                      (has_later_put && each - first < 2 * (last - each));
-      call.has_other_member = uses_several;
-      has_later_put |= call.writes && call.has_keys && !call.deletes;
-    }
+CallPlanner::CallPlanner(const RunFindings& rehearsal) : calls_(rehearsal.calls) {
+  for (const Sighting& seen : rehearsal.sightings) {
+    for (const auto& [move, fault] : seen.offers)
+      offer(group_of_move(move), seen.place.site, {.first = {seen.place, move, fault}});
   }
 }
 
-// Streams and loops come before set-up. At a site the second call is first, when the program is
-// under way. Then come the last, which no later one makes up for, and the first.
-std::vector<Rehearsal::Site> Rehearsal::sites() const {
-  std::map<std::uint64_t, Site> by_id;
-  for (std::size_t i = 0; i < calls_.size(); ++i) by_id[places_[i].site].push_back(i);
-  std::vector<Site> all;
-  for (auto& [id, site] : by_id) {
-    // A long loop may be shorter in the next run.
-    const std::size_t count = site.size() > 20 ? site.size() * 3 / 4 : site.size();
-    site.resize(count);
-    std::ranges::sort(site, {}, [&](std::size_t call) -> std::uint64_t {
-      const std::uint64_t nth = places_[call].nth;
-      return nth == 1 ? 0 : nth == count - 1 ? 1 : nth == 0 ? 2 : mix64(nth, 0) | 4;
-    });
-    site.resize(std::min(count, kTriedCallsOfSite));
-    all.push_back(std::move(site));
-  }
-  std::ranges::stable_sort(all, std::greater(), [&](const Site& site) {
-    const SeenCall& call = calls_[site[0]];
-    return std::tuple(call.is_steady(), call.has_keys, call.is_watch() == call.deletes,
-                      site.size() > 1);
+void CallPlanner::offer(const Planner::Group& group, std::uint64_t site, PlannedStrike strike) {
+  const auto label = [&] {
+    const std::string first = describe(strike.first.fault);
+    return strike.second ? describe(strike.second->fault) + " after " + first : first;
+  };
+  if (planner_.offer(group, site, places_.size(), label)) places_.push_back(std::move(strike));
+}
+
+PlannedRun CallPlanner::pick_run() {
+  PlannedRun run;
+  Duration left = kFaultAllowance;
+  if (!calls_.empty()) left = left + (calls_.back().at - calls_.front().at) / 2;
+  planner_.next([&](const Planner::Pick& pick) {
+    const PlannedStrike& strike = places_[pick.place];
+    if (!run.empty() && (time_of(strike) > left || !has_room(run, strike))) return false;
+    left = left - time_of(strike);
+    run.emplace_back(strike).pair = pick.pair;
+    return true;
   });
-  return all;
+  return run;
 }
 
-bool Rehearsal::has_room(const std::vector<std::size_t>& taken, std::size_t call, Harm harm) const {
-  const auto near = std::ranges::count_if(taken, [&](std::size_t other) {
-    const auto [early, late] = std::minmax(call, other);
-    return calls_[early].test == calls_[late].test &&
-           (late - early < kCallsForTwoFaults ||
-            (harm > Harm::kCall && calls_[late].at - calls_[early].at < kTimeToRecover));
-  });
-  return taken.size() < kFaultsOfRunMax && near < (harm > Harm::kCall ? 1 : 2);
+PlannedRun CallPlanner::next() {
+  if (PlannedRun run = pick_run(); !run.empty()) return run;
+  planner_.begin_again();
+  return pick_run();
 }
 
-// Each round takes one more call of every site. Ranks let other recipes go before a repetition.
-void Rehearsal::add_runs(std::size_t recipe, const std::vector<Site>& all, FaultPlan& plan) const {
-  const auto [harm, fault_for] = all_recipes()[recipe];
-  std::vector<std::vector<std::pair<std::size_t, FaultChoice>>> rounds(kTriedCallsOfSite);
-  for (const Site& site : all) {
-    auto round = rounds.begin();
-    for (const std::size_t call : site) {
-      const std::optional<FaultChoice> choice = fault_for(calls_[call]);
-      if (choice && fits(choice->kind, calls_[call].method)) round++->emplace_back(call, *choice);
+void CallPlanner::skip(std::uint64_t runs) {
+  for (std::uint64_t skipped = 0; skipped < runs; ++skipped) {
+    if (!pick_run().empty()) continue;
+    planner_.begin_again();
+    return skipped == 0 ? void() : skip(runs % skipped);
+  }
+}
+
+void CallPlanner::learn(const PlannedRun& run, const RunFindings& findings) {
+  for (const std::size_t strike : findings.landed) planner_.confirm(run.at(strike).pair);
+  for (const Sighting& seen : findings.sightings) {
+    const PlannedFault& first = run.at(seen.after_strike.value()).first;
+    for (const auto& [move, fault] : seen.offers) {
+      offer(group_of_recovery(first.move, move, seen.failure_move), seen.place.site,
+            {.first = first, .second = PlannedFault{seen.place, move, fault}});
     }
   }
-  // So the first 20 seeds have nearly all recipes, the likeliest twice, and each long one once.
-  const std::uint64_t repetition = harm == Harm::kLong ? 30 : 11;
-  std::uint64_t runs = 0;
-  for (const auto& round : rounds) {
-    std::vector<std::size_t> taken;
-    Duration left;
-    for (const auto& [place, choice] : round) {
-      const Duration cost = choice.length.value_or(kUsualFaultTime);
-      if (taken.empty() || cost > left || !has_room(taken, place, harm)) {
-        plan.runs.push_back({.hits_recovery = harm == Harm::kSession && runs % 2 == 0,
-                             .rank = recipe + repetition * runs});
-        ++runs;
-        taken.clear();
-        left = kFaultAllowance + (calls_.back().at - calls_.front().at) / 2;
-      }
-      taken.push_back(place);
-      left = left - cost;
-      const SeenCall& call = calls_[place];
-      plan.runs.back().faults.push_back({places_[place], call.nth_of_method, choice.at(call)});
-    }
-  }
-}
-
-FaultPlan Rehearsal::plan(Instant end, Harm worst) {
-  look_ahead(end);
-  const std::vector<Site> all = sites();
-  FaultPlan made{.calls = places_};
-  for (std::size_t recipe = 0; recipe < all_recipes().size(); ++recipe) {
-    if (all_recipes()[recipe].harm <= worst) add_runs(recipe, all, made);
-  }
-  std::ranges::stable_sort(made.runs, {}, &PlannedRun::rank);
-  return made;
 }
 
 // --- A run ---
 
-PlannedChooser::PlannedChooser(const FaultPlan& plan, std::uint64_t seed)
-    : run_(plan.runs[plan.run_of(seed)]), hits_(run_.faults.size()) {
-  for (const CallPlace& each : plan.calls) rehearsed_[each.site].push_back(each.at);
+PlannedChooser::PlannedChooser(const std::vector<CallPlace>& rehearsed, PlannedRun run,
+                               AllowedFaults allowed)
+    : run_(std::move(run)), allowed_(std::move(allowed)) {
+  for (const CallPlace& each : rehearsed) rehearsed_[each.site].push_back(each.at);
+}
+
+bool PlannedChooser::is_aimed_at(const PlannedFault& planned, const CallPlace& place,
+                                 const Target& call) const {
+  if (planned.fault.aim.method != call.method || planned.fault.aim.test != call.test) return false;
+  return rehearsed_.contains(place.site)
+             ? place.site == planned.place.site && place.nth == planned.place.nth
+             : call.nth_of_method >= planned.place.nth_of_method;
+}
+
+// Without the fault, the call did not come, or only much later. Or it repeats the call that failed,
+// or it is the first news for a watcher that the recovery has created.
+bool PlannedChooser::recovers_with(const CallPlace& place, const Target& call) {
+  if (!recovery_ || recovery_->test != call.test) return false;
+  const auto known = rehearsed_.find(place.site);
+  const bool is_new = known == rehearsed_.end() || place.nth >= known->second.size() ||
+                      known->second[place.nth] + recovery_->shift > place.at + kUsualFaultTime;
+  const bool is_news = call.method == "WatchEvents";
+  const bool recovers = is_news ? std::exchange(recovery_->has_new_watcher, false)
+                                : is_new || place.site == recovery_->struck_site;
+  if (recovers && call.method == "Watch") recovery_->has_new_watcher = true;
+  return recovers && recovery_->sites.size() < kRecoverySitesMax &&
+         recovery_->sites.insert(place.site).second;
 }
 
 std::optional<FaultChoice> PlannedChooser::operator()(const Target& call) {
-  const CallPlace place = counter_.next(call);
-  for (std::size_t i = 0; i < hits_.size(); ++i) {
-    const auto& [wanted, nth_of_method, fault] = run_.faults[i];
-    if (!hits_[i].method.empty() || fault.aim.method != call.method || fault.aim.test != call.test)
-      continue;
-    if (rehearsed_.contains(place.site) ? place.site != wanted.site || place.nth != wanted.nth
-                                        : call.nth_of_method < nth_of_method)
-      continue;
-    const FaultChoice choice{fault.kind, fault.length, fault.error};
-    hits_[i] = choice.at(call).aim;
-    disturbed_test_ = call.test;
-    shift_ = place.at - wanted.at;
-    recovery_sites_.clear();
-    return choice;
+  const CallPlace place = log_.add(call);
+  const auto choice_of = [](const PlannedFault& planned) {
+    return FaultChoice{planned.fault.kind, planned.fault.length, planned.fault.error};
+  };
+  for (std::size_t i = 0; i < run_.size(); ++i) {
+    const PlannedFault& first = run_[i].first;
+    if (begun_.contains(i) || !is_aimed_at(first, place, call)) continue;
+    begun_.insert(i);
+    if (!run_[i].second) hits_[i] = choice_of(first).at(call).aim;
+    recovery_ = Recovery{i, call.test, place.site, place.at - first.place.at};
+    return choice_of(first);
   }
-  // Libraries resume their streams by themselves.
-  const bool is_hit = run_.hits_recovery && disturbed_test_ == call.test &&
-                      !call.method.starts_with("Watch") && call.method != "LeaseKeepAlive" &&
-                      recovery_sites_.size() < kRecoveryFaultsMax && is_recovery(place) &&
-                      recovery_sites_.insert(place.site).second;
-  return is_hit ? std::optional(failure_of(call)) : std::nullopt;
+  if (!recovers_with(place, call)) return std::nullopt;
+  const std::size_t strike = recovery_->strike;
+  const std::optional<PlannedFault>& second = run_[strike].second;
+  if (!second) log_.mark_recovery(strike);
+  if (!second || second->fault.aim.method != call.method) return std::nullopt;
+  // Keys that differ from run to run make new sites. Events may differ in their form, too.
+  const bool may_be_renamed = !rehearsed_.contains(place.site) &&
+                              !rehearsed_.contains(second->place.site) &&
+                              second->fault.aim.key != call.prefix;
+  if (place.site != second->place.site && !may_be_renamed && call.method != "WatchEvents")
+    return std::nullopt;
+  hits_[strike] = choice_of(*second).at(call).aim;
+  recovery_.reset();
+  return choice_of(*second);
 }
 
-// Without the fault, this call did not come, or only much later.
-bool PlannedChooser::is_recovery(const CallPlace& place) const {
-  const auto known = rehearsed_.find(place.site);
-  return known == rehearsed_.end() || place.nth >= known->second.size() ||
-         known->second[place.nth] + shift_ > place.at + kUsualFaultTime;
+RunFindings PlannedChooser::findings(Instant end, const std::vector<CallAim>& effective) {
+  RunFindings found{.sightings = log_.recovery_sightings(end, allowed_)};
+  for (const auto& [strike, aim] : hits_) {
+    if (std::ranges::count(effective, aim) != 0) found.landed.push_back(strike);
+  }
+  return found;
 }
 
-FaultChooser random_chooser(std::uint64_t seed, Harm worst) {
-  return [worst, draws = RandomStream(Random(seed), {Purpose::kScenario}),
+FaultChooser random_chooser(std::uint64_t seed, AllowedFaults allowed) {
+  return [allowed = std::move(allowed), draws = RandomStream(Random(seed), {Purpose::kScenario}),
           calm_until = Instant()](const Target& call) mutable -> std::optional<FaultChoice> {
     constexpr std::uint64_t kRarestHit = 20;
     if (call.at < calm_until || draws.below(std::min(call.nth, kRarestHit)) != 0)
       return std::nullopt;
-    const Recipe& recipe = all_recipes()[draws.below(all_recipes().size())];
-    const auto choice = recipe.fault_for({call, !call.keys.empty(), kTimeToRecover, true});
-    if (recipe.harm > worst || !choice || !fits(choice->kind, call.method)) return std::nullopt;
-    calm_until = call.at + choice->length.value_or(kUsualFaultTime) * 4;
+    const Move& move = all_moves()[draws.below(all_moves().size())];
+    const auto choice = allowed.choice(move, {call, !call.keys.empty(), kTimeToRecover, true});
+    if (choice) calm_until = call.at + choice->length.value_or(kUsualFaultTime) * 4;
     return choice;
   };
 }

@@ -1,87 +1,94 @@
-// Plans the faults of `vesper-sim serve` from the calls of a run without faults (sim/SERVE.md). A
-// site stands for one place in the program: calls of one test with equal method, prefix and form.
+// Plans the runs of `vesper-sim serve` (sim/SERVE.md) with the planner that property tests use too
+// (sim/search/planner.h). Runs take real time, so one run tries several pairs with the same fault.
+// CallPlanner belongs to the process that starts the runs, and PlannedChooser to that of a cluster.
 #pragma once
 
-#include "sim/serve/recipes.h"
+#include <set>
+
+#include "sim/search/planner.h"
+#include "sim/serve/call_log.h"
 
 namespace vesper::sim {
 
-// Finds a call of one run in another.
-struct CallPlace {
-  std::uint64_t site = 0;
-  std::uint64_t nth = 0;  // at that site, from 0
-  Duration at;
-};
-
-class CallPlaces {
- public:
-  CallPlace next(const Target& call);
-
- private:
-  std::map<std::uint64_t, std::uint64_t> counts_;           // by site
-  std::map<std::string, std::vector<kv::LeaseId>> leases_;  // the first few of each test
-};
-
 struct PlannedFault {
   CallPlace place;
-  std::uint64_t nth_of_method = 0;  // finds the call if its keys differ from run to run
+  std::size_t move = 0;
   CallFault fault;
 };
 
-// All faults are of one recipe, because different ones can hide each other.
-struct PlannedRun {
-  std::vector<PlannedFault> faults;
-  bool hits_recovery = false;
-  std::uint64_t rank = 0;
+// One pair of the plan. If the pair is in recovery code, `first` only leads there, and `second`
+// hits the first call at its site with which the program recovers.
+struct PlannedStrike {
+  std::size_t pair = 0;
+  PlannedFault first;
+  std::optional<PlannedFault> second;
+};
+// All strikes of a run have the same move, because different ones can hide each other.
+using PlannedRun = std::vector<PlannedStrike>;
+
+// What a run has shown.
+struct RunFindings {
+  std::vector<CallPlace> calls;  // only of the run without faults
+  std::vector<Sighting> sightings;
+  std::vector<std::size_t> landed;  // the strikes whose last fault has had an effect
 };
 
-struct FaultPlan {
-  std::vector<PlannedRun> runs;  // seed 1 has the first; after the last, they repeat
-  std::vector<CallPlace> calls;
-
-  // Requires: there are runs.
-  std::size_t run_of(std::uint64_t seed) const { return (seed - 1) % runs.size(); }
-};
-
-class Rehearsal {
+class CallPlanner {
  public:
-  void add(const Target& call);
-  FaultPlan plan(Instant end, Recipe::Harm worst);
+  // From the run without faults.
+  explicit CallPlanner(const RunFindings& rehearsal);
+
+  const std::vector<CallPlace>& rehearsed_calls() const { return calls_; }
+  // Empty: no fault fits any call. Once all pairs have had their attempts, they begin again.
+  PlannedRun next();
+  // Passes over the first runs, for a search that does not begin with seed 1.
+  void skip(std::uint64_t runs);
+  void learn(const PlannedRun& run, const RunFindings& findings);
+  Planner::Coverage coverage() const { return planner_.coverage(); }
 
  private:
-  using Site = std::vector<std::size_t>;  // its calls, in the order in which they are tried
-  void look_ahead(Instant end);
-  std::vector<Site> sites() const;
-  bool has_room(const std::vector<std::size_t>& taken, std::size_t call, Recipe::Harm harm) const;
-  void add_runs(std::size_t recipe, const std::vector<Site>& all, FaultPlan& plan) const;
+  void offer(const Planner::Group& group, std::uint64_t site, PlannedStrike strike);
+  PlannedRun pick_run();
 
-  CallPlaces counter_;
-  std::vector<SeenCall> calls_;
-  std::vector<CallPlace> places_;
+  std::vector<CallPlace> calls_;
+  Planner planner_{{}};
+  std::vector<PlannedStrike> places_;
 };
 
-// The FaultChooser of one seed.
+// The FaultChooser of one planned run.
 class PlannedChooser {
  public:
-  // Requires: the plan has runs, and outlives this.
-  PlannedChooser(const FaultPlan& plan, std::uint64_t seed);
+  // `rehearsed` are the calls of the run without faults.
+  PlannedChooser(const std::vector<CallPlace>& rehearsed, PlannedRun run, AllowedFaults allowed);
+
   std::optional<FaultChoice> operator()(const Target& call);
-  // The call that each planned fault has hit, if any.
-  const std::vector<CallAim>& hits() const { return hits_; }
+  // `effective`: the calls that a fault has hit with an effect.
+  RunFindings findings(Instant end, const std::vector<CallAim>& effective);
 
  private:
-  bool is_recovery(const CallPlace& place) const;
+  struct Recovery {
+    std::size_t strike = 0;
+    std::string test;
+    std::uint64_t struck_site = 0;
+    Duration shift;                 // of this run against the rehearsal, at the strike
+    std::set<std::uint64_t> sites;  // that the recovery has reached
+    bool has_new_watcher = false;
+  };
 
-  const PlannedRun& run_;
+  bool is_aimed_at(const PlannedFault& planned, const CallPlace& place, const Target& call) const;
+  // Whether this is the first call at its site with which the program recovers.
+  bool recovers_with(const CallPlace& place, const Target& call);
+
+  const PlannedRun run_;
+  const AllowedFaults allowed_;
   std::map<std::uint64_t, std::vector<Duration>> rehearsed_;  // the times of each site
-  std::vector<CallAim> hits_;
-  CallPlaces counter_;
-  std::optional<std::string> disturbed_test_;
-  Duration shift_;                          // of this run against the rehearsal, at its last fault
-  std::set<std::uint64_t> recovery_sites_;  // that were hit since
+  CallLog log_;
+  std::set<std::size_t> begun_;          // strikes
+  std::map<std::size_t, CallAim> hits_;  // of their last faults
+  std::optional<Recovery> recovery_;     // from the latest strike
 };
 
 // For clients that cannot be rehearsed: the nth call of its kind meets a fault once in n times.
-FaultChooser random_chooser(std::uint64_t seed, Recipe::Harm worst);
+FaultChooser random_chooser(std::uint64_t seed, AllowedFaults allowed);
 
 }  // namespace vesper::sim

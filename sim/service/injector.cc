@@ -57,6 +57,8 @@ std::set<kv::LeaseId> holders_among(const std::set<kv::LeaseId>& leases, const k
   return holders;
 }
 
+}  // namespace
+
 Duration usual_length(CallFault::Kind kind, Duration lease_time) {
   using enum CallFault::Kind;
   if (kind == kLoseRequest || kind == kLoseReply || kind == kReset) return {};
@@ -70,9 +72,13 @@ Duration usual_length(CallFault::Kind kind, Duration lease_time) {
   return kind == kWithholdKeepAlives ? lease_time : lease_time + kRivalTime;
 }
 
-}  // namespace
-
 // --- Aiming ---
+
+void Injector::limit_faults(const FaultModel& model) {
+  const bool narrows_run = has_test() && model_of_run_;
+  model_ = std::make_shared<FaultModel>(narrows_run ? model_of_run_->combined_with(model) : model);
+  if (!has_test()) model_of_run_ = model_;
+}
 
 void Injector::count(Target& target) {
   Counts& counts = counts_[{test_, target.method}];
@@ -102,6 +108,7 @@ std::optional<Injector::Hit> Injector::aim(Target target) {
   if (chooser_) count(target);
   if (chooser_ && !hit) {
     target.at = cluster_.world.now();
+    target.model = model_;
     target.lease_time = leases_of(target).longest;
     const std::optional<FaultChoice> choice = chooser_(target);
     if (choice && fits(choice->kind, target.method)) hit = {choice->at(target), target};

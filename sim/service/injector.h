@@ -35,6 +35,8 @@ struct FaultChoice {
         kind, {std::string(call.method), call.prefix, call.nth, {}, call.test}, length, 0, error};
   }
 };
+// The length of a fault that does not state one. `lease_time` is as in Target.
+Duration usual_length(CallFault::Kind kind, Duration lease_time);
 // Asked for each target that no listed fault hits. A kind that does not fit is ignored.
 using FaultChooser = std::function<std::optional<FaultChoice>(const Target&)>;
 
@@ -69,7 +71,10 @@ class Injector {
   void begin_test(std::string name) {
     test_ = std::move(name);
     backups_ = {};
+    model_ = model_of_run_;
   }
+  // For the chooser. It holds until the next test begins; before the first test, for the whole run.
+  void limit_faults(const FaultModel& model);
   bool has_test() const { return !test_.empty(); }
 
   // False: nothing changes.
@@ -166,6 +171,8 @@ class Injector {
     std::map<std::set<std::string>, std::uint64_t> by_keys;  // each up to its first digit
   };
   std::string test_;
+  std::shared_ptr<const FaultModel> model_of_run_;
+  std::shared_ptr<const FaultModel> model_;  // the same, combined with that of the test
   std::map<std::pair<std::string, std::string_view>, Counts> counts_;  // by test and method
   std::list<std::pair<kv::LeaseId, std::string>> lease_uses_;  // the latest ones, with the client
   std::multiset<kv::LeaseId> withheld_;

@@ -1,7 +1,10 @@
 // What a fault can be aimed at: a request, a message of a stream, or a watcher's events.
 #pragma once
 
+#include <memory>
+
 #include "sim/service/call.h"
+#include "sim/service/fault_model.h"
 
 namespace vesper::sim {
 
@@ -25,11 +28,12 @@ struct Target {
 
   // The injector adds these:
   Instant at;
-  std::string test;                 // the counts are of this one
-  std::string prefix;               // of the first key, without what looks like an id
-  std::uint64_t nth = 0;            // of this method and prefix
-  std::uint64_t nth_of_method = 0;  // with any key
-  Duration lease_time;              // the longest time to live that a fault here has to outlast
+  std::string test;                         // the counts are of this one
+  std::string prefix;                       // of the first key, without what looks like an id
+  std::uint64_t nth = 0;                    // of this method and prefix
+  std::uint64_t nth_of_method = 0;          // with any key
+  std::shared_ptr<const FaultModel> model;  // from the control URL; nullptr: none
+  Duration lease_time;  // the longest time to live that a fault here has to outlast
 };
 
 Target target_of(const ClientCall& call);

@@ -129,6 +129,25 @@ class Suites(ServeCase):
         self.assertRegex(self.serve(*command, status=1), "(?s)pass --no-errors.*not tried: .*repeated_errors=1")
         self.assertRegex(self.serve("--no-errors", "--seeds", "1..2", *command), "(?s)tried: 2 of 2 .*without_faults=0")
 
+    def test_the_fault_model_comes_from_options_a_file_and_the_control_url(self):
+        script = f"{A}; {B}; true"
+        only = ["--faults", "lose_reply,lose_request"]
+        ways = [[*only, "--without", "lose_request", *shell(script)],
+                [scenario("[fault_model]\nkinds = ['lose_reply']\n"), *shell(script)],
+                [*only, *shell(control("model", {"without": ["lose_request"]}) + script)]]
+        for words in ways:
+            self.assertRegex(self.serve("--seeds", "1..3", *words), r"\nfired: lose_reply \d+\n")
+        self.assertIn('never plans "reset"', self.serve("--faults", "reset", *shell(A), status=2))
+        self.assertIn("did you mean 'outage'?", self.serve("--without", "outtage", *shell(A), status=2))
+        self.assertIn("is not a kind of fault", self.controlled(control("model", {"with": ["x"]}) + A))
+
+    def test_a_command_that_gives_up_during_a_fault_is_told_the_option(self):
+        command = ["--faults", "outage", "--seeds", "1..1", "--shrink-seconds", "0"]
+        script = "etcdctl --command-timeout {} put a 1; etcdctl --command-timeout {} put b 1 && sleep 1"
+        self.assertIn("gave up while the fault outage still lasted. If it need not wait so long, bound the faults with "
+                      "--longest-fault", self.serve(*command, *shell(script.format("1s", "1s")), status=1))
+        self.assertIn("fired: outage 1", self.serve(*command, "--longest-fault", "1s", *shell(script.format("9s", "60s"))))
+
     def test_variables_and_advice(self):
         command = shell("etcdctl --endpoints $ALL put a 1 && [ $MINE = etcd3://$ETCD_HOST:$ETCD_PORT ]")
         options = ["--no-faults", "--env", "ALL", "--env", "MINE=etcd3://{host}:{port}"]

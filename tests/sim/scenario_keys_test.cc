@@ -118,7 +118,7 @@ void add_world(Page& page) {
   top.may({"written_by", "the simulator version that wrote the file"}, usual.written_by);
   page.table("## Top level", top, offered("zz = 1"),
              {"cluster", "network", "link", "disk", "clock", "cpu", "clients", "service", "preset",
-              "step", "nemesis", "fault", "expect", "final"});
+              "step", "nemesis", "fault", "fault_model", "expect", "final"});
 
   const auto add = [&](const std::string& table, const char* note, const auto& spec) {
     page.table("## `" + table + "`" + note, fields_of(table, spec), offered(table + "\nzz = 1"));
@@ -191,6 +191,11 @@ void add_fault(Page& page) {
   aim.may({"test", "[the test](../sim/SERVE.md#control-faults-from-a-test) that makes it"},
           usual.aim.test);
   page.table("### `on_call`", aim, offered("fault = [{do = 'reset', on_call.zz = 1}]"));
+
+  page.table(
+      "## `[fault_model]`\n\nThis table limits [the faults that `serve` "
+      "plans](../sim/SERVE.md#say-which-faults-count).",
+      fields_of("[fault_model]", FaultModel()), offered("fault_model.zz = 1"));
 }
 
 void add_step(Page& page) {

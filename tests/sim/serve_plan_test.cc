@@ -1,4 +1,4 @@
-// The faults that `vesper-sim serve` plans reach the usual bugs within 20 seeds, and let a correct
+// The faults that `vesper-sim serve` plans reach the usual bugs within 25 seeds, and let a correct
 // program finish.
 #include <doctest/doctest.h>
 
@@ -38,35 +38,59 @@ Calls counted(Calls calls) {
   return calls;
 }
 
-FaultPlan plan_of(const Calls& calls, Recipe::Harm worst = Recipe::Harm::kLong) {
-  Rehearsal rehearsal;
-  for (const Target& each : counted(calls)) rehearsal.add(each);
-  return rehearsal.plan(counted(calls).back().at, worst);
-}
+// Plans as `serve` does, for a program that makes the same calls in each run.
+class Search {
+ public:
+  explicit Search(const Calls& calls, const AllowedFaults& allowed = {})
+      : allowed_(allowed), planner_(rehearse(calls, allowed)) {}
 
-Faults faults_of(const FaultPlan& plan, std::uint64_t seed, const Calls& calls) {
-  PlannedChooser chooser(plan, seed);
-  Faults faults;
-  std::size_t place = 0;
-  for (const Target& each : counted(calls)) {
-    if (const auto choice = chooser(each)) faults[place] = *choice;
-    ++place;
+  Faults run(const Calls& calls) {
+    const PlannedRun planned = planner_.next();
+    PlannedChooser chooser(planner_.rehearsed_calls(), planned, allowed_);
+    Faults faults;
+    std::vector<CallAim> hits;
+    std::size_t place = 0;
+    for (const Target& each : counted(calls)) {
+      if (const auto choice = chooser(each)) {
+        faults[place] = *choice;
+        hits.push_back(choice->at(each).aim);
+      }
+      ++place;
+    }
+    planner_.learn(planned, chooser.findings(counted(calls).back().at, hits));
+    return faults;
   }
-  return faults;
-}
+  Planner::Coverage coverage() const { return planner_.coverage(); }
+
+ private:
+  static RunFindings rehearse(const Calls& calls, const AllowedFaults& allowed) {
+    CallLog log;
+    for (const Target& each : counted(calls)) log.add(each);
+    return {log.places(), log.sightings(counted(calls).back().at, allowed)};
+  }
+
+  AllowedFaults allowed_;
+  CallPlanner planner_;
+};
 
 // The places that the first seeds hit with each kind.
 std::map<CallFault::Kind, std::set<std::size_t>> hits_of(const Calls& calls,
-                                                         std::uint64_t seeds = 20,
-                                                         Recipe::Harm worst = Recipe::Harm::kLong) {
-  const FaultPlan plan = plan_of(calls, worst);
+                                                         std::uint64_t seeds = 25,
+                                                         const AllowedFaults& allowed = {}) {
+  Search search(calls, allowed);
   std::map<CallFault::Kind, std::set<std::size_t>> hits;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
-    const Faults faults = faults_of(plan, seed, calls);
+    const Faults faults = search.run(calls);
     CHECK_MESSAGE(!faults.empty(), seed);
     for (const auto& [place, fault] : faults) hits[fault.kind].insert(place);
   }
   return hits;
+}
+
+std::set<CallFault::Kind> kinds_of(const Calls& calls, const AllowedFaults& allowed) {
+  std::set<CallFault::Kind> kinds;
+  for (const auto& each : hits_of(calls, 100, allowed)) kinds.insert(each.first);
+  return kinds;
 }
 
 Calls cache() {
@@ -87,18 +111,19 @@ TEST_CASE("serve plan: a rare call is hit after a long set-up") {
 }
 
 TEST_CASE("serve plan: a call is found although its key differs from run to run") {
-  CHECK(faults_of(plan_of({call("Put", "xq")}), 1, {call("Put", "zw")}).size() == 1);
+  CHECK(Search({call("Put", "xq")}).run({call("Put", "zw")}).size() == 1);
 }
 
 TEST_CASE("serve plan: a holder loses its lease of an hour at once, within its deadline") {
   Target write = call("Put", "data", 3600);
   write.timeout = Duration::milliseconds(899);
-  const FaultPlan plan = plan_of({write});
-  const FaultChoice fault = faults_of(plan, 2, {write}).at(0);
+  Search search({write});
+  search.run({write});
+  const FaultChoice fault = search.run({write}).at(0);
   CHECK(fault.kind == kEndLease);
   CHECK(fault.length == Duration::milliseconds(600));
-  for (const PlannedRun& run : plan.runs)
-    CHECK(run.faults.at(0).fault.length <= Duration::seconds(20));
+  while (!search.coverage().is_exhausted)
+    CHECK(search.run({write}).at(0).length <= Duration::seconds(20));
 }
 
 TEST_CASE("serve plan: a transaction may arrive after its retry, a plain put does not") {
@@ -112,22 +137,30 @@ TEST_CASE("serve plan: the first compaction hides a delete") {
   CHECK(hits_of(calls, 2)[kCompact] == std::set<std::size_t>{9});
 }
 
-TEST_CASE("serve plan: the listing that recovers from a fault fails too, but only once") {
+TEST_CASE("serve plan: the calls that recover from a fault become pairs, and meet a second fault") {
   Calls calls = cache();
-  const FaultPlan plan = plan_of(calls);
-  CHECK(faults_of(plan, 2, calls).size() == 1);
-  calls.insert(calls.begin() + 8, 2, call("Range", "a/"));
-  const Faults faults = faults_of(plan, 2, calls);
-  CHECK(faults.size() == 2);
-  CHECK(faults.contains(8));
+  Search search(calls, {{.kinds = {{"compact", "lose_request", "lose_reply"}}}});
+  CHECK(search.coverage().recovery_pairs == 0);
+  calls.insert(calls.begin() + 6, {call("Range", "a/"), call("Watch", "a/")});
+
+  std::set<std::pair<CallFault::Kind, std::size_t>> second_faults;
+  for (int seed = 1; seed <= 30; ++seed) {
+    const Faults faults = search.run(calls);
+    if (faults.size() == 2 && faults.begin()->first == 5)
+      second_faults.emplace(faults.rbegin()->second.kind, faults.rbegin()->first);
+  }
+
+  CHECK(search.coverage().recovery_pairs > 0);
+  CHECK(second_faults.contains({kLoseRequest, 6}));  // the listing
+  CHECK(second_faults.contains({kCompact, 7}));      // the new watch
+  CHECK(second_faults.contains({kLoseReply, 9}));    // its first events
 }
 
 TEST_CASE("serve plan: at most two of eight calls in a row meet a fault") {
   const Calls calls =
       repeated(4, {call("Put", "a"), call("Put", "b"), call("Txn", "c"), call("Txn", "d")});
-  const FaultPlan plan = plan_of(calls);
-  for (std::uint64_t seed = 1; seed <= plan.runs.size(); ++seed) {
-    const Faults faults = faults_of(plan, seed, calls);
+  for (Search search(calls); !search.coverage().is_exhausted;) {
+    const Faults faults = search.run(calls);
     for (const auto& each : faults)
       CHECK(std::distance(faults.find(each.first), faults.lower_bound(each.first + 8)) <= 2);
   }
@@ -148,9 +181,45 @@ TEST_CASE("serve plan: each named test has its own faults in one run") {
 TEST_CASE("serve plan: without errors, calls only wait or lag") {
   Calls calls = cache();
   calls[0].is_serializable = true;
-  std::set<CallFault::Kind> kinds;
-  for (const auto& each : hits_of(calls, 100, Recipe::Harm::kNoError)) kinds.insert(each.first);
-  CHECK(kinds == std::set{kStallRequest, kStallReply, kLateWatch, kLagMember});
+  CHECK(kinds_of(calls, {.has_errors = false}) ==
+        std::set{kStallRequest, kStallReply, kLateWatch, kLagMember});
+}
+
+TEST_CASE("serve plan: the user's model chooses the kinds, and rare ones come only on request") {
+  CHECK(kinds_of(cache(), {{.kinds = {{"compact", "too_many_requests"}}}}) ==
+        std::set{kCompact, kError});
+  CHECK_FALSE(kinds_of(cache(), {{.without = {"outage"}}}).contains(kOutage));
+  CHECK_FALSE(kinds_of(cache(), {}).contains(kRestore));
+  CHECK(kinds_of(cache(), {{.with = {"restore"}}}).contains(kRestore));
+  CHECK(Search(cache(), {{.without = {"outage"}}}).coverage().pairs <
+        Search(cache()).coverage().pairs);
+}
+
+TEST_CASE("serve plan: a fault must be allowed by each of several models") {
+  const auto only = [](const char* name) {
+    return FaultModel{.kinds = std::vector<std::string>{name}};
+  };
+  CHECK_FALSE(
+      only("lose_reply").combined_with({.with = {"lose_request"}}).allows("lose_request", false));
+  CHECK(only("error").combined_with(only("no_leader")).allows("error", false, "no_leader"));
+  CHECK_FALSE(only("error").combined_with(only("no_leader")).allows("error", false, "stopped"));
+  CHECK(FaultModel().combined_with({.with = {"restore"}}).allows("restore", true));
+}
+
+TEST_CASE("serve plan: no fault lasts longer than the model allows") {
+  const Duration longest = Duration::milliseconds(800);
+  const Calls calls = repeated(4, {call("Put", "a", 3), call("LeaseKeepAlive", "", 3)}, cache());
+  for (Search search(calls, {{.longest = longest}}); !search.coverage().is_exhausted;) {
+    for (const auto& [place, fault] : search.run(calls))
+      CHECK(fault.length.value_or(usual_length(fault.kind, calls[place].lease_time)) <= longest);
+  }
+}
+
+TEST_CASE("serve plan: a test's own model holds only for its calls") {
+  Calls calls(2, call("Put", "a"));
+  calls[1].test = "strict";
+  calls[1].model = std::make_shared<FaultModel>(FaultModel{.without = {"lose_reply"}});
+  CHECK(hits_of(calls, 50)[kLoseReply] == std::set<std::size_t>{0});
 }
 
 }  // namespace

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <set>
+
 #include "core/base/text.h"
 
 namespace vesper::app {
@@ -70,32 +72,32 @@ std::string account_of(const TrialResult& failed) {
     if (test.failure) (repeats_error(test) ? repeaters : tests) += account_of(test);
   }
   tests += repeaters;
-  return fmt::format("{}: {}{}\n{}{}{}{}{}", run.violation, run.detail,
+  return fmt::format("{}: {}{}\n{}{}{}{}{}{}", run.violation, run.detail,
                      run.line == 0 ? "" : fmt::format(" (line {})", run.line),
-                     run.found.empty() ? "" : "found: " + run.found + '\n', tail_of(failed.output),
-                     tests.empty() ? failed.story : tests,
+                     run.found.empty() ? "" : "found: " + run.found + '\n', run.explanation,
+                     tail_of(failed.output), tests.empty() ? failed.story : tests,
                      lines_of_remarks(failed.remarks) + lines_of_suspicions(failed.remarks),
                      repeats_error(failed) ? "it seems to repeat only the injected error. For "
                                              "tests that expect no errors, pass --no-errors\n"
                                            : "");
 }
 
-std::string account_of(const sim::FaultPlan& plan, const TriedFaults& tried) {
-  constexpr std::size_t kNamed = 3;
-  std::size_t pairs = 0;
-  std::vector<std::string> left;
-  for (std::size_t run = 0; run < plan.runs.size(); ++run) {
-    for (std::size_t i = 0; i < plan.runs[run].faults.size(); ++i, ++pairs) {
-      if (!tried.contains({run, i}) && left.size() < kNamed)
-        left.push_back(describe(plan.runs[run].faults[i].fault));
-    }
+std::string advice_on_faults(const TrialResult& failed) {
+  const FaultReport& faults = failed.report.faults;
+  if (faults.fired.empty()) return {};
+  if (!faults.lasting.empty() && failed.run.violation == kCommandFailed) {
+    return fmt::format(
+        "the command gave up while the fault {0} still lasted. If it need not wait so long, bound "
+        "the faults with --longest-fault TIME, or pass --without {0}\n",
+        faults.lasting);
   }
-  std::string text =
-      fmt::format("tried: {} of {} pairs of a call and a fault; --seeds 1..{} aims at all\n",
-                  tried.size(), pairs, plan.runs.size());
-  if (const std::size_t more = pairs - tried.size() - left.size(); more > 0)
-    left.push_back(fmt::format("and {} more", more));
-  return left.empty() ? text : text + fmt::format("not tried: {}\n", fmt::join(left, "; "));
+  std::set<std::string_view> kinds;
+  for (const sim::CallFault& each : faults.fired) {
+    kinds.insert(each.error ? sim::kCallErrorWords[static_cast<std::size_t>(*each.error)]
+                            : sim::kCallFaultWords[static_cast<std::size_t>(each.kind)]);
+  }
+  return fmt::format("if your program need not survive this, pass --without {}\n",
+                     fmt::join(kinds, ","));
 }
 
 }  // namespace vesper::app

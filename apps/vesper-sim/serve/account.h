@@ -12,8 +12,7 @@ bool repeats_error(const TrialResult& failed);
 std::string account_of(const TestResult& failed);
 std::string account_of(const TrialResult& failed);
 
-// Pairs of a run of the plan and one of its faults.
-using TriedFaults = std::set<std::pair<std::size_t, std::size_t>>;
-std::string account_of(const sim::FaultPlan& plan, const TriedFaults& tried);
+// For a failure under planned faults: which options leave such faults out. Lines, or empty.
+std::string advice_on_faults(const TrialResult& failed);
 
 }  // namespace vesper::app

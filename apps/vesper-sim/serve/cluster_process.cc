@@ -11,8 +11,16 @@ namespace vesper::app {
 
 namespace {
 
-FaultReport faults_of(const sim::Scenario& scenario, const LiveResult& live,
-                      const std::vector<sim::CallAim>& hits) {
+// After a fault of members, a client needs a moment to find a leader and to connect. In an outage,
+// one member stays down for a quarter longer.
+Instant end_of(const sim::FiredFault& fired) {
+  using enum sim::CallFault::Kind;
+  const sim::CallFault::Kind kind = fired.fault.kind;
+  const bool is_of_members = kind == kOutage || kind == kCutMember || kind == kRestartMember;
+  return fired.at + (is_of_members ? fired.lasts * 5 / 4 + Duration::seconds(1) : fired.lasts);
+}
+
+FaultReport faults_of(const sim::Scenario& scenario, const LiveResult& live) {
   FaultReport report;
   const auto list = [&](const char* why, const std::string& what, std::uint32_t line) {
     report.unfired += fmt::format(
@@ -40,10 +48,18 @@ FaultReport faults_of(const sim::Scenario& scenario, const LiveResult& live,
       continue;
     }
     report.effective.emplace_back(sim::kCallFaultWords[static_cast<std::size_t>(each.fault.kind)]);
-    if (const auto hit = std::ranges::find(hits, each.fault.aim); hit != hits.end())
-      report.tried.push_back(static_cast<std::size_t>(hit - hits.begin()));
+    if (each.lasts >= Duration::seconds(1) && !each.is_asked_for && end_of(each) > live.run.at)
+      report.lasting = report.effective.back();
   }
   return report;
+}
+
+std::vector<sim::CallAim> effective_hits(const LiveResult& live) {
+  std::vector<sim::CallAim> hits;
+  for (const sim::FiredFault& each : live.fired) {
+    if (!each.is_idle) hits.push_back(each.fault.aim);
+  }
+  return hits;
 }
 
 std::string notes_on(const LiveResult& live) {
@@ -71,12 +87,12 @@ void serve_cluster(LiveOptions options, const FaultSource& source) {
     send_message(options.stop_descriptor, message);
   };
   options.tell = send;
-  sim::Rehearsal rehearsal;
+  sim::CallLog rehearsal;
   std::optional<sim::PlannedChooser> planned;
   if (source.kind == kRandom) {
-    options.chooser = sim::random_chooser(options.scenario.seed, source.worst);
-  } else if (source.kind == kPlan && !source.plan->runs.empty()) {
-    options.chooser = std::ref(planned.emplace(*source.plan, options.scenario.seed));
+    options.chooser = sim::random_chooser(options.scenario.seed, source.allowed);
+  } else if (source.kind == kPlan) {
+    options.chooser = std::ref(planned.emplace(*source.rehearsed, source.strikes, source.allowed));
   } else if (source.kind == kRehearsal) {
     options.chooser = [&](const sim::Target& call) {
       rehearsal.add(call);
@@ -88,12 +104,14 @@ void serve_cluster(LiveOptions options, const FaultSource& source) {
   const LiveResult& live = ended.value();
   JsonObject json;
   add_result(live.run, json);
-  send(ClusterReport{.run = json.finish(),
-                     .faults = faults_of(options.scenario, live,
-                                         planned ? planned->hits() : std::vector<sim::CallAim>()),
-                     .traffic = live.traffic,
-                     .notes = notes_on(live),
-                     .plan = rehearsal.plan(live.run.at, source.worst)});
+  send(ClusterReport{
+      .run = json.finish(),
+      .faults = faults_of(options.scenario, live),
+      .traffic = live.traffic,
+      .notes = notes_on(live),
+      .findings = planned ? planned->findings(live.run.at, effective_hits(live))
+                          : sim::RunFindings{rehearsal.places(),
+                                             rehearsal.sightings(live.run.at, source.allowed)}});
 }
 
 }  // namespace vesper::app

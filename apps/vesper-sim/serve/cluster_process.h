@@ -10,16 +10,18 @@ namespace vesper::app {
 struct FaultSource {
   enum class Kind : std::uint8_t { kNone, kRehearsal, kPlan, kRandom };
   Kind kind = Kind::kNone;
-  sim::Recipe::Harm worst = sim::Recipe::Harm::kLong;
-  const sim::FaultPlan* plan = nullptr;
+  sim::AllowedFaults allowed;
+  // For kPlan: the calls of the run without faults, and the strikes of this run.
+  const std::vector<sim::CallPlace>* rehearsed = nullptr;
+  sim::PlannedRun strikes;
 };
 
 struct FaultReport {
   std::vector<sim::CallFault> fired;   // of the scenario or the seed
   std::vector<std::size_t> steps_run;  // only the scenario's faults
   std::vector<std::string> effective;  // a word for each fault that had an effect
-  std::vector<std::size_t> tried;      // of the planned faults
   std::string unfired;                 // lines
+  std::string lasting;  // the kind of a long fault that had not ended when the run did
 };
 
 // The last message.
@@ -29,7 +31,7 @@ struct ClusterReport {
   FaultReport faults;
   Traffic traffic;
   std::string notes;
-  sim::FaultPlan plan;  // of a rehearsal
+  sim::RunFindings findings;  // for the planner
 };
 using ClusterMessage = std::variant<LiveNews, ClusterReport>;
 

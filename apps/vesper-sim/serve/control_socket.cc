@@ -12,8 +12,11 @@ namespace {
 
 using ControlKind = sim::inputs::Control::Kind;
 
-// In the order of the kinds.
-constexpr std::string_view kControlPaths[] = {"/step", "/fault", "/calm", "/test", "/fail"};
+constexpr std::string_view kControlPaths[] = {"/step", "/fault", "/calm",
+                                              "/test", "/fail",  "/model"};
+constexpr ControlKind kKindsOfPaths[] = {ControlKind::kStep, ControlKind::kFault,
+                                         ControlKind::kCalm, ControlKind::kTest,
+                                         ControlKind::kFail, ControlKind::kModel};
 
 std::string toml_of(net::JsonReader& json);
 
@@ -93,7 +96,7 @@ std::optional<net::HttpReply> ControlSocket::handle(net::HttpTicket ticket,
   if (!is_known || request.method != "POST")
     return net::error_reply(is_known ? 405 : 404,
                             fmt::format("POST to one of {}", fmt::join(kControlPaths, ", ")));
-  const auto kind = static_cast<ControlKind>(path - kControlPaths);
+  const auto kind = kKindsOfPaths[path - kControlPaths];
   const Result<std::string> text = control_text_of(kind, request.body);
   if (!text.ok()) return net::error_reply(400, text.error().message);
   waiting_.emplace(++requests_, ticket);

@@ -145,7 +145,8 @@ class LiveClients final : public sim::RemoteClients {
     return choice;
   }
   void on_control(const Control& accepted) override {
-    if (accepted.kind != Control::Kind::kFail && accepted.kind != Control::Kind::kClear)
+    if (accepted.kind != Control::Kind::kFail && accepted.kind != Control::Kind::kClear &&
+        accepted.kind != Control::Kind::kModel)
       is_controlled_ = accepted.kind != Control::Kind::kTest;
     run_.has_steps |= accepted.kind == Control::Kind::kStep;
     if (accepted.kind != Control::Kind::kCalm) end_pause();

@@ -15,12 +15,16 @@
 #include "apps/vesper-sim/serve/live_replay.h"
 #include "apps/vesper-sim/serve/reduce.h"
 #include "core/base/text.h"
+#include "sim/scenario/text.h"
 
 namespace vesper::app {
 
 namespace {
 
+// A search without --seeds runs at least these. It then goes on while pairs are left, until
+// --max-time or for this long.
 constexpr Seeds kServedSeeds{1, 20};
+constexpr double kUsualSearchSeconds = 100;
 constexpr std::size_t kReducedMost = 10;
 // Without faults, to tell a flaky command from a broken one.
 constexpr std::size_t kRunsForRate = 10;
@@ -30,6 +34,17 @@ std::string verdict_on(const Reduced& reduced, std::size_t faults) {
   return fmt::format("with {} of {} faults, it failed in {} of {} reruns{}\n",
                      reduced.smallest.faults(), faults, reduced.failed_reruns, reduced.reruns,
                      reduced.is_out_of_time ? ". Fewer may do: raise --shrink-seconds" : "");
+}
+
+std::string options_for(const sim::FaultModel& model) {
+  std::string text;
+  const auto add = [&](const char* option, const std::vector<std::string>& names) {
+    if (!names.empty()) text += fmt::format(" {} {}", option, fmt::join(names, ","));
+  };
+  add("--faults", model.kinds.value_or(std::vector<std::string>()));
+  add("--without", model.without);
+  add("--with", model.with);
+  return model.longest ? text + " --longest-fault " + sim::format_duration(*model.longest) : text;
 }
 
 class Serving {
@@ -43,7 +58,7 @@ class Serving {
         trials_(command) {}
 
   int run(Seeds seeds) {
-    const double start = wall_seconds();
+    first_seed_ = seeds.first;
     if (draws_ && !command_.words.empty()) rehearse(seeds.first);
     if (status_ == kExitPassed) search(seeds);
     std::stable_partition(failed_.begin(), failed_.end(),
@@ -51,20 +66,24 @@ class Serving {
     for (TrialResult& each : failed_) explain(std::move(each));
     if (last_) print_as_text(save(*last_, command_.recording, command_.picture_file));
     if (trials_.is_out_of_time()) {
-      print_as_text(
-          fmt::format("note: --max-time is over after {} of {} seeds\n", runs_, seeds.count()));
+      print_as_text(fmt::format("note: --max-time is over after {}\n", progress(seeds)));
       if (runs_ == 0) {
         status_ = kExitBadInput;
-        junit_.add_failed(name_, wall_seconds() - start, "no seed finished within --max-time");
+        junit_.add_failed(name_, wall_seconds() - start_, "no seed finished within --max-time");
       }
     }
     if (Trials::interruption() != 0 && !command_.words.empty()) {
-      const std::string text =
-          fmt::format("interrupted after {} of {} seeds\n", runs_, seeds.count());
+      const std::string text = fmt::format("interrupted after {}\n", progress(seeds));
       print_as_text(text);
       junit_.add_undecided("interrupted", 0, text);
     }
-    if (!plan_.runs.empty() && seeds.count() > 1) print_as_text(account_of(plan_, tried_));
+    if (planner_ && planner_->coverage().pairs > 0 && seeds.count() > 1)
+      print_as_text(
+          planner_->coverage().text("To try more, raise --max-time, and give no --seeds"));
+    if (planner_ && seeds.count() == 1 && seeds.first > 1 && status_ == kExitPassed)
+      print_as_text(
+          "note: within a search, this seed may have other faults, which are planned from the runs "
+          "before it. To repeat a failure, use its line \"rerun:\"\n");
     std::vector<std::string> kinds;
     for (const auto& [kind, count] : fired_) kinds.push_back(fmt::format("{} {}", kind, count));
     if (!kinds.empty()) {
@@ -77,14 +96,25 @@ class Serving {
     if (seeds.count() > 1 && status_ != kExitBadInput)
       print_as_text(
           fmt::format("seeds={} failures={} without_faults={} wall={:.1f}s repeated_errors={}\n",
-                      runs_, failures_, calm_runs_, wall_seconds() - start, repeated_errors_));
+                      runs_, failures_, calm_runs_, wall_seconds() - start_, repeated_errors_));
     return junit_.finish(command_.junit_file, status_);
   }
 
  private:
+  std::string progress(Seeds seeds) const {
+    return runs_ >= seeds.count() ? fmt::format("{} seeds", runs_)
+                                  : fmt::format("{} of {} seeds", runs_, seeds.count());
+  }
+
   FaultSource source_of(FaultSource::Kind kind) const {
-    return {kind, command_.no_errors ? sim::Recipe::Harm::kNoError : sim::Recipe::Harm::kLong,
-            &plan_};
+    return {kind, {base_.fault_model.combined_with(command_.model), !command_.no_errors}};
+  }
+
+  // Whether a search without --seeds gets another seed.
+  bool goes_on() const {
+    if (command_.seed || command_.seeds || !planner_ || planner_->coverage().is_exhausted)
+      return false;
+    return command_.max_seconds || wall_seconds() - start_ < kUsualSearchSeconds;
   }
 
   // A run without faults shows that the command works, what it calls, and how long it takes.
@@ -97,7 +127,8 @@ class Serving {
                   print_as_text(fmt::format("without faults it passes: calls={} wall={:.3f}s\n",
                                             result.report.traffic.calls, result.seconds));
                   trials_.expect(result);
-                  plan_ = std::move(result.report.plan);
+                  planner_.emplace(result.report.findings);
+                  planner_->skip(seed - 1);
                   has_passed_calmly_ = true;
                   return true;
                 });
@@ -106,12 +137,16 @@ class Serving {
   void search(Seeds seeds) {
     const bool is_alone = seeds.count() == 1;
     const auto next = [&]() -> std::optional<TrialPlan> {
-      if (seeds.count() == 0) return std::nullopt;
+      if (seeds.count() == 0 && !goes_on()) return std::nullopt;
       const std::uint64_t seed = seeds.first++;
       TrialPlan plan{.scenario = sim::drawn(base_, seed), .is_shown = is_alone};
       if (command_.no_faults) plan.scenario = without_faults(plan.scenario);
-      using enum FaultSource::Kind;
-      if (draws_) plan.source = source_of(command_.words.empty() ? kRandom : kPlan);
+      if (draws_ && command_.words.empty()) plan.source = source_of(FaultSource::Kind::kRandom);
+      if (planner_) {
+        plan.source = source_of(FaultSource::Kind::kPlan);
+        plan.source.rehearsed = &planner_->rehearsed_calls();
+        plan.source.strikes = strikes_[seed] = planner_->next();
+      }
       return plan;
     };
     trials_.run(next, [&](TrialResult result) { return take(std::move(result)); });
@@ -138,7 +173,8 @@ class Serving {
     const FaultReport& faults = result.report.faults;
     if (faults.effective.empty()) ++calm_runs_;
     for (const std::string& word : faults.effective) ++fired_[word];
-    for (const std::size_t fault : faults.tried) tried_.emplace(plan_.run_of(run.seed), fault);
+    if (const auto planned = strikes_.extract(run.seed))
+      planner_->learn(planned.mapped(), result.report.findings);
     if (command_.strict && run.passed && (!faults.unfired.empty() || !run.remarks.empty())) {
       result.run.passed = false;
       result.run.violation = sim::kStrict;
@@ -243,6 +279,7 @@ class Serving {
     if (!command_.words.empty() && result.recording.is_open())
       text += result.faults() == 0 ? verdict_on_calm(result, faults > 0, until)
                                    : verdict_on(reduced, faults);
+    if (draws_) text += advice_on_faults(result);
     const std::string stem =
         std::filesystem::path(command_.out) / fmt::format("{}_{}", name_, result.run.seed);
     std::error_code error;  // the writes report it
@@ -260,14 +297,16 @@ class Serving {
   }
 
   std::string rerun_line(const std::string& file, const TrialResult& result) const {
-    // If the simulator has crashed, only the seed knows the faults.
+    // If the simulator has crashed, only the seeds up to this one know the faults.
     const bool has_file = result.recording.is_open() || !draws_;
     std::string line = "vesper-sim serve";
     if (has_file ? !file.empty() : !command_.scenario.empty())
       line += ' ' + shell_word(has_file ? file : command_.scenario);
     if (!has_file)
-      line +=
-          fmt::format(" --seed {}{}", result.run.seed, command_.no_errors ? " --no-errors" : "");
+      line += fmt::format(
+          " {}{}{}{}",
+          first_seed_ == result.run.seed ? "--seed " : fmt::format("--seeds {}..", first_seed_),
+          result.run.seed, command_.no_errors ? " --no-errors" : "", options_for(command_.model));
     if (command_.has_stand_in) line += " --etcd";
     if (command_.fails_on_remarks) line += " --fail-on-remarks";
     if (command_.run_seconds) line += fmt::format(" --run-for {}", *command_.run_seconds);
@@ -311,14 +350,16 @@ class Serving {
   Trials trials_;
   Junit junit_;
   int status_ = kExitPassed;
+  std::uint64_t first_seed_ = 0;
   std::uint64_t runs_ = 0;
   std::uint64_t calm_runs_ = 0;
   std::uint64_t failures_ = 0;
   std::uint64_t repeated_errors_ = 0;
   bool has_passed_calmly_ = false;
-  sim::FaultPlan plan_;
-  TriedFaults tried_;
-  std::map<std::string, std::uint64_t> fired_;  // by kind
+  const double start_ = wall_seconds();
+  std::optional<sim::CallPlanner> planner_;           // once the run without faults has passed
+  std::map<std::uint64_t, sim::PlannedRun> strikes_;  // of the seeds that are running
+  std::map<std::string, std::uint64_t> fired_;        // by kind
   std::vector<TrialResult> failed_;
   std::optional<TrialResult> last_;  // for --record and --html
 };
@@ -365,9 +406,10 @@ int serve_command(const ServeCommand& command) {
     return refuse_input(loaded.error().message +
                         (has_words ? "" : "\nA command to test comes after --"));
   const sim::Scenario& base = loaded.value();
-  const bool draws =
-      !command.no_faults && !has_faults(base) &&
-      (command.seed || command.seeds || (has_words && (!has_file || command.no_errors)));
+  const bool has_model = base.fault_model.combined_with(command.model) != sim::FaultModel();
+  const bool draws = !command.no_faults && !has_faults(base) &&
+                     (command.seed || command.seeds ||
+                      (has_words && (!has_file || command.no_errors || has_model)));
   const std::uint64_t seed = command.seed.value_or(base.seed);
   const std::optional<Seeds> seeds = command.seeds            ? parse_seeds(*command.seeds)
                                      : draws && !command.seed ? kServedSeeds
@@ -383,6 +425,13 @@ int serve_command(const ServeCommand& command) {
   std::ranges::for_each(command.variables, warn_of_unknown_placeholders);
   if (command.no_errors && has_faults(base))
     return refuse_input("--no-errors limits what seeds draw, but the scenario has its own faults");
+  if (const auto wrong = sim::check_call_model(command.model)) return refuse_input(*wrong);
+  if (command.no_errors && !command.model.with.empty())
+    return refuse_input("--no-errors leaves out the faults that --with adds: remove one of them");
+  if (command.model != sim::FaultModel() && has_faults(base))
+    return refuse_input(
+        "the options for kinds and lengths limit what seeds draw, but the scenario has its own "
+        "faults");
   if (command.jobs > 1 && command.port != 0)
     return refuse_input("runs at the same time cannot share --port: remove it, or --jobs");
   if (command.no_faults && has_faults(without_faults(sim::drawn(base, seed))))

@@ -1,10 +1,10 @@
-#include "sim/serve/recipes.h"
+#include "sim/serve/moves.h"
 
 #include "sim/scenario/random/hunt_chain.h"
 
 namespace vesper::sim {
 
-namespace recipes {
+namespace moves {
 
 using Kind = CallFault::Kind;
 using Choice = std::optional<FaultChoice>;
@@ -36,8 +36,12 @@ Choice lost_request(const SeenCall& call) {
   return only_if(call.writes, {Kind::kLoseRequest});
 }
 
+// Client libraries repeat a read after most errors, so it mostly fails by its deadline.
 Choice failed_read(const SeenCall& call) {
-  return only_if(!call.writes && call.method != "WatchEvents", failure_of(call));
+  if (call.writes || call.method == "WatchEvents") return std::nullopt;
+  const Duration patience = patience_of(call);
+  return patience <= longest_wait ? FaultChoice{Kind::kStallReply, patience + ms(200)}
+                                  : FaultChoice{Kind::kLoseRequest};
 }
 
 Choice error_after_commit(const SeenCall& call) {
@@ -48,9 +52,12 @@ Choice refusal(const SeenCall& call) {
   using enum CallError;
   if (call.needs_leader) return {{Kind::kError, {}, kNoLeader}};
   if (call.is_watch() || call.is_renewal()) return {{Kind::kError, {}, kStopped}};
-  if (call.has_token && call.nth % 2 == 0) return {{Kind::kError, {}, kInvalidToken}};
   if (call.writes) return {{Kind::kError, {}, kTooManyRequests}};
   return only_if(call.has_keys && !call.is_serializable, {Kind::kError, {}, kLeaderChanged});
+}
+
+Choice expired_token(const SeenCall& call) {
+  return only_if(call.has_token && !call.is_steady(), {Kind::kError, {}, CallError::kInvalidToken});
 }
 
 // Nearly every test sets up or registers its keys with plain writes, which nothing can guard
@@ -67,6 +74,14 @@ Choice late_request(const SeenCall& call) {
 Choice deposed_writer(const SeenCall& call) {
   return only_if(has_lease(call) && call.writes && call.has_keys && call.lease == 0,
                  {Kind::kEndLease, std::min(ms(1500), patience_of(call) * 2 / 3)});
+}
+
+// The same without an operator: the holder stands still until its lease has expired.
+Choice paused_writer(const SeenCall& call) {
+  const Duration pause = call.lease_time + ms(1500);
+  return only_if(has_lease(call) && call.writes && call.has_keys && call.lease == 0 &&
+                     call.lease_time <= longest_wait * 2 && pause < patience_of(call),
+                 {Kind::kStallRequest, pause});
 }
 
 Choice revoked_lease(const SeenCall& call) {
@@ -107,6 +122,13 @@ Choice delay(const SeenCall& call) {
                                       std::min(ms(300), patience_of(call) / 4)});
 }
 
+// A rival has time for its whole work between the call and the program's next one.
+Choice long_delay(const SeenCall& call) {
+  const Duration wait = std::min(ms(1500), patience_of(call) * 2 / 3);
+  return only_if(call.has_keys && !call.is_watch() && !has_lease(call),
+                 {call.writes ? Kind::kStallRequest : Kind::kStallReply, wait});
+}
+
 // --- Members ---
 
 // With only one member, a program can do nothing but wait.
@@ -126,28 +148,64 @@ Choice restart(const SeenCall& call) {
   return only_if(call.is_early, {Kind::kRestartMember});
 }
 
-using enum Recipe::Harm;
-constexpr Recipe kAll[] = {
-    {kCall, lost_reply},       {kSession, compaction}, {kSession, deposed_writer},
-    {kSession, revoked_lease}, {kCall, lost_request},  {kSession, broken_stream},
-    {kNoError, late_watch},    {kNoError, stale_read}, {kLong, outage},
-    {kLong, cut_member},       {kLong, silence},       {kCall, failed_read},
-    {kSession, expired_lease}, {kNoError, delay},      {kCall, error_after_commit},
-    {kCall, refusal},          {kCall, late_request},  {kSession, restart}};
-
-}  // namespace recipes
-
-std::span<const Recipe> all_recipes() {
-  return recipes::kAll;
+// Some writes must come before it, or the store would have nothing to lose.
+Choice restore(const SeenCall& call) {
+  return only_if(call.writes && call.has_keys && call.nth_of_method > 2, {Kind::kRestore});
 }
 
-FaultChoice failure_of(const Target& call) {
+using enum Move::Harm;
+constexpr Move kAll[] = {{kRare, restore},
+                         {kCall, lost_reply},
+                         {kSession, compaction},
+                         {kSession, deposed_writer},
+                         {kSession, revoked_lease},
+                         {kCall, lost_request},
+                         {kSession, broken_stream},
+                         {kSession, expired_token},
+                         {kNoError, late_watch},
+                         {kNoError, stale_read},
+                         {kLong, outage},
+                         {kLong, cut_member},
+                         {kLong, silence},
+                         {kCall, failed_read},
+                         {kSession, expired_lease},
+                         {kNoError, delay},
+                         {kCall, error_after_commit},
+                         {kCall, refusal},
+                         {kCall, late_request},
+                         {kSession, paused_writer},
+                         {kSession, restart},
+                         {kCall, long_delay}};
+
+}  // namespace moves
+
+std::span<const Move> all_moves() {
+  return moves::kAll;
+}
+
+std::size_t failure_move(const Target& call) {
+  const auto fails = call.writes ? moves::refusal : moves::failed_read;
+  return static_cast<std::size_t>(std::ranges::find(moves::kAll, fails, &Move::fault_for) -
+                                  std::begin(moves::kAll));
+}
+
+std::optional<FaultChoice> AllowedFaults::choice(const Move& move, const SeenCall& call) const {
   using enum CallFault::Kind;
-  const Duration patience = recipes::patience_of(call);
-  if (call.writes && !call.method.starts_with("Lease")) return {kError};
-  if (patience <= recipes::longest_wait) return {kStallReply, patience + ms(200)};
-  return call.writes ? FaultChoice{kError, {}, CallError::kTooManyRequests}
-                     : FaultChoice{kLoseRequest};
+  std::optional<FaultChoice> fault = move.fault_for(call);
+  if (!fault || !fits(fault->kind, call.method)) return std::nullopt;
+  if (!has_errors && move.harm != Move::Harm::kNoError) return std::nullopt;
+  const FaultModel both = call.model ? model.combined_with(*call.model) : model;
+  const bool is_error = fault->kind == kError || fault->kind == kErrorReply;
+  const auto error = static_cast<std::size_t>(fault->error.value_or(CallError::kTimeout));
+  if (!both.allows(kCallFaultWords[static_cast<std::size_t>(fault->kind)],
+                   move.harm == Move::Harm::kRare, is_error ? kCallErrorWords[error] : ""))
+    return std::nullopt;
+  if (!both.longest) return fault;
+  // In an outage, one member stays down for a quarter longer.
+  const Duration longest = fault->kind == kOutage ? *both.longest * 4 / 5 : *both.longest;
+  if (fault->length.value_or(usual_length(fault->kind, call.lease_time)) > longest)
+    fault->length = longest;
+  return fault;
 }
 
 }  // namespace vesper::sim

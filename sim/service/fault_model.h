@@ -1,0 +1,38 @@
+// The faults that a user's program must survive. `vesper-sim serve` and property tests search only
+// within this model. Kinds have the names that scenario files use, such as "lose_reply".
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/base/time.h"
+
+namespace vesper::sim {
+
+struct FaultModel {
+  std::optional<std::vector<std::string>> kinds;  // only these; none: all that are not rare
+  std::vector<std::string> without;
+  std::vector<std::string> with;  // rare kinds, which few programs must survive
+  std::optional<Duration> longest;
+  std::vector<FaultModel> others;  // from combined_with(); each must allow a fault too
+
+  // A fault that gives a call an error has a second name, that of the error.
+  bool allows(std::string_view kind, bool is_rare, std::string_view error = {}) const;
+  // Allows what both models allow. A rare kind is allowed if one of them asks for it.
+  FaultModel combined_with(const FaultModel& other) const;
+  // What is wrong with the first name that is not among the `known` ones; nothing if all are known.
+  std::optional<std::string> check_names(const std::vector<std::string>& known) const;
+  bool operator==(const FaultModel& other) const;
+
+ private:
+  bool permits(std::string_view kind, std::string_view error) const;
+  bool asks_for(std::string_view kind, std::string_view error) const;
+};
+
+// What is wrong with a model for `vesper-sim serve`, whose names are the faults of calls and their
+// errors; nothing if it is valid.
+std::optional<std::string> check_call_model(const FaultModel& model);
+
+}  // namespace vesper::sim
