@@ -17,12 +17,19 @@
 #include "sim/picture/page.h"
 #include "sim/picture/picture.h"
 #include "sim/property/case.h"
+#include "sim/property/pair_search.h"
 #include "sim/property/summary.h"
+#include "sim/scenario/text.h"
 
 namespace vesper::property {
 
 namespace {
 
+constexpr const char* kMaxTimeVariable = "VESPER_MAX_TIME";
+// The planned cases together may take so many events for each random case.
+constexpr std::uint64_t kEventsPerRandomCase = 20'000;
+constexpr std::uint64_t kEventsOfSetUp = 300;        // what starting a case costs
+constexpr std::uint64_t kPlannedPerRandomCase = 25;  // within a budget of time
 constexpr int kShrinkRunsMax = 5000;
 constexpr int kOtherCasesMax = 100;
 constexpr int kOtherFailuresMax = 3;
@@ -149,10 +156,19 @@ void write_picture(const Trials& trials, const Trial& failed) {
   fmt::print("picture: {}\n", file);
 }
 
+// An operation that ends with an error in a fault may simply be outside of the user's fault model.
+void print_advice(const CaseReport& failed) {
+  if (failed.history.uncaught.empty() || failed.history.faults == 0) return;
+  fmt::print(
+      "note: a program gave up with an uncaught error during a fault. If it need not survive that "
+      "fault, set without_faults or longest_fault in PlanOptions\n");
+}
+
 // Returns whether the case has passed.
 bool report_case(const Trials& trials, const Trial& trial) {
   print_case(trials.name, trial);
   if (!trial.report.has_failed()) return true;
+  print_advice(trial.report);
   write_picture(trials, trial);
   fmt::print("replay: {}\n", command_for(trial.replay));
   return false;
@@ -164,6 +180,7 @@ bool replay_case(const std::string& name, const rc::Gen<detail::Case>& cases,
     fmt::print("warning: the case is from {}, but this is {}: it may run differently\n",
                replay.version, this_version());
   }
+  const ShapeScope scope(replay.shape);
   rc::Maybe<rc::Shrinkable<detail::Case>> input =
       rc::shrinkable::walkPath(cases(rc::Random(replay.seed), replay.size), replay.shrinks);
   if (!input || sum_of(input->value()) != replay.input_sum) {
@@ -175,48 +192,148 @@ bool replay_case(const std::string& name, const rc::Gen<detail::Case>& cases,
   return report_case(trials, trials.run(replay, *input));
 }
 
-bool search(const std::string& name, const rc::Gen<detail::Case>& cases) {
-  const rc::detail::TestParams& params = rc::detail::configuration().testParams;
-  rc::Random seeds(params.seed);
-  Trials trials{name};
-  std::int64_t drawn = 0;
-  const auto draw = [&] {
+// From VESPER_MAX_TIME; nothing if it is not set.
+std::optional<std::chrono::nanoseconds> budget_of_time() {
+  const char* const text = std::getenv(kMaxTimeVariable);
+  if (text == nullptr || *text == '\0') return std::nullopt;
+  Result<Duration> time = sim::parse_duration(text);
+  if (!time.ok()) time = sim::parse_duration(std::string(text) + 's');
+  if (!time.ok() || time.value() <= Duration())
+    throw std::runtime_error(fmt::format("{} needs a time, such as 30s or 5m", kMaxTimeVariable));
+  return std::chrono::nanoseconds(time.value().nanoseconds());
+}
+
+// Random cases come first. They also show which faults the planned cases may have.
+class Search {
+ public:
+  Search(const std::string& name, const rc::Gen<detail::Case>& cases)
+      : cases_(cases), trials_{name} {}
+
+  bool run() {
+    while (passed_ < params_.maxSuccess && (passed_ == 0 || has_time(2))) {
+      if (!try_random()) return false;
+    }
+    if (drawn_limits_.clients > 0) pairs_.emplace(drawn_limits_.within(run_limits_), params_.seed);
+    // Without a budget of time, the work is counted in events, so that a seed decides the result.
+    const std::uint64_t events_max = kEventsPerRandomCase * static_cast<std::uint64_t>(passed_);
+    while (budget_ ? has_time(1) : planned_events_ < events_max) {
+      const std::optional<PairSearch::Attempt> attempt = pairs_ ? pairs_->next() : std::nullopt;
+      if (!attempt && !budget_) break;
+      if (!attempt && pairs_) pairs_->begin_again();
+      if (attempt && !try_planned(*attempt)) return false;
+      if (budget_ && (!attempt || planned_ % kPlannedPerRandomCase == 0) && !try_random())
+        return false;
+    }
+    fmt::print("{}", summary_.details());
+    if (pairs_ && pairs_->coverage().pairs > 0) {
+      fmt::print("{}",
+                 pairs_->coverage().text(fmt::format("To try more than {} planned cases, set {}",
+                                                     planned_, kMaxTimeVariable)));
+    } else if (planned_ > 0) {
+      fmt::print(
+          "note: only random cases were tried. The systematic search begins with plans of one to "
+          "six operations without faults, but the property discards these, or they make no call\n");
+    }
+    fmt::print("{}", summary_.verdict(trials_.name));
+    return summary_.passes();
+  }
+
+ private:
+  // Whether less than this part of the budget is used.
+  bool has_time(int divisor) const {
+    return !budget_ || (std::chrono::steady_clock::now() - start_) * divisor < *budget_;
+  }
+
+  Trial run_case(const Replay& replay) const {
+    return trials_.run(replay, cases_(rc::Random(replay.seed), replay.size));
+  }
+
+  Trial draw() {
     const auto size =
-        std::min<std::int64_t>(++drawn, params.maxSuccess) * params.maxSize / params.maxSuccess;
-    const Replay replay{
-        .property = file_name_of(name), .seed = seeds.next(), .size = static_cast<int>(size)};
-    return trials.run(replay, cases(rc::Random(replay.seed), replay.size));
-  };
-  Summary summary;
-  std::int64_t discarded = 0;
-  for (std::int64_t passed = 0; passed < params.maxSuccess;) {
-    Trial trial = draw();
+        std::min<std::int64_t>(++drawn_, params_.maxSuccess) * params_.maxSize / params_.maxSuccess;
+    return run_case({.property = file_name_of(trials_.name),
+                     .seed = seeds_.next(),
+                     .size = static_cast<int>(size)});
+  }
+
+  // False: the case has failed, and was reported.
+  bool try_random() {
+    Trial trial = [this] {
+      const LimitsScope scope(drawn_limits_);
+      return draw();
+    }();
     if (trial.report.has_failed()) {
-      fmt::print("{} fails in case {}. After shrinking:\n", quote(name), passed + 1);
-      trials.shrinking = fmt::format("while shrinking: {}\n", command_for(trial.replay));
-      try {
-        if (!params.disableShrinking) shrink_best_of_several(trials, trial, draw);
-      } catch (const rc::GenerationFailure&) {
-        // The failure that was found matters more.
-      }
-      return report_case(trials, trial);
+      fmt::print("{} fails in case {}. After shrinking:\n", quote(trials_.name), passed_ + 1);
+      return report(trial, [&] { shrink_best_of_several(trials_, trial, [&] { return draw(); }); });
     }
     if (trial.report.is_discarded) {
-      if (++discarded / params.maxSuccess < params.maxDiscardRatio) continue;
+      if (++discarded_ / std::max<std::int64_t>(params_.maxSuccess, passed_) <
+          params_.maxDiscardRatio)
+        return true;
       throw std::runtime_error(
-          fmt::format("{} cases were discarded, and only {} passed", discarded, passed));
+          fmt::format("{} cases were discarded, and only {} passed", discarded_, passed_));
     }
-    ++passed;
-    summary.add(trial.report);
+    ++passed_;
+    summary_.add(trial.report);
+    run_limits_.add(trial.report.plan);
+    return true;
   }
-  fmt::print("{}", summary.details());
-  fmt::print("{}", summary.verdict(name));
-  return summary.passes();
-}
+
+  bool try_planned(const PairSearch::Attempt& attempt) {
+    const Replay replay{.property = file_name_of(trials_.name),
+                        .seed = attempt.seed,
+                        .size = params_.maxSize,
+                        .shape = attempt.shape};
+    const ShapeScope scope(replay.shape);
+    ++planned_;
+    planned_events_ += kEventsOfSetUp;
+    std::optional<Trial> trial;
+    try {
+      trial.emplace(run_case(replay));
+    } catch (const rc::GenerationFailure&) {
+      return true;
+    }
+    planned_events_ += trial->report.result.counts.events;
+    if (trial->report.has_failed()) {
+      fmt::print("{} fails in planned case {}. After shrinking:\n", quote(trials_.name), planned_);
+      return report(*trial, [&] { shrink(trials_, *trial); });
+    }
+    if (trial->report.is_discarded) return true;
+    pairs_->learn(attempt, trial->report);
+    summary_.add_planned(trial->report);
+    return true;
+  }
+
+  bool report(Trial& failed, const std::function<void()>& make_small) {
+    trials_.shrinking = fmt::format("while shrinking: {}\n", command_for(failed.replay));
+    try {
+      if (!params_.disableShrinking) make_small();
+    } catch (const rc::GenerationFailure&) {
+      // The failure that was found matters more.
+    }
+    return report_case(trials_, failed);
+  }
+
+  const rc::Gen<detail::Case>& cases_;
+  const rc::detail::TestParams& params_ = rc::detail::configuration().testParams;
+  const std::optional<std::chrono::nanoseconds> budget_ = budget_of_time();
+  const std::chrono::steady_clock::time_point start_ = std::chrono::steady_clock::now();
+  rc::Random seeds_{params_.seed};
+  Trials trials_;
+  Summary summary_;
+  PlanLimits drawn_limits_;  // of what gen::plan() has drawn; empty if the inputs are others
+  PlanLimits run_limits_;    // of what has reached Simulation::run()
+  std::optional<PairSearch> pairs_;
+  std::int64_t drawn_ = 0;
+  std::int64_t passed_ = 0;
+  std::int64_t discarded_ = 0;
+  std::uint64_t planned_ = 0;
+  std::uint64_t planned_events_ = 0;
+};
 
 bool search_or_replay(const std::string& name, const rc::Gen<detail::Case>& cases) {
   const char* const text = std::getenv(kReplayVariable);
-  if (text == nullptr || *text == '\0') return search(name, cases);
+  if (text == nullptr || *text == '\0') return Search(name, cases).run();
   const std::optional<Replay> replay = parse_replay(text);
   if (!replay) {
     throw std::runtime_error(fmt::format(
@@ -224,7 +341,7 @@ bool search_or_replay(const std::string& name, const rc::Gen<detail::Case>& case
   }
   if (replay->property == file_name_of(name)) return replay_case(name, cases, *replay);
   fmt::print("{} is for another property, so {} runs as usual\n", kReplayVariable, quote(name));
-  return search(name, cases);
+  return Search(name, cases).run();
 }
 
 }  // namespace

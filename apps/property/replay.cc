@@ -36,12 +36,17 @@ std::string this_version() {
 }
 
 std::optional<Replay> parse_replay(const std::string& text) {
-  std::string spaced = text;
+  const std::size_t plus = text.find('+', text.rfind(':'));
+  std::string spaced = text.substr(0, plus);
   std::replace(spaced.begin(), spaced.end(), ':', ' ');
   std::istringstream words(spaced);
   Replay replay;
   words >> replay.property >> replay.version >> replay.input_sum >> replay.seed >> replay.size;
   if (!words || replay.size < 0) return std::nullopt;
+  if (plus != std::string::npos) {
+    replay.shape = decode_shape(text.substr(plus + 1));
+    if (!replay.shape) return std::nullopt;
+  }
   for (std::size_t place = 0; words >> place;) replay.shrinks.push_back(place);
   return words.eof() ? std::optional(replay) : std::nullopt;
 }
@@ -50,6 +55,7 @@ std::string command_for(const Replay& replay) {
   std::string command = fmt::format("{}={}:{}:{}:{}:{}", kReplayVariable, replay.property,
                                     replay.version, replay.input_sum, replay.seed, replay.size);
   for (const std::size_t place : replay.shrinks) command += fmt::format(":{}", place);
+  if (replay.shape) command += '+' + encode_shape(*replay.shape);
   std::ifstream arguments("/proc/self/cmdline");
   for (std::string word; std::getline(arguments, word, '\0');)
     command += ' ' + app::shell_word(word);

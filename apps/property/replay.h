@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "sim/property/plan_shape.h"
+
 namespace vesper::property {
 
 inline constexpr const char* kReplayVariable = "VESPER_REPLAY";
@@ -17,6 +19,7 @@ struct Replay {
   std::uint64_t seed = 0;       // of the generator
   int size = 0;
   std::vector<std::size_t> shrinks;  // which simpler input each step has taken
+  std::optional<PlanShape> shape;    // for a case of the systematic search
 };
 
 // Letters, digits and underscores.

@@ -91,8 +91,8 @@ Client::Compacted::Compacted(Revision oldest_kept)
 // --- The way of a call ---
 
 template <class T>
-Task<T> Process::call(std::string text, Task<T> work) {
-  Task<> beginning = begin_call(std::exchange(text, {}));
+Task<T> Process::call(std::string text, CallKind kind, Task<T> work) {
+  Task<> beginning = begin_call(std::exchange(text, {}), kind);
   co_await beginning;
   try {
     if constexpr (std::is_void_v<T>) {
@@ -114,7 +114,8 @@ Task<T> Process::call(std::string text, Task<T> work) {
 template <class T>
 Task<T> Process::ask(Request request, Convert<T> convert) {
   std::string text = request.text;
-  return call(std::move(text), exchange<T>(std::move(request), std::move(convert)));
+  const CallKind kind = request.proof == Proof::kAnyError ? CallKind::kRead : CallKind::kWrite;
+  return call(std::move(text), kind, exchange<T>(std::move(request), std::move(convert)));
 }
 
 template <class T>
@@ -250,7 +251,8 @@ bool Client::is_lost(Lease lease) {
 Task<bool> Client::wait_for_loss(Lease lease, std::optional<Time> timeout) {
   if (timeout) require_time("the timeout of wait_for_loss", *timeout);
   Process& process = Process::of(*this);
-  return process.call("wait_for_loss of " + result_text(lease), process.await_loss(lease, timeout));
+  return process.call("wait_for_loss of " + result_text(lease), Process::CallKind::kWait,
+                      process.await_loss(lease, timeout));
 }
 
 Task<bool> Process::await_loss(Lease lease, std::optional<Time> timeout) {
@@ -295,7 +297,7 @@ Task<> Process::unlock(const Lock& lock) {
 Task<std::vector<KeyValue>> Process::watch(std::string_view prefix, Revision after, Time timeout) {
   require_time("the timeout of a watch", timeout);
   const Watchers::Position position{std::string(prefix), after};
-  return call(watch_text(position), watch_once(position, timeout));
+  return call(watch_text(position), CallKind::kWatch, watch_once(position, timeout));
 }
 
 Task<std::vector<KeyValue>> Process::watch_once(Watchers::Position position, Time timeout) {
@@ -321,7 +323,7 @@ void Client::close_watch(Watch open) {
 Task<std::vector<KeyValue>> Client::next_changes(Watch open, std::optional<Time> timeout) {
   if (timeout) require_time("the timeout of a watch", *timeout);
   Process& process = Process::of(*this);
-  return process.call(watch_text(process.watchers_->position_of(open)),
+  return process.call(watch_text(process.watchers_->position_of(open)), Process::CallKind::kWatch,
                       process.take_changes(open, timeout));
 }
 
@@ -346,7 +348,8 @@ Task<> Process::sleep(Time time) {
   // A backoff grows with the length of a fault.
   if (shared_.history.faults > 0)
     shared_.timeline.allow_for(world_.now(), world_.now() + to_duration(time));
-  return call(fmt::format("sleep {} ms", time.count()), wait(time, [] { return false; }));
+  return call(fmt::format("sleep {} ms", time.count()), CallKind::kWait,
+              wait(time, [] { return false; }));
 }
 
 }  // namespace vesper::property

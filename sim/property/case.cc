@@ -142,6 +142,10 @@ class PlanDriver final : public sim::Driver {
     int id = kClientsMax;
     for (const auto& [name, program] : settings_.background)
       processes_.emplace_back(shared_, ++id, name).start_in_background(program);
+    for (const auto& [program, fault] : plan_.background_faults) {
+      if (const std::size_t count = shared_.background.size(); count > 0)
+        shared_.background[static_cast<std::size_t>(program) % count]->add_fault(fault);
+    }
     std::map<int, std::deque<const Operation<Program>*>> by_client;
     for (const Operation<Program>& each : plan_.operations) by_client[each.client].push_back(&each);
     for (const auto& [client, operations] : by_client)
@@ -231,6 +235,7 @@ class PlanDriver final : public sim::Driver {
       return std::nullopt;
     if (!is_late && judge_.has_suspicion()) return std::nullopt;
     phase_ = Phase::kDone;
+    report_.history.long_fault = shared_.timeline.length_of(Fault::kLong);
     for (Process& process : processes_) process.stop();
     return std::nullopt;
   }
@@ -315,6 +320,12 @@ class PlanDriver final : public sim::Driver {
   Revision checked_ = 0;
 };
 
+void require_valid(const ClientFault& fault) {
+  require_between("ClientFault::kind", fault.kind, 0, ClientFault::kOutage);
+  require_between("ClientFault::call", fault.call, 1, INT32_MAX);
+  require_time("ClientFault::length", fault.length);
+}
+
 void require_valid(const Plan<Program>& plan) {
   require_between("Cluster::nodes", plan.cluster.nodes, 1, 9);
   require_between("Cluster::latency in ms", plan.cluster.latency.count(), 1, 100);
@@ -329,10 +340,12 @@ void require_valid(const Plan<Program>& plan) {
   for (const Operation<Program>& each : plan.operations) {
     require_between("Operation::client", each.client, 0, kClientsMax - 1);
     require_time("Operation::at", each.at);
-    if (!each.fault) continue;
-    require_between("ClientFault::kind", each.fault->kind, 0, ClientFault::kOutage);
-    require_between("ClientFault::call", each.fault->call, 1, INT32_MAX);
-    require_time("ClientFault::length", each.fault->length);
+    if (each.fault) require_valid(*each.fault);
+    for (const ClientFault& fault : each.more_faults) require_valid(fault);
+  }
+  for (const BackgroundFault& each : plan.background_faults) {
+    require_between("BackgroundFault::program", each.program, 0, INT32_MAX);
+    require_valid(each.fault);
   }
 }
 
@@ -385,6 +398,7 @@ class CaseSimulation final : public Simulation {
  private:
   void run_programs(const Plan<Program>& plan) override {
     require_valid(plan);
+    report_.plan = detail::map<int>(plan, [](const Program& /*what*/) { return 0; });
     Settings said = std::move(settings("run"));
     settings_.reset();
     sim::CallJudge judge(sim::CallJudge::Subject::kSimulatedClients);

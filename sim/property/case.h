@@ -15,6 +15,7 @@ struct CaseReport {
   std::string subject;
   bool is_discarded = false;  // by RC_PRE or RC_DISCARD
   bool is_accepted = false;   // by RC_SUCCEED
+  Plan<int> plan;             // as run() got it, without the values of its operations
   History history;
   std::map<std::string, bool> sometimes;  // whether each such condition has held
   sim::CallRemarks remarks;               // they fail no case

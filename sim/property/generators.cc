@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <set>
 
+#include "sim/property/plan_limits.h"
+#include "sim/property/plan_shape.h"
 #include "sim/property/values.h"
 
 namespace vesper::property {
@@ -76,10 +78,12 @@ struct Draft {
     Time at;
     rc::Shrinkable<std::any> what;
     std::optional<rc::Shrinkable<ClientFault>> fault;
+    std::vector<ClientFault> more_faults;
   };
   rc::Shrinkable<Cluster> cluster;
   std::vector<rc::Shrinkable<Fault>> faults;
   std::vector<Step> operations;
+  std::vector<BackgroundFault> background_faults;
 };
 
 void sort_by_time(auto& all) {
@@ -87,14 +91,26 @@ void sort_by_time(auto& all) {
 }
 
 Plan<std::any> plan_of(const Draft& draft) {
-  Plan<std::any> plan{.cluster = draft.cluster.value()};
+  Plan<std::any> plan{.cluster = draft.cluster.value(),
+                      .background_faults = draft.background_faults};
   for (const auto& fault : draft.faults) plan.faults.push_back(fault.value());
   for (const Draft::Step& each : draft.operations) {
-    plan.operations.push_back({each.client, each.at, each.what.value()});
+    plan.operations.push_back({each.client, each.at, each.what.value(), {}, each.more_faults});
     if (each.fault) plan.operations.back().fault = each.fault->value();
   }
   sort_by_time(plan.faults);
   sort_by_time(plan.operations);
+  return plan;
+}
+
+// The plan without the values of its operations.
+Plan<int> outline_of(const Draft& draft) {
+  Plan<int> plan;
+  for (const auto& fault : draft.faults) plan.faults.push_back(fault.value());
+  for (const Draft::Step& each : draft.operations) {
+    plan.operations.push_back({each.client, each.at, 0});
+    if (each.fault) plan.operations.back().fault = each.fault->value();
+  }
   return plan;
 }
 
@@ -151,7 +167,10 @@ std::vector<Draft> simpler_drafts(const Draft& draft) {
   add_removals(out, draft, &Draft::operations);
   for (std::size_t i = 0; i < count; ++i) {
     if (draft.operations[i].fault) out.emplace_back(draft).operations[i].fault.reset();
+    if (!draft.operations[i].more_faults.empty())
+      out.emplace_back(draft).operations[i].more_faults.pop_back();
   }
+  add_removals(out, draft, &Draft::background_faults);
   add_shrinks(
       out, draft, [](auto& in) -> auto& { return in.cluster; });
   for (std::size_t i = 0; i < draft.faults.size(); ++i)
@@ -176,6 +195,42 @@ std::vector<Draft> simpler_drafts(const Draft& draft) {
   }
   add_removals_with_delay(out, draft);
   return out;
+}
+
+// Only the length changes, because the user's fault model may lack another kind.
+std::vector<ClientFault> shorter_client_faults(const ClientFault& fault) {
+  std::vector<ClientFault> out;
+  add_lower(out, fault, &ClientFault::length, {100ms, 1s, 3s, 6s});
+  return out;
+}
+
+rc::Shrinkable<Cluster> simplest(rc::Shrinkable<Cluster> cluster) {
+  constexpr int kStepsMax = 100;  // a user's generator may shrink without end
+  for (int step = 0; step < kStepsMax; ++step) {
+    const auto simpler = cluster.shrinks().next();
+    if (!simpler) break;
+    cluster = *simpler;
+  }
+  return cluster;
+}
+
+// Each value depends only on its number, so two shapes that share a number share that value.
+Draft shaped_draft(const PlanShape& shape, const rc::Gen<std::any>& operations,
+                   const gen::PlanOptions& options, rc::Random source, int size) {
+  const rc::Shrinkable<Cluster> cluster = options.clusters(source.split(), size);
+  Draft draft{.cluster = shape.keeps_cluster ? cluster : simplest(cluster),
+              .background_faults = shape.plan.background_faults};
+  for (const Fault& fault : shape.plan.faults) draft.faults.push_back(rc::shrinkable::just(fault));
+  std::vector<rc::Random> sources;
+  for (const Operation<int>& each : shape.plan.operations) {
+    const auto number = static_cast<std::size_t>(each.what);
+    while (sources.size() <= number) sources.push_back(source.split());
+    draft.operations.push_back(
+        {each.client, each.at, operations(sources[number], size), {}, each.more_faults});
+    if (each.fault) draft.operations.back().fault = shrinking(*each.fault, shorter_client_faults);
+  }
+  sort_by_time(draft.operations);
+  return draft;
 }
 
 }  // namespace
@@ -271,6 +326,13 @@ rc::Gen<Plan<std::any>> detail::plans(const rc::Gen<std::any>& operations,
     require_between("operations_max", options.operations_max, 1, 500);
     require_between("faults_max", options.faults_max, 0, 100);
     require_between("client_fault_percent", options.client_fault_percent, 0, 100);
+    require_between("planned_faults_max", options.planned_faults_max, 0, 10);
+    const FaultFilter filter(options);
+    if (const PlanShape* shape = ShapeScope::current();
+        shape != nullptr && options.planned_faults_max > 0) {
+      Draft draft = shaped_draft(*shape, operations, options, source, size);
+      return rc::shrinkable::map(shrinking(std::move(draft), simpler_drafts), &plan_of);
+    }
     rc::Random random = source.split();
     // Even the first cases have half of the full size: tiny plans find nothing.
     const auto scaled = [size](int most) {
@@ -280,16 +342,17 @@ rc::Gen<Plan<std::any>> detail::plans(const rc::Gen<std::any>& operations,
       return 1 + std::max({below(random, most), below(random, most)});
     };
     Draft draft{.cluster = options.clusters(source.split(), size)};
-    for (int left = below(random, scaled(options.faults_max) + 1); left > 0; --left)
-      draft.faults.push_back(options.faults(source.split(), size));
+    for (int left = below(random, scaled(options.faults_max) + 1); left > 0; --left) {
+      if (auto fault = filter.draw(options.faults, source, size)) draft.faults.push_back(*fault);
+    }
     const int clients = rather_high(options.clients_max);
     const int slots = one_of(random, {1, 4, kSlots, kSlots});
     // Long faults spread the operations over time. So some plans do without, if they can.
     const int redraws = one_of(random, {0, 0, 8});
     const auto client_fault = [&] {
       for (int left = redraws;; --left) {
-        rc::Shrinkable<ClientFault> drawn = options.client_faults(source.split(), size);
-        if (left == 0 || drawn.value().length < Fault::kLong) return drawn;
+        auto drawn = filter.draw(options.client_faults, source, size);
+        if (left == 0 || !drawn || drawn->value().length < Fault::kLong) return drawn;
       }
     };
     for (int left = rather_high(scaled(options.operations_max)); left > 0; --left) {
@@ -300,6 +363,7 @@ rc::Gen<Plan<std::any>> detail::plans(const rc::Gen<std::any>& operations,
         draft.operations.back().fault = client_fault();
     }
     sort_by_time(draft.operations);
+    LimitsScope::add(outline_of(draft), options);
     return rc::shrinkable::map(shrinking(std::move(draft), simpler_drafts), &plan_of);
   };
 }

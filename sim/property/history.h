@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "sim/property/running.h"
 #include "sim/property/values.h"
@@ -29,14 +30,29 @@ struct History {
     Revision after = 0;
     Revision revision = 0;  // 0: it has no answer
   };
+  // One call of the user's program, for the systematic search (pair_search.h).
+  struct Visit {
+    enum class Kind : std::uint8_t { kRead, kWrite, kWatch, kWait };
+    std::string site;  // in words: the call without its values, and the call before it
+    Kind kind = Kind::kRead;
+    bool has_stream = false;  // the process watches, or renews a lease
+    bool is_background = false;
+    int client = 0;     // or the number of the background program
+    int operation = 0;  // among those of its client, from 0
+    int call = 1;       // as in ClientFault
+    Time at;            // as in the plan
+  };
   using Errors = std::map<std::string, std::uint64_t>;  // how often each has occurred
 
   const Running* running = nullptr;
   std::vector<Line> lines;
   std::vector<Call> calls;
-  std::uint64_t operations = 0;  // that began
-  std::uint64_t completed = 0;   // operations whose program ran to its end
+  std::vector<Visit> visits;                                    // the first few thousand
+  std::set<std::pair<std::string, ClientFault::Kind>> strikes;  // each fault with its site
+  std::uint64_t operations = 0;                                 // that began
+  std::uint64_t completed = 0;  // operations whose program ran to its end
   std::uint64_t faults = 0;
+  Time long_fault = 0ms;                   // what Fault::kLong has stood for at the end
   std::string last_error;                  // that ended an operation before any fault
   std::map<std::string, Errors> uncaught;  // by the function of Client
 

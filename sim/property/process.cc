@@ -11,6 +11,25 @@ constexpr Duration kCallTimeout = Duration::seconds(5);
 // Of a background program, after an uncaught error.
 constexpr Duration kRestartDelay = Duration::seconds(1);
 
+constexpr std::size_t kVisitsMax = 4000;
+// So many calls after an error or a crash count as recovery code.
+constexpr std::int64_t kRecoveryCalls = 6;
+
+// The function of Client, and its first key up to where keys usually differ: `put "job/"`.
+std::string site_of(std::string_view call) {
+  std::string site(call.substr(0, call.find(' ')));
+  const std::size_t quote = call.find('"');
+  if (quote == std::string_view::npos) return site;
+  std::string_view key = call.substr(quote + 1, 40);
+  key = key.substr(0, key.find_first_of("\"\\0123456789"));
+  if (const std::size_t slash = key.find('/', 1); slash != std::string_view::npos)
+    key = key.substr(0, slash + 1);
+  // Transactions on the same key often differ in the number of their parts.
+  const auto parts = std::ranges::count(call, '"') / 2;
+  const bool is_txn = site == "commit" || site == "transact";
+  return fmt::format("{} \"{}\"{}", site, key, is_txn ? fmt::format(" ({} texts)", parts) : "");
+}
+
 std::string error_text(const CallError& failed) {
   const char* const type = dynamic_cast<const Unknown*>(&failed)             ? "Unknown"
                            : dynamic_cast<const Client::Compacted*>(&failed) ? "Compacted"
@@ -69,10 +88,16 @@ void Process::begin_operation() {
   } else {
     ++shared_.history.operations;
     faults_.clear();
+    calls_before_operation_ = calls_;
+    recovers_until_ = 0;
   }
+  ++begun_operations_;
+  previous_site_.clear();
+  for (const ClientFault& each : operation.more_faults) faults_.emplace(calls_ + each.call, each);
   if (operation.fault) {
     faults_.emplace(calls_ + operation.fault->call, *operation.fault);
-    if (const std::size_t count = shared_.background.size(); count > 0)
+    if (const std::size_t count = shared_.background.size();
+        count > 0 && !operation.fault->spares_background)
       shared_.background[static_cast<std::size_t>(id_) % count]->share_fault(*operation.fault);
   }
   first_call_ = shared_.history.calls.size();
@@ -127,18 +152,38 @@ bool Process::acts_as_controller() const {
 
 // --- Calls ---
 
-Task<> Process::begin_call(std::string text) {
+Task<> Process::begin_call(std::string text, CallKind kind) {
   if (shared_.running != this)
     throw std::invalid_argument(text + ": an operation may use only the Client that it was given");
   ++calls_;
   last_call_ = std::move(text);
   instant_calls_ =
       std::exchange(last_call_at_, world_.now()) == world_.now() ? instant_calls_ + 1 : 1;
+  note_visit(kind);
   disconnect_if_due();
   return interrupt(ClientFault::kPauseBefore, ClientFault::kCrashBefore);
 }
 
+void Process::note_visit(CallKind kind) {
+  std::vector<History::Visit>& visits = shared_.history.visits;
+  if (visits.size() == kVisitsMax) return;
+  const std::string previous = std::exchange(previous_site_, site_of(last_call_));
+  const auto program = std::ranges::find(shared_.background, this) - shared_.background.begin();
+  site_ = fmt::format("{}{}{}{}", previous_site_, previous.empty() ? "" : " after " + previous,
+                      is_background_ ? " in " + name_ : "",
+                      calls_ <= recovers_until_ ? " while it recovers" : "");
+  visits.push_back({.site = site_,
+                    .kind = kind,
+                    .has_stream = kind == CallKind::kWatch || !leases_->is_empty(),
+                    .is_background = is_background_,
+                    .client = is_background_ ? static_cast<int>(program) : id_,
+                    .operation = begun_operations_ - 1,
+                    .call = static_cast<int>(calls_ - calls_before_operation_),
+                    .at = to_time(world_.now()) - to_time(started_)});
+}
+
 void Process::note_failure(const CallError& failed) {
+  recovers_until_ = calls_ + kRecoveryCalls;
   failed_call_ = last_call_;
   note(fmt::format("{} throws {}", last_call_, error_text(failed)));
 }
@@ -198,6 +243,7 @@ std::optional<Time> Process::take_fault(ClientFault::Kind kind) {
                                 [kind](const auto& each) { return each.second.kind == kind; });
   if (due == end) return std::nullopt;
   ++shared_.history.faults;
+  shared_.history.strikes.emplace(site_, kind);
   shared_.timeline.changes_at(world_.now());
   return shared_.timeline.length_of(faults_.extract(due).mapped().length);
 }
@@ -210,6 +256,7 @@ Task<> Process::interrupt(ClientFault::Kind pause, ClientFault::Kind crash) {
     library_.after({}, [this] { wake(); });
   } else if (const std::optional<Time> down = take_fault(crash)) {
     note("crashes");
+    recovers_until_ = calls_ + kRecoveryCalls;
     if (is_background_) shared_.timeline.changes_at(world_.now() + to_duration(*down));
     library_.after({}, [this, down] {
       library_.crash({});

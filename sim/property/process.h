@@ -35,6 +35,8 @@ class Process final : public Client {
   // Their times count from now. They must outlive this.
   void start(std::deque<const Operation<Program>*> operations);
   void start_in_background(const Operation<Program>& program);
+  // For a background program. The call counts from its first start.
+  void add_fault(const ClientFault& fault) { faults_.emplace(fault.call, fault); }
   // Closes its connections.
   void stop() { library_.crash({}); }
   bool is_done() const { return is_background_ || operations_.empty(); }
@@ -108,12 +110,14 @@ class Process final : public Client {
   std::optional<Time> take_fault(ClientFault::Kind kind);
   std::optional<sim::FaultChoice> take_request_fault();
   void disconnect_if_due();
-  Task<> begin_call(std::string text);
+  using CallKind = History::Visit::Kind;
+  Task<> begin_call(std::string text, CallKind kind);
+  void note_visit(CallKind kind);
   void note_failure(const CallError& failed);
   Task<> interrupt(ClientFault::Kind pause, ClientFault::Kind crash);
   // Every call goes through this. `work` does what is special to it.
   template <class T>
-  Task<T> call(std::string text, Task<T> work);
+  Task<T> call(std::string text, CallKind kind, Task<T> work);
   // A call that is one request. `convert` makes its result from the response.
   template <class T>
   Task<T> ask(Request request, Convert<T> convert);
@@ -141,6 +145,11 @@ class Process final : public Client {
   bool is_background_ = false;
   std::size_t first_call_ = 0;  // of that operation, in the history
   std::int64_t calls_ = 0;
+  int begun_operations_ = 0;
+  std::int64_t calls_before_operation_ = 0;
+  std::string site_;                 // of the current call, as in History::Visit
+  std::string previous_site_;        // the last call of this operation, without its values
+  std::int64_t recovers_until_ = 0;  // the calls up to this one follow an error or a crash
   std::multimap<std::int64_t, ClientFault> faults_;  // by the value of calls_ at which each is due
   std::optional<sim::FaultChoice> request_fault_;    // until the current request is sent
   Instant silent_until_;

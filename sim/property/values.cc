@@ -17,7 +17,7 @@ void require_between(std::string_view name, std::int64_t value, std::int64_t lea
 }
 
 void require_time(std::string_view name, Time time) {
-  require_between(fmt::format("{} in ms", name), time.count(), 0, Time(1h).count());
+  require_between(fmt::format("{} in ms", name), time.count(), 0, kTimeMax.count());
 }
 
 // --- Keys ---
@@ -208,19 +208,28 @@ std::string literal_of(const Fault& fault) {
                      literal_of(fault.length));
 }
 
-std::string literal_of(const Operation<std::string>& operation) {
+std::string literal_of(const ClientFault& fault) {
   constexpr std::array kKinds{"kPauseBefore", "kPauseAfter",   "kCrashBefore",  "kCrashAfter",
                               "kLoseRequest", "kDelayRequest", "kLoseAnswer",   "kCutOff",
                               "kSilence",     "kTimeout",      "kTimeoutAfter", "kEndLease",
                               "kLagMember",   "kCutMember",    "kOutage"};
+  return fmt::format("ClientFault{{.kind = ClientFault::{}, .call = {}, .length = {}{}}}",
+                     kind_name(kKinds, fault.kind), fault.call, literal_of(fault.length),
+                     fault.spares_background ? ", .spares_background = true" : "");
+}
+
+std::string literal_of(const BackgroundFault& fault) {
+  return fmt::format("{{.program = {}, .fault = {}}}", fault.program, literal_of(fault.fault));
+}
+
+std::string literal_of(const Operation<std::string>& operation) {
   std::string text = fmt::format("{{.client = {}, .at = {}ms, .what = {}", operation.client,
                                  operation.at.count(), operation.what);
-  if (const auto& fault = operation.fault) {
-    text += fmt::format(
-        ",\n    .fault = ClientFault{{.kind = ClientFault::{}, .call = {}, .length = {}}}",
-        kind_name(kKinds, fault->kind), fault->call, literal_of(fault->length));
-  }
-  return text + '}';
+  if (operation.fault) text += ",\n    .fault = " + literal_of(*operation.fault);
+  std::string more;
+  for (const ClientFault& each : operation.more_faults)
+    more += (more.empty() ? "" : ", ") + literal_of(each);
+  return more.empty() ? text + '}' : text + ",\n    .more_faults = {" + more + "}}";
 }
 
 template <class T>
@@ -236,9 +245,12 @@ std::string detail::describe(const Plan<std::string>& plan) {
   const Cluster& cluster = plan.cluster;
   return fmt::format(
       "{{.cluster = {{.nodes = {}, .latency = {}ms, .loss_percent = {}, .snapshot_entries = {}, "
-      ".seed = {}}},\n .faults = {},\n .operations = {}}}",
+      ".seed = {}}},\n .faults = {},\n .operations = {}{}}}",
       cluster.nodes, cluster.latency.count(), cluster.loss_percent, cluster.snapshot_entries,
-      cluster.seed, literal_of(plan.faults), literal_of(plan.operations));
+      cluster.seed, literal_of(plan.faults), literal_of(plan.operations),
+      plan.background_faults.empty()
+          ? ""
+          : ",\n .background_faults = " + literal_of(plan.background_faults));
 }
 
 }  // namespace vesper::property

@@ -7,6 +7,9 @@
 
 namespace vesper::property {
 
+// No time that a user gives, and no time in a plan, is longer.
+constexpr Time kTimeMax = 1h;
+
 inline Duration to_duration(Time time) {
   return Duration::milliseconds(time.count());
 }

@@ -59,7 +59,18 @@ def check_example(program, fix, violation, seeds=(1,)):
         assert int(fields["clients"]) <= 3 and int(fields["calls"]) <= 12, output
     fixed = run([program, fix], RC_PARAMS="seed=1")
     assert "cases=100" in line_of(fixed, "PASS") and "remark: " not in fixed, fixed
+    assert "pairs of a call and a fault" in line_of(fixed, "tried:"), fixed
     return output
+
+
+def check_planned_failure():
+    """With few random cases, the planner finds the bug. Its case shrinks and replays like any other."""
+    outputs = (subprocess.run(["./lock"], env={**os.environ, "RC_PARAMS": f"seed={seed} max_success=2"}, text=True,
+                              capture_output=True, check=False).stdout for seed in range(1, 30))
+    output = next(each for each in outputs if "fails in planned case" in each)
+    assert line_of(run(line_of(output, "replay:"), 1), "FAIL") == line_of(output, "FAIL")
+    assert "VESPER_MAX_TIME needs a time" in run(["./lock"], 1, VESPER_MAX_TIME="soon")
+    line_of(run(["./lock", "--fenced"], VESPER_MAX_TIME="1s", RC_PARAMS="max_success=1000000"), "PASS")
 
 
 def check_replay():
@@ -99,6 +110,7 @@ def main():
         check_example(arguments.queue, "--idempotent", "assertion")
         check_example(arguments.transfers, "--guarded", "always")
         assert "skipped events" in line_of(check_example(arguments.controller, "--relist", "eventually"), "remark:")
+        check_planned_failure()
         check_replay()
 
 

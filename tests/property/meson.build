@@ -1,7 +1,7 @@
-cases = static_library('property_cases', 'calls_test.cc', 'case_test.cc', 'cluster_test.cc', 'remarks_test.cc',
-  'verdict_test.cc', dependencies: [property, test_main], override_options: cold)
+cases = static_library('property_cases', 'calls_test.cc', 'case_test.cc', 'cluster_test.cc', 'pairs_test.cc',
+  'remarks_test.cc', 'verdict_test.cc', dependencies: [property, test_main], override_options: cold)
 property_test = executable('property_test', link_whole: [property_lib, cases], dependencies: [property, test_main])
-foreach name : ['calls', 'case', 'cluster', 'remarks', 'verdict']
+foreach name : ['calls', 'case', 'cluster', 'pairs', 'remarks', 'verdict']
   test('property_' + name, property_test, args: '--source-file=*/' + name + '_test.cc',
     suite: 'sim', timeout: 300, env: property_env)
 endforeach

@@ -87,6 +87,8 @@ struct ClientFault {
   Kind kind = kPauseBefore;
   int call = 1;  // counted from 1
   Time length = 1s;
+  // Otherwise Operation::fault strikes a background program too: see Simulation::background().
+  bool spares_background = false;
 };
 
 // One run of your program. A client carries out its operations one after another.
@@ -96,6 +98,14 @@ struct Operation {
   Time at = 0ms;  // it starts no earlier
   What what;
   std::optional<ClientFault> fault = {};
+  // For example at a call that recovers from `fault`. These strike no background program.
+  std::vector<ClientFault> more_faults = {};
+};
+
+// A fault of one background program alone. Its call counts from the start of the case.
+struct BackgroundFault {
+  int program = 0;  // in the order of Simulation::background(), from 0, modulo their count
+  ClientFault fault = {};
 };
 
 template <class What>
@@ -103,6 +113,7 @@ struct Plan {
   Cluster cluster = {};
   std::vector<Fault> faults = {};
   std::vector<Operation<What>> operations = {};
+  std::vector<BackgroundFault> background_faults = {};
 };
 
 // --- Clients ---
@@ -336,8 +347,11 @@ class Simulation {
 };
 
 // Calls `property(Simulation&, const Input&)` for 100 random inputs, usually plans; RC_PARAMS sets
-// their number and seed. Shrinks a failure, prints it with a command that replays it, and writes
-// its picture to the working directory. Returns whether all cases have passed.
+// their number and seed. If the plans come from gen::plan(), it then pairs each call of your
+// program with each fault that the random plans had, while other clients act. VESPER_MAX_TIME, such
+// as "2m", gives the search a budget of time instead. Shrinks a failure, prints it with a command
+// that replays it, and writes its picture to the working directory. Returns whether all cases have
+// passed.
 template <class Input, class Property>
 [[nodiscard]] bool check(const std::string& name, const rc::Gen<Input>& inputs, Property property);
 
@@ -359,6 +373,15 @@ struct PlanOptions {
   rc::Gen<Cluster> clusters = cluster();
   rc::Gen<Fault> faults = fault();
   rc::Gen<ClientFault> client_faults = client_fault();
+  // The fault model: which of the drawn faults your program must survive. The names are those of
+  // scenario files, such as "pause" or "lose_reply"; sim/PROPERTIES.md lists them.
+  std::vector<std::string> fault_kinds = {};  // only these; empty: all that are not rare
+  std::vector<std::string> without_faults = {};
+  std::vector<std::string> with_faults = {};  // rare ones, such as "end_lease"
+  std::optional<Time> longest_fault = {};     // also the length that Fault::kLong gets
+  // The faults of clients in one case of the systematic search; one operation may meet all of them.
+  // 0: check() runs only random plans, in which each operation has at most one.
+  int planned_faults_max = 3;
 };
 template <class What>
 rc::Gen<Plan<What>> plan(const rc::Gen<What>& operations, const PlanOptions& options = {});
@@ -395,9 +418,10 @@ struct ResumeCaller : std::suspend_always {
 
 template <class To, class From, class Convert>
 Plan<To> map(const Plan<From>& plan, Convert convert) {
-  Plan<To> mapped{plan.cluster, plan.faults, {}};
+  Plan<To> mapped{plan.cluster, plan.faults, {}, plan.background_faults};
   for (const Operation<From>& each : plan.operations)
-    mapped.operations.push_back({each.client, each.at, convert(each.what), each.fault});
+    mapped.operations.push_back(
+        {each.client, each.at, convert(each.what), each.fault, each.more_faults});
   return mapped;
 }
 

@@ -1,0 +1,295 @@
+#include "sim/property/pair_search.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "core/base/hash.h"
+
+namespace vesper::property {
+
+namespace {
+
+using Visit = History::Visit;
+
+// --- The moves ---
+
+enum class Span : std::uint8_t {
+  kShort,   // less than any lease
+  kMedium,  // more than the shortest lease, and less than the timeout of a call
+  kLong,    // more than any lease, timeout or sleep of the program
+  kAny,     // one of these, by chance
+  kVeryLong,
+};
+enum class Fit : std::uint8_t { kAnyCall, kRequest, kWrite, kRead, kStream };
+
+// One way to disturb a call: a fault of its client, a fault of the nodes at that moment, or both.
+struct PairMove {
+  ClientFault::Kind kind;
+  Span span;
+  Fit fit;
+  std::uint64_t cost;  // 1: it gets the most attempts
+  std::optional<Fault::Kind> of_nodes = {};
+};
+
+constexpr PairMove kPairMoves[] = {
+    {ClientFault::kPauseBefore, Span::kLong, Fit::kAnyCall, 1},
+    {ClientFault::kDelayRequest, Span::kAny, Fit::kWrite, 1},
+    {ClientFault::kPauseBefore, Span::kShort, Fit::kAnyCall, 1},
+    {ClientFault::kLoseAnswer, Span::kShort, Fit::kWrite, 2},
+    {ClientFault::kCrashAfter, Span::kAny, Fit::kAnyCall, 2},
+    {ClientFault::kPauseAfter, Span::kLong, Fit::kAnyCall, 2},
+    {ClientFault::kLoseRequest, Span::kShort, Fit::kRequest, 3},
+    {ClientFault::kPauseBefore, Span::kMedium, Fit::kAnyCall, 2, Fault::kCompact},
+    {ClientFault::kCutOff, Span::kAny, Fit::kAnyCall, 3},
+    {ClientFault::kCrashBefore, Span::kAny, Fit::kAnyCall, 4},
+    {ClientFault::kSilence, Span::kLong, Fit::kStream, 3},
+    {ClientFault::kPauseBefore, Span::kMedium, Fit::kAnyCall, 4},
+    {ClientFault::kPauseBefore, Span::kShort, Fit::kStream, 4, Fault::kClockJump},
+    {ClientFault::kPauseBefore, Span::kVeryLong, Fit::kWrite, 8},
+    {ClientFault::kTimeout, Span::kShort, Fit::kRequest, 3},
+    {ClientFault::kTimeoutAfter, Span::kShort, Fit::kWrite, 2},
+    {ClientFault::kEndLease, Span::kShort, Fit::kRequest, 2},
+    {ClientFault::kLagMember, Span::kMedium, Fit::kRead, 3},
+    {ClientFault::kCutMember, Span::kLong, Fit::kRequest, 8},
+    {ClientFault::kOutage, Span::kLong, Fit::kRequest, 8}};
+
+bool fits(Fit fit, const Visit& visit) {
+  const bool writes = visit.kind == Visit::Kind::kWrite;
+  const bool reads = visit.kind == Visit::Kind::kRead;
+  return fit == Fit::kAnyCall || (fit == Fit::kStream && visit.has_stream) ||
+         (writes && (fit == Fit::kWrite || fit == Fit::kRequest)) ||
+         (reads && (fit == Fit::kRead || fit == Fit::kRequest));
+}
+
+std::string words_of(const PairMove& move) {
+  constexpr const char* kSpans[] = {"", "", "a long ", "", "a very long "};
+  return fmt::format("{}{}{}{}", kSpans[static_cast<std::size_t>(move.span)], name_of(move.kind),
+                     move.of_nodes ? " with " : "", move.of_nodes ? name_of(*move.of_nodes) : "");
+}
+
+std::size_t client_faults_in(const Plan<int>& plan) {
+  std::size_t count = plan.background_faults.size();
+  for (const Operation<int>& each : plan.operations)
+    count += (each.fault ? 1 : 0) + each.more_faults.size();
+  return count;
+}
+
+// --- One plan ---
+
+// With a lease of half an hour, a long fault is longer than a plan can say as a number.
+Time in_plan(Time length) {
+  return length > kTimeMax ? Fault::kLong : length;
+}
+
+// Changes the plan in which a site was seen, so that a move strikes there while rivals act.
+class Arrangement {
+ public:
+  Arrangement(PlanShape seen_in, const Visit& visit, Time long_fault, const PlanLimits& limits,
+              RandomStream& draws)
+      : shape_(std::move(seen_in)),
+        visit_(visit),
+        long_fault_(long_fault),
+        limits_(limits),
+        draws_(draws) {}
+
+  // Nothing: the user's generator has rearranged the plan, so the operation cannot be found.
+  std::optional<PlanShape> with(const PairMove& move) {
+    const Time length = limits_.of_clients.at(move.kind).limit(length_of(move.span), long_fault_);
+    for (const Operation<int>& each : operations())
+      next_value_ = std::max(next_value_, each.what + 1);
+    if (!strike({move.kind, visit_.call, in_plan(length), true})) return std::nullopt;
+    // What began later in the earlier case cannot have led to the site.
+    std::erase_if(operations(), [&](const Operation<int>& each) { return each.at > visit_.at; });
+    if (move.of_nodes) {
+      const Time wanted = move.of_nodes == Fault::kCompact ? length + 2s : long_fault_;
+      shape_.plan.faults.push_back(
+          {*move.of_nodes, Fault::kLeader, visit_.at,
+           in_plan(limits_.of_nodes.at(*move.of_nodes).limit(wanted, long_fault_))});
+    }
+    const bool is_instant =
+        move.kind == ClientFault::kLoseAnswer || move.kind == ClientFault::kLoseRequest;
+    add_rivals(is_instant ? 0ms : length);
+    return std::move(shape_);
+  }
+
+ private:
+  std::vector<Operation<int>>& operations() { return shape_.plan.operations; }
+  bool percent(std::uint64_t chance) { return draws_.below(100) < chance; }
+  Time up_to(Time most) {
+    return Time(static_cast<Time::rep>(draws_.below(static_cast<std::uint64_t>(most.count()) + 1)));
+  }
+
+  Time length_of(Span span) {
+    if (span == Span::kAny)
+      span = percent(50) ? Span::kLong : percent(70) ? Span::kShort : Span::kMedium;
+    if (span == Span::kShort) return 1s;
+    if (span == Span::kMedium) return percent(50) ? 3s : 4500ms;
+    return span == Span::kLong ? long_fault_ : 150s;
+  }
+
+  bool strike(const ClientFault& fault) {
+    if (visit_.is_background) {
+      shape_.plan.background_faults.push_back(
+          {visit_.client, {fault.kind, fault.call, fault.length}});
+      return true;
+    }
+    std::ranges::stable_sort(operations(), {}, &Operation<int>::at);
+    int earlier = 0;
+    for (Operation<int>& each : operations()) {
+      if (each.client != visit_.client || earlier++ != visit_.operation) continue;
+      each.fault ? each.more_faults.push_back(fault) : void(each.fault = fault);
+      began_ = each.at;
+      return each.at <= visit_.at;
+    }
+    return false;
+  }
+
+  // A rival prefers a client that no fault holds up.
+  int rival_client() {
+    for (int tries = 0; tries < limits_.clients; ++tries) {
+      const int client = next_client_++ % limits_.clients;
+      if (std::ranges::none_of(operations(), [&](const Operation<int>& each) {
+            return each.client == client && each.fault;
+          }))
+        return client;
+    }
+    return (visit_.client + 1) % limits_.clients;
+  }
+
+  // nullptr: the plan is as long as the user's plans ever are, or the time is too late for a plan.
+  Operation<int>* add(Time at, std::optional<int> client = {}) {
+    if (operations().size() >= limits_.operations || at > kTimeMax) return nullptr;
+    next_value_ += static_cast<int>(draws_.below(3));
+    return &operations().emplace_back(
+        Operation<int>{client ? *client : rival_client(), at, next_value_++});
+  }
+
+  // Nobody knows which rival breaks the program, so each attempt draws when they come. The
+  // likeliest are added first, in case the plan may not be long.
+  void add_rivals(Time length) {
+    const Time end = visit_.at + length;
+    next_client_ = static_cast<int>(draws_.below(static_cast<std::uint64_t>(limits_.clients)));
+    // These come when the victim's leases have ended, and finish before the victim goes on.
+    const bool has_late = length > 5s && percent(75);
+    for (auto left = has_late ? draws_.between(1, 2) : 0; left > 0; --left)
+      add(end - 3s - up_to(1s));
+    // These come at once, together or one after another.
+    const Time gap = percent(50) ? 0ms : 100ms;
+    const auto early = has_late && percent(50) ? 0 : draws_.between(1, 3);
+    for (std::uint64_t i = 0; i < early; ++i)
+      add(visit_.at + (length == 0ms ? up_to(4ms) : 10ms) + gap * static_cast<Time::rep>(i));
+    // This one runs beside the victim from its start.
+    if (!visit_.is_background && percent(length == 0ms ? 40 : 10)) add(began_);
+    if (length >= 1s && percent(35)) add_overlapping_rival(end);
+    // These meet what the fault has left behind, also after the victim's leases have ended.
+    if (percent(70)) add(end + 100ms + up_to(1s));
+    if (percent(40)) add(end + 1500ms, visit_.is_background ? 0 : visit_.client);
+    if (percent(40)) add(end + long_fault_);
+  }
+
+  // It is in the middle of its own work when the victim goes on, and a third client follows.
+  void add_overlapping_rival(Time end) {
+    Operation<int>* const rival = add(end - 400ms);
+    const int call = std::max(visit_.call + static_cast<int>(draws_.below(5)) - 2, 1);
+    if (rival != nullptr && limits_.allows(ClientFault::kPauseBefore, call) &&
+        client_faults_in(shape_.plan) < limits_.client_faults) {
+      const Time length = limits_.of_clients.at(ClientFault::kPauseBefore).limit(1s, long_fault_);
+      rival->fault = {ClientFault::kPauseBefore, call, in_plan(length), true};
+    }
+    add(end + 200ms);
+  }
+
+  PlanShape shape_;
+  const Visit& visit_;
+  const Time long_fault_;
+  const PlanLimits& limits_;
+  RandomStream& draws_;
+  Time began_ = 0ms;  // the victim's operation
+  int next_value_ = 0;
+  int next_client_ = 0;
+};
+
+constexpr std::uint64_t kFirstCalmCases = 8;
+constexpr std::uint64_t kStruckCasesPerCalmOne = 30;
+
+}  // namespace
+
+PairSearch::PairSearch(PlanLimits limits, std::uint64_t seed)
+    : limits_(std::move(limits)),
+      draws_(Random(seed), {Purpose::kScenario}),
+      planner_({.places = 24, .attempts = 24, .recovery_attempts = 6}) {}
+
+// The operations come one after another, all at once, or in between.
+PairSearch::Attempt PairSearch::calm_attempt() {
+  constexpr Time kGaps[] = {500ms, 0ms, 500ms, 5ms, 20s, 100ms};
+  const Time gap = kGaps[calm_cases_++ % std::size(kGaps)];
+  Attempt attempt{.seed = draws_.below(UINT64_MAX)};
+  attempt.shape.keeps_cluster = limits_.of_clients.contains(ClientFault::kLagMember) ||
+                                limits_.of_clients.contains(ClientFault::kCutMember);
+  // At least half of the operations that a plan may have are left for rivals.
+  const std::uint64_t most = std::clamp<std::uint64_t>(limits_.operations / 2, 1, 6);
+  const auto count = static_cast<int>(std::min(draws_.between(1, 6), most));
+  for (int i = 0; i < count; ++i)
+    attempt.shape.plan.operations.push_back({i % limits_.clients, gap * i, i});
+  return attempt;
+}
+
+std::optional<PairSearch::Attempt> PairSearch::next() {
+  if (limits_.of_clients.empty()) return std::nullopt;
+  if (calm_cases_ < kFirstCalmCases + struck_cases_ / kStruckCasesPerCalmOne) return calm_attempt();
+  for (auto picks = planner_.next(); !picks.empty(); picks = planner_.next()) {
+    const Place& place = places_[picks.front().place];
+    std::optional<PlanShape> shape =
+        Arrangement(place.seen_in->shape, place.visit, place.long_fault, limits_, draws_)
+            .with(kPairMoves[place.move]);
+    if (!shape) continue;
+    ++struck_cases_;
+    return Attempt{place.seen_in->seed,
+                   std::move(*shape),
+                   picks.front().pair,
+                   {place.visit.site, kPairMoves[place.move].kind}};
+  }
+  return std::nullopt;
+}
+
+void PairSearch::learn(const Attempt& attempt, const CaseReport& report) {
+  const std::size_t faults = client_faults_in(attempt.shape.plan);
+  if (attempt.pair && report.history.strikes.contains(attempt.strike))
+    planner_.confirm(*attempt.pair);
+  if (faults >= limits_.client_faults) return;
+  // Of each site, one visit by chance.
+  std::vector<std::string> sites;
+  std::map<std::string, std::pair<const Visit*, std::uint64_t>> chosen;
+  for (const Visit& visit : report.history.visits) {
+    if (visit.at > kTimeMax || (attempt.pair && calm_sites_.contains(visit.site))) continue;
+    auto& [kept, count] = chosen[visit.site];
+    if (count == 0) sites.push_back(visit.site);
+    // A background program idles at the end of a case, where no rival's work is under way.
+    if (count < 12 && draws_.below(++count) == 0) kept = &visit;
+  }
+  const auto seen_in = std::make_shared<const Attempt>(attempt);
+  for (const std::string& site : sites) {
+    if (!attempt.pair) calm_sites_.insert(site);
+    offer({seen_in, *chosen[site].first, report.history.long_fault}, faults);
+  }
+}
+
+void PairSearch::offer(const Place& seen, std::size_t earlier_faults) {
+  const bool is_recovery = earlier_faults > 0;
+  for (std::size_t move = 0; move < std::size(kPairMoves); ++move) {
+    const PairMove& each = kPairMoves[move];
+    const auto lengths = limits_.of_clients.find(each.kind);
+    if (!fits(each.fit, seen.visit) || lengths == limits_.of_clients.end() ||
+        (!seen.visit.is_background && !limits_.allows(each.kind, seen.visit.call)) ||
+        (each.of_nodes && !limits_.of_nodes.contains(*each.of_nodes)) ||
+        (each.span == Span::kVeryLong && lengths->second.longest <= seen.long_fault))
+      continue;
+    const sim::Planner::Group group{2 * move + (is_recovery ? 1 : 0), move, each.cost, is_recovery};
+    const auto label = [&] { return words_of(each) + " at " + seen.visit.site; };
+    if (planner_.offer(group, hash64(as_bytes(seen.visit.site)), places_.size(), label))
+      places_.emplace_back(seen).move = move;
+  }
+}
+
+}  // namespace vesper::property

@@ -1,0 +1,82 @@
+// The fault model of a property test, in both directions. FaultFilter holds the drawn faults to
+// what PlanOptions state. PlanLimits learns from the random plans which faults the property must
+// survive, so that the systematic search respects the user's own generators too.
+#pragma once
+
+#include <climits>
+#include <map>
+#include <string_view>
+
+#include "sim/property/vesper/property.h"
+#include "sim/service/fault_model.h"
+
+namespace vesper::property {
+
+// As in scenario files.
+std::string_view name_of(ClientFault::Kind kind);
+std::string_view name_of(Fault::Kind kind);
+
+class FaultFilter {
+ public:
+  // Throws std::invalid_argument for an unknown name.
+  explicit FaultFilter(const gen::PlanOptions& options);
+
+  // Draws again until a fault is allowed, and shortens it. Nothing: none was allowed. The fault
+  // shrinks only to allowed ones. Without a model, this is exactly one draw.
+  std::optional<rc::Shrinkable<Fault>> draw(const rc::Gen<Fault>& faults, rc::Random& source,
+                                            int size) const;
+  std::optional<rc::Shrinkable<ClientFault>> draw(const rc::Gen<ClientFault>& faults,
+                                                  rc::Random& source, int size) const;
+
+ private:
+  template <class AnyFault>
+  std::optional<rc::Shrinkable<AnyFault>> draw_allowed(const rc::Gen<AnyFault>& faults,
+                                                       rc::Random& source, int size) const;
+
+  sim::FaultModel model_;
+  std::vector<ClientFault::Kind> rare_;  // that the model asks for
+};
+
+struct PlanLimits {
+  // Of one kind of fault.
+  struct Bounds {
+    Time shortest = Time::max();  // of those with a fixed length
+    Time longest = 0ms;
+    bool has_long = false;     // Fault::kLong
+    int first_call = INT_MAX;  // only for the faults of clients
+    int last_call = 0;
+
+    void add(Time length);
+    // The allowed length that is nearest to `wanted`. `long_fault` is what Fault::kLong stands for.
+    Time limit(Time wanted, Time long_fault) const;
+  };
+
+  void add(const Plan<int>& plan);
+  // What both allow. A user's code may edit plans between gen::plan() and run(), and will edit the
+  // planned cases too. So these must stay within what was drawn, and within what was run.
+  PlanLimits within(const PlanLimits& other) const;
+  bool allows(ClientFault::Kind kind, int call) const;
+
+  int clients = 0;
+  std::size_t operations = 0;
+  std::size_t client_faults = 0;  // in one plan
+  int last_struck_call = 0;
+  std::map<ClientFault::Kind, Bounds> of_clients;
+  std::map<Fault::Kind, Bounds> of_nodes;
+};
+
+// While this exists, gen::plan() adds each random plan that it draws to the limits.
+class LimitsScope {
+ public:
+  explicit LimitsScope(PlanLimits& drawn);
+  ~LimitsScope();
+  LimitsScope(const LimitsScope&) = delete;
+  LimitsScope& operator=(const LimitsScope&) = delete;
+
+  static void add(const Plan<int>& plan, const gen::PlanOptions& options);
+
+ private:
+  PlanLimits* outer_;
+};
+
+}  // namespace vesper::property
