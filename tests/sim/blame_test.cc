@@ -43,8 +43,8 @@ TEST_CASE("each missing node is named with its fault and the time of the fault")
   CHECK(bench.blame().is_stuck);
   CHECK(bench.blame().is_proved);
   CHECK(bench.blame().text ==
-        "needs 2 of {n0, n1, n2}; n0: it has been down since 4.000 s, and was not started "
-        "again; n1: it has been paused since 5.000 s");
+        "needs 2 of {n0, n1, n2}; n0: it has been down since 4.000 s; "
+        "n1: it has been paused since 5.000 s");
   bench.world.resume(NodeId(1));
   CHECK_FALSE(bench.blame().is_stuck);
 }

@@ -168,6 +168,11 @@ TEST_CASE_FIXTURE(Served, "a compacted watch needs a new read") {
     watch(list() + 1);
     check_innocent();
   }
+}
+
+TEST_CASE_FIXTURE(Served, "a program owes a read only while it needs the watch, and has had time") {
+  lose_watch_to_compaction();
+
   SUBCASE("the program closes its client") {
     connection("a").reset();
     check_innocent();

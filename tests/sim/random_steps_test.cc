@@ -186,7 +186,8 @@ TEST_CASE(
   CHECK(skipped.remarks[1].text.ends_with("never applied, because no c happened"));
 
   const std::string round = "[[step]]\nname = 'c'\nat = '1s'\ndo = 'crash'\nkeep_quorum = true\n";
-  CHECK(run(round + "node = 'n0'\n" + round + "node = 'all'\n").remarks.empty());
+  CHECK(run(round + "round = 1\nnode = 'n0'\n" + round + "round = 2\nnode = 'all'\n")
+            .remarks.empty());
 }
 
 TEST_CASE("the nemesis draws each kind that it is asked for, no other, and only in its span") {
