@@ -18,21 +18,21 @@ core_sources = files(
   'store/record.cc', 'store/rights.cc', 'store/sessions.cc', 'store/state_machine.cc', 'store/store.cc',
   'store/table.cc', 'store/table_image.cc', 'store/users.cc', 'store/verifier.cc', 'store/version_1.cc',
   # A node: its identity, members and cluster version.
-  'bootstrap/bootstrap.cc', 'bootstrap/directory.cc', 'bootstrap/place.cc',
-  'node/forming.cc', 'node/initial_cluster.cc', 'node/lineage.cc', 'node/membership.cc', 'node/publisher.cc',
-  'node/roster.cc', 'node/stored_state.cc', 'node/upgrade.cc',
+  'bootstrap/bootstrap.cc', 'bootstrap/directory.cc', 'bootstrap/place.cc', 'node/forming.cc',
+  'node/members/initial_cluster.cc', 'node/members/lineage.cc', 'node/members/membership.cc',
+  'node/members/publisher.cc', 'node/members/roster.cc', 'node/log/stored_state.cc', 'node/members/upgrade.cc',
   # A node: the health of its disk, state and leader.
-  'node/consistency.cc', 'node/disk_budget.cc', 'node/disk_health.cc', 'node/disk_limits.cc', 'node/divergence_note.cc',
-  'node/health/health.cc', 'node/health/pace.cc', 'node/health/succession.cc', 'node/health/trial.cc',
-  'node/health/uplink.cc',
+  'node/log/consistency.cc', 'node/flow/disk_budget.cc', 'node/flow/disk_health.cc', 'node/flow/disk_limits.cc',
+  'node/log/divergence_note.cc', 'node/health/health.cc', 'node/health/pace.cc', 'node/health/succession.cc',
+  'node/health/trial.cc', 'node/health/uplink.cc',
   # A node: the requests of clients.
-  'node/freshness.cc', 'node/waiters.cc',
-  'node/driver/auto_compactor.cc', 'node/driver/backups.cc', 'node/driver/fair_queue.cc', 'node/driver/forwards.cc',
-  'node/driver/keep_alives.cc', 'node/driver/lease_timers.cc', 'node/driver/memory_budget.cc', 'node/driver/reads.cc',
-  'node/driver/store_driver.cc', 'node/driver/watches.cc', 'node/driver/write_window.cc', 'node/driver/writes.cc',
+  'node/log/freshness.cc', 'node/log/waiters.cc',
+  'node/driver/auto_compactor.cc', 'node/driver/backups.cc', 'node/flow/fair_queue.cc', 'node/driver/forwards.cc',
+  'node/driver/keep_alives.cc', 'node/driver/lease_timers.cc', 'node/flow/memory_budget.cc', 'node/driver/reads.cc',
+  'node/store_driver.cc', 'node/driver/watches.cc', 'node/flow/write_window.cc', 'node/driver/writes.cc',
   # A node: its turns and messages.
-  'node/appender.cc', 'node/events.cc', 'node/node.cc', 'node/outbox.cc', 'node/pacing.cc', 'node/ports.cc',
-  'node/replication.cc', 'node/running.cc', 'node/wire.cc',
+  'node/flow/appender.cc', 'node/api/events.cc', 'node/node.cc', 'node/log/outbox.cc', 'node/log/pacing.cc',
+  'node/api/ports.cc', 'node/replication.cc', 'node/running.cc', 'node/api/wire.cc',
   # Recordings, and tools for a stopped node.
   'offline/flat_state.cc', 'offline/restoration.cc', 'offline/survivor.cc',
   'record/format.cc', 'record/reader.cc', 'record/recorder.cc', 'record/values.cc', 'record/writer.cc',

@@ -14,7 +14,7 @@
 #include <string_view>
 #include <thread>
 
-#include "core/node/environment.h"
+#include "core/node/api/environment.h"
 
 namespace vesper::net {
 

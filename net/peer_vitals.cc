@@ -1,6 +1,6 @@
 #include "net/peer_vitals.h"
 
-#include "core/node/wire.h"
+#include "core/node/api/wire.h"
 
 namespace vesper::net {
 

@@ -10,7 +10,7 @@
 #include <optional>
 #include <vector>
 
-#include "core/node/disk_use.h"
+#include "core/node/api/disk_use.h"
 #include "core/node/node.h"
 #include "core/record/recorder.h"
 #include "core/service/environment.h"

@@ -2,7 +2,7 @@
 
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/commands.h"
-#include "sim/check/linearizability.h"
+#include "sim/check/clients/linearizability.h"
 
 namespace vesper::app {
 

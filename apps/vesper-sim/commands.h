@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "core/base/result.h"
-#include "sim/scenario/runner.h"
+#include "sim/run/runner.h"
 
 namespace vesper::app {
 

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "apps/vesper-sim/watch.h"
-#include "sim/scenario/runner.h"
+#include "sim/run/runner.h"
 
 namespace vesper::app {
 

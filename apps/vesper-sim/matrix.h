@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/scenario/runner.h"
+#include "sim/run/runner.h"
 
 namespace vesper::app {
 

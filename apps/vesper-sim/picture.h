@@ -4,7 +4,7 @@
 #include <string>
 
 #include "sim/replay/replay.h"
-#include "sim/scenario/runner.h"
+#include "sim/run/runner.h"
 
 namespace vesper::app {
 

@@ -17,9 +17,9 @@
 #include "apps/vesper-sim/plan.h"
 #include "apps/vesper-sim/progress.h"
 #include "core/base/json_object.h"
-#include "sim/check/coverage.h"
-#include "sim/check/recovery.h"
-#include "sim/scenario/runner.h"
+#include "sim/check/coverage/coverage.h"
+#include "sim/check/liveness/recovery.h"
+#include "sim/run/runner.h"
 
 namespace vesper::app {
 

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "core/base/json_object.h"
-#include "sim/check/json_members.h"
-#include "sim/scenario/runner.h"
+#include "sim/check/clients/json_members.h"
+#include "sim/run/runner.h"
 
 namespace vesper::app {
 

@@ -28,10 +28,10 @@
 #include "core/base/json_object.h"
 #include "core/base/text.h"
 #include "sim/picture/operation_log.h"
+#include "sim/run/trace.h"
 #include "sim/scenario/bounds.h"
 #include "sim/scenario/parser.h"
 #include "sim/scenario/rewriter.h"
-#include "sim/scenario/trace.h"
 #include "sim/search/hunt.h"
 
 namespace vesper::app {

@@ -15,11 +15,12 @@
 //   program, source   version and source hash of the program (source_id.h)
 //   scenarios         empty: random ones; the hash is of the scenario's content
 //   strict            in the first line, only with --strict
-//   remarks           only in a run that has some (sim/scenario/remark.h)
+//   remarks           only in a run that has some (sim/run/remark.h)
 //   runs              number of runs in this shard
 //   at, event         time in ns and event number of the run's end, or of its violation
 //   marks             sim/world/marks.h: their names; in a run, how often each was reached
-//   recovery          sim/check/recovery.h: hundredths of election timeouts for each step, or null
+//   recovery          sim/check/liveness/recovery.h: hundredths of election timeouts for each
+//                     step, or null
 //   wall              seconds that the shard has taken so far, in all processes that ran it
 //   crc               CRC-32C of the line up to `,"crc"`
 //   end               only in a complete file; failures and hash are of its runs
@@ -39,7 +40,7 @@
 #include "apps/vesper-sim/plan.h"
 #include "apps/vesper-sim/result.h"
 #include "core/base/result.h"
-#include "sim/scenario/runner.h"
+#include "sim/run/runner.h"
 
 namespace vesper::app {
 

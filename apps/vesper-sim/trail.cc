@@ -7,7 +7,7 @@
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/jobs.h"
 #include "core/base/random.h"
-#include "sim/scenario/trail.h"
+#include "sim/run/trail.h"
 
 namespace vesper::app {
 

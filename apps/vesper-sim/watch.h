@@ -1,5 +1,5 @@
 // Reports a simulated run that cannot end by itself, because a check of the program failed, one
-// event is in an endless loop, or its process crashed. (sim/scenario/runner.cc detects an endless
+// event is in an endless loop, or its process crashed. (sim/run/runner.cc detects an endless
 // series of events.)
 #pragma once
 
@@ -12,7 +12,7 @@
 #include <optional>
 #include <string_view>
 
-#include "sim/scenario/runner.h"
+#include "sim/run/runner.h"
 #include "sim/world/observer.h"
 
 namespace vesper::app {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "apps/vesperctl/new_cluster.h"
+#include "apps/vesperctl/backup/new_cluster.h"
 #include "net/tls/certificates.h"
 
 namespace vesper::ctl {

@@ -1,5 +1,5 @@
 // vesperctl: the command line client. `vesperctl ADDRESS KEY [VALUE]` is the documented form;
-// apps/vesperctl/words.h recognizes and parses it. Everything else is a subcommand.
+// apps/vesperctl/keys/words.h recognizes and parses it. Everything else is a subcommand.
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
@@ -11,11 +11,11 @@
 #include "apps/command_line.h"
 #include "apps/version.h"
 #include "apps/vesperctl/arguments/arguments.h"
+#include "apps/vesperctl/client/credentials.h"
+#include "apps/vesperctl/client/endpoints.h"
 #include "apps/vesperctl/commands.h"
-#include "apps/vesperctl/credentials.h"
-#include "apps/vesperctl/endpoints.h"
-#include "apps/vesperctl/request.h"
-#include "apps/vesperctl/words.h"
+#include "apps/vesperctl/keys/request.h"
+#include "apps/vesperctl/keys/words.h"
 #include "apps/working_directories.h"
 
 namespace {

@@ -12,7 +12,7 @@
 
 #include <optional>
 
-#include "core/node/initial_cluster.h"
+#include "core/node/members/initial_cluster.h"
 #include "core/storage/disk.h"
 
 namespace vesper {

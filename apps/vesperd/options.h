@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "apps/vesperd/secret.h"
-#include "core/node/initial_cluster.h"
+#include "core/node/members/initial_cluster.h"
 #include "core/node/node.h"
 #include "net/address/ip_list.h"
 #include "net/address/urls.h"

@@ -1,5 +1,5 @@
 // Instants and durations in integer nanoseconds. Time comes into the core from outside, through
-// Clock (core/node/environment.h); nothing here reads a clock.
+// Clock (core/node/api/environment.h); nothing here reads a clock.
 #pragma once
 
 #include <compare>

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "core/bootstrap/place.h"
-#include "core/node/environment.h"
+#include "core/node/api/environment.h"
 #include "core/offline/restoration.h"
 
 namespace vesper::node {

@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-#include "core/node/initial_cluster.h"
+#include "core/node/members/initial_cluster.h"
 
 namespace vesper::node {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/node/membership.h"
+#include "core/node/members/membership.h"
 #include "core/node/node.h"
 #include "core/storage/disk_plan.h"
 

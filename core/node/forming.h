@@ -11,8 +11,8 @@
 #include <optional>
 #include <vector>
 
-#include "core/node/environment.h"
-#include "core/node/wire.h"
+#include "core/node/api/environment.h"
+#include "core/node/api/wire.h"
 #include "core/storage/identity.h"
 #include "core/storage/lineage.h"
 

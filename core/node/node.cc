@@ -1,6 +1,6 @@
 #include "core/node/node.h"
 
-#include "core/node/divergence_note.h"
+#include "core/node/log/divergence_note.h"
 #include "core/node/running.h"
 #include "core/storage/disk_plan.h"
 

@@ -3,16 +3,16 @@
 // calls the phases of a turn, and says why they have their order.
 #pragma once
 
-#include "core/node/consistency.h"
-#include "core/node/disk_limits.h"
-#include "core/node/freshness.h"
+#include "core/node/flow/disk_limits.h"
 #include "core/node/health/health.h"
-#include "core/node/held_messages.h"
-#include "core/node/membership.h"
+#include "core/node/log/consistency.h"
+#include "core/node/log/freshness.h"
+#include "core/node/log/held_messages.h"
+#include "core/node/log/pacing.h"
+#include "core/node/log/stored_state.h"
+#include "core/node/members/membership.h"
+#include "core/node/members/upgrade.h"
 #include "core/node/node.h"
-#include "core/node/pacing.h"
-#include "core/node/stored_state.h"
-#include "core/node/upgrade.h"
 
 namespace vesper::node {
 

@@ -2,8 +2,8 @@
 // StoreDriver applies it and serves clients. Running gives each input to its half, and runs a turn.
 #pragma once
 
-#include "core/node/driver/store_driver.h"
 #include "core/node/replication.h"
+#include "core/node/store_driver.h"
 
 namespace vesper::node {
 

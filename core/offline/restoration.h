@@ -11,7 +11,8 @@
 // All nodes may start with the same state, because no directory of the new cluster has ever voted
 // or acknowledged anything. This is true only for directories that were made together, once. So
 // each restoration draws a new cluster id and new incarnations at random. Members that are restored
-// separately derive the id, and tell two restores apart by their lineage (core/node/lineage.h).
+// separately derive the id, and tell two restores apart by their lineage
+// (core/node/members/lineage.h).
 //
 // A restoration may replace the files of an older cluster, and survives a crash at any point:
 //   1. The new snapshot is written as `restoring.snap`. The old files still count.
@@ -24,7 +25,7 @@
 #include <optional>
 #include <vector>
 
-#include "core/node/initial_cluster.h"
+#include "core/node/members/initial_cluster.h"
 #include "core/snapshot/writer.h"
 #include "core/storage/snapshot_format.h"
 #include "core/storage/wal.h"

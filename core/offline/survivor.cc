@@ -1,6 +1,6 @@
 #include "core/offline/survivor.h"
 
-#include "core/node/divergence_note.h"
+#include "core/node/log/divergence_note.h"
 
 namespace vesper::node {
 

@@ -19,7 +19,7 @@
 #include <optional>
 #include <string>
 
-#include "core/node/stored_state.h"
+#include "core/node/log/stored_state.h"
 
 namespace vesper::node {
 

@@ -1,7 +1,7 @@
-// Encodes and decodes Raft messages. An encoded message is the body of a frame (core/node/wire.h),
-// which adds length, checksum and version. The decoder accepts any bytes: it returns a message, or
-// an error that says what is wrong and at which offset. It allocates memory only for bytes that are
-// there, not for a length that a peer claims.
+// Encodes and decodes Raft messages. An encoded message is the body of a frame
+// (core/node/api/wire.h), which adds length, checksum and version. The decoder accepts any bytes:
+// it returns a message, or an error that says what is wrong and at which offset. It allocates
+// memory only for bytes that are there, not for a length that a peer claims.
 #pragma once
 
 #include <vector>

@@ -1,7 +1,7 @@
 // What the node's answers mean for a call.
 #pragma once
 
-#include "core/node/requests.h"
+#include "core/node/api/requests.h"
 #include "core/service/status.h"
 
 namespace vesper::service {

@@ -4,8 +4,8 @@
 
 #include <functional>
 
-#include "core/node/environment.h"
-#include "core/node/memory_use.h"
+#include "core/node/api/environment.h"
+#include "core/node/api/memory_use.h"
 #include "core/raft/raft.h"
 #include "core/service/passwords.h"
 #include "core/store/store.h"

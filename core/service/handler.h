@@ -5,7 +5,7 @@
 
 #include <memory>
 
-#include "core/node/store_options.h"
+#include "core/node/api/store_options.h"
 #include "core/service/admission.h"
 #include "core/service/authenticator.h"
 #include "core/service/node_client.h"

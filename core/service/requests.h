@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "core/base/time.h"
-#include "core/node/requests.h"
+#include "core/node/api/requests.h"
 #include "core/service/passwords.h"
 
 namespace vesper::service {

@@ -4,7 +4,7 @@
 #include <functional>
 #include <map>
 
-#include "core/node/environment.h"
+#include "core/node/api/environment.h"
 
 namespace vesper::service {
 

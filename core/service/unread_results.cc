@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/base/limits.h"
-#include "core/node/steady.h"
+#include "core/node/api/steady.h"
 
 namespace vesper::service {
 

@@ -1,14 +1,14 @@
 // Accounts for the long results that transports still send, such as lists. A result shares its
 // records with the store, and **pins** those that the store frees meanwhile. When memory is short,
-// the results of stalled clients are dropped. For steady ones (core/node/steady.h), long reads and
-// writes wait instead. Service owns it.
+// the results of stalled clients are dropped. For steady ones (core/node/api/steady.h), long reads
+// and writes wait instead. Service owns it.
 #pragma once
 
 #include <list>
 
 #include "core/base/memory_plan.h"
-#include "core/node/environment.h"
-#include "core/node/memory_use.h"
+#include "core/node/api/environment.h"
+#include "core/node/api/memory_use.h"
 #include "core/store/table.h"
 
 namespace vesper::service {

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <algorithm>
 
-#include "core/node/steady.h"
+#include "core/node/api/steady.h"
 #include "core/service/handlers.h"
 #include "core/service/stream_handler.h"
 

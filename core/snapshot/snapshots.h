@@ -7,8 +7,8 @@
 // SnapshotOptions::entries, or their bytes reach a multiple of SnapshotOptions::bytes. So all nodes
 // make snapshots at the same entries, and the files are equal. A snapshot is skipped while another
 // is being made, or if the log has grown by less than the last one's size. One is also due when the
-// store has shrunk to half, or when the disk budget asks (core/node/disk_budget.h). If the disk is
-// full, the snapshot is given up, and a new one is made when there may be room again.
+// store has shrunk to half, or when the disk budget asks (core/node/flow/disk_budget.h). If the
+// disk is full, the snapshot is given up, and a new one is made when there may be room again.
 #pragma once
 
 #include <algorithm>

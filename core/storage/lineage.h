@@ -1,5 +1,6 @@
 // The file `lineage` of a member that was restored without the others: the incarnations of the
-// initial members, as far as it knows them (core/node/lineage.h). It is replaced atomically.
+// initial members, as far as it knows them (core/node/members/lineage.h). It is replaced
+// atomically.
 #pragma once
 
 #include <vector>

@@ -133,7 +133,7 @@ struct LogRecord {
     Index last;
   };
   // The entries up to `index` are committed. A fence also promises that the node applies no later
-  // entry until another Commit is durable (core/node/freshness.h).
+  // entry until another Commit is durable (core/node/log/freshness.h).
   struct Commit {
     Index index;
     bool is_fence = false;

@@ -2,7 +2,7 @@
 //   u8 1  a put:                u32 key length, key, then the value to the end
 //   u8 2  a put in a session:   u64 session, u64 number (core/store/sessions.h), then as a put
 //   u8 3  registers a session:  nothing more
-//   u8 4  a check point:        nothing more; changes nothing (core/node/consistency.h)
+//   u8 4  a check point:        nothing more; changes nothing (core/node/log/consistency.h)
 //   u8 5  registers a session:  u64 its owner, not 0
 //   u8 6, u8 7  as 1 and 2, but the value is plain text, not JSON
 //   u8 8  a call:               varint Origin::number; unless it is 0: varint node, u64 life,

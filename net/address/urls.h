@@ -5,7 +5,7 @@
 #include <chrono>
 #include <string_view>
 
-#include "core/node/initial_cluster.h"
+#include "core/node/members/initial_cluster.h"
 
 namespace vesper::net {
 

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "core/node/environment.h"
+#include "core/node/api/environment.h"
 #include "core/service/replies.h"
 #include "net/api/process.h"
 #include "net/http/message.h"

@@ -4,7 +4,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/node/memory_use.h"
+#include "core/node/api/memory_use.h"
 
 namespace vesper::service {
 class Service;

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/node/requests.h"
+#include "core/node/api/requests.h"
 #include "net/grpc/call.h"
 #include "net/json/json.h"
 #include "net/peers/address_book.h"

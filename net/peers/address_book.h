@@ -1,12 +1,12 @@
 // The addresses of the members as peers and clients use them: with this cluster's scheme, and
-// parsed. Its Roster (core/node/roster.h) decides which they are. Runtime owns it.
+// parsed. Its Roster (core/node/members/roster.h) decides which they are. Runtime owns it.
 #pragma once
 
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "core/node/roster.h"
+#include "core/node/members/roster.h"
 #include "net/address/ip_list.h"
 
 namespace vesper::net {

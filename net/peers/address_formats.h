@@ -1,7 +1,7 @@
-// What a Roster (core/node/roster.h) tells its peers, and what it keeps for the next start.
+// What a Roster (core/node/members/roster.h) tells its peers, and what it keeps for the next start.
 #pragma once
 
-#include "core/node/roster.h"
+#include "core/node/members/roster.h"
 #include "net/disk/posix_disk.h"
 
 namespace vesper::net {

@@ -23,7 +23,7 @@
 #include "core/base/result.h"
 #include "core/base/time.h"
 #include "core/base/types.h"
-#include "core/node/roster.h"
+#include "core/node/members/roster.h"
 #include "net/peers/seal.h"
 
 namespace vesper::net {

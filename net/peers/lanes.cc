@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/node/lane.h"
+#include "core/node/api/lane.h"
 
 namespace vesper::net {
 

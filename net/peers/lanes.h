@@ -1,4 +1,4 @@
-// The two links to one peer, one for each lane (core/node/lane.h). On a single connection, a
+// The two links to one peer, one for each lane (core/node/api/lane.h). On a single connection, a
 // heartbeat would wait behind all entries that the kernel has already taken. The peer treats both
 // alike, and need not know which is which.
 //

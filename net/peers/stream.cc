@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/node/wire.h"
+#include "core/node/api/wire.h"
 #include "net/address/ip_list.h"
 #include "net/peers/address_formats.h"
 #include "net/tls/session.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "core/node/environment.h"
+#include "core/node/api/environment.h"
 #include "core/store/sessions.h"
 #include "sim/world/observer.h"
 

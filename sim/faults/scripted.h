@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "core/node/requests.h"
+#include "core/node/api/requests.h"
 
 namespace vesper::sim {
 

@@ -1,5 +1,5 @@
 // What the steps of a scenario work on: the world, the names that steps gave to nodes, and the
-// faults that end by themselves. The script (sim/scenario/script.h) owns one.
+// faults that end by themselves. The script (sim/run/script.h) owns one.
 #pragma once
 
 #include <functional>

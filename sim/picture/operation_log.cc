@@ -5,7 +5,7 @@
 
 #include "core/store/command.h"
 #include "sim/picture/summaries.h"
-#include "sim/scenario/trace.h"
+#include "sim/run/trace.h"
 #include "sim/world/answers.h"
 
 namespace vesper::sim {

@@ -5,7 +5,7 @@
 #include <deque>
 #include <map>
 
-#include "sim/scenario/runner.h"
+#include "sim/run/runner.h"
 
 namespace vesper::sim {
 

@@ -9,10 +9,10 @@
 
 #include "core/base/json_object.h"
 #include "core/base/text.h"
-#include "core/node/wire.h"
+#include "core/node/api/wire.h"
 #include "sim/check/meanings.h"
 #include "sim/picture/summaries.h"
-#include "sim/scenario/trace.h"
+#include "sim/run/trace.h"
 #include "sim/world/disk.h"
 
 namespace vesper::sim {

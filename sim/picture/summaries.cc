@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "sim/scenario/trace.h"
+#include "sim/run/trace.h"
 
 namespace vesper::sim {
 

@@ -5,7 +5,7 @@
 #include <list>
 #include <typeinfo>
 
-#include "sim/check/store_model.h"
+#include "sim/check/clients/store_model.h"
 #include "sim/property/node_faults.h"
 #include "sim/property/observed_state.h"
 #include "sim/property/process.h"

@@ -4,7 +4,7 @@
 
 #include "sim/property/history.h"
 #include "sim/remarks/call_remark.h"
-#include "sim/scenario/runner.h"
+#include "sim/run/runner.h"
 
 namespace vesper::property {
 

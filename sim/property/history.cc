@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "sim/check/store_model.h"
+#include "sim/check/clients/store_model.h"
 
 namespace vesper::property {
 

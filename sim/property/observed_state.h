@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <set>
 
-#include "sim/check/store_model.h"
+#include "sim/check/clients/store_model.h"
 #include "sim/property/values.h"
 #include "sim/world/world.h"
 

@@ -6,7 +6,7 @@
 #include <map>
 #include <optional>
 
-#include "sim/check/store_model.h"
+#include "sim/check/clients/store_model.h"
 #include "sim/property/values.h"
 
 namespace vesper::property {

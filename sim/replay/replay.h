@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "sim/scenario/trace.h"
+#include "sim/run/trace.h"
 
 namespace vesper::sim {
 

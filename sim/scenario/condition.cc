@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "core/base/text.h"
-#include "core/node/environment.h"
+#include "core/node/api/environment.h"
 #include "sim/scenario/text.h"
 
 namespace vesper::sim {

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/node/environment.h"
+#include "core/node/api/environment.h"
 #include "sim/world/world.h"
 
 namespace vesper::sim {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/scenario/runner.h"
+#include "sim/run/runner.h"
 #include "sim/search/controls.h"
 
 namespace vesper::sim {

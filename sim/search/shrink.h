@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/scenario/runner.h"
+#include "sim/run/runner.h"
 #include "sim/scenario/scenario.h"
 #include "sim/search/same_failure.h"
 

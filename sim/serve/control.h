@@ -1,7 +1,7 @@
 // Carries out what a served program asks for at the control URL (sim/SERVE.md).
 #pragma once
 
-#include "sim/scenario/driver.h"
+#include "sim/run/driver.h"
 #include "sim/scenario/scenario.h"
 #include "sim/serve/inputs.h"
 #include "sim/service/cluster.h"

@@ -2,7 +2,7 @@
 // brings the inputs, from sockets or from a recording. Equal inputs give an equal run.
 #pragma once
 
-#include "sim/scenario/runner.h"
+#include "sim/run/runner.h"
 #include "sim/serve/control.h"
 #include "sim/serve/recording.h"
 #include "sim/service/server.h"

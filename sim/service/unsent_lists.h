@@ -5,7 +5,7 @@
 
 #include <map>
 
-#include "core/node/steady.h"
+#include "core/node/api/steady.h"
 #include "core/service/service.h"
 
 namespace vesper::sim {

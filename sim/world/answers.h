@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "core/node/requests.h"
+#include "core/node/api/requests.h"
 
 namespace vesper::sim {
 

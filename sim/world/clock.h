@@ -7,7 +7,7 @@
 
 #include "core/base/check.h"
 #include "core/base/time.h"
-#include "core/node/environment.h"
+#include "core/node/api/environment.h"
 #include "sim/world/config.h"
 
 namespace vesper::sim {

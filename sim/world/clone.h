@@ -6,8 +6,8 @@
 #include <functional>
 #include <memory>
 
+#include "core/node/members/roster.h"
 #include "core/node/node.h"
-#include "core/node/roster.h"
 #include "sim/world/clock.h"
 #include "sim/world/disk.h"
 

@@ -99,7 +99,8 @@ struct BurstSpec {
 };
 
 // One direction between two nodes. Each frame has its own delay, so frames can overtake each other.
-// With a bandwidth, each lane (core/node/lane.h) is a connection that keeps its frames in order.
+// With a bandwidth, each lane (core/node/api/lane.h) is a connection that keeps its frames in
+// order.
 struct LinkSpec {
   DelaySpec delay{.distribution = Distribution::kExponential,
                   .min = Duration::microseconds(200),

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "core/node/initial_cluster.h"
+#include "core/node/members/initial_cluster.h"
 #include "core/storage/snapshot_format.h"
 #include "core/storage/wal_format.h"
 

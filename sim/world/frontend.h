@@ -2,7 +2,7 @@
 #pragma once
 
 #include "core/base/time.h"
-#include "core/node/requests.h"
+#include "core/node/api/requests.h"
 #include "sim/world/event_queue.h"
 
 namespace vesper::sim {

@@ -10,7 +10,7 @@
 
 #include "core/base/random.h"
 #include "core/base/types.h"
-#include "core/node/lane.h"
+#include "core/node/api/lane.h"
 #include "sim/world/config.h"
 
 namespace vesper::sim {

@@ -1,6 +1,7 @@
 // Coverage marks: what happened in a run, and how often. A search that passes proves something only
 // about events that occurred. For a new feature, add a name at the end of the list, and count
-// the mark in sim/check/marker.cc. Marks influence nothing and are not part of a run's hash.
+// the mark in sim/check/coverage/marker.cc. Marks influence nothing and are not part of a run's
+// hash.
 #pragma once
 
 #include <array>

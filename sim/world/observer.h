@@ -10,9 +10,9 @@
 #include "core/base/bytes.h"
 #include "core/base/time.h"
 #include "core/base/types.h"
-#include "core/node/environment.h"
+#include "core/node/api/environment.h"
+#include "core/node/api/wire.h"
 #include "core/node/node.h"
-#include "core/node/wire.h"
 #include "core/raft/ready.h"
 #include "sim/world/config.h"
 #include "sim/world/fault.h"
@@ -110,7 +110,7 @@ class WorldObserver {
   // The process is suspended, as by SIGSTOP.
   virtual void on_pause(Instant /*at*/, NodeId /*node*/) {}
 
-  // --- What a node does: see Observer in core/node/environment.h.
+  // --- What a node does: see Observer in core/node/api/environment.h.
   virtual void on_ready(Instant /*at*/, const node::NodeView& /*view*/,
                         const raft::Ready& /*ready*/) {}
   virtual void on_send(Instant /*at*/, const node::NodeView& /*view*/,
@@ -177,7 +177,7 @@ class WorldObserver {
   virtual void on_reply(Instant /*at*/, const Attempt& /*attempt*/,
                         const service::Reply& /*reply*/) {}
 
-  // --- The store. Only runs that keep a model of it tell this (sim/check/calls.h).
+  // --- The store. Only runs that keep a model of it tell this (sim/check/clients/calls.h).
   virtual void on_store_change(Instant /*at*/, const StoreChange& /*change*/) {}
 
   // --- A step of a call at this member's service, for people.

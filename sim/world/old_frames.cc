@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <variant>
 
-#include "core/node/wire.h"
+#include "core/node/api/wire.h"
 
 namespace vesper::sim {
 

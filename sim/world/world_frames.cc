@@ -11,7 +11,7 @@ namespace vesper::sim {
 
 namespace {
 
-constexpr std::size_t kFrameSumOffset = 12;  // core/node/wire.h
+constexpr std::size_t kFrameSumOffset = 12;  // core/node/api/wire.h
 // The frames that can wait in one clogged link, as in the buffers of a connection.
 constexpr std::size_t kClogged = 4096;
 

@@ -17,7 +17,7 @@
 #include <variant>
 #include <vector>
 
-#include "core/node/roster.h"
+#include "core/node/members/roster.h"
 #include "sim/world/clock.h"
 #include "sim/world/cpu.h"
 #include "sim/world/disasters.h"

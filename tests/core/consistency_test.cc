@@ -1,5 +1,5 @@
 // How nodes compare their states, and how a node checks its own memory.
-#include "core/node/consistency.h"
+#include "core/node/log/consistency.h"
 
 #include <doctest/doctest.h>
 

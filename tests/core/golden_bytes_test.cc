@@ -5,7 +5,7 @@
 
 #include <set>
 
-#include "core/node/wire.h"
+#include "core/node/api/wire.h"
 #include "core/store/command.h"
 
 namespace vesper::golden_bytes_test {

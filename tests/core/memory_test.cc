@@ -5,7 +5,7 @@
 
 #include "apps/vesperd/memory_limit.h"
 #include "core/base/memory_plan.h"
-#include "core/node/steady.h"
+#include "core/node/api/steady.h"
 #include "core/service/unread_events.h"
 #include "core/service/unread_results.h"
 #include "tests/net/temporary_directory.h"

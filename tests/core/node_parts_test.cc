@@ -2,7 +2,6 @@
 #include <doctest/doctest.h>
 
 #include "core/node/driver/auto_compactor.h"
-#include "core/node/driver/backups.h"
 #include "core/node/driver/reads.h"
 #include "core/node/driver/watches.h"
 #include "core/node/driver/writes.h"
@@ -46,8 +45,7 @@ struct Ports : Clock, Proposer, FrameSink, Reporter {
                   Instant()};
   kv::StateMachine machine;
   Answers answers;
-  Backups backups{{options, limits::kSnapshotBytesATurn, *this, machine, {}, answers}};
-  MemoryBudget budget{{options, raft, machine, backups, *this}};
+  MemoryBudget budget{{options, raft, machine, [] { return std::uint64_t{0}; }, *this}};
   Index applied;
   std::map<NodeId, std::string> forwarded;
 };

@@ -1,9 +1,9 @@
 // Which messages of a leader wait, and for how long.
-#include "core/node/pacing.h"
+#include "core/node/log/pacing.h"
 
 #include <doctest/doctest.h>
 
-#include "core/node/outbox.h"
+#include "core/node/log/outbox.h"
 
 namespace vesper::node::pacing_test {
 

@@ -1,5 +1,5 @@
 // Which address is dialled for a member, and which process counts as that member.
-#include "core/node/roster.h"
+#include "core/node/members/roster.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "core/node/wire.h"
+#include "core/node/api/wire.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "apps/vesperctl/http_reply.h"
+#include "apps/vesperctl/client/http_reply.h"
 
 #include <doctest/doctest.h>
 

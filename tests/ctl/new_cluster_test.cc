@@ -1,4 +1,4 @@
-#include "apps/vesperctl/new_cluster.h"
+#include "apps/vesperctl/backup/new_cluster.h"
 
 #include <doctest/doctest.h>
 

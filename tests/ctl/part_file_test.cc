@@ -1,4 +1,4 @@
-#include "apps/vesperctl/part_file.h"
+#include "apps/vesperctl/backup/part_file.h"
 
 #include <doctest/doctest.h>
 

@@ -10,8 +10,9 @@ FUNCTION_LINES_MAX = 70
 
 # From the bottom to the top.
 CORE_LAYERS = ("base", "raft", "store", "storage", "snapshot", "node", "offline", "bootstrap", "record", "service")
-SIM_LAYERS = ("world", "service", "check", "clients", "faults", "scenario", "picture", "replay", "search", "serve",
-              "remarks", "property")
+NODE_LAYERS = ("api", "log", "flow", "members", "health", "driver")  # the files of core/node itself are on top
+SIM_LAYERS = ("world", "service", "check", "clients", "faults", "scenario", "run", "picture", "replay", "search",
+              "serve", "remarks", "property")
 NET_LAYERS = ("buffers.", "histogram.", "bolt/", "json/", "loop/", "logger.", "log/", "peer_vitals.", "vitals.",
               "disk/", "address/", "tls/", "http/",
               "http1/", "grpc/", "websocket/", "server/", "auth/", "peers/", "page/", "runtime.", "api/")
@@ -22,6 +23,9 @@ ARROWS = {
     "core/store": ("core/base/", "core/store/"),
     "core/storage": ("core/base/", "core/storage/", "core/raft/entry.h", "core/raft/codec.h", "core/raft/message.h",
                      "core/raft/ready.h", "core/raft/log.h"),
+    **{f"core/node/{layer}": (*(f"core/{lower}/" for lower in CORE_LAYERS[:CORE_LAYERS.index("node")]),
+                              *(f"core/node/{lower}/" for lower in NODE_LAYERS[:height + 1]))
+       for height, layer in enumerate(NODE_LAYERS)},
     **{f"core/{layer}": tuple(f"core/{lower}/" for lower in CORE_LAYERS[:CORE_LAYERS.index(layer) + 1])
        for layer in ("snapshot", "node", "offline", "bootstrap", "record", "service")},
     **{f"sim/{layer}": ("core/", *(f"sim/{lower}/" for lower in SIM_LAYERS[:height + 1]))

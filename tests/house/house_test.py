@@ -20,6 +20,7 @@ BROKEN = [
     ("arrows", "core/store/a.h", GOOD_HEADER + '#include "core/raft/log.h"\n'),
     ("arrows", "core/storage/a.h", GOOD_HEADER + '#include "core/raft/raft.h"\n'),
     ("arrows", "sim/world/a.h", GOOD_HEADER + '#include "sim/clients/client.h"\n'),
+    ("arrows", "core/node/flow/a.h", GOOD_HEADER + '#include "core/node/driver/reads.h"\n'),
     ("arrows", "sim/faults/a.h", GOOD_HEADER + '#include "sim/scenario/text.h"\n'),
     ("arrows", "sim/unlisted/a.h", GOOD_HEADER),
     ("arrows", "sim/world/a.h", GOOD_HEADER + '#include "net/http/message.h"\n'),

@@ -10,9 +10,11 @@ import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 TABLE = ROOT / "sim/check/meanings.cc"
-FOLDERS = ("sim/check", "sim/scenario", "sim/search", "sim/serve", "sim/property", "apps/vesper-sim", "apps/property")
+FOLDERS = ("sim/check", "sim/scenario", "sim/run", "sim/search", "sim/serve", "sim/property", "apps/vesper-sim",
+           "apps/property")
 # These have a fail() for bad input.
-READERS = ("sim/check/history.cc", "sim/check/json_members.cc", "sim/check/coverage.cc", "sim/check/recovery.cc",
+READERS = ("sim/check/clients/history.cc", "sim/check/clients/json_members.cc",
+           "sim/check/coverage/coverage.cc", "sim/check/liveness/recovery.cc",
            "apps/vesper-sim/shard_file.cc")
 
 NAME = r'"([a-z]+(?:-[a-z]+)*)"'
@@ -26,7 +28,7 @@ ELSEWHERE = (rf"\.(?:invariant|violation) = {NAME}", rf"\brule = {NAME}", r" vio
 # Files in which a pattern of their own is a violation.
 BY_FILE = {
     "sim/property/case.cc": rf"(?:return |,\s+)\{{{NAME},",
-    "sim/scenario/remark.h": rf"kStrict = {NAME}",
+    "sim/run/remark.h": rf"kStrict = {NAME}",
     "apps/vesper-sim/watch.h": rf"string_view k\w+ = {NAME}",
     "apps/vesper-sim/serve/trial.h": rf"string_view k\w+ = {NAME}",
 }

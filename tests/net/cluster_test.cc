@@ -5,7 +5,7 @@
 #include <memory>
 #include <thread>
 
-#include "apps/vesperctl/ports.h"
+#include "apps/vesperctl/cluster/ports.h"
 #include "net/api/router.h"
 #include "net/runtime.h"
 #include "net/server/server.h"

@@ -5,7 +5,7 @@
 
 #include <atomic>
 
-#include "core/node/wire.h"
+#include "core/node/api/wire.h"
 #include "net/peers/link.h"
 #include "net/peers/stream.h"
 

@@ -9,7 +9,7 @@
 #include <functional>
 
 #include "core/base/limits.h"
-#include "core/node/wire.h"
+#include "core/node/api/wire.h"
 #include "net/peers/links.h"
 #include "net/peers/stream.h"
 #include "tests/net/counts.h"

@@ -1,6 +1,6 @@
 // When a node that continues with a wrong state is a violation, and when the nodes cannot notice
 // it.
-#include "sim/check/altered.h"
+#include "sim/check/safety/altered.h"
 
 #include <doctest/doctest.h>
 

@@ -1,8 +1,8 @@
 // The aim of faults at calls, and their words. scenarios/aimed_*.toml show what each kind does.
 #include <doctest/doctest.h>
 
+#include "sim/run/runner.h"
 #include "sim/scenario/parser.h"
-#include "sim/scenario/runner.h"
 #include "sim/scenario/serializer.h"
 #include "sim/search/shrink.h"
 #include "sim/service/server.h"

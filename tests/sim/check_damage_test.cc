@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "sim/check/logs.h"
-#include "sim/check/safety.h"
+#include "sim/check/safety/logs.h"
+#include "sim/check/safety/safety.h"
 #include "tests/sim/fed_checker.h"
 
 namespace vesper::sim::check_damage_test {

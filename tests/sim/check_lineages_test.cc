@@ -2,8 +2,8 @@
 // nodes do.
 #include <doctest/doctest.h>
 
+#include "sim/check/clients/revisions.h"
 #include "sim/check/liveness/lineage_groups.h"
-#include "sim/check/revisions.h"
 #include "tests/sim/fed_checker.h"
 
 namespace vesper::sim::check_lineages_test {

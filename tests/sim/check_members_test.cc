@@ -4,7 +4,7 @@
 #include <optional>
 #include <vector>
 
-#include "sim/check/logs.h"
+#include "sim/check/safety/logs.h"
 #include "tests/sim/fed_checker.h"
 
 namespace vesper::sim::check_members_test {

@@ -1,5 +1,5 @@
 // The checker of reads, tested with the behaviour of a broken cluster.
-#include "sim/check/reads.h"
+#include "sim/check/clients/reads.h"
 
 #include <doctest/doctest.h>
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "sim/check/promotions.h"
-#include "sim/check/room.h"
+#include "sim/check/safety/promotions.h"
+#include "sim/check/safety/room.h"
 #include "tests/sim/fed_checker.h"
 
 namespace vesper::sim::check_room_test {

@@ -3,9 +3,9 @@
 #include <doctest/doctest.h>
 
 #include "core/store/command.h"
-#include "sim/check/applied.h"
-#include "sim/check/logs.h"
-#include "sim/check/terms.h"
+#include "sim/check/safety/applied.h"
+#include "sim/check/safety/logs.h"
+#include "sim/check/safety/terms.h"
 #include "tests/sim/fed_checker.h"
 
 namespace vesper::sim::check_safety_test {

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "core/store/command.h"
-#include "sim/check/applied.h"
-#include "sim/check/sessions.h"
+#include "sim/check/clients/sessions.h"
+#include "sim/check/safety/applied.h"
 #include "tests/sim/fed_checker.h"
 
 namespace vesper::sim::check_sessions_test {

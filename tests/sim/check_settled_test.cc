@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "sim/check/applied.h"
-#include "sim/check/history_checker.h"
-#include "sim/check/logs.h"
-#include "sim/check/safety.h"
+#include "sim/check/clients/history_checker.h"
+#include "sim/check/safety/applied.h"
+#include "sim/check/safety/logs.h"
+#include "sim/check/safety/safety.h"
 #include "sim/world/world.h"
 #include "tests/sim/fed_checker.h"
 #include "tests/sim/three_nodes.h"

@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "sim/check/applied.h"
-#include "sim/check/logs.h"
-#include "sim/check/safety.h"
+#include "sim/check/safety/applied.h"
+#include "sim/check/safety/logs.h"
+#include "sim/check/safety/safety.h"
 #include "tests/sim/fed_checker.h"
 
 namespace vesper::sim::check_snapshots_test {

@@ -1,12 +1,12 @@
 // The coverage of a search: each mark counts how often its event happened, and nothing else.
-#include "sim/check/coverage.h"
+#include "sim/check/coverage/coverage.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
+#include "sim/run/runner.h"
 #include "sim/scenario/parser.h"
-#include "sim/scenario/runner.h"
 
 namespace vesper::sim::coverage_test {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "core/base/text.h"
 #include "sim/check/meanings.h"
+#include "sim/run/runner.h"
 #include "sim/scenario/parser.h"
-#include "sim/scenario/runner.h"
 #include "sim/search/hunt.h"
 
 namespace vesper::sim::explanation_test {

@@ -11,8 +11,8 @@
 #include <string>
 #include <utility>
 
+#include "sim/run/runner.h"
 #include "sim/scenario/parser.h"
-#include "sim/scenario/runner.h"
 #include "sim/scenario/serializer.h"
 #include "sim/search/explore/to_scenario.h"
 

@@ -1,5 +1,5 @@
 // The checker of client histories: what each answer means, and when it reports a violation.
-#include "sim/check/history_checker.h"
+#include "sim/check/clients/history_checker.h"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 // Histories as text: they are read back as they were written, and an error names the line and the
 // field.
-#include "sim/check/history.h"
+#include "sim/check/clients/history.h"
 
 #include <doctest/doctest.h>
 #include <rapidjson/stringbuffer.h>

@@ -5,8 +5,8 @@
 #include <string>
 #include <tuple>
 
+#include "sim/run/runner.h"
 #include "sim/scenario/parser.h"
-#include "sim/scenario/runner.h"
 #include "sim/scenario/serializer.h"
 #include "sim/scenario/text.h"
 #include "sim/world/pipe.h"

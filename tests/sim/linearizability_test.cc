@@ -1,7 +1,7 @@
 // Compares the linearizability checkers with a third judge, which tries all orders. It is too slow
 // for long histories, but too simple to have the same errors. Also tests the checkers with a
 // correctly simulated register and with each classic anomaly.
-#include "sim/check/linearizability.h"
+#include "sim/check/clients/linearizability.h"
 
 #include <doctest/doctest.h>
 
@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "core/base/random.h"
-#include "sim/check/witness.h"
+#include "sim/check/clients/witness.h"
 #include "tests/core/properties.h"
 
 namespace vesper::sim::linearizability_test {

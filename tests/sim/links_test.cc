@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "core/node/wire.h"
+#include "core/node/api/wire.h"
 #include "sim/clients/crowd.h"
 #include "sim/world/old_frames.h"
 #include "sim/world/tamper.h"

@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-#include "sim/check/coverage.h"
+#include "sim/check/coverage/coverage.h"
 #include "tests/sim/three_nodes.h"
 
 namespace vesper::sim::liveness_test {

@@ -1,7 +1,7 @@
 // Goodput and fairness of overloaded clusters, in simulated time.
 #include <doctest/doctest.h>
 
-#include "core/node/wire.h"
+#include "core/node/api/wire.h"
 #include "sim/world/world.h"
 
 namespace vesper::sim {

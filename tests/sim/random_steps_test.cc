@@ -5,8 +5,8 @@
 
 #include "sim/check/liveness/quorums.h"
 #include "sim/clients/crowd.h"
+#include "sim/run/script.h"
 #include "sim/scenario/random/nemesis.h"
-#include "sim/scenario/script.h"
 #include "sim/scenario/serializer.h"
 #include "tests/sim/written_scenario.h"
 

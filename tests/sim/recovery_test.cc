@@ -1,5 +1,5 @@
 // Recovery times: what is measured in one run, and the statistics over many runs.
-#include "sim/check/recovery.h"
+#include "sim/check/liveness/recovery.h"
 
 #include <doctest/doctest.h>
 

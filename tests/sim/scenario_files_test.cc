@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include "sim/run/runner.h"
 #include "sim/scenario/parser.h"
-#include "sim/scenario/runner.h"
 #include "sim/scenario/serializer.h"
 
 namespace vesper::sim::scenario_files_test {

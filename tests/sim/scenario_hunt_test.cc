@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "apps/vesper-sim/jobs.h"
-#include "sim/check/coverage.h"
+#include "sim/check/coverage/coverage.h"
 #include "sim/scenario/parser.h"
 #include "sim/scenario/serializer.h"
 #include "sim/search/hunt.h"

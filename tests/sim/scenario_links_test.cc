@@ -9,10 +9,10 @@
 #include <string>
 #include <vector>
 
+#include "sim/run/runner.h"
+#include "sim/run/trace.h"
 #include "sim/scenario/parser.h"
-#include "sim/scenario/runner.h"
 #include "sim/scenario/serializer.h"
-#include "sim/scenario/trace.h"
 #include "sim/search/shrink_parts.h"
 
 namespace vesper::sim::scenario_links_test {

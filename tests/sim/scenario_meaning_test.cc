@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "sim/clients/crowd.h"
+#include "sim/run/runner.h"
+#include "sim/run/script.h"
 #include "sim/scenario/parser.h"
-#include "sim/scenario/runner.h"
-#include "sim/scenario/script.h"
 
 namespace vesper::sim::scenario_meaning_test {
 namespace {

@@ -1,8 +1,8 @@
 // Steps of named clients, faults with a length, and what a run says when a scenario is wrong.
 #include <doctest/doctest.h>
 
+#include "sim/run/runner.h"
 #include "sim/scenario/parser.h"
-#include "sim/scenario/runner.h"
 #include "sim/scenario/serializer.h"
 
 namespace vesper::sim::scenario_steps_test {

@@ -5,8 +5,8 @@
 #include "sim/check/service/checker.h"
 #include "sim/clients/client.h"
 #include "sim/clients/retries.h"
+#include "sim/run/runner.h"
 #include "sim/scenario/parser.h"
-#include "sim/scenario/runner.h"
 #include "sim/service/server.h"
 
 namespace vesper::sim::service_test {

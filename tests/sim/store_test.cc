@@ -3,7 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "core/store/state_machine.h"
-#include "sim/check/store_model.h"
+#include "sim/check/clients/store_model.h"
 #include "sim/clients/calls.h"
 
 namespace vesper::sim::store_test {

@@ -7,8 +7,8 @@
 #include <string>
 
 #include "sim/clients/crowd.h"
+#include "sim/run/runner.h"
 #include "sim/scenario/parser.h"
-#include "sim/scenario/runner.h"
 
 namespace vesper::sim {
 

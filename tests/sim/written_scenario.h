@@ -5,8 +5,8 @@
 
 #include <string>
 
+#include "sim/run/runner.h"
 #include "sim/scenario/parser.h"
-#include "sim/scenario/runner.h"
 
 namespace vesper::sim::written {
 

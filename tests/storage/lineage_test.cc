@@ -1,5 +1,5 @@
 // Which restored members take each other for members of one cluster.
-#include "core/node/lineage.h"
+#include "core/node/members/lineage.h"
 
 #include <doctest/doctest.h>
 

@@ -3,8 +3,8 @@
 
 #include <optional>
 
+#include "core/node/api/wire.h"
 #include "core/node/node.h"
-#include "core/node/wire.h"
 #include "core/storage/disk.h"
 
 namespace vesper::testing {

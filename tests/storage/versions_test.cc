@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "core/base/hash.h"
-#include "core/node/wire.h"
+#include "core/node/api/wire.h"
 #include "core/storage/snapshot_format.h"
 #include "core/storage/wal_format.h"
 #include "tests/storage/fixture.h"

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "sim/remarks/call_remark.h"
-#include "sim/scenario/runner.h"
+#include "sim/run/runner.h"
 #include "sim/serve/inputs.h"
 #include "sim/service/injector.h"
 

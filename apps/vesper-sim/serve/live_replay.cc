@@ -6,7 +6,7 @@
 #include "apps/vesper-sim/mapped_file.h"
 #include "net/api/etcd/snapshot_form.h"
 #include "net/peers/address_book.h"
-#include "sim/check/evidence.h"
+#include "sim/check/clients/evidence.h"
 #include "sim/picture/pack.h"
 #include "sim/picture/page.h"
 #include "sim/picture/picture.h"

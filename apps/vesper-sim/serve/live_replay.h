@@ -2,7 +2,7 @@
 #pragma once
 
 #include "sim/remarks/call_remark.h"
-#include "sim/scenario/runner.h"
+#include "sim/run/runner.h"
 #include "sim/serve/recording.h"
 #include "sim/service/server.h"
 

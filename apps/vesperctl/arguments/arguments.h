@@ -6,9 +6,9 @@
 #include <memory>
 
 #include "apps/command_line.h"
-#include "apps/vesperctl/api.h"
+#include "apps/vesperctl/client/api.h"
+#include "apps/vesperctl/cluster/status.h"
 #include "apps/vesperctl/commands.h"
-#include "apps/vesperctl/status.h"
 #include "core/base/limits.h"
 #include "net/address/ip_list.h"
 

@@ -2,7 +2,7 @@
 #include <filesystem>
 
 #include "apps/vesperctl/arguments/arguments.h"
-#include "apps/vesperctl/top.h"
+#include "apps/vesperctl/cluster/top.h"
 #include "net/api/top/report.h"
 
 namespace vesper::ctl {

@@ -1,7 +1,7 @@
 // The arguments of history and undo.
 #include "apps/vesperctl/arguments/arguments.h"
+#include "apps/vesperctl/keys/words.h"
 #include "apps/vesperctl/undo/options.h"
-#include "apps/vesperctl/words.h"
 #include "core/base/text.h"
 
 namespace vesper::ctl {

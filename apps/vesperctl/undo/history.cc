@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <iostream>
 
-#include "apps/vesperctl/api.h"
+#include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/commands.h"
-#include "apps/vesperctl/request.h"
+#include "apps/vesperctl/keys/request.h"
 #include "apps/vesperctl/undo/output.h"
 #include "apps/vesperctl/undo/past.h"
 #include "net/json/base64.h"

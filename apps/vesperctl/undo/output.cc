@@ -7,7 +7,7 @@
 #include <protozero/exception.hpp>
 
 #include "apps/vesperctl/commands.h"
-#include "apps/vesperctl/request.h"
+#include "apps/vesperctl/keys/request.h"
 #include "net/json/json.h"
 
 namespace vesper::ctl::undoing {

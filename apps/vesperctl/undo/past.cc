@@ -4,8 +4,8 @@
 #include <protozero/pbf_writer.hpp>
 #include <utility>
 
-#include "apps/vesperctl/api.h"
-#include "apps/vesperctl/import_messages.h"
+#include "apps/vesperctl/client/api.h"
+#include "apps/vesperctl/import/import_messages.h"
 #include "apps/vesperctl/progress.h"
 
 namespace vesper::ctl::undoing {

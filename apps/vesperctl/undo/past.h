@@ -4,8 +4,8 @@
 #include <functional>
 #include <memory>
 
-#include "apps/vesperctl/backup_file.h"
-#include "apps/vesperctl/grpc_client.h"
+#include "apps/vesperctl/backup/backup_file.h"
+#include "apps/vesperctl/client/grpc_client.h"
 #include "apps/vesperctl/undo/options.h"
 #include "core/store/change_reader.h"
 

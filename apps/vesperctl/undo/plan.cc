@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "apps/vesperctl/commands.h"
-#include "apps/vesperctl/import_messages.h"
+#include "apps/vesperctl/import/import_messages.h"
 
 namespace vesper::ctl::undoing {
 

@@ -6,7 +6,7 @@
 
 #include <cstdlib>
 
-#include "apps/vesperctl/part_file.h"
+#include "apps/vesperctl/backup/part_file.h"
 #include "core/base/text.h"
 #include "net/disk/posix_disk.h"
 

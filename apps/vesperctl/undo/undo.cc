@@ -6,7 +6,7 @@
 #include <iterator>
 
 #include "apps/vesperctl/commands.h"
-#include "apps/vesperctl/request.h"
+#include "apps/vesperctl/keys/request.h"
 #include "apps/vesperctl/undo/output.h"
 #include "apps/vesperctl/undo/plan_file.h"
 #include "apps/vesperctl/undo/writer.h"

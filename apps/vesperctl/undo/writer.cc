@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "apps/vesperctl/import_messages.h"
+#include "apps/vesperctl/import/import_messages.h"
 #include "apps/vesperctl/progress.h"
 
 namespace vesper::ctl::undoing {

@@ -5,9 +5,9 @@
 #include <deque>
 #include <optional>
 
-#include "core/node/driver/memory_budget.h"
-#include "core/node/ports.h"
-#include "core/node/store_options.h"
+#include "core/node/api/ports.h"
+#include "core/node/api/store_options.h"
+#include "core/node/flow/memory_budget.h"
 #include "core/raft/raft.h"
 #include "core/store/store.h"
 

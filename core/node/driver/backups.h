@@ -6,8 +6,8 @@
 #include <functional>
 #include <list>
 
-#include "core/node/ports.h"
-#include "core/node/store_options.h"
+#include "core/node/api/ports.h"
+#include "core/node/api/store_options.h"
 #include "core/snapshot/backup.h"
 
 namespace vesper::node {

@@ -1,6 +1,6 @@
 #include "core/node/driver/forwards.h"
 
-#include "core/node/driver/write_window.h"
+#include "core/node/flow/write_window.h"
 #include "core/store/cost.h"
 
 namespace vesper::node {

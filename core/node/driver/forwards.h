@@ -5,8 +5,8 @@
 
 #include <map>
 
-#include "core/node/driver/memory_budget.h"
-#include "core/node/ports.h"
+#include "core/node/api/ports.h"
+#include "core/node/flow/memory_budget.h"
 #include "core/raft/raft.h"
 #include "core/store/state_machine.h"
 

@@ -5,8 +5,8 @@
 
 #include <deque>
 
-#include "core/node/ports.h"
-#include "core/node/store_options.h"
+#include "core/node/api/ports.h"
+#include "core/node/api/store_options.h"
 #include "core/raft/raft.h"
 
 namespace vesper::node {

@@ -14,10 +14,10 @@
 #include <map>
 #include <set>
 
+#include "core/node/api/ports.h"
+#include "core/node/api/store_options.h"
 #include "core/node/driver/lease_clock.h"
-#include "core/node/ports.h"
-#include "core/node/read_index.h"
-#include "core/node/store_options.h"
+#include "core/node/log/read_index.h"
 #include "core/store/state_machine.h"
 
 namespace vesper::node {

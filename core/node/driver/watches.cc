@@ -1,6 +1,6 @@
 #include "core/node/driver/watches.h"
 
-#include "core/node/steady.h"
+#include "core/node/api/steady.h"
 #include "core/store/rights.h"
 
 namespace vesper::node {

@@ -8,10 +8,10 @@
 #include <list>
 #include <set>
 
-#include "core/node/counts.h"
+#include "core/node/api/counts.h"
+#include "core/node/api/ports.h"
+#include "core/node/api/store_options.h"
 #include "core/node/driver/watch_index.h"
-#include "core/node/ports.h"
-#include "core/node/store_options.h"
 #include "core/store/store.h"
 
 namespace vesper::node {
@@ -39,7 +39,7 @@ class Watches {
   bool serve(Instant now, std::optional<NodeId> leader);
   // The store must keep the changes after this revision, even if they are compacted.
   kv::Revision oldest_revision() const { return streams_.empty() ? INT64_MAX : kept_; }
-  // Moves that on, up to the slowest watcher whose client is steady (core/node/steady.h).
+  // Moves that on, up to the slowest watcher whose client is steady (core/node/api/steady.h).
   void release_history(Instant now);
   // The same, past all watchers.
   void abandon_history() { kept_ = table().compacted(); }

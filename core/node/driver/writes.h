@@ -8,12 +8,12 @@
 #include <deque>
 #include <map>
 
-#include "core/node/driver/fair_queue.h"
-#include "core/node/driver/memory_budget.h"
-#include "core/node/driver/write_window.h"
+#include "core/node/api/ports.h"
+#include "core/node/api/store_options.h"
+#include "core/node/flow/fair_queue.h"
+#include "core/node/flow/memory_budget.h"
+#include "core/node/flow/write_window.h"
 #include "core/node/health/pace.h"
-#include "core/node/ports.h"
-#include "core/node/store_options.h"
 #include "core/raft/raft.h"
 #include "core/store/state_machine.h"
 

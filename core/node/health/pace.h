@@ -10,7 +10,7 @@
 #include <map>
 #include <optional>
 
-#include "core/node/freshness.h"
+#include "core/node/log/freshness.h"
 #include "core/store/state_machine.h"
 
 namespace vesper::node {

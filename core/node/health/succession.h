@@ -15,7 +15,7 @@
 // writes back after the offers, and gives way only if it stays slow on empty links.
 #pragma once
 
-#include "core/node/disk_health.h"
+#include "core/node/flow/disk_health.h"
 #include "core/node/health/trial.h"
 
 namespace vesper::node {

@@ -5,8 +5,8 @@
 
 #include <set>
 
+#include "core/node/api/ports.h"
 #include "core/node/health/pace.h"
-#include "core/node/ports.h"
 
 namespace vesper::node {
 

@@ -7,9 +7,9 @@
 #include <string>
 #include <string_view>
 
+#include "sim/check/clients/leases.h"
 #include "sim/check/explain/chronicle.h"
 #include "sim/check/explain/refusals.h"
-#include "sim/check/leases.h"
 #include "sim/check/liveness/ledger.h"
 #include "sim/world/observers.h"
 

@@ -10,9 +10,9 @@
 #include <map>
 #include <set>
 
-#include "sim/check/lineages.h"
 #include "sim/check/liveness/ledger.h"
 #include "sim/check/liveness/quorums.h"
+#include "sim/check/safety/lineages.h"
 
 namespace vesper::sim {
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "core/node/disk_use.h"
+#include "core/node/api/disk_use.h"
 #include "core/store/command.h"
 #include "sim/check/liveness/reach.h"
 #include "sim/world/world.h"

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/node/disk_use.h"
+#include "core/node/api/disk_use.h"
 #include "sim/check/phrases.h"
 #include "sim/world/draws.h"
 #include "sim/world/world.h"

@@ -1,7 +1,7 @@
 // How a member admits the writes of its clients to the log.
 //   admission  it has a bounded amount on its way, and proposes none whose client has left
 //   fairness   while one client's write waits, no other client gets much more than a turn
-#include "core/node/driver/write_window.h"
+#include "core/node/flow/write_window.h"
 #include "core/store/cost.h"
 #include "sim/check/node/facts.h"
 

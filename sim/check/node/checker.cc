@@ -10,7 +10,7 @@ namespace vesper::sim {
 
 namespace {
 
-// By the layout in core/node/wire.h, because decoding all frames would slow the simulator.
+// By the layout in core/node/api/wire.h, because decoding all frames would slow the simulator.
 bool is_raft_frame(ByteView frame, ClusterId cluster) {
   return frame[4] == std::byte{1} &&
          load_little<std::uint64_t>(frame.data() + 16) == cluster.value();

@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 #include <bitset>
 
-#include "core/node/disk_use.h"
+#include "core/node/api/disk_use.h"
 #include "sim/check/violation.h"
 #include "sim/world/disk.h"
 #include "sim/world/marks.h"

@@ -2,7 +2,7 @@
 //   forwarding        it does so at once, and again after a new election or a silence
 //   needless-message  it repeats them only after a pause, and only while a client waits
 //   needless-entry    a leader appends a repeated write only once
-#include "core/node/driver/write_window.h"
+#include "core/node/flow/write_window.h"
 #include "sim/check/node/facts.h"
 
 namespace vesper::sim {

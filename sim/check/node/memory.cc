@@ -4,7 +4,7 @@
 //   memory-account  the accounts cover all records of the store, and fall when the work is done
 //   memory-bound    while history waits to be freed, a full store takes no puts and does not grow
 #include "core/base/memory_plan.h"
-#include "core/node/steady.h"
+#include "core/node/api/steady.h"
 #include "sim/check/node/facts.h"
 
 namespace vesper::sim {

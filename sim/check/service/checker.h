@@ -2,7 +2,7 @@
 // sim/INVARIANTS.md lists them.
 #pragma once
 
-#include "sim/check/calls.h"
+#include "sim/check/clients/calls.h"
 #include "sim/service/cluster.h"
 
 namespace vesper::sim {

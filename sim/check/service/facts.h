@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "sim/check/calls.h"
+#include "sim/check/clients/calls.h"
 #include "sim/service/cluster.h"
 
 namespace vesper::sim {

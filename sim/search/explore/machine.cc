@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/node/held_messages.h"
+#include "core/node/log/held_messages.h"
 #include "core/raft/codec.h"
-#include "sim/check/terms.h"
+#include "sim/check/safety/terms.h"
 
 namespace vesper::sim::explore {
 
@@ -135,7 +135,7 @@ class Turn {
     }
   }
 
-  // As HeldMessages::hold (core/node/held_messages.h).
+  // As HeldMessages::hold (core/node/log/held_messages.h).
   void hold(raft::Message message) {
     if (machine().writes.empty() || bounds_.lies.acknowledges_all) return send(message);
     std::vector<raft::Message>& held = machine().writes.back().messages;

@@ -1,0 +1,111 @@
+#include <unistd.h>
+
+#include <filesystem>
+
+#include "apps/vesperctl/backup/backup_file.h"
+#include "apps/vesperctl/backup/part_file.h"
+#include "apps/vesperctl/client/api.h"
+#include "apps/vesperctl/commands.h"
+#include "apps/vesperctl/keys/request.h"
+#include "apps/vesperctl/progress.h"
+#include "core/base/text.h"
+#include "net/api/etcd/database_reader.h"
+#include "net/api/etcd/database_writer.h"
+#include "net/api/etcd/saved_snapshot.h"
+#include "net/api/router_options.h"
+#include "net/auth/cryptography.h"
+#include "net/disk/input_file.h"
+
+namespace vesper::ctl {
+
+namespace {
+
+namespace database = net::etcd::database;
+
+Result<std::string> hash_password_in(const std::string& path) {
+  const auto bytes = net::read_input_file(path);
+  if (!bytes.ok()) return bytes.error();
+  const auto lines = decode_lines(path, bytes.value());
+  if (!lines.ok()) return lines.error();
+  if (lines.value().size() != 1)
+    return Error{ErrorCode::kInvalid, path + " must have one line: the password"};
+  net::auth::OpenSslCryptography crypto;
+  const auto setting =
+      service::PasswordScheme(crypto).new_bcrypt_setting(net::RouterOptions().bcrypt_cost);
+  const auto digest = net::auth::slow_key(lines.value().front().text, setting);
+  std::string hash = service::PasswordScheme::bcrypt_of(digest.value_or(service::Key()), setting);
+  if (hash.empty()) return Error{ErrorCode::kInvalid, path + ": bcrypt cannot hash this password"};
+  return hash;
+}
+
+// The rules stay enabled, so the store is never opened.
+Status prepare_passwords(const std::string& root_hash, kv::Users& users) {
+  if (!root_hash.empty()) {
+    if (users.user(kv::kRoot) == nullptr)
+      return Error{ErrorCode::kInvalid, "there is no user root: leave out --root-password-file"};
+    users.apply({kv::SetUser{.user = kv::kRoot, .verifier = root_hash, .is_new = false}});
+  }
+  if (database::locks_root_out(users)) {
+    return Error{ErrorCode::kMismatch,
+                 "etcd could not check root's password, because it has no bcrypt hash. Give the "
+                 "password that root shall have there: --root-password-file FILE"};
+  }
+  for (const std::string& name : database::locked_users(users)) {
+    fmt::print(stderr,
+               "vesperctl: warning: etcd cannot check the password of {}: set it there with "
+               "etcdctl user passwd\n",
+               database::quoted_name(name));
+  }
+  return {};
+}
+
+Status export_backup(const BackupFile& source, const std::string& path,
+                     const std::string& root_hash) {
+  const auto backup = read_backup(source);
+  if (!backup.ok()) return backup.error();
+  node::FlatState state = node::flatten(backup.value().machine, backup.value().header);
+  VESPER_TRY(prepare_passwords(root_hash, state.head.users));
+  PartFile file(path);
+  VESPER_TRY(file.begin());
+  net::etcd::SnapshotWrapper wrapper;
+  std::optional<Progress> progress;
+  const auto write = [&](const SharedBytes& piece, std::uint64_t left) -> Status {
+    if (!progress) progress.emplace("writing", piece.size() + left);
+    progress->add(piece.size());
+    for (const auto& part : wrapper.wrap({.bytes = piece, .left = left, .is_converted = true}))
+      VESPER_TRY(file.append(part.bytes.text()));
+    return {};
+  };
+  VESPER_TRY(database::write_all(state, write));
+  VESPER_TRY(file.finish());
+  fmt::print("{}: for etcd, at revision {}: {} keys, {} leases, {} users\n", path,
+             state.head.revision, backup.value().machine.store().size(), state.leases.size(),
+             state.head.users.users().size());
+  return {};
+}
+
+}  // namespace
+
+int run_export(const ExportOptions& options) {
+  const auto failed = [](const Error& why) { return fail("the export failed: " + why.message); };
+  const Result<std::string> root_hash = options.root_password_file.empty()
+                                            ? std::string()
+                                            : hash_password_in(options.root_password_file);
+  if (!root_hash.ok()) return failed(root_hash.error());
+  BackupFile source{options.source, options.skips_hash};
+  std::error_code ignored;
+  if (std::filesystem::equivalent(source.path, options.file, ignored))
+    return failed({ErrorCode::kInvalid, options.file + " is the source: choose another name"});
+  const bool is_node = Api::is_address(options.source);
+  if (is_node) {
+    source.path = fmt::format("{}.part-{}", options.file, ::getpid());
+    const int status = run_backup(
+        {options.source, source.path, options.timeout, /*is_quiet=*/true, options.is_local});
+    if (status != kSuccess) return status;
+  }
+  const Status exported = export_backup(source, options.file, root_hash.value());
+  if (is_node) std::filesystem::remove(source.path, ignored);
+  return exported.ok() ? kSuccess : failed(exported.error());
+}
+
+}  // namespace vesper::ctl

@@ -1,0 +1,197 @@
+#include "apps/vesperctl/backup/new_cluster.h"
+
+#include <fmt/format.h>
+#include <sys/random.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+#include <vector>
+
+#include "apps/vesperctl/progress.h"
+#include "core/snapshot/loader.h"
+#include "core/storage/disk_plan.h"
+#include "net/disk/posix_disk.h"
+
+namespace vesper::ctl {
+
+namespace {
+
+// A random number, but not 0, which means "none".
+Result<std::uint64_t> draw() {
+  std::uint64_t drawn = 0;
+  while (drawn == 0) {
+    if (::getrandom(&drawn, sizeof drawn, 0) != sizeof drawn) {
+      return Error{ErrorCode::kIo, "cannot get a random number from the system"};
+    }
+  }
+  return drawn;
+}
+
+storage::WalOptions wal_of(std::uint64_t segment_mib, storage::Disk& disk) {
+  return storage::DiskPlan(disk.measure()).fitted({.segment_bytes = segment_mib * 1024 * 1024});
+}
+
+Status carry_out(node::Restoration& restoration, net::PosixDisk& disk) {
+  Progress progress("writing " + name_of(restoration.plan().identity.node),
+                    restoration.snapshot_bytes());
+  for (std::uint64_t told = 0;;) {
+    std::vector<storage::DiskOp> ops = restoration.next_batch();
+    if (ops.empty()) return {};
+    VESPER_TRY(disk.run(std::move(ops)));
+    progress.add(restoration.written_bytes() - std::exchange(told, restoration.written_bytes()));
+  }
+}
+
+Status make_all(const NewCluster& options, const std::string& part, VerifiedBackup& backup,
+                storage::Identity& identity) {
+  const kv::Revision gap =
+      options.revision_gap.value_or(backup.is_from_etcd() ? 0 : node::kRestorationGap);
+  const auto cluster = draw();
+  if (!cluster.ok()) return cluster.error();
+  identity.cluster = ClusterId(cluster.value());
+  for (std::uint32_t id = 0; id < options.nodes; ++id) {
+    const auto incarnation = draw();
+    if (!incarnation.ok()) return incarnation.error();
+    identity.founders.emplace_back(incarnation.value());
+  }
+  const auto snapshot = node::restore_state(backup.header, backup.machine, identity, gap);
+  const auto members = raft::Configuration::of_founders(identity.founders);
+  for (std::uint32_t id = 0; id < options.nodes; ++id) {
+    identity.node = NodeId(id);
+    identity.incarnation = identity.founders[id];
+    auto disk = net::PosixDisk::open({.directory = fmt::format("{}/n{}", part, id)});
+    if (!disk.ok()) return disk.error();
+    node::Restoration restoration(
+        backup.machine, snapshot,
+        {{.identity = identity}, members, wal_of(options.segment_mib, *disk.value())});
+    VESPER_TRY(carry_out(restoration, *disk.value()));
+  }
+  return {};
+}
+
+std::string source_text(const VerifiedBackup& backup) {
+  const kv::Store& store = backup.machine.store();
+  if (backup.is_from_etcd()) {
+    return fmt::format("revision {} of etcd: {} keys, {} users", store.keys().revision(),
+                       store.size(), store.users().users().size());
+  }
+  return fmt::format("entry {} of cluster {:016x}", backup.header.last.index.value(),
+                     backup.header.cluster.value());
+}
+
+// Except what a new volume has.
+std::vector<std::filesystem::path> files_in(const std::string& directory, std::error_code& error) {
+  std::vector<std::filesystem::path> paths;
+  for (std::filesystem::directory_iterator each(directory, error), end; each != end;
+       each.increment(error)) {
+    if (each->path().filename() != "lost+found") paths.push_back(each->path());
+  }
+  return paths;
+}
+
+Status refuse_used(const std::string& directory) {
+  const auto is_leftover = [](const std::filesystem::path& path) {
+    const std::string name = path.filename();
+    return name == "lock" || name.starts_with(std::string(node::kRestoringPlan) + ".");
+  };
+  std::error_code error;
+  const bool is_empty = std::ranges::all_of(files_in(directory, error), is_leftover);
+  if (error && error != std::errc::no_such_file_or_directory)
+    return Error{ErrorCode::kInvalid, directory + ": " + error.message()};
+  if (is_empty) return {};
+  return Error{ErrorCode::kInvalid,
+               directory + " is not empty: move it away, or choose another --data-dir"};
+}
+
+Status restore_into(net::PosixDisk& disk, const NewMember& member,
+                    const std::function<Result<VerifiedBackup>()>& read) {
+  VESPER_TRY(disk.run({storage::CreateFile{node::kRestoringSnapshot}, storage::SyncDirectory{}}));
+  auto backup = read();
+  if (!backup.ok()) return backup.error();
+  const auto incarnation = draw();
+  if (!incarnation.ok()) return incarnation.error();
+  const std::string source = source_text(backup.value());
+  node::Restoration restoration = node::restoration_of_member(
+      backup.value(), member.cluster, member.id, Incarnation(incarnation.value()),
+      member.revision_gap, wal_of(member.segment_mib, disk));
+  VESPER_TRY(carry_out(restoration, disk));
+  const storage::Identity& identity = restoration.plan().identity;
+  fmt::print("cluster {:016x} of {} nodes, from {}\n{}  {}\n", identity.cluster.value(),
+             identity.founders.size(), source, member.cluster.members()[member.id.value()].name,
+             member.directory);
+  return {};
+}
+
+}  // namespace
+
+Result<VerifiedBackup> verified_backup(const storage::FileSource& file, const std::string& name) {
+  const auto damaged = [&](const Error& why) { return Error{why.code, name + " " + why.message}; };
+  if (file.size == 0) return damaged({ErrorCode::kCorruption, "at offset 0: the file is empty"});
+  // The first block contains the cluster's id. All blocks must have the same.
+  storage::SnapshotDecoder first(file.size);
+  const auto head =
+      file.read(storage::FileRange{0, storage::kSnapshotBlockBytes}.within(file.size));
+  if (!head.ok()) return head.error();
+  if (const Status fed = first.feed(head.value().view()); !fed.ok()) return damaged(fed.error());
+  node::SnapshotLoader loader(file.size, first.header().cluster, kv::SessionBounds());
+  VESPER_TRY(loader.load(file, name));
+  return VerifiedBackup{loader.take_machine(), loader.header()};
+}
+
+Status refuse_existing(const std::string& directory) {
+  std::error_code error;
+  if (!std::filesystem::exists(directory, error)) return {};
+  return Error{ErrorCode::kInvalid, directory + " already exists"};
+}
+
+Status make_cluster(const NewCluster& options, VerifiedBackup backup) {
+  // "new/" means "new": its temporary directory is beside it, not in it.
+  const std::filesystem::path given = options.directory;
+  const std::string directory = (given.has_filename() ? given : given.parent_path()).string();
+  VESPER_TRY(refuse_existing(directory));
+  std::error_code error;
+  const std::string part = directory + ".part";
+  if (!std::filesystem::create_directory(part, error)) {
+    return Error{ErrorCode::kIo, part + (error ? ": " + error.message() : " already exists")};
+  }
+  const std::string source = source_text(backup);
+  storage::Identity identity{.format = kNewestVersion, .founding_version = kNewestVersion};
+  Status made = make_all(options, part, backup, identity);
+  if (made.ok()) {
+    std::filesystem::rename(part, directory, error);
+    if (error) made = Error{ErrorCode::kIo, "rename " + part + ": " + error.message()};
+  }
+  if (!made.ok()) {
+    std::filesystem::remove_all(part, error);
+    return made;
+  }
+  if (Status synced = net::sync_parent(directory); !synced.ok()) {
+    std::filesystem::remove_all(directory, error);
+    return synced;
+  }
+  fmt::print("cluster {:016x} of {} nodes, from {}\n", identity.cluster.value(), options.nodes,
+             source);
+  for (std::uint32_t id = 0; id < options.nodes; ++id) {
+    fmt::print("n{}  {}/n{}\n", id, directory, id);
+  }
+  return {};
+}
+
+// In place, because the directory may be a mount point.
+Status make_member(const NewMember& member, const std::function<Result<VerifiedBackup>()>& read) {
+  VESPER_TRY(refuse_used(member.directory));
+  std::error_code ignored;
+  const bool is_new = !std::filesystem::exists(member.directory, ignored);
+  auto disk = net::PosixDisk::open({.directory = member.directory});
+  if (!disk.ok()) return disk.error();
+  VESPER_TRY(refuse_used(member.directory));  // another process may have had the lock
+  const Status made = restore_into(*disk.value(), member, read);
+  if (made.ok()) return made;
+  for (const auto& file : files_in(member.directory, ignored))
+    std::filesystem::remove(file, ignored);
+  if (is_new) std::filesystem::remove(member.directory, ignored);
+  return made;
+}
+
+}  // namespace vesper::ctl

@@ -1,0 +1,121 @@
+#include <fmt/format.h>
+
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "apps/vesperctl/commands.h"
+#include "apps/vesperctl/keys/request.h"
+#include "core/offline/survivor.h"
+#include "net/disk/posix_disk.h"
+
+namespace vesper::ctl {
+
+namespace {
+
+using node::Survivor;
+
+// A directory that was read. Its state is not kept, because two may not fit into memory.
+struct Found {
+  std::string path;
+  NodeId node;
+  LogPosition last;
+  std::optional<std::string> damage;  // what is missing after `last`
+  ClusterId cluster;
+  // Stays locked, so that no node changes it while the others are read.
+  std::unique_ptr<net::PosixDisk> disk;
+};
+
+std::string text_of(LogPosition position) {
+  return fmt::format("entry {} of term {}", position.index.value(), position.term.value());
+}
+
+class Recovery {
+ public:
+  explicit Recovery(const RecoverOptions& options) : options_(options) {}
+
+  Status run() {
+    VESPER_TRY(refuse_existing(options_.cluster.directory));
+    for (const std::string& path : options_.survivors) VESPER_TRY(look_at(path));
+    if (!best_) return Error{ErrorCode::kUnavailable, "none of the directories contains an entry"};
+    report();
+    auto taken = node::read_survivor(*found_[best_at_].disk, if_damaged());
+    if (!taken.ok()) return taken.error();
+    if (taken.value().last != *best_) {
+      return Error{ErrorCode::kIo, found_[best_at_].path + " has changed while it was read"};
+    }
+    const storage::SnapshotHeader end = taken.value().end();
+    return make_cluster(options_.cluster, {std::move(taken.value().machine), end});
+  }
+
+ private:
+  node::IfDamaged if_damaged() const {
+    return options_.accepts_damaged ? node::IfDamaged::kTakeIntactPrefix : node::IfDamaged::kRefuse;
+  }
+
+  // Errors: the directory must not be skipped silently, or must not be used at all.
+  Status look_at(const std::string& path) {
+    auto directory = net::PosixDisk::open({.directory = path, .writes = false});
+    if (!directory.ok()) return directory.error();
+    auto read = node::read_survivor(*directory.value(), if_damaged());
+    if (!read.ok()) return refuse(path, read.error());
+    Survivor& survivor = read.value();
+    if (!found_.empty() && survivor.identity.cluster != found_[0].cluster) {
+      return Error{
+          ErrorCode::kMismatch,
+          fmt::format("{} belongs to cluster {:016x}, but {} to cluster {:016x}", found_[0].path,
+                      found_[0].cluster.value(), path, survivor.identity.cluster.value())};
+    }
+    found_.push_back({path, survivor.identity.node, survivor.last, survivor.damage,
+                      survivor.identity.cluster, std::move(directory.value())});
+    // A log that ends at 0 is empty.
+    if (survivor.last == LogPosition() || (best_ && survivor.last <= *best_)) return {};
+    best_ = survivor.last;
+    best_at_ = found_.size() - 1;
+    return {};
+  }
+
+  Status refuse(const std::string& path, const Error& why) const {
+    const Error named{why.code, path + ": " + why.message};
+    if (why.code != ErrorCode::kCorruption) return named;
+    if (!options_.accepts_damaged) {
+      return Error{why.code,
+                   named.message +
+                       "; leave this directory out, or use its intact part with --accept-damaged"};
+    }
+    fmt::print("{}: this directory cannot be used\n", named.message);
+    return {};
+  }
+
+  void report() const {
+    for (std::size_t i = 0; i < found_.size(); ++i) {
+      const Found& found = found_[i];
+      std::string rank = "used for the new cluster";
+      if (i != best_at_) {
+        const LogPosition best = *best_;
+        rank = found.last.index < best.index
+                   ? fmt::format("{} entries behind", best.index.value() - found.last.index.value())
+                   : "not behind";
+        if (found.last.term != best.term) rank += ", of an older term";
+      }
+      fmt::print("n{} {}: ends with {}: {}\n", found.node.value(), found.path, text_of(found.last),
+                 rank);
+      if (found.damage) fmt::print("  damaged: {}\n", *found.damage);
+    }
+  }
+
+  const RecoverOptions& options_;
+  std::vector<Found> found_;
+  std::optional<LogPosition> best_;
+  std::size_t best_at_ = 0;
+};
+
+}  // namespace
+
+int run_recover(const RecoverOptions& options) {
+  const Status recovered = Recovery(options).run();
+  if (recovered.ok()) return kSuccess;
+  return fail(fmt::format("the recovery failed: {}", recovered.error().message));
+}
+
+}  // namespace vesper::ctl

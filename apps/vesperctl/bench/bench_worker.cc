@@ -1,0 +1,143 @@
+#include "apps/vesperctl/bench/bench_worker.h"
+
+namespace vesper::ctl::bench {
+
+namespace {
+
+constexpr std::chrono::milliseconds kPauseAfterFailure{20};
+// How long one put is retried in a session.
+constexpr std::chrono::seconds kTryTime{30};
+
+Kind judge(const Reply& reply, bool is_put) {
+  if (reply.delivery == Delivery::kNotSent) return Kind::kUnreachable;
+  if (reply.delivery == Delivery::kBroken) return is_put ? Kind::kUnknown : Kind::kUnreachable;
+  if (reply.is_success) return Kind::kOk;
+  if (reply.status == 503) return Kind::kOverloaded;
+  if (reply.status == 507) return Kind::kRejected;
+  if (reply.status != 200) return Kind::kRefused;
+  if (reply.outcome == "unknown") return Kind::kUnknown;
+  if (reply.outcome == "rejected" || reply.redirect) return Kind::kRejected;
+  return is_put ? Kind::kRefused : Kind::kOk;  // the reply to a get of a missing key
+}
+
+}  // namespace
+
+Worker::Worker(Run& run, std::uint64_t number, AsyncApi::Context& context,
+               std::function<void()> on_end)
+    : run_(run),
+      number_(number),
+      on_end_(std::move(on_end)),
+      api_(context, kTryTimeout, [this](const Reply& reply) { on_reply(reply); }),
+      draws_(Random(hash64(as_bytes(run.name))), {Purpose::kClient, number}),
+      node_(run.options.address),
+      key_to_fill_(number) {}
+
+void Worker::begin(Phase phase, Tally& tally) {
+  phase_ = phase;
+  tally_ = &tally;
+  send();
+}
+
+void Worker::tick(Clock::time_point now) {
+  api_.tick(now);
+  if (now < paused_until_) return;
+  paused_until_ = net::kNever;
+  send();
+}
+
+void Worker::send() {
+  if (!pending_) {
+    const bool is_filled = phase_ == Phase::kFill && key_to_fill_ >= run_.options.keys;
+    if (is_filled || run_.is_over) return on_end_();
+    pending_ = Pending{next_operation()};
+  }
+  const Operation& operation = pending_->operation;
+  if (!operation.is_put) return api_.send(node_, "GET", "/request", get_body(operation.key));
+  if (needs_session() && session_.empty()) return api_.send(node_, "POST", "/session", {});
+  api_.send(node_, "PUT", "/request", put_body(operation.key, *operation.value),
+            needs_session() ? fmt::format("{}/{}", session_, session_puts_ + 1) : "");
+}
+
+Operation Worker::next_operation() {
+  const std::string_view op = run_.options.op;
+  const bool fills = phase_ == Phase::kFill;
+  Operation operation;
+  operation.client = number_;
+  operation.key = run_.key_name(fills ? key_to_fill_ : draws_.below(run_.options.keys));
+  operation.is_put = fills || op == "put" || (op == "mixed" && draws_.below(2) == 0);
+  if (operation.is_put) operation.value = next_value();
+  operation.start_ns = nanoseconds(Clock::now());
+  return operation;
+}
+
+// A JSON string that no other put uses.
+std::string Worker::next_value() {
+  std::string value = fmt::format("\"{}.{}.{}.", run_.name, number_, ++puts_);
+  const std::uint64_t least = run_.options.value_bytes;
+  if (value.size() + 1 < least) value.append(least - value.size() - 1, 'x');
+  return std::move(value) + '"';
+}
+
+void Worker::on_reply(const Reply& reply) {
+  if (needs_session() && session_.empty()) return on_registration(reply);
+  const Kind kind = judge(reply, pending_->operation.is_put);
+  if (needs_session()) {
+    on_put_in_session(reply, kind);
+  } else {
+    finish(reply, kind);
+  }
+  go_on_after(reply, kind);
+}
+
+void Worker::on_registration(const Reply& reply) {
+  session_ = reply.is_success ? client_of(reply.body).value_or("") : "";
+  session_puts_ = 0;
+  if (!session_.empty()) return send();
+  if (run_.is_over || is_out_of_time()) finish(reply, Kind::kRejected);
+  go_on_after(reply, Kind::kRejected);
+}
+
+void Worker::on_put_in_session(const Reply& reply, Kind kind) {
+  if (kind == Kind::kUnknown || reply.outcome == "unknown") pending_->may_have_effect = true;
+  if (kind != Kind::kOk && kind != Kind::kRefused && !is_out_of_time()) return;
+  if (kind == Kind::kRefused) session_.clear();  // expired: the next put opens another
+  ++session_puts_;
+  finish(reply, kind != Kind::kOk && pending_->may_have_effect ? Kind::kUnknown : kind);
+}
+
+bool Worker::is_out_of_time() const {
+  return nanoseconds(Clock::now() - kTryTime) >= pending_->operation.start_ns;
+}
+
+// `kind` is the outcome of the operation, not of its last attempt.
+void Worker::finish(const Reply& reply, Kind kind) {
+  Operation& operation = pending_->operation;
+  operation.end_ns = nanoseconds(Clock::now());
+  ++tally_->by_kind[static_cast<std::size_t>(kind)];
+  if (kind == Kind::kOk) {
+    tally_->done.fetch_add(1, std::memory_order_relaxed);
+    const std::int64_t took_us = (operation.end_ns - operation.start_ns) / 1000;
+    tally_->latencies_us.push_back(static_cast<std::uint32_t>(took_us));
+  }
+  if (phase_ == Phase::kFill && kind == Kind::kOk) key_to_fill_ += run_.options.clients;
+  if (phase_ == Phase::kFill && kind == Kind::kRefused) run_.is_over = true;
+  if (!run_.options.history_file.empty()) {
+    if (kind != Kind::kUnknown) operation.outcome = kind == Kind::kOk ? "ok" : "fail";
+    if (!operation.is_put && kind == Kind::kOk) operation.value = string_value_of(reply.body);
+    tally_->history.push_back(std::move(operation));
+  }
+  pending_.reset();
+}
+
+// After a redirect, asks the leader next; after a failure, any node, as the leader is unknown.
+void Worker::go_on_after(const Reply& reply, Kind kind) {
+  if (kind == Kind::kOk) return send();
+  if (reply.redirect && Api::is_address(*reply.redirect)) {
+    node_ = *reply.redirect;
+    return send();
+  }
+  if (kind != Kind::kOverloaded) node_ = run_.nodes.one_of(draws_.next());
+  paused_until_ = Clock::now() + kPauseAfterFailure;
+}
+
+}  // namespace vesper::ctl::bench

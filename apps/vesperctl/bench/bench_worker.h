@@ -1,0 +1,141 @@
+// One client of vesperctl bench: what it sends next, to which node, and what it counts.
+#pragma once
+
+#include <fmt/format.h>
+
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "apps/vesperctl/client/async_api.h"
+#include "apps/vesperctl/cluster/status.h"
+#include "apps/vesperctl/commands.h"
+#include "core/base/random.h"
+
+namespace vesper::ctl::bench {
+
+using Clock = std::chrono::steady_clock;
+
+inline constexpr std::chrono::milliseconds kTryTimeout{3000};
+
+enum class Kind : std::uint8_t { kOk, kRejected, kUnknown, kOverloaded, kRefused, kUnreachable };
+inline constexpr std::array<const char*, 6> kKindNames{"ok",         "rejected", "unknown",
+                                                       "overloaded", "refused",  "unreachable"};
+
+inline std::int64_t nanoseconds(Clock::time_point at) {
+  return std::chrono::duration_cast<std::chrono::nanoseconds>(at.time_since_epoch()).count();
+}
+
+// The current members. During a long run, all of them may be replaced.
+class KnownNodes {
+ public:
+  // False: this node does not answer.
+  bool ask(const std::string& address, std::chrono::milliseconds timeout) {
+    std::vector<std::string> now = ask_status(address, timeout).nodes;
+    if (now.empty()) return false;
+    const std::lock_guard lock(mutex_);
+    nodes_ = std::move(now);
+    return true;
+  }
+  std::string one_of(std::uint64_t drawn) const {
+    const std::lock_guard lock(mutex_);
+    return nodes_[drawn % nodes_.size()];
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  std::vector<std::string> nodes_;
+};
+
+// Shared by all clients. Each has its own counters, so that none waits for another.
+struct Run {
+  BenchOptions options;
+  KnownNodes nodes;
+  std::string name;  // of this run; part of its values and, with a history, of its keys
+  std::atomic<bool> is_over{false};  // no client begins another operation in this phase
+
+  std::string key_name(std::uint64_t key) const {
+    return options.history_file.empty() ? fmt::format("bench{}", key)
+                                        : fmt::format("{}-{}", name, key);
+  }
+};
+
+// One line of the history; sim/check/clients/history.h describes the format. Both times are from
+// the same clock.
+struct Operation {
+  std::uint64_t client = 0;
+  bool is_put = false;
+  std::string key;
+  // The value of a put, or the result of a get; nullopt for a missing key.
+  std::optional<std::string> value;
+  std::int64_t start_ns = 0;
+  std::int64_t end_ns = 0;
+  const char* outcome = "unknown";
+};
+
+struct Tally {
+  std::atomic<std::uint64_t> done{0};  // for the progress line
+  std::array<std::uint64_t, kKindNames.size()> by_kind{};
+  std::vector<std::uint32_t> latencies_us;  // of successful operations
+  std::deque<Operation> history;            // grows without copying
+};
+
+enum class Phase : std::uint8_t {
+  kFill,  // puts the client's share of the keys, with retries; a refusal ends it for all
+  kLoad,
+};
+
+// Only the thread of its loop uses it.
+class Worker {
+ public:
+  // `on_end` runs when it has ended a phase.
+  Worker(Run& run, std::uint64_t number, AsyncApi::Context& context, std::function<void()> on_end);
+
+  void begin(Phase phase, Tally& tally);
+  // As AsyncApi::tick.
+  void tick(Clock::time_point now);
+  std::uint64_t number() const { return number_; }
+
+ private:
+  // The operation in progress. In a session, all attempts are the same put.
+  struct Pending {
+    Operation operation;
+    bool may_have_effect = false;
+  };
+
+  void send();
+  Operation next_operation();
+  std::string next_value();
+  void on_reply(const Reply& reply);
+  void on_registration(const Reply& reply);
+  void on_put_in_session(const Reply& reply, Kind kind);
+  void finish(const Reply& reply, Kind kind);
+  void go_on_after(const Reply& reply, Kind kind);
+  bool needs_session() const { return run_.options.sessions && pending_->operation.is_put; }
+  bool is_out_of_time() const;
+
+  Run& run_;
+  const std::uint64_t number_;
+  const std::function<void()> on_end_;
+  AsyncApi api_;
+  RandomStream draws_;
+  Phase phase_ = Phase::kLoad;
+  Tally* tally_ = nullptr;
+  std::string node_;  // the presumed leader
+  std::optional<Pending> pending_;
+  Clock::time_point paused_until_ = net::kNever;  // kNever: no pause
+  std::uint64_t key_to_fill_;
+  std::uint64_t puts_ = 0;
+  std::string session_;             // empty: none
+  std::uint64_t session_puts_ = 0;  // that have ended
+};
+
+}  // namespace vesper::ctl::bench

@@ -1,0 +1,208 @@
+#include "apps/vesperctl/client/api.h"
+
+#include <fmt/format.h>
+#include <rapidjson/stringbuffer.h>
+#include <rapidjson/writer.h>
+
+#include <algorithm>
+#include <future>
+#include <mutex>
+#include <set>
+#include <utility>
+
+#include "net/address/ip_list.h"
+#include "net/http/client.h"
+#include "net/json/base64.h"
+#include "net/json/fields.h"
+
+namespace vesper::ctl {
+
+namespace {
+
+// Reads numbers as strings, so that they keep all digits. null: it is not JSON.
+rapidjson::Document parse(const std::string& body) {
+  return net::parse_json<rapidjson::kParseNumbersAsStringsFlag |
+                         rapidjson::kParseValidateEncodingFlag>(body);
+}
+
+// A string, or the digits of a number.
+std::optional<std::string> text(const rapidjson::Value& value) {
+  if (!value.IsString()) return std::nullopt;
+  return std::string(value.GetString(), value.GetStringLength());
+}
+
+net::TlsContext tls_of_process;
+std::string authorization_of_process;
+
+}  // namespace
+
+void read_body(Reply& reply) {
+  const rapidjson::Document document = parse(reply.body);
+  reply.is_success = reply.status == 200 && text(net::JsonFields(document)["code"]) == "success";
+  if (!reply.is_success)
+    reply.redirect = text(net::JsonFields(document).object("payload")["message"]);
+}
+
+void report_tls_problem(const std::string& address, const std::string& problem) {
+  if (problem.empty()) return;
+  const std::string text = "TLS: " + address + ' ' + problem;
+  static std::mutex mutex;
+  static std::set<std::string> said;
+  const std::lock_guard lock(mutex);
+  if (said.insert(text).second) fmt::print(stderr, "{}\n", text);
+}
+
+struct Api::Connection {
+  Connection(const net::NodeAddress& to, std::chrono::milliseconds answer_timeout)
+      : address(to.line), client(to, to.is_tls() ? tls().get() : nullptr) {
+    client->set_keep_alive(true);
+    set_answer_timeout(answer_timeout);
+  }
+  void set_answer_timeout(std::chrono::milliseconds timeout) {
+    client->set_connection_timeout(std::min(timeout, kConnectTimeout));
+    client->set_read_timeout(timeout);
+    client->set_write_timeout(timeout);
+  }
+  httplib::Result send(httplib::Request& request) {
+    if (!authorization().empty()) request.set_header("Authorization", authorization());
+    httplib::Result result = client->send(request);
+    if (!result) report_tls_problem(address, client.problem());
+    return result;
+  }
+  // The library's timeouts apply to single reads, so a server that sends a byte now and then would
+  // hold a client for ever. The stop is repeated, because it may come too early to have an effect.
+  httplib::Result send_within(std::chrono::milliseconds time, httplib::Request& request) {
+    constexpr std::chrono::milliseconds kRepeat{5};
+    auto result = std::async(std::launch::async, [&] { return send(request); });
+    for (; result.wait_for(time) == std::future_status::timeout; time = kRepeat) client->stop();
+    return result.get();
+  }
+  std::string address;
+  net::HttpClient client;
+};
+
+Status Api::use_tls(const net::TlsFiles& files) {
+  auto made = net::make_context(files);
+  if (!made.ok()) return made.error();
+  tls_of_process = std::move(made.value());
+  return {};
+}
+
+const net::TlsContext& Api::tls() {
+  if (tls_of_process) return tls_of_process;
+  static const net::TlsContext of_the_system = net::make_context({}).value();
+  return of_the_system;
+}
+
+bool Api::has_tls_files() {
+  return tls_of_process != nullptr;
+}
+
+void Api::use_password(std::string_view login) {
+  authorization_of_process = "Basic " + net::to_base64(login);
+}
+
+const std::string& Api::authorization() {
+  return authorization_of_process;
+}
+
+Api::Api(std::chrono::milliseconds answer_timeout) : answer_timeout_(answer_timeout) {}
+Api::~Api() = default;
+
+bool Api::is_address(std::string_view text) {
+  return net::parse_address(text).ok();
+}
+
+void Api::set_answer_timeout(std::chrono::milliseconds timeout) {
+  answer_timeout_ = timeout;
+  if (connection_) connection_->set_answer_timeout(timeout);
+}
+
+Reply Api::send(const std::string& address, const char* method, const char* path,
+                const std::string& body, const std::string& idempotency_key) {
+  if (connection_ == nullptr || connection_->address != address) {
+    const auto to = net::parse_address(address);
+    if (!to.ok()) return {};
+    connection_ = std::make_unique<Connection>(to.value(), answer_timeout_);
+  }
+  httplib::Request request;
+  request.method = method;
+  request.path = path;
+  request.body = body;
+  if (!body.empty()) request.set_header("Content-Type", "application/json");
+  if (!idempotency_key.empty()) request.set_header("Idempotency-Key", idempotency_key);
+  const httplib::Result result = connection_->send_within(answer_timeout_, request);
+
+  Reply reply;
+  if (!result) {
+    reply.delivery =
+        net::HttpClient::is_not_sent(result.error()) ? Delivery::kNotSent : Delivery::kBroken;
+    reply.tls_problem = connection_->client.problem();
+    connection_.reset();
+    return reply;
+  }
+  reply.delivery = Delivery::kAnswered;
+  reply.status = result->status;
+  reply.body = result->body;
+  reply.outcome = result->get_header_value("Vesper-Outcome");
+  reply.retry_after = result->get_header_value("Retry-After");
+  read_body(reply);
+  return reply;
+}
+
+void Api::stream(const std::string& address, const char* path, const std::string& body,
+                 std::chrono::milliseconds silence,
+                 const std::function<bool(const std::string&)>& take) {
+  httplib::Request request;
+  request.method = "POST";
+  request.path = path;
+  request.body = body;
+  request.set_header("Grpc-Metadata-Hasleader", "true");  // or a node that is cut off is silent
+  std::string line;
+  request.content_receiver = [&](const char* data, std::size_t size, std::uint64_t, std::uint64_t) {
+    for (const char c : std::string_view(data, size)) {
+      line += c;
+      if (c == '\n' && !take(std::exchange(line, {}))) return false;
+    }
+    return true;
+  };
+  // A refusal has no newline.
+  if (Connection(net::parse_address(address).value(), silence).send(request) && !line.empty())
+    take(line);
+}
+
+std::string get_body(std::string_view key) {
+  return JsonObject().add("type", "get").object("payload").add("key", key).finish();
+}
+
+std::string put_body(std::string_view key, std::string_view value) {
+  JsonObject json;
+  json.add("type", "put").object("payload").add("key", key);
+  return json.add("value", RawJson{std::string(value)}).finish();
+}
+
+std::string json_string(std::string_view text) {
+  rapidjson::StringBuffer buffer;
+  rapidjson::Writer(buffer).String(text.data(), static_cast<rapidjson::SizeType>(text.size()));
+  return {buffer.GetString(), buffer.GetSize()};
+}
+
+std::optional<std::string> string_value_of(const std::string& body) {
+  const rapidjson::Document document = parse(body);
+  const auto value = text(net::JsonFields(document).object("payload")["value"]);
+  return value ? std::optional(json_string(*value)) : std::nullopt;
+}
+
+std::string text_of(const std::string& body, const char* name) {
+  return text(net::JsonFields(parse(body))[name]).value_or("");
+}
+
+std::optional<std::string> client_of(const std::string& body) {
+  const rapidjson::Document document = parse(body);
+  auto client = text(net::JsonFields(document).object("payload")["client"]);
+  const bool is_number =
+      client && !client->empty() && client->find_first_not_of("0123456789") == std::string::npos;
+  return is_number ? std::move(client) : std::nullopt;
+}
+
+}  // namespace vesper::ctl

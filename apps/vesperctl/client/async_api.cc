@@ -1,0 +1,131 @@
+#include "apps/vesperctl/client/async_api.h"
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
+#include <array>
+#include <cerrno>
+#include <memory>
+#include <utility>
+
+#include "apps/vesperctl/client/http_reply.h"
+#include "core/base/check.h"
+
+namespace vesper::ctl {
+
+AsyncApi::AsyncApi(Context& context, std::chrono::milliseconds answer_timeout,
+                   std::function<void(const Reply&)> then)
+    : context_(context), answer_timeout_(answer_timeout), then_(std::move(then)) {}
+
+void AsyncApi::send(const std::string& address, std::string_view method, std::string_view path,
+                    std::string_view body, std::string_view idempotency_key) {
+  VESPER_CHECK(state_ == State::kIdle);
+  const auto header = [this](std::string_view name, std::string_view value) {
+    if (!value.empty()) output_.append(name).append(value).append("\r\n");
+  };
+  output_.assign(method).append(" ").append(path).append(" HTTP/1.1\r\n");
+  header("Host: ", std::string_view(address).substr(address.rfind('/') + 1));
+  header("Authorization: ", Api::authorization());
+  header("Idempotency-Key: ", idempotency_key);
+  header("Content-Type: ", body.empty() ? "" : "application/json");
+  header("Content-Length: ", std::to_string(body.size()));
+  output_.append("\r\n").append(body);
+  sent_ = 0;
+  input_.clear();
+  deadline_ = context_.loop.read_clock() + answer_timeout_;
+
+  if (!channel_.is_open() || address != to_.line) return look_up(address);
+  state_ = State::kExchanging;
+  flush();
+}
+
+void AsyncApi::tick(net::LoopTime now) {
+  if (state_ == State::kIdle) return;
+  if (state_ == State::kUnreachable || now >= deadline_) return fail();
+  if ((state_ == State::kLookingUp && lookup_.is_over()) ||
+      (state_ == State::kConnecting && now >= connect_deadline_))
+    connect_to_next();
+}
+
+void AsyncApi::look_up(const std::string& address) {
+  channel_.close();
+  const auto parsed = net::parse_address(address);
+  state_ = parsed.ok() ? State::kLookingUp : State::kUnreachable;
+  if (!parsed.ok()) return;
+  to_ = parsed.value();
+  net::HostLookup& shared = context_.lookups[address];
+  shared.begin(to_.host, to_.port);
+  lookup_ = shared;  // the copy keeps this result when another connection begins anew
+  tried_ = 0;
+  if (lookup_.is_over()) connect_to_next();
+}
+
+void AsyncApi::connect_to_next() {
+  channel_.close();
+  while (tried_ < lookup_.found().size()) {
+    const net::HostAddress& host = lookup_.found()[tried_++];
+    net::FileDescriptor socket(
+        ::socket(host.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+    if (!socket.is_open()) continue;
+    const int on = 1;
+    ::setsockopt(socket.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    if (::connect(socket.get(), host.get(), host.size) != 0 && errno != EINPROGRESS) continue;
+    watched_ = EPOLLOUT;
+    if (!context_.loop.watch(socket.get(), watched_, *this).ok()) continue;
+    std::unique_ptr<net::TlsSession> tls;
+    if (to_.is_tls()) tls = std::make_unique<net::TlsSession>(*Api::tls(), to_.host, "http/1.1");
+    channel_ = net::Channel(std::move(socket), std::move(tls));
+    connect_deadline_ = context_.loop.read_clock() + Api::kConnectTimeout;
+    state_ = State::kConnecting;
+    return;
+  }
+  state_ = State::kUnreachable;
+}
+
+void AsyncApi::on_ready(std::uint32_t events) {
+  if (state_ == State::kIdle) return channel_.close();  // it has ended, or sends unasked
+  if (state_ == State::kConnecting && (events & EPOLLERR) != 0) return connect_to_next();
+  state_ = State::kExchanging;
+  if (events == EPOLLOUT) return flush();
+
+  std::array<char, std::size_t{64} * 1024> scratch;
+  const bool has_ended = !channel_.receive(scratch, input_);
+  auto parsed = parse_http_reply(input_, has_ended);
+  if (!parsed.ok()) return fail();
+  std::optional<ParsedReply>& whole = parsed.value();
+  if (!whole) return flush();
+  // A node may refuse a request before all of it was sent.
+  if (!whole->keep_alive || sent_ < output_.size() || channel_.held() > 0) channel_.close();
+  Reply& reply = whole->reply;
+  // A node writes the code first. To parse a long value would cost more than to serve it.
+  reply.is_success = reply.status == 200 && reply.body.starts_with(R"({"code":"success")");
+  if (!reply.is_success) read_body(reply);
+  finish(reply);
+}
+
+void AsyncApi::flush() {
+  // If the connection has ended, reading tells so, after any reply that came before.
+  const bool is_alive = channel_.send({output_}, sent_).has_value();
+  const bool has_more =
+      channel_.held() > 0 || (channel_.is_established() && sent_ < output_.size());
+  const std::uint32_t events = is_alive && has_more ? EPOLLIN | EPOLLOUT : EPOLLIN;
+  if (std::exchange(watched_, events) != events)
+    context_.loop.change(channel_.socket(), events, *this);
+}
+
+void AsyncApi::fail() {
+  Reply reply;
+  reply.delivery = sent_ == 0 ? Delivery::kNotSent : Delivery::kBroken;
+  if (channel_.tls() != nullptr) reply.tls_problem = channel_.tls()->problem();
+  report_tls_problem(to_.line, reply.tls_problem);
+  channel_.close();
+  finish(reply);
+}
+
+void AsyncApi::finish(const Reply& reply) {
+  state_ = State::kIdle;
+  then_(reply);
+}
+
+}  // namespace vesper::ctl

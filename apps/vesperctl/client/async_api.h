@@ -1,0 +1,68 @@
+// Like Api, but it never blocks, so that one event loop drives many of them. Only the loop's thread
+// uses it.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "apps/vesperctl/client/api.h"
+#include "net/address/host_lookup.h"
+#include "net/address/ip_list.h"
+#include "net/loop/event_loop.h"
+#include "net/tls/channel.h"
+
+namespace vesper::ctl {
+
+class AsyncApi final : private net::Reactor::Source {
+ public:
+  // What the connections of one loop share.
+  struct Context {
+    net::Reactor& loop;
+    std::map<std::string, net::HostLookup> lookups;  // by address: each needs a thread
+  };
+
+  // `then` runs once for each request, never inside send(). It may send the next one.
+  AsyncApi(Context& context, std::chrono::milliseconds answer_timeout,
+           std::function<void(const Reply&)> then);
+  AsyncApi(const AsyncApi&) = delete;
+  AsyncApi& operator=(const AsyncApi&) = delete;
+
+  // As Api::send. Requires: no request is in progress.
+  void send(const std::string& address, std::string_view method, std::string_view path,
+            std::string_view body, std::string_view idempotency_key = {});
+  // Notices timeouts and finished lookups. Call it every few milliseconds, at the end of a round.
+  void tick(net::LoopTime now);
+
+ private:
+  enum class State : std::uint8_t { kIdle, kLookingUp, kConnecting, kExchanging, kUnreachable };
+
+  void on_ready(std::uint32_t events) override;
+  void look_up(const std::string& address);
+  void connect_to_next();
+  void flush();
+  void fail();
+  void finish(const Reply& reply);
+
+  Context& context_;
+  const std::chrono::milliseconds answer_timeout_;
+  const std::function<void(const Reply&)> then_;
+  State state_ = State::kIdle;
+
+  net::NodeAddress to_;
+  net::HostLookup lookup_;
+  std::size_t tried_ = 0;  // of the lookup's addresses
+  net::LoopTime connect_deadline_;
+  net::Channel channel_;
+  std::uint32_t watched_ = 0;
+
+  std::string output_;
+  std::size_t sent_ = 0;
+  std::string input_;
+  net::LoopTime deadline_;
+};
+
+}  // namespace vesper::ctl

@@ -1,0 +1,133 @@
+#include "apps/vesperctl/keys/request.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdio>
+
+#include "apps/vesperctl/client/cluster_client.h"
+#include "apps/vesperctl/commands.h"
+
+namespace vesper::ctl {
+
+namespace {
+
+// Whether a retry is useful and safe.
+bool may_try_again(const Reply& reply, bool may_repeat) {
+  if (reply.delivery == Delivery::kNotSent) return true;
+  // A put that was sent and not answered may have taken effect: repeating it could overwrite a
+  // later one.
+  if (reply.delivery == Delivery::kBroken) return may_repeat;
+  if (reply.is_success) return false;
+  // So may a put whose outcome is unknown, whatever else the reply says.
+  const bool is_harmless = may_repeat || reply.outcome == "rejected";
+  if (reply.redirect && reply.status == 200) return is_harmless;
+  const bool is_failed_try = reply.outcome == "rejected" || reply.outcome == "unknown";
+  // A full disk may get free space, and a leader with a full disk hands over to another node.
+  const bool may_change = reply.status == 200 || reply.status == 503 || reply.status == 507;
+  return is_harmless && is_failed_try && may_change;
+}
+
+// The server supports only the documented API.
+bool has_no_sessions(const Reply& reply) {
+  return reply.delivery == Delivery::kAnswered &&
+         (reply.status == 404 || reply.status == 405 || reply.status == 501);
+}
+
+std::string one_line(std::string body) {
+  std::replace(body.begin(), body.end(), '\n', ' ');
+  while (!body.empty() && body.back() == ' ') body.pop_back();
+  return body;
+}
+
+class Requester {
+ public:
+  explicit Requester(const RequestOptions& options)
+      : options_(options), client_(options.address, options.timeout) {}
+
+  int run();
+
+ private:
+  Reply ask(const char* method, const char* path, const std::string& body,
+            const std::string& idempotency_key = {});
+  int report(const Reply& reply) const;
+  int report_silence(const Reply& reply) const;
+
+  const RequestOptions& options_;
+  ClusterClient client_;
+  // A put was sent, and its outcome is unknown.
+  bool may_have_effect_ = false;
+  std::optional<Reply> last_answer_;
+};
+
+// Asks the leader until the answer is final, or until the timeout.
+Reply Requester::ask(const char* method, const char* path, const std::string& body,
+                     const std::string& idempotency_key) {
+  const bool is_put = std::string_view(method) == "PUT";
+  // Whether sending it twice has the same effect as once.
+  const bool may_repeat = !is_put || !idempotency_key.empty();
+  while (true) {
+    Reply reply = client_.send(method, path, body, idempotency_key);
+    if (reply.delivery == Delivery::kAnswered) last_answer_ = reply;
+    const bool is_unknown = reply.delivery == Delivery::kBroken || reply.outcome == "unknown";
+    if (is_unknown && is_put) may_have_effect_ = true;
+    if (!may_try_again(reply, may_repeat) || !client_.go_on_after(reply)) return reply;
+  }
+}
+
+int Requester::run() {
+  if (!options_.value) {
+    const char* const path = options_.at_follower ? "/request?read=follower" : "/request";
+    return report(ask("GET", path, get_body(options_.key)));
+  }
+  const Reply registered = ask("POST", "/session", {});
+  const auto client = registered.is_success ? client_of(registered.body) : std::nullopt;
+  if (!client && !has_no_sessions(registered)) return report(registered);
+  return report(ask("PUT", "/request", put_body(options_.key, json_string(*options_.value)),
+                    client ? *client + "/1" : std::string()));
+}
+
+int Requester::report(const Reply& reply) const {
+  if (reply.delivery != Delivery::kAnswered) return report_silence(reply);
+  fmt::print("{}\n", one_line(reply.body));
+  if (reply.is_success) return kSuccess;
+  if (may_have_effect_) {
+    fmt::print(stderr, "vesperctl: the put was not committed in time and may still take effect\n");
+  } else if (!reply.outcome.empty() && !reply.is_denied()) {
+    fmt::print(stderr, "vesperctl: no leader answered within {} ms; the request has no effect\n",
+               options_.timeout.count());
+  }
+  return kFail;
+}
+
+// The last node that was asked did not answer.
+int Requester::report_silence(const Reply& reply) const {
+  const bool is_reached = reply.delivery == Delivery::kBroken;
+  if (may_have_effect_) {
+    fmt::print(R"({{"code":"fail"}})"
+               "\n");
+    return fail(fmt::format(
+        "{} {}: the put may or may not have taken effect", client_.asked(),
+        is_reached ? "received the request but did not answer" : "could not be reached again"));
+  }
+  if (last_answer_) {
+    // An earlier answer of another node, e.g. a redirect, but not the leader's.
+    fmt::print("{}\n", one_line(last_answer_->body));
+    return fail(fmt::format("{} {} within {} ms; the request has no effect", client_.asked(),
+                            is_reached ? "did not answer" : "could not be reached",
+                            options_.timeout.count()));
+  }
+  const auto ms = options_.timeout.count();
+  if (is_reached)
+    return unreachable(fmt::format("{} did not answer within {} ms", client_.asked(), ms));
+  return unreachable(
+      fmt::format("no node could be reached at {} within {} ms", options_.address, ms));
+}
+
+}  // namespace
+
+int run_request(const RequestOptions& options) {
+  return Requester(options).run();
+}
+
+}  // namespace vesper::ctl

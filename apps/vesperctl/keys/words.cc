@@ -1,0 +1,172 @@
+#include "apps/vesperctl/keys/words.h"
+
+#include <algorithm>
+#include <array>
+
+#include "apps/vesperctl/client/api.h"
+#include "core/base/text.h"
+#include "net/address/ip_list.h"
+
+namespace vesper::ctl {
+
+namespace {
+
+using Words = std::span<const std::string>;
+
+constexpr std::string_view kTimeout = "--timeout";
+constexpr std::string_view kTimeoutIs = "--timeout=";
+constexpr std::string_view kFollower = "--follower";
+constexpr std::uint64_t kTimeoutMsMax = 86'400'000;  // a day
+
+Form form_of(Words words) {
+  if (words.empty()) return Form::kAny;
+  return words[0] == "get" ? Form::kGet : words[0] == "put" ? Form::kPut : Form::kAny;
+}
+
+bool is_timeout(const std::string& word) {
+  return word == kTimeout || word.starts_with(kTimeoutIs);
+}
+
+Status read_timeout(std::string_view digits, RequestOptions& options) {
+  const auto ms = parse_integer<std::uint64_t>(digits);
+  if (!ms || *ms > kTimeoutMsMax) {
+    return invalid("--timeout takes whole milliseconds from 0 to " + std::to_string(kTimeoutMsMax) +
+                   ", not '" + app::escape_typed(digits) + "'");
+  }
+  options.timeout = std::chrono::milliseconds(*ms);
+  return {};
+}
+
+// Options before the address. --follower is accepted only there: after KEY it may be a VALUE.
+Status take_leading(Words& words, Form form, RequestOptions& options) {
+  while (!words.empty() && (is_timeout(words[0]) || words[0] == kFollower)) {
+    if (words[0] == kFollower) {
+      if (form != Form::kGet) return invalid("--follower works only with get");
+      options.at_follower = true;
+      words = words.subspan(1);
+      continue;
+    }
+    const bool is_one_word = words[0] != kTimeout;
+    if (!is_one_word && words.size() == 1)
+      return invalid("--timeout needs a number of milliseconds");
+    VESPER_TRY(read_timeout(is_one_word ? std::string_view(words[0]).substr(kTimeoutIs.size())
+                                        : std::string_view(words[1]),
+                            options));
+    words = words.subspan(is_one_word ? 1 : 2);
+  }
+  return {};
+}
+
+// An option after KEY [VALUE]. Its last word must be the third or later, because the second may be
+// a VALUE; a get has no VALUE.
+Status take_trailing(Words& words, Form form, RequestOptions& options) {
+  const std::size_t count = words.size();
+  if (count >= (form == Form::kGet ? 2 : 3) && words.back().starts_with(kTimeoutIs)) {
+    VESPER_TRY(read_timeout(std::string_view(words.back()).substr(kTimeoutIs.size()), options));
+    words = words.first(count - 1);
+  } else if (count >= 3 && words[count - 2] == kTimeout) {
+    VESPER_TRY(read_timeout(words.back(), options));
+    words = words.first(count - 2);
+  }
+  return {};
+}
+
+Status check_text(const char* name, const std::string& text) {
+  if (!is_utf8(text)) return invalid(std::string(name) + " is not UTF-8, which JSON requires");
+  return {};
+}
+
+constexpr std::array kRangeOptions{"--prefix",    "--rev",        "--limit",
+                                   "--keys-only", "--count-only", "--json"};
+
+bool is_range_option(const std::string& word) {
+  return std::count(kRangeOptions.begin(), kRangeOptions.end(), word.substr(0, word.find('='))) > 0;
+}
+
+Error unknown_request_option(const std::string& word, Form form) {
+  std::vector<std::string> known{std::string(kTimeout), "--help", "-h"};
+  if (form == Form::kGet) known.insert(known.end(), kRangeOptions.begin(), kRangeOptions.end());
+  return invalid(app::unknown_option(word, known, misplaced_options()));
+}
+
+Status read_address(const std::string& word, RequestOptions& options) {
+  const auto address = net::parse_address(net::tidy_address(word));
+  if (!address.ok()) return invalid("ADDRESS " + app::escape_typed(address.error().message));
+  options.address = address.value().line;
+  return {};
+}
+
+// Explains why there are more words than KEY and VALUE.
+Error excess_words(Words words, Form form, RequestOptions options) {
+  const auto option = std::find_if(words.begin(), words.end(), app::looks_like_option);
+  if (option != words.end()) return unknown_request_option(*option, form);
+  if (options.address.empty() && words[0].find(':') != std::string::npos)
+    return read_address(words[0], options).error();
+  if (words.size() == 2) return invalid("get takes no VALUE");
+  return invalid("'" + app::escape_typed(words[2]) + "' is an unexpected argument");
+}
+
+}  // namespace
+
+const app::MisplacedOptions& misplaced_options() {
+  constexpr const char* kFirst = "must come before all other words";
+  static const app::MisplacedOptions kOptions{
+      {"--cacert", kFirst},
+      {"--cert", kFirst},
+      {"--key", kFirst},
+      {"--user", kFirst},
+      {"--follower", "works only directly after get, and without range options"},
+      {"--endpoints",
+       "is a flag of etcdctl: give ADDRESS after the command, or set VESPER_ENDPOINTS"}};
+  return kOptions;
+}
+
+bool looks_like_address(const std::string& word) {
+  const std::string address = net::tidy_address(word);
+  return address.starts_with("http://") || address.starts_with("https://");
+}
+
+bool is_request(Words words) {
+  if (words.empty()) return false;
+  if (form_of(words) == Form::kGet && std::any_of(words.begin(), words.end(), is_range_option)) {
+    return parse_request(words).ok();  // then that word is the KEY
+  }
+  return form_of(words) != Form::kAny || words[0].starts_with("http") || is_timeout(words[0]) ||
+         words[0] == kFollower;
+}
+
+bool is_request_help(Words words) {
+  if (words.size() != 2) return false;
+  return words[1] == "--help" || (words[1] == "-h" && form_of(words) != Form::kAny);
+}
+
+Result<RequestOptions> parse_request(Words words) {
+  RequestOptions options;
+  const Form form = form_of(words);
+  if (form != Form::kAny) words = words.subspan(1);
+  VESPER_TRY(take_leading(words, form, options));
+  if (words.empty())
+    return invalid(form == Form::kAny ? "ADDRESS is missing: give it as http://host:port"
+                                      : "KEY is missing");
+  if (app::looks_like_option(words[0])) return unknown_request_option(words[0], form);
+  // Without get or put, the address is required: a mistyped command must not become a KEY.
+  if (form == Form::kAny || looks_like_address(words[0])) {
+    VESPER_TRY(read_address(words[0], options));
+    words = words.subspan(1);
+  }
+
+  VESPER_TRY(take_trailing(words, form, options));
+  if (words.empty()) return invalid("KEY is missing after ADDRESS");
+  if (words.size() > (form == Form::kGet ? 1U : 2U)) return excess_words(words, form, options);
+  options.key = words[0];
+  if (options.key.empty()) return invalid("KEY is empty");
+  VESPER_TRY(check_text("KEY", options.key));
+  if (words.size() == 1 && form == Form::kPut) return invalid("VALUE is missing");
+  if (words.size() == 2) {
+    options.value = words[1];
+    VESPER_TRY(check_text("VALUE", *options.value));
+  }
+  return options;
+}
+
+}  // namespace vesper::ctl

@@ -1,0 +1,45 @@
+// Parses the command line of a get or a put: [get|put] ADDRESS KEY [VALUE] [--timeout N]. KEY and
+// VALUE are recognized by position, whatever they contain: otherwise a put of the value `--help` or
+// `--timeout=5` would never be sent. Pure.
+#pragma once
+
+#include <span>
+#include <string>
+
+#include "apps/spelling.h"
+#include "apps/vesperctl/keys/request.h"
+#include "core/base/result.h"
+
+namespace vesper::ctl {
+
+enum class Form { kAny, kGet, kPut };  // kAny: a put if there is a VALUE
+
+inline constexpr const char* kRequestUsage =
+    "vesperctl ADDRESS KEY [VALUE] [--timeout N]\n"
+    "       vesperctl get [--follower] [ADDRESS] KEY [--timeout N]\n"
+    "       vesperctl get [ADDRESS] KEY [RANGE OPTIONS] [--timeout N]\n"
+    "       vesperctl put [ADDRESS] KEY VALUE [--timeout N]";
+
+inline constexpr const char* kRequestRules =
+    "ADDRESS is any node, as http://host:port. KEY and VALUE may be any UTF-8 text; VALUE is\n"
+    "stored as a JSON string. Except after get, a single word after KEY is always the VALUE,\n"
+    "even if it looks like an option. A KEY that looks like an option, or begins with http://\n"
+    "or https://, needs ADDRESS before it.";
+
+const app::MisplacedOptions& misplaced_options();
+
+// Whether it begins with http:// or https://. As the first argument, such a word is never a key or
+// a file: `put ADDRESS KEY` must stay an error, and not write to the cluster of the environment.
+bool looks_like_address(const std::string& word);
+
+// Whether these words, without the program's name, are a get or a put of this form.
+bool is_request(std::span<const std::string> words);
+
+// Whether the words ask for the usage: exactly `ADDRESS --help`, `get --help`, and so on.
+bool is_request_help(std::span<const std::string> words);
+
+// Requires: is_request(words). The address is empty if it was omitted after get or put.
+// Errors: kInvalid, saying what is missing, wrong or too much.
+Result<RequestOptions> parse_request(std::span<const std::string> words);
+
+}  // namespace vesper::ctl

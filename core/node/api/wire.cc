@@ -1,0 +1,442 @@
+#include "core/node/api/wire.h"
+
+#include <fmt/format.h>
+
+#include "core/base/hash.h"
+#include "core/base/limits.h"
+#include "core/base/version.h"
+#include "core/node/api/lane.h"
+#include "core/raft/codec.h"
+
+namespace vesper::node {
+
+namespace {
+
+constexpr std::uint32_t kMagic = 0x30505356;  // "VSP0"
+constexpr std::uint32_t kMagicDigits = 0xff000000;
+constexpr std::size_t kKindOffset = 4;
+constexpr std::size_t kLengthOffset = 8;
+constexpr std::size_t kChecksumOffset = 12;
+constexpr std::size_t kFromOffset = 32;
+constexpr std::size_t kToOffset = 36;
+
+enum class Kind : std::uint8_t {
+  kRaft = 1,
+  kHello = 2,
+  kForm = 3,
+  kRefusal = 4,
+  kForward = 5,
+  kLeaseRequest = 6,
+  kLeaseReply = 7,
+  kVersionRequest = 8,
+  kVersionReply = 9,
+  kMemoryLimit = 10,
+  kPublish = 11,
+  kDiskLimit = 12,
+  kLinkProbe = 15,
+  kFingerprint = 16
+};
+
+struct Header {
+  Kind kind;
+  FrameHead head;
+  NodeId from;
+  NodeId to;
+};
+
+// Nullopt: it is not the magic of a version that this program speaks.
+std::optional<ClusterVersion> version_in(std::uint32_t magic) {
+  const ClusterVersion version((magic - kMagic) >> 24);
+  if (((magic ^ kMagic) & ~kMagicDigits) != 0) return std::nullopt;
+  return version >= kVersion2 && version <= kNewestVersion ? std::optional(version) : std::nullopt;
+}
+
+// Returns where the frame begins. end_frame adds the length and the checksum after the body.
+std::size_t begin_frame(const Header& header, ByteWriter& out) {
+  const std::size_t start = out.size();
+  FieldWriter<kFrameHeaderBytes> fields;
+  fields.u32(kMagic + (header.head.version.value() << 24));
+  fields.u32(static_cast<std::uint32_t>(header.kind));  // with the three zeros
+  fields.u32(0);                                        // length
+  fields.u32(0);                                        // checksum
+  fields.u64(header.head.cluster.value());
+  fields.u64(header.head.incarnation.value());
+  fields.u32(header.from.value());
+  fields.u32(header.to.value());
+  out.bytes(fields.view());
+  VESPER_CHECK(out.size() - start == kFrameHeaderBytes);
+  return start;
+}
+
+std::uint32_t frame_checksum(ByteView frame) {
+  const std::uint32_t head = crc32c(frame.first(kChecksumOffset));
+  return crc32c(frame.subspan(kChecksumOffset + sizeof(std::uint32_t)), head);
+}
+
+void end_frame(std::size_t start, std::vector<std::byte>& out) {
+  const std::size_t size = out.size() - start;
+  VESPER_CHECK(size <= limits::kFrameBytes);
+  ByteWriter writer(out);
+  writer.patch_u32(start + kLengthOffset, static_cast<std::uint32_t>(size - kFrameHeaderBytes));
+  writer.patch_u32(start + kChecksumOffset, frame_checksum(ByteView(out).subspan(start)));
+}
+
+[[gnu::cold]] Error invalid(const char* what) {
+  return Error{ErrorCode::kInvalid, fmt::format("frame: {}", what)};
+}
+
+// Of a frame in another version, only the place of the version digit is known.
+[[gnu::cold]] Error other_magic(std::uint32_t magic) {
+  const auto digit = static_cast<char>(magic >> 24);
+  if (((magic ^ kMagic) & ~kMagicDigits) != 0 || digit < '0' || digit > '9') {
+    return invalid("it does not begin like a frame");
+  }
+  return Error{ErrorCode::kMismatch,
+               fmt::format("frame: format version {}, this program reads 2 to {}{}", digit,
+                           kNewestVersion.value(), digit == '1' ? kWayFromFormat1 : "")};
+}
+
+Status decode_body(ByteReader in, Hello& hello) {
+  hello.cluster_size = in.u32();
+  hello.heard = Incarnation(in.u64());
+  const bool is_named = in.remaining() > 0;
+  if (is_named) hello.initial_cluster = in.u64();
+  if (!in.ok() || in.remaining() > 0 || (is_named && hello.initial_cluster == 0))
+    return invalid("a Hello of the wrong length");
+  if (hello.cluster_size > limits::kNodes) return invalid("a Hello with an invalid cluster size");
+  return {};
+}
+
+Status decode_body(ByteReader in, ClusterVersion version, Form& form) {
+  const std::uint32_t count = in.u32();
+  if (count == 0 || count > limits::kNodes) return invalid("a Form with an invalid cluster size");
+  for (std::uint32_t i = 0; i < count; ++i) form.founders.emplace_back(in.u64());
+  const bool was_raised = version > kVersion2 && in.remaining() % sizeof(std::uint64_t) != 0;
+  form.founding_version = was_raised ? ClusterVersion(in.u32()) : version;
+  const bool has_lineage = version >= kVersion4 && in.remaining() > 0;
+  for (std::uint32_t i = 0; has_lineage && i < count; ++i) form.lineage.emplace_back(in.u64());
+  if (!in.ok() || in.remaining() > 0) return invalid("a Form of the wrong length");
+  if (was_raised && (form.founding_version < kVersion1 || form.founding_version >= version)) {
+    return invalid("a Form with an invalid version");
+  }
+  return {};
+}
+
+Status decode_body(ByteReader in, VersionRequest& request) {
+  request.poll = in.u64();
+  if (!in.ok() || in.remaining() > 0) return invalid("a VersionRequest of the wrong length");
+  return {};
+}
+
+Status decode_body(ByteReader in, VersionReply& reply) {
+  reply = {in.u64(), ClusterVersion(in.u32())};
+  if (!in.ok() || in.remaining() > 0) return invalid("a VersionReply of the wrong length");
+  return {};
+}
+
+Status decode_body(ByteReader in, DiskLimit& limit) {
+  const std::uint64_t bytes = in.u64();
+  const std::uint8_t flags = in.u8();
+  if (flags > 3) return invalid("a DiskLimit with unknown flags");
+  limit = {.bytes = bytes, .is_crowded = (flags & 1) != 0, .is_stuck = (flags & 2) != 0};
+  if (!in.ok() || in.remaining() > 0) return invalid("a DiskLimit of the wrong length");
+  return {};
+}
+
+Status decode_body(ByteReader in, MemoryLimit& limit) {
+  limit.bytes = in.u64();
+  if (!in.ok() || in.remaining() > 0) return invalid("a MemoryLimit of the wrong length");
+  if (limit.bytes == 0) return invalid("a MemoryLimit of 0");
+  return {};
+}
+
+Status decode_body(ByteReader in, Publish& publish) {
+  if (!raft::decode_profile(in, publish.profile) || in.remaining() > 0)
+    return invalid("a Publish with an invalid profile");
+  return {};
+}
+
+Status decode_body(ByteReader in, Refusal& refusal) {
+  refusal.reason = static_cast<Refusal::Reason>(in.u8());
+  refusal.refused = Incarnation(in.u64());
+  if (!in.ok() || in.remaining() > 0) return invalid("a Refusal of the wrong length");
+  if (refusal.reason != Refusal::Reason::kRemoved &&
+      refusal.reason != Refusal::Reason::kOtherDirectory) {
+    return invalid("a Refusal with an unknown reason");
+  }
+  return {};
+}
+
+Status decode_body(ByteReader in, Fingerprint& fingerprint) {
+  fingerprint.index = Index(in.u64());
+  fingerprint.state_hash = in.u64();
+  if (!in.ok() || in.remaining() > 0) return invalid("a Fingerprint of the wrong length");
+  if (fingerprint.index == Index(0)) return invalid("a Fingerprint with index 0");
+  return {};
+}
+
+Status decode_body(ByteReader in, LeaseRequest& request) {
+  request.batch = in.u64();
+  while (in.ok() && in.remaining() > 0 && request.questions.size() < limits::kLeaseBatch) {
+    const auto lease = static_cast<kv::LeaseId>(in.u64());
+    const std::uint8_t renews = in.u8();
+    if (renews > 1) return invalid("a LeaseRequest with an unknown question");
+    request.questions.push_back({lease, renews == 1});
+  }
+  if (!in.ok() || in.remaining() > 0) return invalid("a LeaseRequest of the wrong length");
+  return {};
+}
+
+Status decode_body(ByteReader in, LeaseReply& reply) {
+  reply.batch = in.u64();
+  while (in.ok() && in.remaining() > 0 && reply.times.size() < limits::kLeaseBatch) {
+    const std::uint8_t is_decided = in.u8();
+    if (is_decided > 1) return invalid("a LeaseReply with an unknown answer");
+    auto& time = reply.times.emplace_back();
+    if (is_decided == 0) continue;
+    time = LeaseTime{static_cast<std::int64_t>(in.u64()), static_cast<std::int64_t>(in.u64())};
+  }
+  if (!in.ok() || in.remaining() > 0) return invalid("a LeaseReply of the wrong length");
+  return {};
+}
+
+std::size_t padding_of(const LinkProbe& probe) {
+  return probe.step == LinkProbe::Step::kBulkPing ? probe.bytes : 0;
+}
+
+Status decode_body(ByteReader in, LinkProbe& probe) {
+  probe = {static_cast<LinkProbe::Step>(in.u8()), in.u64(),
+           Duration::nanoseconds(static_cast<std::int64_t>(in.u64()))};
+  const bool has_bytes = in.remaining() > 0;
+  if (has_bytes) probe.bytes = in.u64();
+  const ByteView padding = in.bytes(in.remaining());
+  if (!in.ok() || has_bytes != (probe.bytes > 0) || padding.size() != padding_of(probe))
+    return invalid("a LinkProbe of the wrong length");
+  if (std::ranges::count(padding, std::byte()) != std::ssize(padding) ||
+      (probe.step != LinkProbe::Step::kComplaint && probe.bytes > LinkProbe::kBytesMax))
+    return invalid("a LinkProbe with wrong padding");
+  if (probe.step < LinkProbe::Step::kAsk || probe.step > LinkProbe::Step::kAskForAll)
+    return invalid("a LinkProbe with an unknown step");
+  return {};
+}
+
+void encode_body(const LinkProbe& probe, ByteWriter& out) {
+  out.u8(static_cast<std::uint8_t>(probe.step));
+  out.u64(probe.id);
+  out.u64(static_cast<std::uint64_t>(probe.within.nanoseconds()));
+  if (probe.bytes > 0) out.u64(probe.bytes);
+  out.zeros(padding_of(probe));
+}
+
+void encode_body(const LeaseReply& reply, ByteWriter& out) {
+  out.u64(reply.batch);
+  for (const std::optional<LeaseTime>& time : reply.times) {
+    out.u8(time ? 1 : 0);
+    if (!time) continue;
+    out.u64(static_cast<std::uint64_t>(time->granted));
+    out.u64(static_cast<std::uint64_t>(time->left));
+  }
+}
+
+Status decode_raft(const SharedBytes& bytes, Frame& frame) {
+  // A new frame already holds a Raft message: it is filled in place.
+  auto& message = std::get<raft::Message>(frame.body);
+  message.from = frame.from;
+  message.to = frame.to;
+  return raft::decode_message(bytes, kFrameHeaderBytes, message);
+}
+
+Status decode_other(std::uint8_t kind, const SharedBytes& bytes, Frame& frame) {
+  FrameBody& body = frame.body;
+  const ByteReader in(bytes.view());
+  switch (static_cast<Kind>(kind)) {
+    case Kind::kRaft:
+      break;
+    case Kind::kLeaseRequest:
+      return decode_body(in, body.emplace<LeaseRequest>());
+    case Kind::kLeaseReply:
+      return decode_body(in, body.emplace<LeaseReply>());
+    case Kind::kHello:
+      return decode_body(in, body.emplace<Hello>());
+    case Kind::kForm:
+      return decode_body(in, frame.version, body.emplace<Form>());
+    case Kind::kVersionRequest:
+      return decode_body(in, body.emplace<VersionRequest>());
+    case Kind::kVersionReply:
+      return decode_body(in, body.emplace<VersionReply>());
+    case Kind::kDiskLimit:
+      return decode_body(in, body.emplace<DiskLimit>());
+    case Kind::kMemoryLimit:
+      return decode_body(in, body.emplace<MemoryLimit>());
+    case Kind::kPublish:
+      return decode_body(in, body.emplace<Publish>());
+    case Kind::kRefusal:
+      return decode_body(in, body.emplace<Refusal>());
+    case Kind::kForward:
+      body = Forward{bytes};
+      return {};
+    case Kind::kLinkProbe:
+      return decode_body(in, body.emplace<LinkProbe>());
+    case Kind::kFingerprint:
+      return decode_body(in, body.emplace<Fingerprint>());
+  }
+  return invalid("unknown kind");
+}
+
+}  // namespace
+
+void encode_frame(const Frame& frame, std::vector<std::byte>& out) {
+  ByteWriter writer(out);
+  const auto begin = [&](Kind kind) {
+    return begin_frame(
+        {kind, {frame.cluster, frame.incarnation, frame.version}, frame.from, frame.to}, writer);
+  };
+  std::size_t start = 0;
+  if (const auto* message = std::get_if<raft::Message>(&frame.body)) {
+    start = begin(Kind::kRaft);
+    raft::encode_message(*message, out);
+  } else if (const auto* hello = std::get_if<Hello>(&frame.body)) {
+    start = begin(Kind::kHello);
+    writer.u32(hello->cluster_size);
+    writer.u64(hello->heard.value());
+    if (hello->initial_cluster != 0) writer.u64(hello->initial_cluster);
+  } else if (const auto* refusal = std::get_if<Refusal>(&frame.body)) {
+    start = begin(Kind::kRefusal);
+    writer.u8(static_cast<std::uint8_t>(refusal->reason));
+    writer.u64(refusal->refused.value());
+  } else if (const auto* fingerprint = std::get_if<Fingerprint>(&frame.body)) {
+    start = begin(Kind::kFingerprint);
+    writer.u64(fingerprint->index.value());
+    writer.u64(fingerprint->state_hash);
+  } else if (const auto* forward = std::get_if<Forward>(&frame.body)) {
+    start = begin(Kind::kForward);
+    writer.bytes(forward->command.view());
+  } else if (const auto* request = std::get_if<LeaseRequest>(&frame.body)) {
+    start = begin(Kind::kLeaseRequest);
+    writer.u64(request->batch);
+    for (const KeepAlive& each : request->questions) {
+      writer.u64(static_cast<std::uint64_t>(each.lease));
+      writer.u8(each.renews ? 1 : 0);
+    }
+  } else if (const auto* reply = std::get_if<LeaseReply>(&frame.body)) {
+    start = begin(Kind::kLeaseReply);
+    encode_body(*reply, writer);
+  } else if (const auto* probe = std::get_if<LinkProbe>(&frame.body)) {
+    start = begin(Kind::kLinkProbe);
+    encode_body(*probe, writer);
+  } else if (const auto* question = std::get_if<VersionRequest>(&frame.body)) {
+    start = begin(Kind::kVersionRequest);
+    writer.u64(question->poll);
+  } else if (const auto* answer = std::get_if<VersionReply>(&frame.body)) {
+    start = begin(Kind::kVersionReply);
+    writer.u64(answer->poll);
+    writer.u32(answer->highest.value());
+  } else if (const auto* limit = std::get_if<MemoryLimit>(&frame.body)) {
+    start = begin(Kind::kMemoryLimit);
+    writer.u64(limit->bytes);
+  } else if (const auto* disk = std::get_if<DiskLimit>(&frame.body)) {
+    start = begin(Kind::kDiskLimit);
+    writer.u64(disk->bytes);
+    writer.u8(static_cast<std::uint8_t>((disk->is_crowded ? 1 : 0) | (disk->is_stuck ? 2 : 0)));
+  } else if (const auto* publish = std::get_if<Publish>(&frame.body)) {
+    start = begin(Kind::kPublish);
+    raft::encode_profile(publish->profile, writer);
+  } else {
+    const auto& [founders, founding_version, lineage] = std::get<Form>(frame.body);
+    VESPER_CHECK(founders.size() <= limits::kNodes);
+    start = begin(Kind::kForm);
+    writer.u32(static_cast<std::uint32_t>(founders.size()));
+    for (const Incarnation founder : founders) writer.u64(founder.value());
+    if (founding_version < frame.version) writer.u32(founding_version.value());
+    for (const Incarnation founder : lineage) writer.u64(founder.value());
+  }
+  end_frame(start, out);
+}
+
+void encode_raft_frame(const FrameHead& head, const raft::Message& message,
+                       std::vector<std::byte>& out) {
+  ByteWriter writer(out);
+  const std::size_t start = begin_frame({Kind::kRaft, head, message.from, message.to}, writer);
+  raft::encode_message(message, out);
+  end_frame(start, out);
+}
+
+Result<std::optional<std::size_t>> frame_size(ByteView bytes) {
+  ByteReader in(bytes);
+  const std::uint32_t magic = in.u32();
+  in.u32();
+  const std::uint32_t length = in.u32();
+  if (!in.ok()) return std::optional<std::size_t>();
+  if (!version_in(magic)) return other_magic(magic);
+  if (length > limits::kFrameBytes - kFrameHeaderBytes) {
+    return Error{ErrorCode::kLimit,
+                 fmt::format("frame: a body of {} bytes is over the limit", length)};
+  }
+  return std::optional<std::size_t>(kFrameHeaderBytes + length);
+}
+
+FrameEnds frame_ends(ByteView frame) {
+  VESPER_CHECK(frame.size() >= kFrameHeaderBytes);
+  return {.from = NodeId(load_little<std::uint32_t>(frame.data() + kFromOffset)),
+          .to = NodeId(load_little<std::uint32_t>(frame.data() + kToOffset))};
+}
+
+Lane lane_of(ByteView frame) {
+  if (frame.size() <= kFrameHeaderBytes) return Lane::kControl;
+  const auto kind = static_cast<Kind>(frame[kKindOffset]);
+  if (kind == Kind::kLinkProbe &&
+      static_cast<LinkProbe::Step>(frame[kFrameHeaderBytes]) == LinkProbe::Step::kBulkPing)
+    return Lane::kBulk;
+  const bool is_bulk =
+      kind == Kind::kRaft ? raft::carries_data(frame[kFrameHeaderBytes]) : kind == Kind::kForward;
+  return is_bulk ? Lane::kBulk : Lane::kControl;
+}
+
+namespace {
+
+bool is_one_frame(ByteView bytes) {
+  if (bytes.size() < kFrameHeaderBytes || bytes.size() > limits::kFrameBytes) return false;
+  return version_in(load_little<std::uint32_t>(bytes.data())) &&
+         load_little<std::uint32_t>(bytes.data() + kLengthOffset) ==
+             bytes.size() - kFrameHeaderBytes;
+}
+
+// The reason why it is not exactly one frame.
+[[gnu::cold]] Error not_one_frame(ByteView bytes) {
+  const auto size = frame_size(bytes);
+  return size.ok() ? invalid("not exactly one frame") : size.error();
+}
+
+}  // namespace
+
+Result<Frame> decode_frame(const SharedBytes& bytes) {
+  Frame frame;
+  VESPER_TRY(decode_frame(bytes, frame));
+  return frame;
+}
+
+Status decode_frame(const SharedBytes& bytes, Frame& frame) {
+  if (!is_one_frame(bytes.view())) return not_one_frame(bytes.view());
+
+  ByteReader in(bytes.view());
+  frame.version = *version_in(in.u32());  // as is_one_frame verified
+  const std::uint8_t kind = in.u8();
+  const ByteView zeros = in.bytes(3);
+  in.u32();  // length, as is_one_frame verified
+  if (in.u32() != frame_checksum(bytes.view())) return invalid("checksum differs");
+  for (const std::byte zero : zeros) {
+    if (zero != std::byte{0}) return invalid("a reserved byte is set");
+  }
+
+  frame.cluster = ClusterId(in.u64());
+  frame.incarnation = Incarnation(in.u64());
+  frame.from = NodeId(in.u32());
+  frame.to = NodeId(in.u32());
+  if (frame.from.value() >= limits::kNodeIds || frame.to.value() >= limits::kNodeIds) {
+    return invalid("a node id beyond the limit");
+  }
+  if (kind == static_cast<std::uint8_t>(Kind::kRaft)) return decode_raft(bytes, frame);
+  return decode_other(kind, bytes.slice(kFrameHeaderBytes, in.remaining()), frame);
+}
+
+}  // namespace vesper::node

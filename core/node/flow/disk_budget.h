@@ -1,0 +1,89 @@
+// Keeps room on a node's volume for its next snapshot, because only a snapshot frees the WAL.
+// Replication owns it. DiskLimits keeps the store small enough for that room.
+//
+// The WAL may take what the newest snapshot and the largest next one leave. From three quarters of
+// that on, the budget frees the oldest segment: it drops trailing entries, or asks for a snapshot.
+// Entries that arrive faster wait, and puts wait first.
+//
+// Nothing can be freed if the next snapshot does not fit, for example because another program took
+// the space. Then only a delete or a compaction helps, and these need the WAL. So the WAL gets an
+// **overdraft**: half of the space that is left, of which puts may use half. The rest stays free
+// for votes, and for the snapshot of a smaller store.
+#pragma once
+
+#include <optional>
+
+#include "core/node/api/disk_use.h"
+#include "core/node/api/wire.h"
+#include "core/snapshot/intake.h"
+#include "core/storage/disk_plan.h"
+
+namespace vesper::node {
+
+inline constexpr std::uint64_t kMeasureTicket = UINT64_MAX;
+
+class DiskBudget {
+ public:
+  struct Inputs {
+    std::uint64_t segment_bytes_max;
+    kv::SessionBounds sessions;
+    storage::Disk& disk;
+    const raft::Raft& raft;
+    storage::Wal& wal;
+    Snapshots& snapshots;
+    const SnapshotIntake& intake;
+    const kv::StateMachine& machine;
+    const Index& applied;
+  };
+  // Blocking.
+  explicit DiskBudget(const Inputs& inputs);
+
+  // The completion of kMeasureTicket.
+  void on_measured(const storage::DiskDone& done);
+  // Call it after the turn's entries were appended to the WAL. Heartbeats cause enough turns.
+  void run_turn(Instant now);
+
+  enum class Need : std::uint8_t { kPut, kOther };
+  enum class Room : std::uint8_t { kNow, kSoon, kNone };
+  // Takes the room for a command of this size, if there is some now.
+  Room claim(Need need, std::size_t bytes);
+
+  bool is_limited() const { return volume_.size != 0; }
+  // No snapshot fits until keys are deleted or space is freed.
+  bool lacks_room_for_keys() const { return use_.least_snapshot > use_.snapshot_max; }
+  bool is_full() const { return lacks_room_for_keys() || is_overdrawn_; }
+  DiskLimit limit() const;
+  // Without `store`.
+  const DiskUse& use() const { return use_; }
+
+ private:
+  using Footprint = storage::Wal::Footprint;
+  // The next step towards a smaller WAL.
+  enum class Relief : std::uint8_t { kNone, kWait, kReplaceNext, kTrim, kEndSegment, kSnapshot };
+
+  Relief account();
+  void size_next_snapshot();
+  Relief relief_for(const Footprint& log, bool fits) const;
+  void share_room(const Footprint& log, std::uint64_t taken, Relief relief);
+  void relieve(Relief relief);
+  void replace_large_snapshot();
+  bool is_blocked() const {
+    return has_waiters_ || in_.snapshots.was_refused() || in_.intake.was_refused();
+  }
+
+  const Inputs in_;
+  storage::Volume volume_;
+  Instant measure_at_;
+  bool is_measuring_ = false;
+  DiskUse use_;
+  Index early_snapshot_;                         // the last one that it asked for
+  std::optional<std::uint64_t> overdraft_from_;  // Footprint::filled at its beginning
+  bool is_overdrawn_ = false;                    // the overdraft had no room for a command
+
+  // From one call of run_turn to the next.
+  std::uint64_t room_ = 0;
+  std::uint64_t reserve_ = 0;  // the part of room_ that puts leave
+  bool has_waiters_ = false;   // a claim has failed
+};
+
+}  // namespace vesper::node

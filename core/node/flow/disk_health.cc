@@ -1,0 +1,187 @@
+#include "core/node/flow/disk_health.h"
+
+namespace vesper::node {
+
+namespace {
+
+using Use = storage::Wal::Use;
+
+// How long a leader waits for a hanging disk, in maximum election timeouts. A disk that is only
+// slow needs no new leader, and a transfer delays the clients for a moment.
+constexpr std::int64_t kPatience = 4;
+
+Use use_of(const raft::Entry& entry) {
+  return entry.kind() == raft::EntryKind::kCommand ? Use::kEntry : Use::kProtocolEntry;
+}
+
+bool cannot_free_room(const DiskHealth::Inputs& in) {
+  return in.budget.is_full() || (in.budget.is_limited() && in.snapshots.was_refused());
+}
+
+// No snapshot can use the rest of that segment, so entries may. An eighth of it stays for votes.
+bool fits_last_segment(const storage::Wal& wal, std::size_t bytes) {
+  return wal.is_full() && wal.room() >= bytes + wal.footprint().current / 8;
+}
+
+// Clients repeat these with each refused put, and would use up the room of deletes.
+bool adds_lease_or_session(ByteView bytes) {
+  const Result<kv::Command> command = kv::decode_command(bytes);
+  if (const auto* call = std::get_if<kv::DecodedCall>(&command.value()))
+    return std::holds_alternative<kv::Grant>(call->operation.what);
+  return std::holds_alternative<kv::RegisterCommand>(command.value());
+}
+
+}  // namespace
+
+void DiskHealth::run_turn(Instant now) {
+  if (is_disk_full() || try_at_ || has_refused_) keep_room(now);
+  // A backlog of several segments takes several batches, each of which may be quick.
+  const Index last = in_.raft.log().last_index();
+  if (sampled_ != Index() && in_.wal.pending_bytes() > in_.wal.options().segment_bytes)
+    note_write(now - sampled_at_, now);
+  if (in_.raft.durable() < std::min(sampled_, last)) return;
+  sampled_ = in_.raft.durable() < last ? last : Index();
+  sampled_at_ = now;
+}
+
+std::optional<Ailment> DiskHealth::ailment(Instant now) const {
+  if (is_short_of_room()) return Ailment::kDiskFull;
+  if (log_wait(now) >= in_.raft.config().election_timeout_max * kPatience || background_hangs(now))
+    return Ailment::kDiskHangs;
+  return std::nullopt;
+}
+
+bool DiskHealth::writes_within(Duration time, Instant now) const {
+  if (is_disk_full() || now < refuses_until_ || in_.intake.is_reloading() || ailment(now))
+    return false;
+  return log_wait(now) <= time && (now >= slowest_until_ || slowest_write_ <= time);
+}
+
+// --- Full ---
+
+bool DiskHealth::is_short_of_room() const {
+  const storage::Wal& wal = in_.wal;
+  if (has_refused_ && cannot_free_room(in_)) return true;
+  return wal.is_full() && (has_refused_ || !wal.has_room(Use::kClientWrite, 0));
+}
+
+// Few puts are uncommitted, because no follower can free them, and no leader can compact them.
+std::optional<Answer> DiskHealth::admit(const Proposal& proposal) {
+  using enum DiskBudget::Room;
+  const std::size_t bytes = proposal.command.size();
+  const std::size_t uncommitted = std::get<raft::Leader>(in_.raft.role()).uncommitted_bytes;
+  DiskBudget::Room room = kNone;
+  const bool is_full = in_.budget.is_full() || in_.limits.put == 0;
+  if (!proposal.has_put && !(is_full && adds_lease_or_session(proposal.command))) {
+    room = in_.budget.claim(DiskBudget::Need::kOther, bytes);
+  } else if (bytes <= in_.limits.put && !in_.budget.lacks_room_for_keys()) {
+    if (uncommitted > 0 && uncommitted + bytes > in_.limits.uncommitted)
+      return Overloaded{Overload::kCommit};
+    room = in_.budget.claim(DiskBudget::Need::kPut, bytes);
+  }
+  if (room == kNow) return std::nullopt;
+  lacks_room_ |= room == kSoon;
+  // The budget waits for a snapshot. That takes for ever if the disk has less room than it reports.
+  has_refused_ |= in_.snapshots.was_refused();
+  if (room == kSoon) return Overloaded{Overload::kDisk};
+  has_refused_ |= in_.budget.is_full();
+  return DiskFull();
+}
+
+// A smaller write may still fit, but other nodes may have room for this one: the leader hands over.
+Answer DiskHealth::refuse_write() {
+  has_refused_ = true;
+  if (in_.wal.is_full()) return DiskFull();
+  return Overloaded{Overload::kDisk};
+}
+
+bool DiskHealth::takes(raft::Message& message, Instant now) {
+  if (std::holds_alternative<raft::TimeoutNow>(message.body)) {
+    return !has_refused_ && !is_short_of_room() && !in_.budget.is_full();
+  }
+  auto* request = std::get_if<raft::AppendRequest>(&message.body);
+  if (request == nullptr || request->entries.empty()) return true;
+  const raft::Log& log = in_.raft.log();
+  // Raft rejects this request, so it needs no room.
+  if (message.term < in_.raft.term() || !log.contains(request->previous)) return true;
+  std::size_t taken = 0;
+  for (const raft::Entry& entry : request->entries) {
+    const bool is_here = entry.index() <= log.base().index || log.contains(entry.position());
+    if (!is_here && !takes(entry)) break;
+    ++taken;
+  }
+  if (taken < request->entries.size())
+    refuses_until_ = now + in_.raft.config().election_timeout_max;
+  request->entries.resize(taken);
+  return taken > 0;
+}
+
+bool DiskHealth::takes(const raft::Entry& entry) {
+  const std::size_t bytes = entry.record().size();
+  if (!in_.wal.has_room(use_of(entry), bytes)) return false;
+  if (use_of(entry) == Use::kEntry &&
+      in_.budget.claim(DiskBudget::Need::kOther, bytes) != DiskBudget::Room::kNow) {
+    // The leader sends entries, so a part of an earlier leader's snapshot only takes room.
+    if (in_.snapshots.was_refused()) in_.intake.abandon(in_.raft);
+    if (!fits_last_segment(in_.wal, bytes)) return false;
+  }
+  if (in_.wal.is_limited()) in_.wal.promise(bytes);
+  return true;
+}
+
+void DiskHealth::keep_room(Instant now) {
+  const Duration pause = in_.raft.config().election_timeout_max;
+  const bool is_full = is_disk_full();
+  if (is_full != try_at_.has_value()) {
+    if (is_full) {
+      in_.reporter.emit(DiskIsFull{in_.wal.room()});
+    } else {
+      in_.reporter.emit(DiskHasRoom());
+    }
+    try_at_.reset();
+    if (is_full) try_at_ = now + pause;
+  }
+  has_refused_ = has_refused_ && (in_.wal.is_limited() || cannot_free_room(in_));
+  if (!is_full) return;
+  if (now >= *try_at_) {
+    if (!in_.wal.is_full() || !in_.snapshots.yield_to_log(in_.raft.durable()))
+      in_.snapshots.try_again();
+    in_.wal.try_again();
+    try_at_ = now + pause;
+  }
+}
+
+// --- Hanging ---
+
+// Whether the log has something to write, or would have if its next segment existed.
+bool DiskHealth::has_log_work() const {
+  return in_.wal.pending_bytes() > 0 || (has_refused_ && in_.wal.is_limited());
+}
+
+void DiskHealth::on_log_at_rest(Instant now) {
+  if (!has_log_work()) log_moved_at_ = now;
+}
+
+void DiskHealth::on_log_written(Instant now) {
+  note_write(now - log_moved_at_, now);
+}
+
+void DiskHealth::note_write(Duration took, Instant now) {
+  if (took < slowest_write_ && now < slowest_until_) return;
+  slowest_write_ = took;
+  slowest_until_ = now + in_.raft.config().election_timeout_max * 2;
+}
+
+// Without a batch in flight, the log may still wait for its next segment. On a full disk, waiting
+// does not help.
+Duration DiskHealth::log_wait(Instant now) const {
+  const storage::Wal& wal = in_.wal;
+  if (!wal.in_flight() && (wal.is_full() || !has_log_work())) return {};
+  return now - log_moved_at_;
+}
+
+bool DiskHealth::background_hangs(Instant now) const {
+  return waits_since_ && now - *waits_since_ >= in_.raft.config().election_timeout_max * kPatience;
+}
+
+}  // namespace vesper::node

@@ -1,0 +1,157 @@
+#include "core/node/flow/memory_budget.h"
+
+#include "core/node/api/steady.h"
+#include "core/store/cost.h"
+
+namespace vesper::node {
+
+// A frame may be lost, and its receiver may restart.
+constexpr Duration kLimitInterval = Duration::seconds(1);
+
+void MemoryBudget::run_turn(Instant now) {
+  const raft::Raft& raft = in_.raft;
+  if (in_.options.memory_limit == 0 || in_.machine.version() < kVersion3 || !raft.leader()) return;
+  const std::pair current(raft.term(), raft.configurations().latest_index());
+  if (std::exchange(told_in_, current) == current && now < tell_at_) return;
+  tell_at_ = now + kLimitInterval;
+  for (const raft::Member& each : raft.configuration().members()) {
+    const bool has_joined = each.incarnation != Incarnation();
+    if (each.id != raft.id() && has_joined) in_.peers.send_frame(each.id, MemoryLimit{usable()});
+  }
+}
+
+// The plan has some room for what no account covers. More than that lowers the limit.
+std::uint64_t MemoryBudget::usable() const {
+  constexpr std::uint64_t kLeaseTimerBytes = 160;  // at a leader, which any voter may become
+  constexpr std::uint64_t kPlannedBytes = std::uint64_t{16} << 20;
+  const std::uint64_t limit = in_.options.memory_limit;
+  const std::uint64_t planned = kPlannedBytes + limit / 32;
+  const std::uint64_t uncounted =
+      pressure_.fragmentation + kLeaseTimerBytes * in_.machine.store().lease_count();
+  return limit - std::min(std::max(uncounted, planned) - planned, limit / 4 * 3);
+}
+
+std::uint64_t MemoryBudget::cluster_limit() const {
+  std::uint64_t least = usable();
+  for (const auto& [id, limit] : limits_) {
+    if ((least == 0 || limit < least) && in_.raft.configuration().is_voter(id)) least = limit;
+  }
+  return least;
+}
+
+// These two convert a SizeLimit to memory, which entries carry. They add what the present records
+// need beyond their size.
+std::uint64_t MemoryBudget::keys_within(std::uint64_t size) const {
+  const kv::Store& store = in_.machine.store();
+  return std::max<std::uint64_t>(size, 1) + (store.memory() - store.live_bytes());
+}
+
+// At its quota, a store keeps a little history too, or each write would need a compaction.
+std::uint64_t MemoryBudget::history_within(std::uint64_t size) const {
+  const std::uint64_t live = in_.machine.store().live_bytes();
+  const std::uint64_t room =
+      std::min(size - std::min(size - size / 16, live), disk_.all - std::min(disk_.all, live));
+  return room + (table().history_memory() - table().history_bytes());
+}
+
+std::uint64_t MemoryBudget::keys_max() const {
+  return std::min({in_.options.memory_max, MemoryPlan(cluster_limit()).keys(),
+                   keys_within(std::min(quota_, disk_.keys))});
+}
+
+// A delete needs no room: its values stay where they were, until new writes need that.
+std::uint64_t MemoryBudget::history_max() const {
+  const std::uint64_t deleted = table().deleted_memory();
+  const std::uint64_t quota = quota_ + std::min(deleted, quota_ / 16);  // for the tombstones
+  return std::min({std::min(in_.options.history_memory_max, SizeLimit::kNone) + deleted,
+                   MemoryPlan(cluster_limit()).history(in_.machine.store().memory(), deleted),
+                   history_within(std::min(quota, disk_.all))});
+}
+
+// The call has the limit of the member that took it, which may have other options than the leader.
+kv::CallCommand MemoryBudget::with_limits(kv::CallCommand call) const {
+  call.memory_max =
+      std::min({call.memory_max, MemoryPlan(cluster_limit()).keys(), keys_within(disk_.keys)});
+  if (in_.machine.version() >= kVersion3) call.history_max = history_max();
+  return call;
+}
+
+std::optional<kv::Failure> MemoryBudget::early_refusal(const kv::Operation& operation) const {
+  if (in_.machine.version() >= kVersion3) return std::nullopt;
+  const auto* transaction = std::get_if<kv::Transaction>(&operation.what);
+  if (transaction != nullptr && kv::scan_cost(*transaction, table()) > kv::scan_allowance(table()))
+    return kv::Failure::kScansTooMuch;
+  return kv::copy_refusal(kv::copy_cost(operation, table()), table(), history_max());
+}
+
+bool MemoryBudget::reserve_copies(ByteView command, Index applied) {
+  if (in_.machine.version() >= kVersion3 || !kv::is_call(command)) return true;
+  const Result<kv::Command> call = kv::decode_command(command);
+  const std::uint64_t copied =
+      kv::copy_cost(std::get<kv::DecodedCall>(call.value()).operation, table());
+  if (copied == 0) return true;
+  const Index last = in_.raft.log().last_index();
+  if (applied >= std::min(copies_until_, last)) copies_ = 0;
+  if (kv::copy_refusal(copies_ + copied, table(), history_max())) return false;
+  copies_ += copied;
+  copies_until_ = last.next();
+  return true;
+}
+
+std::uint64_t MemoryBudget::unfreed() const {
+  return table().compacted_memory() + pressure_.pinned + in_.excess_of_backups();
+}
+
+std::uint64_t MemoryBudget::excess() const {
+  const std::uint64_t live = in_.machine.store().memory();
+  const std::uint64_t all = live + table().history_memory() + unfreed();
+  return all - std::min(all, MemoryPlan(usable()).store(live));
+}
+
+bool MemoryBudget::is_tight() const {
+  return excess() > 0 && (unfreed() > 0 || table().compacted() < table().revision());
+}
+
+bool MemoryBudget::must_pause(ByteView command) const {
+  if (unfreed() == 0 || excess() <= MemoryPlan(usable()).buffers()) return false;
+  const Result<kv::Command> decoded = kv::decode_command(command);
+  if (!decoded.ok()) return false;
+  const auto* call = std::get_if<kv::DecodedCall>(&decoded.value());
+  return call ? kv::has_put(call->operation)
+              : std::holds_alternative<kv::PutCommand>(decoded.value());
+}
+
+void MemoryBudget::note_shortage(Instant now, Index applied) {
+  if (shortage_ == Shortage::kNone) short_since_ = now;
+  shortage_ = now - short_since_ < kBlockingTime ? Shortage::kBrief : Shortage::kLasting;
+  // No lease is renewed until a new leader has applied its log, so it pauses for no reader.
+  const auto* leader = std::get_if<raft::Leader>(&in_.raft.role());
+  if (leader && applied < leader->first_of_term && excess() > MemoryPlan(usable()).buffers())
+    shortage_ = Shortage::kLasting;
+  if (unfreed() == 0 || excess() == 0) shortage_ = Shortage::kNone;
+}
+
+// The tombstones of a large delete would copy its keys, while a reply still has its records.
+kv::Revision MemoryBudget::freeing_limit(kv::Revision kept) const {
+  if (!pressure_.has_long_replies) return kept;
+  kept = std::min(kept, table().compacted());
+  while (table().tombstone_memory(kept) > MemoryPlan(usable()).buffers()) --kept;
+  return kept;
+}
+
+MemoryUse MemoryBudget::use() const {
+  return {.limit = in_.options.memory_limit,
+          .usable = usable(),
+          .cluster_limit = cluster_limit(),
+          .quota = in_.options.quota,
+          .disk = disk_,
+          .keys_max = keys_max(),
+          .history_max = history_max(),
+          .keys = in_.machine.store().memory(),
+          .history = table().history_memory(),
+          .compacted = table().compacted_memory(),
+          .replies = pressure_.pinned,
+          .shortage = shortage_};
+}
+
+}  // namespace vesper::node

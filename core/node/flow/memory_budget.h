@@ -1,0 +1,83 @@
+// Keeps the store within the memory of every voter, the quota and the disks. Members tell each
+// other their limits. A leader compacts by the smallest, and writes what follows from it into each
+// call. A node's own memory decides only when it takes or applies a write, never the result.
+// StoreDriver owns it.
+#pragma once
+
+#include <functional>
+#include <map>
+
+#include "core/base/memory_plan.h"
+#include "core/node/api/memory_use.h"
+#include "core/node/api/ports.h"
+#include "core/node/api/store_options.h"
+#include "core/raft/raft.h"
+#include "core/store/state_machine.h"
+
+namespace vesper::node {
+
+class MemoryBudget {
+ public:
+  struct Inputs {
+    const StoreOptions& options;
+    const raft::Raft& raft;
+    const kv::StateMachine& machine;
+    std::function<std::uint64_t()> excess_of_backups;  // Backups::excess_memory
+    FrameSink& peers;
+  };
+  explicit MemoryBudget(const Inputs& inputs) : in_(inputs) {}
+
+  void on_limit(NodeId from, MemoryLimit limit) { limits_[from] = limit.bytes; }
+  void on_pressure(MemoryPressure pressure) { pressure_ = pressure; }
+  void on_disk_room(SizeLimit room) { disk_ = room; }
+  // Heartbeats cause enough turns.
+  void run_turn(Instant now);
+
+  std::uint64_t keys_max() const;
+  std::uint64_t history_max() const;
+  // The call as a leader appends it.
+  kv::CallCommand with_limits(kv::CallCommand call) const;
+
+  // Before cluster version 3, applying an entry has no limits on work. So the member that takes a
+  // write checks them, and a leader counts the copies of the entries that it has not applied yet.
+  std::optional<kv::Failure> early_refusal(const kv::Operation& operation) const;
+  bool reserve_copies(ByteView command, Index applied);
+
+  // Old versions have used up the store's share, and some of them will be freed. Until then a
+  // leader takes only the writes that make room.
+  bool is_tight() const;
+  // They have also used up the margin for writes in flight. A command with a put is not applied
+  // until the snapshot or the reader that keeps them has moved on.
+  bool must_pause(ByteView command) const;
+  // Call it in each turn, after freeing.
+  void note_shortage(Instant now, Index applied);
+  Shortage shortage() const { return shortage_; }
+  // How far the store may free, if no reader needs more than `kept`.
+  kv::Revision freeing_limit(kv::Revision kept) const;
+
+  // The limits, and the accounts of the store.
+  MemoryUse use() const;
+
+ private:
+  const kv::Table& table() const { return in_.machine.store().keys(); }
+  std::uint64_t usable() const;
+  std::uint64_t cluster_limit() const;
+  std::uint64_t keys_within(std::uint64_t size) const;
+  std::uint64_t history_within(std::uint64_t size) const;
+  std::uint64_t unfreed() const;
+  std::uint64_t excess() const;
+
+  const Inputs in_;
+  const std::uint64_t quota_ = in_.options.quota == 0 ? SizeLimit::kNone : in_.options.quota;
+  SizeLimit disk_;
+  MemoryPressure pressure_;
+  Shortage shortage_ = Shortage::kNone;
+  Instant short_since_;
+  std::map<NodeId, std::uint64_t> limits_;  // a member that is down keeps its last one
+  std::uint64_t copies_ = 0;                // reserved bytes
+  Index copies_until_;                      // the last of their entries
+  Instant tell_at_;
+  std::pair<Term, Index> told_in_;  // and with this configuration
+};
+
+}  // namespace vesper::node

@@ -1,0 +1,84 @@
+#include "core/node/log/freshness.h"
+
+#include <algorithm>
+
+namespace vesper::node {
+
+namespace {
+
+// A node is idle after so many heartbeat intervals without a new entry.
+constexpr std::int64_t kIdleHeartbeats = 6;
+
+}  // namespace
+
+Freshness::Freshness(const Inputs& inputs, storage::LogRecord::Commit found)
+    : in_(inputs), last_(found) {
+  if (found.is_fence) fence_ = found.index;
+  // The record that lifted it may be in the lost part of the log.
+  if (!in_.raft.doubt()) shown_ = fence_;
+}
+
+bool Freshness::may_apply(Index entry) const {
+  return !fence_ || entry <= *fence_ || (lifted_by_ && in_.wal.durable_commits() >= *lifted_by_);
+}
+
+// --- The read index ---
+
+void Freshness::ask(Instant now) {
+  if (shown_ || asked_ || !in_.raft.leader()) return;
+  const RequestId read = in_.read_index.next_id();
+  if (in_.read_index.ask_for_node(now)) asked_ = read;
+}
+
+void Freshness::on_granted(raft::GrantedRead read) {
+  if (!shown_) shown_ = read.index;
+}
+
+void Freshness::on_lost(RequestId read) {
+  if (asked_ == read) asked_.reset();
+}
+
+// --- The log ---
+
+// While a leader is known, entries in the log are about to be committed. If they wait for the disk,
+// the leader may be holding more back, and to lift a fence would take the whole backlog's time.
+bool Freshness::may_fence() const {
+  const raft::Raft& raft = in_.raft;
+  if (last_.is_fence || !shown_ || raft.commit() < *shown_ || raft.doubt()) return false;
+  if (in_.wal.format_version() < kVersion4 || in_.wal.is_full()) return false;
+  return std::min(raft.commit(), raft.durable()) == raft.log().last_index() || !raft.leader() ||
+         in_.waiters.has(Pending::kStop);
+}
+
+void Freshness::append(bool is_fence) {
+  const bool lifts = last_.is_fence && !is_fence;
+  last_ = {in_.raft.commit(), is_fence};
+  last_number_ = in_.wal.append(last_);
+  if (lifts) lifted_by_ = last_number_;
+  if (!is_fence) return;
+  VESPER_CHECK(!lifted_by_ && in_.applied <= last_.index);
+  fence_ = last_.index;
+}
+
+void Freshness::repeat_fence() {
+  if (last_.is_fence && is_current() && !in_.raft.doubt()) last_number_ = in_.wal.append(last_);
+}
+
+void Freshness::record(Instant now, bool has_entries) {
+  if (lifted_by_ && in_.wal.durable_commits() >= *lifted_by_) {
+    fence_.reset();
+    lifted_by_.reset();
+  }
+  if (has_entries) idle_at_ = now + in_.raft.config().heartbeat_interval * kIdleHeartbeats;
+  const bool stops = in_.waiters.has(Pending::kStop);
+  const bool has_news = in_.raft.commit() > last_.index;
+  if ((stops || now >= idle_at_) && !fence_ && may_fence()) {
+    append(true);
+  } else if (last_.is_fence ? !stops && (has_entries || has_news) : has_entries && has_news) {
+    if (in_.wal.format_version() >= kVersion4) append(false);
+  }
+  if (stops && in_.wal.durable_commits() == last_number_ && !may_fence())
+    in_.waiters.end(Pending::kStop, ReadyToStop());
+}
+
+}  // namespace vesper::node

@@ -1,0 +1,38 @@
+// All frames leave a node through its outbox, to each peer in order. A frame may wait for later
+// ones (pacing.h). When one frame leaves, all others for that peer leave in the same turn, so that
+// they share one write. Node owns it.
+#pragma once
+
+#include <map>
+
+#include "core/node/api/environment.h"
+
+namespace vesper::node {
+
+class Outbox {
+ public:
+  // At most this much waits for one peer: a larger batch gains nothing.
+  static constexpr std::size_t kBatchBytes = std::size_t{128} * 1024;
+
+  explicit Outbox(Network& network) : network_(network) {}
+
+  void send(NodeId to, ByteView frame);
+  void send_by(Instant deadline, NodeId to, ByteView frame);
+  void end_turn(Instant now);
+  Instant next_deadline() const;
+
+ private:
+  struct Batch {
+    Instant deadline = Instant::never();
+    std::vector<std::byte> bytes;
+    std::vector<std::size_t> sizes;  // of its frames
+  };
+  bool is_open(NodeId to) const;
+  void release(NodeId to, const Batch& batch);
+
+  Network& network_;
+  std::map<NodeId, Batch> batches_;
+  std::vector<NodeId> open_;  // peers that got a frame in this turn; they have no batch
+};
+
+}  // namespace vesper::node

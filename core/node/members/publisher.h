@@ -1,0 +1,56 @@
+// Brings the members' names and client URLs into the configuration, from cluster version 3 on. A
+// member tells the leader its profile for as long as its log has another one. So a lost entry, or a
+// late frame from before a restart, is corrected, and an unchanged profile writes nothing.
+// Membership owns this class.
+#pragma once
+
+#include <map>
+
+#include "core/node/api/ports.h"
+#include "core/node/members/initial_cluster.h"
+#include "core/raft/raft.h"
+#include "core/store/state_machine.h"
+
+namespace vesper::node {
+
+class Publisher {
+ public:
+  struct Inputs {
+    const raft::Profile& profile;
+    const InitialCluster& initial_cluster;
+    const storage::Identity& identity;
+    const kv::StateMachine& machine;
+    raft::Raft& raft;
+    FrameSink& peers;
+  };
+  explicit Publisher(const Inputs& inputs) : in_(inputs) {}
+
+  const InitialCluster& initial_cluster() const { return in_.initial_cluster; }
+  // Whether configurations may have profiles, and several addresses for a member.
+  bool is_allowed() const { return in_.machine.version() >= kVersion3; }
+  // Requires: if the member has no incarnation yet, it may get this one.
+  void on_publish(NodeId from, Incarnation incarnation, const raft::Profile& profile);
+  bool is_waiting(NodeId member) const { return waiting_.contains(member); }
+
+  // Heartbeats cause enough turns.
+  void tell_leader(Instant now);
+  // Appends one configuration with all that waits, if Raft takes it. Requires: this node leads.
+  void append(Instant now);
+
+  // With what this node knows before it is in the log: its own profile, and the initial cluster.
+  raft::Configuration completed(raft::Configuration members) const;
+
+ private:
+  struct Told {
+    Incarnation incarnation;
+    raft::Profile profile;
+  };
+  bool is_published() const;
+  void name_initial_members(raft::Configuration& members) const;
+
+  const Inputs in_;
+  std::map<NodeId, Told> waiting_;
+  Instant tell_at_;
+};
+
+}  // namespace vesper::node

@@ -1,0 +1,88 @@
+#include "core/node/members/upgrade.h"
+
+#include <fmt/format.h>
+
+#include "core/base/hash.h"
+
+namespace vesper::node {
+
+void Upgrade::take(RequestId id, const RaiseVersion& request, Instant now) {
+  in_.waiters.add(Pending::kRaise, id, now + in_.request_timeout);
+  const bool is_highest = request.to == 0 || request.to > in_.highest.value();
+  raise_to_ = is_highest ? in_.highest : ClusterVersion(static_cast<std::uint32_t>(request.to));
+  // A node leads a term in only one of its runs, so the id is new even after a restart.
+  poll_ = Poll{.id = mix64(in_.raft.term().value(), id.value()),
+               .deadline = now + in_.request_timeout / 2,
+               .confirmed = {in_.raft.id()}};
+}
+
+void Upgrade::on_reply(NodeId from, const VersionReply& reply) {
+  if (poll_ && reply.poll == poll_->id && reply.highest >= raise_to_) poll_->confirmed.insert(from);
+}
+
+void Upgrade::run_turn(Instant now) {
+  for (const auto& [to, poll] : std::exchange(asked_, {})) {
+    in_.peers.send_frame(to, VersionReply{poll, in_.highest});
+  }
+  if (poll_) run_poll(now);
+  if (in_.raft.is_leader()) append_raise(now);
+}
+
+void Upgrade::run_poll(Instant now) {
+  if (!in_.waiters.has(Pending::kRaise) || format() >= raise_to_) return poll_.reset();
+  std::vector<NodeId> missing;
+  for (const raft::Member& member : in_.raft.configuration().members()) {
+    if (!poll_->confirmed.contains(member.id)) missing.push_back(member.id);
+  }
+  if (!in_.raft.is_leader()) {
+    in_.waiters.end(Pending::kRaise, Rejected());
+  } else if (missing.empty()) {
+    raise_format(raise_to_);
+  } else if (now >= poll_->deadline) {
+    std::string names;
+    for (const NodeId id : missing) names += (names.empty() ? "" : ", ") + name_of(id);
+    in_.waiters.end(
+        Pending::kRaise,
+        Impossible{.why = fmt::format("{} did not confirm version {}: start every member "
+                                      "with this release, or remove it from the cluster",
+                                      names, raise_to_.value())});
+  } else if (now >= poll_->repeat_at) {
+    poll_->repeat_at = now + in_.raft.config().heartbeat_interval;
+    for (const NodeId id : missing) in_.peers.send_frame(id, VersionRequest{poll_->id});
+  }
+}
+
+// A leader whose directory is ahead of the cluster appends the raise before any other command. So a
+// raise goes on after a lost entry, and a migrated cluster leaves version 1 with its first leader.
+std::optional<Answer> Upgrade::append_raise(Instant now) {
+  if (in_.machine.version() >= format() || raise_term_ == in_.raft.term()) return std::nullopt;
+  std::vector<std::byte> command;
+  kv::encode_raise(format(), command);
+  std::optional<Answer> refusal = in_.appender.append({command}, now);
+  if (!refusal) raise_term_ = in_.raft.term();
+  return refusal;
+}
+
+void Upgrade::raise_format(ClusterVersion to) {
+  format_ = to;
+  raise_term_ = {};  // a leader may raise twice in one term
+  in_.wal.raise_format(to);
+}
+
+void Upgrade::raise_format_for(const std::vector<raft::Entry>& entries) {
+  if (format() == kNewestVersion) return;
+  // A leader's snapshot may have brought a later version.
+  ClusterVersion needed = in_.machine.version();
+  for (const raft::Entry& entry : entries) {
+    if (entry.kind() != raft::EntryKind::kCommand) continue;
+    needed = std::max(needed, kv::raises_to(entry.payload()).value_or(needed));
+  }
+  if (needed > format()) raise_format(std::min(needed, kNewestVersion));
+}
+
+void Upgrade::answer_raise() {
+  if (in_.machine.version() < raise_to_ || !in_.waiters.has(Pending::kRaise)) return;
+  in_.waiters.end(Pending::kRaise, VersionRaised{in_.machine.version()});
+}
+
+}  // namespace vesper::node

@@ -1,0 +1,64 @@
+// Follows and raises the cluster version (core/FORMATS.md).
+//
+// The state machine has the version that is applied. The data directory's format is raised earlier:
+// before the log stores an entry that raises the version, committed or not. So an older program
+// never opens a log with an entry that it would skip.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "core/node/flow/appender.h"
+#include "core/node/log/waiters.h"
+
+namespace vesper::node {
+
+class Upgrade {
+ public:
+  struct Inputs {
+    ClusterVersion highest;
+    Duration request_timeout;
+    const raft::Raft& raft;
+    storage::Wal& wal;
+    const kv::StateMachine& machine;
+    Appender& appender;
+    FrameSink& peers;
+    Waiters& waiters;
+  };
+  explicit Upgrade(const Inputs& inputs) : in_(inputs) {}
+
+  // Requires: this node is the leader, and no other raise is pending.
+  void take(RequestId id, const RaiseVersion& request, Instant now);
+  void on_request(NodeId from, VersionRequest request) { asked_[from] = request.poll; }
+  void on_reply(NodeId from, const VersionReply& reply);
+  // Call it before Raft's work is collected.
+  void run_turn(Instant now);
+  std::optional<Answer> append_raise(Instant now);
+  void answer_raise();
+
+  // Of the data directory, or on its way there: the log stores it before any later entry.
+  ClusterVersion format() const { return format_; }
+  void raise_format(ClusterVersion to);
+  void raise_format_for(const std::vector<raft::Entry>& entries);
+
+ private:
+  // The leader asks every member, learners too, for the highest version that it reads. It asks anew
+  // for each request, because a member may have gone back to an older program. A program of
+  // version 2 does not answer.
+  struct Poll {
+    std::uint64_t id = 0;
+    Instant deadline;
+    Instant repeat_at;
+    std::set<NodeId> confirmed;
+  };
+  void run_poll(Instant now);
+
+  const Inputs in_;
+  ClusterVersion format_ = in_.wal.format_version();
+  ClusterVersion raise_to_;  // of the last request
+  std::optional<Poll> poll_;
+  std::map<NodeId, std::uint64_t> asked_;  // polls to answer in the next turn
+  Term raise_term_;                        // the last in which this node appended a raise
+};
+
+}  // namespace vesper::node

@@ -1,0 +1,424 @@
+#include "core/node/store_driver.h"
+
+#include "core/store/cost.h"
+
+namespace vesper::node {
+
+namespace {
+
+// An idle node frees compacted history at leisure, and so it sweeps if nobody waits for that.
+constexpr Duration kFreeingPause = Duration::milliseconds(1);
+
+// Requires: the operation is a range of one key.
+Answer answer_to_get(kv::Execution& execution, Index applied) {
+  if (const auto failure = execution.failure()) return Failed{*failure, applied};
+  const kv::Outcome outcome = execution.take_outcome();
+  const std::vector<kv::Record>& found = std::get<kv::Ranged>(outcome.parts.front()).records;
+  if (found.empty()) return Got();
+  return Got{found.front().shared_value(), found.front().form() == kv::Form::kJson};
+}
+
+}  // namespace
+
+StoreDriver::StoreDriver(Node& node, AppliedState& state, Replication& replication)
+    : node_(node),
+      replication_(replication),
+      machine_(state.machine),
+      applied_(state.applied),
+      backups_({options_, node.config().snapshots.io_bytes(), clock_, machine_,
+                [this](BackupImage::Form form) { return capture(form); }, answers_}),
+      budget_({options_, raft_, machine_,
+               [this] { return backups_.empty() ? 0 : backups_.excess_memory(); }, node}),
+      writes_({options_, clock_, raft_, machine_, applied_, *this, node, answers_, budget_},
+              node.environment().random),
+      forwards_({options_, clock_, raft_, machine_, applied_, *this, node, budget_}),
+      reads_({options_, raft_.config().heartbeat_interval, clock_, machine_, applied_,
+              replication.freshness(), replication.read_index(), answers_}),
+      compactor_({options_, raft_, machine_.store(), applied_, *this, budget_, node}),
+      keep_alives_({options_, clock_, raft_, *this, answers_}, node.environment().random),
+      lease_timers_(
+          {options_, clock_, raft_, machine_, applied_, replication.read_index(), *this, *this}),
+      watches_(
+          {options_, raft_.config().election_timeout_max, clock_, machine_.store(), answers_}) {
+  budget_.on_disk_room(replication_.store_limits().size);
+}
+
+void StoreDriver::on_pressure(MemoryPressure pressure) {
+  reads_.delay_long_reads(pressure.has_unread_replies);
+  budget_.on_pressure(pressure);
+}
+
+// --- Frames ---
+
+bool StoreDriver::on_frame(NodeId from, FrameBody& body) {
+  if (const auto* forward = std::get_if<Forward>(&body)) {
+    replication_.health().pace().on_traffic(forward->command.size());
+    forwards_.on_forward(from, forward->command.view());
+  } else if (auto* request = std::get_if<LeaseRequest>(&body)) {
+    lease_timers_.on_request(from, std::move(*request));
+  } else if (const auto* reply = std::get_if<LeaseReply>(&body)) {
+    keep_alives_.on_reply(*reply);
+  } else if (const auto* limit = std::get_if<MemoryLimit>(&body)) {
+    budget_.on_limit(from, *limit);
+  } else {
+    return false;
+  }
+  return true;
+}
+
+void StoreDriver::send_frame(NodeId to, FrameBody body) {
+  if (to != raft_.id()) return node_.send_frame(to, std::move(body));
+  on_frame(to, body);
+}
+
+// --- Calls ---
+
+void StoreDriver::take(RequestId id, const Call& call) {
+  const ByteView bytes = as_bytes(call.operation);
+  kv::Operation operation;
+  // Members of version 2 read no more than the defaults.
+  const RequestLimits most = options_.request_limits().within(
+      machine_.version() >= kVersion3 ? RequestLimits::widest() : RequestLimits());
+  std::optional<kv::Failure> failure = kv::decode_operation(bytes, operation, most);
+  if (!failure && kv::has_duplicate_key(operation)) failure = kv::Failure::kDuplicateKey;
+  if (!failure) failure = budget_.early_refusal(operation);
+  if (failure) return answers_.add(id, Failed{*failure, applied_});
+  if (std::holds_alternative<kv::SetAlarm>(operation.what) && machine_.version() < kVersion3)
+    return answers_.add(id,
+                        Impossible{"alarms need cluster version 3: run vesperctl raise-version"});
+  if (machine_.version() < kVersion5 && kv::has_json_put(operation))
+    return answers_.add(
+        id, Impossible{"JSON values need cluster version 5: run vesperctl raise-version"});
+  // The leader would drop it without an answer.
+  const std::uint64_t room = replication_.store_limits().put;
+  if (bytes.size() > room && !raft_.is_leader() &&
+      (kv::has_put(operation) || (room == 0 && std::holds_alternative<kv::Grant>(operation.what))))
+    return answers_.add(id, DiskFull());
+  const kv::Access access = kv::access_of(operation);
+  if (access == kv::Access::kWrite)
+    return writes_.add(
+        id, {Writes::Kind::kCall, bytes, options_.call_timeout, kv::has_put(operation), call.caller,
+             call.requester, kv::scan_cost(operation, machine_.store().keys())});
+  // In version 1 a revision does not name a state, so every read waits for a leader.
+  const bool has_revisions = machine_.version() > kVersion1;
+  reads_.add(id, bytes, has_revisions ? access : kv::Access::kRead, call.caller, call.requester);
+}
+
+void StoreDriver::take(RequestId id, const Cancel& cancel) {
+  writes_.cancel(cancel.call);
+  reads_.cancel(cancel.call);
+  answers_.add(id, Cancelled());
+}
+
+void StoreDriver::take(RequestId id, const OpenStream& request) {
+  if (!replication_.freshness().is_current()) return answers_.add(id, Rejected());
+  watches_.take(id, request);
+}
+
+// --- Snapshots and backups ---
+
+void StoreDriver::take(RequestId id, const MakeSnapshot& request) {
+  if (request.is_local) {
+    if (!replication_.freshness().is_current()) return answers_.add(id, Rejected());
+    return answers_.add(id, promise_snapshot(applied_));
+  }
+  // After any linearizable read, even one that the rules deny, the state is recent enough.
+  const auto promise = [this](kv::Execution&, Index applied) { return promise_snapshot(applied); };
+  reads_.add_without_retry(id, {kv::Transaction()}, {}, node_.config().request_timeout, promise);
+}
+
+SnapshotPromised StoreDriver::promise_snapshot(Index applied) {
+  replication_.want_snapshot(applied);
+  promised_ = applied;
+  return {applied};
+}
+
+void StoreDriver::take(RequestId id, const ReadSnapshot& request) {
+  if (!backups_.take(id, request)) replication_.read_snapshot(id, request);
+}
+
+void StoreDriver::take(RequestId id, const OpenBackup& request) {
+  if (!node_.view().is_current || machine_.version() == kVersion1)
+    return answers_.add(id, Rejected());
+  backups_.take(id, request);
+}
+
+BackupImage StoreDriver::capture(BackupImage::Form form) const {
+  const storage::SnapshotHeader end{.cluster = node_.identity().cluster,
+                                    .last = raft_.log().position_at(applied_),
+                                    .log_bytes = replication_.log_bytes()};
+  return {end, raft_.configurations().at(applied_), machine_, form};
+}
+
+StoreDriver::Urgency StoreDriver::serve_backups(Instant now) {
+  if (promised_ && node_.view().snapshot >= *promised_) promised_.reset();
+  if (promised_ && node_.view().disk_full && machine_.version() > kVersion1) {
+    promised_.reset();
+    backups_.offer();
+  }
+  if (backups_.empty()) return Urgency::kNone;
+  if (!raft_.is_leader() && unapplied_.empty()) backups_.on_write_admitted();
+  if (!unapplied_.empty() && budget_.must_pause(unapplied_.front().payload()))
+    backups_.on_write_delayed(now);
+  backups_.expire(now, budget_.is_tight());
+  return backups_.serve() ? Urgency::kAtOnce : Urgency::kNone;
+}
+
+// No heartbeat waits any more, so the entry in progress is completed at once.
+void StoreDriver::serve_only_backups(Instant now) {
+  kv::Work work = kv::Work::unlimited();
+  machine_.sweep(work);
+  if (machine_.is_busy()) {
+    machine_.go_on(work);
+    applied_ = applied_.next();
+    machine_.sweep(work);
+  }
+  VESPER_CHECK(machine_.is_settled());
+  backups_.expire(now, false);
+  next_slice_ = backups_.serve() ? now : Instant::never();
+}
+
+// --- /request: its clients find the leader and retry by themselves ---
+
+void StoreDriver::take(RequestId id, const Get& get) {
+  VESPER_CHECK(!get.key.empty() && get.key.size() <= limits::kKeyBytes);
+  reads_.add_without_retry(id, {kv::Range{{get.key, {}}}}, get.caller,
+                           node_.config().request_timeout, answer_to_get);
+}
+
+void StoreDriver::take(RequestId id, const Put& put) {
+  const kv::Store& store = machine_.store();
+  std::uint64_t quota = budget_.keys_max();
+  if (machine_.version() < kVersion4) {
+    // Older members read no quota in this command, so the leader checks it beforehand.
+    if (store.check_quota(quota, put.key, put.value.size()) == kv::Quota::kExceeded)
+      return answers_.add(id, Failed{kv::Failure::kNoSpace, applied_});
+    quota = 0;
+  }
+  scratch_.clear();
+  kv::encode_put(as_bytes(put.key), as_bytes(put.value), scratch_, put.once,
+                 put.is_json ? kv::Form::kJson : kv::Form::kText, store.users().for_log(put.caller),
+                 quota);
+  writes_.add(id, {Writes::Kind::kPut,
+                   scratch_,
+                   node_.config().request_timeout,
+                   /*has_put=*/true,
+                   {},
+                   put.requester});
+}
+
+void StoreDriver::take(RequestId id, const Register& request) {
+  scratch_.clear();
+  kv::encode_register(scratch_, request.owner);
+  writes_.add(id, {Writes::Kind::kRegister, scratch_, node_.config().request_timeout});
+}
+
+// --- Proposing ---
+
+// The leader's own commands go first: they make room for those of clients.
+void StoreDriver::decide(Instant now) {
+  budget_.run_turn(now);
+  compactor_.run_turn(now);
+  keep_alives_.send(now);
+  lease_timers_.run_turn(now);
+  forwards_.run_turn(now);
+  writes_.send(now);
+  reads_.ask(now);
+  if (budget_.is_tight() && replication_.raft().is_leader()) replication_.on_lack_of_memory();
+  replication_.health().on_forwarded(writes_.on_their_way(now), now);
+  replication_.health().pace().on_served(answers_.total, all_work());
+}
+
+std::optional<Answer> StoreDriver::propose(Proposal proposal, Instant now) {
+  if (proposal.has_put && !backups_.empty())
+    budget_.is_tight() ? backups_.on_write_delayed(now) : backups_.on_write_admitted();
+  // A leader compacts only what it has applied, so its followers must not get far ahead of that.
+  const bool lags = raft_.commit() > applied_.plus(unapplied_.size()) &&
+                    (room_to_apply() == 0 || !raft_.has_more_committed());
+  if (lags && proposal.has_put) return Overloaded{Overload::kApply};
+  if (budget_.is_tight() && proposal.has_put) return Overloaded{Overload::kMemory};
+  if (!budget_.reserve_copies(proposal.command, applied_)) return Overloaded{Overload::kMemory};
+  return replication_.append(proposal, now);
+}
+
+// --- Applying ---
+
+void StoreDriver::apply(raft::Ready* ready) {
+  if (ready == nullptr) {
+    if (unapplied_.empty()) return;
+    node_.view();  // for the observer
+    return apply_slice();
+  }
+  for (raft::Entry& entry : ready->committed)
+    unapplied_memory_ += unapplied_.emplace_back(std::move(entry)).memory();
+  apply_slice();
+  for (const raft::GrantedRead& read : ready->reads) {
+    lease_timers_.on_granted(read);
+    reads_.on_granted(read);
+  }
+  for (const RequestId read : ready->lost_reads) {
+    lease_timers_.on_lost(read);
+    reads_.on_lost(read);
+  }
+}
+
+void StoreDriver::apply_slice() {
+  const std::uint64_t slice = options_.slice_keys;
+  kv::Work work(slice);
+  std::size_t entries = 0;
+  for (; entries < limits::kCommittedEntries && !unapplied_.empty(); ++entries) {
+    if (!work.is_left() || replication_.waits_for_disk() || !apply(unapplied_.front(), work)) break;
+    const ByteView done = unapplied_.front().payload();
+    kv::is_call(done) ? work.spend_decoding(done.size()) : work.spend_bytes(done.size());
+    unapplied_memory_ -= unapplied_.front().memory();
+    unapplied_.pop_front();
+  }
+  work_ += slice - work.left();
+  // Freeing must keep up with the writes. But it does not delay a large change: others wait for it.
+  kv::Work freeing(entries == 0 ? 0 : 2 * std::max<std::uint64_t>(entries, slice - work.left()));
+  free(freeing);
+  // The leader keeps the store within the memory of the voters, and this node may be none.
+  const std::uint64_t limit = options_.memory_limit;
+  const kv::Table& table = machine_.store().keys();
+  const std::uint64_t held =
+      machine_.store().memory() + table.history_memory() - table.tombstone_memory();
+  if (held > store_room(limit))
+    replication_.stop_after_turn(does_not_fit("the store", {held, held}, limit));
+}
+
+// False: not done. The work is used up, it waits for a sweep or for memory, or it is unreadable.
+bool StoreDriver::apply(const raft::Entry& entry, kv::Work& work) {
+  VESPER_CHECK(entry.index() == applied_.next());
+  const auto& [origin, lease, compacts, began_at] = machine_.last_call();
+  if (!machine_.is_busy() && !machine_.is_settled() &&
+      (replication_.is_snapshot_postponed() || !machine_.may_begin(entry.payload()))) {
+    return false;
+  }
+  if (!machine_.is_busy() && (budget_.must_pause(entry.payload()) || backups_.await_state()))
+    return false;
+  kv::Verdict verdict = kv::Verdict::kNone;
+  if (entry.kind() == raft::EntryKind::kCommand && !machine_.is_busy()) {
+    const auto begun = machine_.begin(entry.index(), entry.shared_payload());
+    if (!begun.ok()) {
+      replication_.stop_after_turn(unreadable_entry(entry, begun.error()));
+      return false;
+    }
+    verdict = begun.value();
+    if (origin) writes_.on_judged(*origin, verdict);
+    if (verdict == kv::Verdict::kNone) {
+      const auto checkpoint = kv::decode_lease_checkpoint(entry.payload());
+      if (checkpoint) work.spend(checkpoint->deadlines.size());
+    }
+  }
+  if (machine_.is_busy()) {
+    const bool is_awaited = origin && writes_.awaits(*origin);
+    if (!is_awaited) machine_.execution().drop_outcome();
+    machine_.go_on(work);
+    if (machine_.is_busy()) return false;
+    verdict = kv::Verdict::kApplied;
+    if (is_awaited) writes_.on_done(answer_of(machine_.execution(), entry.index()));
+    if (lease != 0) lease_timers_.on_lease(lease);
+    if (origin && compacts) {
+      const auto failure = machine_.execution().failure();
+      if (!failure || failure == kv::Failure::kCompacted)
+        compactor_.on_client_compaction(node_.now());
+    }
+  }
+  applied_ = entry.index();
+  replication_.on_applied(entry, verdict);
+  writes_.on_applied(entry.position(), verdict);
+  return true;
+}
+
+void StoreDriver::follow(Replication::StoreChange change) {
+  if (change == Replication::StoreChange::kNone) return;
+  backups_.release_store();
+  reads_.on_restored();
+  if (change == Replication::StoreChange::kFreed) return;
+  unapplied_.clear();
+  unapplied_memory_ = 0;
+  writes_.on_restored();
+}
+
+// --- Serving ---
+
+void StoreDriver::serve(Instant now) {
+  budget_.on_disk_room(replication_.store_limits().size);
+  expire(now);
+  next_slice_ = Instant::never();
+  if (replication_.is_reloading()) return watches_.expire(now);
+  // Watchers wait for the sweep, and the history is freed only after its readers have passed it.
+  const Urgency urgency =
+      std::max({sweep(), answer_clients(now), serve_backups(now), free_history(now)});
+  const bool may_apply = !unapplied_.empty() && !replication_.waits_for_disk() &&
+                         (machine_.is_busy() || !budget_.must_pause(unapplied_.front().payload()));
+  if (urgency == Urgency::kLeisure) next_slice_ = now + kFreeingPause;
+  if (urgency == Urgency::kAtOnce || may_apply) next_slice_ = now + options_.slice_pause;
+}
+
+// One more turn follows the end of a sweep, for a snapshot that has waited.
+StoreDriver::Urgency StoreDriver::sweep() {
+  if (!machine_.store().keys().is_sweeping()) return Urgency::kNone;
+  const bool is_awaited = !unapplied_.empty() || watches_.has_streams() || backups_.await_state();
+  machine_.sweep(kv::Work(is_awaited ? options_.slice_keys : options_.slice_keys / 8 + 1));
+  return is_awaited ? Urgency::kAtOnce : Urgency::kLeisure;
+}
+
+StoreDriver::Urgency StoreDriver::answer_clients(Instant now) {
+  if (budget_.is_tight()) reads_.release_history();
+  const bool has_reads = reads_.serve();
+  const bool has_watches = watches_.serve(now, raft_.leader());
+  watches_.expire(now);
+  const bool has_leases = lease_timers_.serve(now);
+  return has_reads || has_watches || has_leases ? Urgency::kAtOnce : Urgency::kNone;
+}
+
+StoreDriver::Urgency StoreDriver::free_history(Instant now) {
+  const bool is_tight = budget_.is_tight();
+  budget_.shortage() == Shortage::kLasting ? watches_.abandon_history()
+                                           : watches_.release_history(now);
+  kv::Work work(is_tight ? 2 * options_.slice_keys : options_.slice_keys / 16 + 1);
+  const bool has_garbage = free(work);
+  budget_.note_shortage(now, applied_);
+  if (is_tight && has_garbage) return Urgency::kAtOnce;
+  return has_garbage ? Urgency::kLeisure : Urgency::kNone;
+}
+
+bool StoreDriver::free(kv::Work& work) {
+  const kv::Revision kept = std::min(reads_.oldest_revision(), watches_.oldest_revision());
+  if (backups_.empty()) return machine_.free(budget_.freeing_limit(kept), work);
+  const bool follows = backups_.follow(work);
+  const std::optional<kv::Revision> oldest = backups_.oldest_revision();
+  return (oldest && machine_.free(budget_.freeing_limit(std::min(kept, *oldest)), work)) || follows;
+}
+
+void StoreDriver::expire(Instant now) {
+  writes_.expire(now);
+  reads_.expire(now);
+  backups_.expire_requests(now);
+  keep_alives_.expire(now);
+}
+
+void StoreDriver::end_requests() {
+  backups_.release_store();
+  expire(Instant::never());
+  watches_.reject_polls();
+}
+
+Instant StoreDriver::next_deadline() const {
+  if (raft_.has_more_committed() && room_to_apply() > 0) return node_.now();
+  return std::min({writes_.next_deadline(), forwards_.next_deadline(), reads_.next_deadline(),
+                   keep_alives_.next_deadline(), watches_.next_deadline(), backups_.next_deadline(),
+                   next_slice_});
+}
+
+// Entries that are also in the log's cache count twice.
+MemoryUse StoreDriver::memory() const {
+  MemoryUse use = budget_.use();
+  use.backups = backups_.kept_memory();
+  use.log = unapplied_memory_;
+  use.reads = reads_.memory();
+  return use;
+}
+
+}  // namespace vesper::node

@@ -1,0 +1,57 @@
+// What clients get within each lineage (lineages.h), also after a disaster.
+//   linearizability  a read sees all that its lineage had applied when the read arrived, a get
+//                    returns the last put, and an acknowledged put is in the lineage's log
+//   lease-time, lease-answer, lease-late  as in leases.h
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "sim/check/clients/leases.h"
+#include "sim/check/safety/lineages.h"
+
+namespace vesper::sim {
+
+class LineageClients final : public Checker {
+ public:
+  // `lineages` must outlive this, and hear each call before it. `fastest`: as for LeaseChecker.
+  LineageClients(const LineageChecker& lineages, Drift fastest, bool checks_reads)
+      : lineages_(lineages), fastest_(fastest), checks_reads_(checks_reads) {}
+
+  std::optional<Violation> late_lease(Instant calm_since) const;
+
+  void on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
+                  const node::Applied& applied) override;
+  void on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
+                    OperationId operation) override;
+  void on_request_answered(Instant at, NodeId node, RequestId id,
+                           const node::Answer& answer) override;
+  void on_clock_jumped(Instant at, Duration by) override;
+
+ private:
+  struct History {
+    LeaseChecker leases;
+    Index last;
+    std::set<kv::LeaseId> living;
+    std::map<std::string, std::map<Index, std::uint64_t>> puts;  // by key: the hashes of values
+  };
+  struct Asked {
+    const History* history;
+    Index last;
+    std::string key;
+    std::optional<std::uint64_t> value;  // of a put
+  };
+
+  // Nullptr: the node is in no lineage yet, or in one that has forked.
+  History* history_of(NodeId node);
+  void follow_leases(Instant at, NodeId node, const raft::Entry& entry, History& history) const;
+  static bool is_right(const Asked& asked, const node::Answer& answer);
+
+  const LineageChecker& lineages_;
+  const Drift fastest_;
+  const bool checks_reads_;
+  std::map<LineageChecker::LineageId, History> histories_;
+  std::map<RequestId, Asked> open_;
+};
+
+}  // namespace vesper::sim

@@ -1,0 +1,279 @@
+#include "sim/check/safety/lineages.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "sim/world/disasters.h"
+
+namespace vesper::sim {
+
+// --- Directories ---
+
+const LineageChecker::Directory* LineageChecker::find(NodeId node, ClusterId cluster,
+                                                      Incarnation incarnation) const {
+  const auto found = std::ranges::find_if(directories_, [&](const Directory& each) {
+    return each.node == node && each.cluster == cluster && each.incarnation == incarnation;
+  });
+  return found == directories_.end() ? nullptr : &*found;
+}
+
+bool LineageChecker::is_restored_again(ClusterId cluster) const {
+  return std::ranges::any_of(directories_, [&](const Directory& each) {
+    return each.cluster == cluster && each.restore > 1;
+  });
+}
+
+LineageChecker::Directory& LineageChecker::directory_in(const node::NodeView& view) {
+  Directory*& own = machines_[view.id.value()].directory;
+  if (own != nullptr && own->cluster == view.cluster && own->incarnation == view.incarnation)
+    return *own;
+  Directory next{view.id, view.cluster, view.incarnation};
+  if (own != nullptr && own->incarnation == view.incarnation) {
+    marks_.hit("new cluster forced");
+    next.is_damaged = own->is_damaged;
+    next.durable_revision = own->durable_revision;
+  }
+  own = &directories_.emplace_back(std::move(next));
+  return *own;
+}
+
+void LineageChecker::on_directory_restored(Instant /*at*/, const storage::Identity& identity,
+                                           const StoreContents& promised) {
+  std::uint32_t restore = 1;
+  for (const Directory& each : directories_) {
+    if (each.cluster != identity.cluster) continue;
+    restore = std::max(restore, each.restore + (each.node == identity.node ? 1 : 0));
+  }
+  marks_.hit("directory restored");
+  if (restore > 1) marks_.hit("restored again, with the same token");
+  machines_[identity.node.value()].directory =
+      &directories_.emplace_back(Directory{.node = identity.node,
+                                           .cluster = identity.cluster,
+                                           .incarnation = identity.incarnation,
+                                           .restore = restore,
+                                           .promised = promised});
+}
+
+void LineageChecker::on_damage(Instant /*at*/, NodeId node) {
+  if (Directory* const own = machines_[node.value()].directory) own->is_damaged = true;
+}
+
+void LineageChecker::on_opened(Instant at, const node::Node& node) {
+  machines_[node.view().id.value()].process = &node;
+  if (node.machine() != nullptr)
+    on_recovered(at, node.view(), contents_of(node.machine()->store()));
+}
+
+void LineageChecker::on_recovered(Instant at, const node::NodeView& view,
+                                  const StoreContents& contents) {
+  violations_.set_now(at);
+  Directory& own = directory_in(view);
+  const std::optional<StoreContents> promised = std::exchange(own.promised, std::nullopt);
+  if (own.is_damaged) return;
+  if (promised && contents != *promised) {
+    violations_.blame({view.id}, "restored-state",
+                      " begins at revision {} with contents {:016x}, but its "
+                      "restore should give revision {} with {:016x}",
+                      contents.revision, contents.hash, promised->revision, promised->hash);
+  }
+  if (own.has_applied) return compare_state(own, view.applied, view.state_hash);
+  if (contents.revision >= own.durable_revision) return;
+  violations_.blame({view.id}, "restored-state",
+                    " forces a new cluster at revision {}, but its disk had {}", contents.revision,
+                    own.durable_revision);
+}
+
+// --- Who follows whom ---
+
+void LineageChecker::join(Directory& directory, LineageId lineage) {
+  directory.lineage = lineage;
+  lineages_[lineage].directories.push_back(&directory);
+}
+
+void LineageChecker::on_node_event(Instant at, const node::NodeEvent& event) {
+  violations_.set_now(at);
+  if (std::holds_alternative<node::Formed>(event.body)) directory_in(event.view);
+  if (!std::holds_alternative<node::StateDiffers>(event.body)) return;
+  violations_.blame({event.view.id}, "lineages-mix", " finds that a peer has another state");
+}
+
+void LineageChecker::on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) {
+  violations_.set_now(at);
+  Directory& own = directory_in(view);
+  if (view.vote == view.id) own.campaigns.insert(view.term);
+  if (view.role == node::Role::kLeader) on_leader(own, view);
+  for (const raft::Message& each : ready.send_now) on_reply_of(own, each);
+  for (const raft::Message& each : ready.send_after_durable) on_reply_of(own, each);
+}
+
+void LineageChecker::on_leader(Directory& leader, const node::NodeView& view) {
+  leader.campaigns.insert(view.term);
+  if (!leader.lineage) {
+    LineageId chosen(lineages_.size());
+    for (const auto& [node, voter] : leader.partners) {
+      if (voter->has_applied) chosen = *voter->lineage;
+    }
+    join(leader, chosen);
+  }
+  Lineage& lineage = lineage_of(leader);
+  const auto [known, is_new] = lineage.leaders.try_emplace(view.term, &leader);
+  if (known->second != &leader) {
+    report_within(leader, "election-safety",
+                  fmt::format("{} and {} both lead term {} of one lineage",
+                              name_of(known->second->node), name_of(view.id), view.term.value()),
+                  {.nodes = {view.id, known->second->node}});
+  }
+  if (!is_new || lineage.applied.empty()) return;
+  // A leader of an old term may hear late of its votes.
+  const auto& [last, applied] = *lineage.applied.rbegin();
+  if (view.last >= last || lineage.leaders.rbegin()->first != view.term) return;
+  report_within(
+      leader, "leader-completeness",
+      fmt::format("{} leads term {} without entry {}, which {} has applied", name_of(view.id),
+                  view.term.value(), last.value(), name_of(applied.first)),
+      {.nodes = {view.id, applied.first}, .entries = {last}});
+}
+
+void LineageChecker::on_frame(Instant /*at*/, const FrameStep& step) {
+  if (step.kind != FrameStep::Kind::kArrived ||
+      std::ranges::count(directories_, step.from, &Directory::node) < 2)
+    return;
+  const Result<node::Frame> frame = node::decode_frame(SharedBytes::copy_of(step.bytes));
+  const auto* message = frame.ok() ? std::get_if<raft::Message>(&frame.value().body) : nullptr;
+  if (message == nullptr ||
+      !node::is_any_of<raft::VoteRequest, raft::AppendRequest, raft::SnapshotRequest>(
+          message->body))
+    return;
+  for (Directory& each : directories_) {
+    if (each.node == step.from && each.incarnation == frame.value().incarnation &&
+        &each != directory_of(step.from))
+      machines_[step.to.value()].late_senders.push_back(&each);
+  }
+}
+
+void LineageChecker::on_turn_end(Instant /*at*/, const node::Node& node, const SimDisk& /*disk*/) {
+  machines_[node.config().id.value()].late_senders.clear();
+}
+
+// The directory that has asked. Several of one node may have campaigned in that term: then it is
+// the one that is known to the sender, or else the newest with its cluster id.
+LineageChecker::Directory* LineageChecker::addressee(const Directory& sender,
+                                                     const raft::Message& reply) {
+  const auto has_asked = [&](const Directory& each) {
+    return each.node == reply.to && each.campaigns.contains(reply.term);
+  };
+  const auto partner = sender.partners.find(reply.to);
+  for (Directory* const late : machines_[sender.node.value()].late_senders) {
+    if (has_asked(*late) && late->cluster == sender.cluster &&
+        (partner == sender.partners.end() || partner->second == late))
+      return late;
+  }
+  Directory* const now = machines_[reply.to.value()].directory;
+  if (partner != sender.partners.end() && has_asked(*partner->second) &&
+      (now == nullptr || !has_asked(*now) || now->cluster != sender.cluster))
+    return partner->second;
+  Directory* found = nullptr;
+  for (Directory& each : directories_) {
+    if (!has_asked(each)) continue;
+    if (found == nullptr || each.cluster == sender.cluster) found = &each;
+  }
+  return found;
+}
+
+void LineageChecker::on_reply_of(Directory& sender, const raft::Message& reply) {
+  const auto* vote = std::get_if<raft::VoteReply>(&reply.body);
+  const auto* append = std::get_if<raft::AppendReply>(&reply.body);
+  if (!(vote != nullptr && vote->granted) && !(append != nullptr && append->accepted)) return;
+  Directory* const asker = addressee(sender, reply);
+  if (asker == nullptr) return;
+  meet(sender, *asker, append != nullptr);
+  if (append != nullptr && asker->lineage && sender.lineage != asker->lineage)
+    join(sender, *asker->lineage);
+}
+
+void LineageChecker::meet(Directory& one, Directory& other, bool takes_entries) {
+  const auto [of_one, is_new] = one.partners.try_emplace(other.node, &other);
+  const auto of_other = other.partners.try_emplace(one.node, &one).first;
+  if (is_new && one.restore != other.restore && std::min(one.restore, other.restore) > 0)
+    marks_.hit("member joined another restore");
+  const char* why = nullptr;
+  if (one.cluster != other.cluster) {
+    why = "which has another cluster id";
+  } else if (of_one->second != &other || of_other->second != &one) {
+    why = "although one of them has worked with another directory of the other";
+  } else if (one.has_applied && (other.has_applied || takes_entries) &&
+             one.lineage != other.lineage) {
+    why = "which belongs to another lineage";
+  }
+  if (why == nullptr) return;
+  violations_.report(
+      "lineages-mix",
+      fmt::format("{} {} {}, {}", name_of(one.node),
+                  takes_entries ? "takes entries from" : "votes for", name_of(other.node), why),
+      {.nodes = {one.node, other.node}});
+}
+
+// --- Within a lineage ---
+
+void LineageChecker::on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
+                                const node::Applied& applied) {
+  violations_.set_now(at);
+  Directory& own = directory_in(view);
+  const node::Node* const process = machines_[view.id.value()].process;
+  if (!own.lineage) return;
+  own.has_applied = true;
+  if (process != nullptr && entry.index() <= view.durable) {
+    own.durable_revision =
+        std::max(own.durable_revision, process->machine()->store().keys().revision());
+  }
+  const Applied first{view.id, entry.checksum(), applied.state_hash};
+  const Applied& known = lineage_of(own).applied.try_emplace(entry.index(), first).first->second;
+  if (known.checksum != entry.checksum()) {
+    report_within(own, "state-machine-safety",
+                  fmt::format("{} applies another entry {} than {} has applied in its lineage",
+                              name_of(view.id), entry.index().value(), name_of(known.first)),
+                  {.nodes = {view.id, known.first}, .entries = {entry.index()}});
+  }
+  if (applied.state_hash) compare_state(own, entry.index(), *applied.state_hash);
+}
+
+void LineageChecker::on_restored(Instant at, const node::NodeView& view, LogPosition last,
+                                 std::uint64_t state_hash) {
+  violations_.set_now(at);
+  const Directory& own = directory_in(view);
+  if (own.has_applied) compare_state(own, last.index, state_hash);
+}
+
+void LineageChecker::compare_state(const Directory& directory, Index index,
+                                   std::uint64_t state_hash) {
+  const std::map<Index, Applied>& applied = lineage_of(directory).applied;
+  const auto known = applied.find(index);
+  if (known == applied.end() || known->second.state_hash.value_or(state_hash) == state_hash) return;
+  report_within(directory, "state-machine-safety",
+                fmt::format("{} has another state after entry {} than {} had in its lineage",
+                            name_of(directory.node), index.value(), name_of(known->second.first)),
+                {.nodes = {directory.node, known->second.first}, .entries = {index}});
+}
+
+void LineageChecker::report_within(const Directory& directory, const char* invariant,
+                                   const std::string& detail, Evidence evidence) {
+  if (!has_forked(*directory.lineage)) violations_.report(invariant, detail, std::move(evidence));
+}
+
+bool LineageChecker::has_forked(LineageId lineage) const {
+  std::vector<const Directory*> seen(machines_.size());
+  const auto is_second = [&](const Directory* each) {
+    const Directory* const first = std::exchange(seen[each->node.value()], each);
+    return first != nullptr && first != each;
+  };
+  for (const Directory* const each : lineages_.at(lineage).directories) {
+    if (is_second(each)) return true;
+    for (const auto& [node, partner] : each->partners) {
+      if (is_second(partner)) return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,144 @@
+#include "sim/run/checks.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "sim/run/finite_disks.h"
+#include "sim/world/draws.h"
+
+namespace vesper::sim {
+
+namespace {
+
+// Two rounds of one election timeout each, on a leader's clock that may be slow. If a clock stops
+// or jumps, nobody can tell how long a round took.
+Duration promotion_gap_of(const Scenario& scenario) {
+  if (has_step<actions::Clock>(scenario)) return Duration::seconds(24 * 3600);
+  return scenario.cluster.election_timeout_min.value() * 5 / 2;
+}
+
+Drift fastest_clock_of(const Scenario& scenario) {
+  Drift fastest = std::max(Drift(), scenario.clock.drift_ppm.value());
+  for (const Step& step : scenario.steps) {
+    const auto* clock = std::get_if<actions::Clock>(&step.action);
+    if (clock != nullptr && clock->drift_ppm)
+      fastest = std::max(fastest, clock->drift_ppm->value());
+  }
+  for (const auto& [node, clock] : scenario.clocks)
+    fastest = std::max(fastest, clock.drift_ppm.value());
+  return fastest;
+}
+
+bool needs_model(const Scenario& scenario) {
+  if (!condition_values(scenario, &Condition::stored_values).empty()) return true;
+  return has_service_clients(scenario) || has_finite_disk(scenario);
+}
+
+// On a disk with a size, segments shrink with the free space.
+std::uint64_t least_segment_of(const Scenario& scenario) {
+  return has_finite_disk(scenario) ? storage::kSegmentBytesMin
+                                   : scenario.cluster.segment_bytes.value();
+}
+
+}  // namespace
+
+Checks::Checks(const Scenario& scenario, bool is_live)
+    : scenario_(scenario),
+      is_live_(is_live),
+      safety_(scenario.cluster.nodes.value(), scenario.cluster.spares.value(),
+              scenario.cluster.sessions_max.value()),
+      calls_(safety_.applied().altered(), scenario.cluster.store.bytes_max.value(),
+             fastest_clock_of(scenario)),
+      reads_(scenario.cluster.machines(), scenario.cluster.lease_reads),
+      promotions_(scenario.cluster.machines(), promotion_gap_of(scenario)),
+      room_(scenario.cluster.machines(),
+            std::min(limits::kReserveBytes, least_segment_of(scenario) / 4)),
+      revisions_(scenario.cluster.machines(),
+                 {.sessions = scenario.cluster.sessions_max.value(),
+                  .numbers = scenario.cluster.session_numbers_max.value()}),
+      lineage_clients_(lineages_, fastest_clock_of(scenario), scenario.at_end.linearizable) {
+  if (is_live) safety_.allow_equal_puts();
+}
+
+Observers Checks::observers() {
+  if (is_live_) return {&safety_};
+  Observers all{&safety_, &reads_, &promotions_, &room_, &history_};
+  all.add_all(nodes_->observers());
+  all.add(revisions_);
+  if (has_disaster(scenario_)) all.add_all(Observers{&lineages_, &lineage_clients_});
+  all.add_all(liveness_.observers(has_disaster(scenario_)));
+  // Only if it is needed: the model's memory grows with the length of the run.
+  if (needs_model(scenario_)) all.add(calls_);
+  return all;
+}
+
+Observers Checks::of_one_history() {
+  Observers all{&safety_, &reads_, &promotions_, &room_, &history_, nodes_.get(), &calls_};
+  all.add_all(liveness_.of_one_history());
+  return all;
+}
+
+Marks Checks::marks() const {
+  Marks marks = lineages_.marks();
+  marks.add(nodes_->marks());
+  marks.add(liveness_.marks());
+  return marks;
+}
+
+bool Checks::is_recovering(const World& world) const {
+  const Instant now = world.now();
+  const Duration calm = now - liveness_.calm_since();
+  const bool awaits_lease = calm > Duration() && calm < liveness_.deadline(now) &&
+                            !world.had_disaster() && calls_.leases().has_overdue(now);
+  return awaits_lease || liveness_.rate().is_recovering(now);
+}
+
+std::optional<Violation> Checks::at_end(const World& world) const {
+  if (auto unnoticed = unnoticed_alteration(world)) return unnoticed;
+  // An old keep-alive that is replayed renews its lease, and a swamped leader commits late.
+  const Capacity capacity(config_);
+  if (!config_.remembers_frames && capacity.carries_puts() && !capacity.is_overloaded()) {
+    const Instant since = liveness_.calm_since();
+    if (auto late =
+            world.had_disaster()
+                ? lineage_clients_.late_lease(since)
+                : calls_.leases().late(
+                      since, scenario_.at_end.recovery ? std::optional(world.now()) : std::nullopt))
+      return late;
+  }
+  if (!scenario_.at_end.linearizable) return std::nullopt;
+  const Linearizability judged = history_.judged();
+  if (judged.ok()) return std::nullopt;
+  return Violation{.invariant = "linearizability",
+                   .detail = judged.detail,
+                   .at = world.now(),
+                   .evidence = {.operations = judged.operations}};
+}
+
+// Without faults, nodes compare their states within one interval after an election and an applied
+// entry, and find a difference at the next comparison at the latest. This needs a majority with the
+// correct state: two nodes that differ cannot tell which of them is wrong.
+std::optional<Violation> Checks::unnoticed_alteration(const World& world) const {
+  const Duration interval = scenario_.cluster.check_interval.value();
+  if (interval == Duration() || world.had_disaster()) return std::nullopt;
+  const Altered& altered = safety_.applied().altered();
+  const Instant late = world.now() - liveness_.election_deadline() - interval * 3;
+  Group sound = whole_cluster(world);
+  std::erase_if(sound.nodes, [&](NodeId node) { return !altered.is_witness(node, late); });
+  if (!has_quorum(sound, at_least(world, Reach::kFair))) return std::nullopt;
+  const Instant quiet_since = liveness_.calm_since();
+  for (std::uint32_t i = 0; i < world.config().nodes; ++i) {
+    const auto since = altered.unnoticed(NodeId(i), quiet_since, late);
+    if (!since || !has_quorum(whole_cluster(world), at_least(world, Reach::kFair), NodeId(i)))
+      continue;
+    return Violation{.invariant = "consistency",
+                     .detail = fmt::format("n{} was altered at {} ms and runs on", i,
+                                           (*since - Instant()).nanoseconds() / 1'000'000),
+                     .at = world.now(),
+                     .evidence = {.nodes = {NodeId(i)}}};
+  }
+  return std::nullopt;
+}
+
+}  // namespace vesper::sim

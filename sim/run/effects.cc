@@ -1,0 +1,166 @@
+#include "sim/run/effects.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "sim/scenario/quantity.h"
+
+namespace vesper::sim {
+
+namespace {
+
+bool has_successor(const actions::Transfer& transfer, const Stage& stage) {
+  const std::optional<NodeId> leader = stage.world.leader();
+  if (!leader) return false;
+  const raft::Configuration& latest = stage.world.node(*leader).raft()->configuration();
+  return std::ranges::any_of(latest.members(), [&](const raft::Member& each) {
+    return each.id != leader && each.standing != raft::Standing::kLearner &&
+           (!transfer.to || each.id == stage.find(*transfer.to));
+  });
+}
+
+// A node that was removed cannot be added again, so it does not count.
+bool has_just_these_voters(const raft::Configuration& present, std::vector<NodeId> wanted) {
+  std::erase_if(wanted, [&](NodeId id) { return !present.find(id) && id < present.next_id(); });
+  const auto votes = [&](NodeId id) {
+    return present.find(id) && present.find(id)->standing != raft::Standing::kLearner;
+  };
+  return wanted.empty() ||
+         (wanted.size() == present.members().size() && std::ranges::all_of(wanted, votes));
+}
+
+// Whether the action asks for what is so already, or cannot be, although the world will report it.
+bool is_futile(const Action& action, const Stage& stage, const std::vector<NodeId>& nodes) {
+  const World& world = stage.world;
+  if (const auto* transfer = std::get_if<actions::Transfer>(&action))
+    return !has_successor(*transfer, stage);
+  if (const auto* raise = std::get_if<actions::RaiseVersion>(&action)) {
+    const std::uint64_t to = raise->to.value_or(world.config().version.next().value());
+    return to <= lowest_version(world).value() || to > kNewestVersion.value();
+  }
+  if (std::holds_alternative<actions::Members>(action)) {
+    return std::ranges::all_of(world.configurations_in_force(), [&](const auto& each) {
+      return has_just_these_voters(each, nodes);
+    });
+  }
+  if (const auto* stall = std::get_if<actions::DiskStall>(&action)) {
+    return std::ranges::all_of(nodes, [&](NodeId node) {
+      return world.disk(node).is_stalled(stall->lane.value_or(storage::DiskLane::kLog)) &&
+             world.disk(node).is_stalled(stall->lane.value_or(storage::DiskLane::kBackground));
+    });
+  }
+  const auto is_blank = [&](NodeId id) { return !world.is_up(id) && world.disk(id).used() == 0; };
+  return std::holds_alternative<actions::Wipe>(action) && std::ranges::all_of(nodes, is_blank);
+}
+
+// Whether a calm may end something of this step that is not a fault of the world.
+bool yields_to_calm(const Step& step) {
+  const auto* named = std::get_if<actions::ByClient>(&step.action);
+  return step.optional || std::holds_alternative<actions::RollingRestart>(step.action) ||
+         (named != nullptr && named->is<verbs::Pause>());
+}
+
+}  // namespace
+
+StepEffects::StepEffects(const Scenario& scenario) : scenario_(scenario) {
+  for (std::uint32_t node = 0; node < scenario.cluster.machines(); ++node)
+    clocks_.push_back({own_or(scenario.clocks, node, scenario.clock).drift_ppm.value().ppm});
+  for (const ClientsSpec& group : scenario.clients) rates_.push_back(group.rate.value());
+}
+
+void StepEffects::before(const Stage& stage, const std::vector<NodeId>& nodes) {
+  step_ = stage.step;
+  const Action& action = scenario_.steps[step_].action;
+  const auto* full = std::get_if<actions::DiskFull>(&action);
+  is_futile_ = full ? keeps_capacities(*full, stage.world, nodes) : is_futile(action, stage, nodes);
+  has_changed_ = acts_without_fault(stage, nodes);
+  faults_before_ = stage.world.counts().faults;
+  endings_.clear();
+  for (const auto& [fault, ending] : stage.endings) endings_[fault] = ending.at;
+}
+
+void StepEffects::after(const Stage& stage) {
+  // The world counts the faults of clients' links, but does not tell of them.
+  using namespace actions;
+  if (node::is_any_of<Cut, Mend, Clog, Unclog, Heal, Calm>(scenario_.steps[step_].action) &&
+      stage.clients != nullptr && stage.world.counts().faults != faults_before_)
+    return;
+  if (has_changed_ && !is_futile_ && !stage.is_idle) return;
+  // To move the end of an earlier fault is an effect too.
+  for (const auto& [fault, at] : endings_) {
+    if (!stage.endings.contains(fault) || stage.endings.at(fault).at != at) return;
+  }
+  idle_[step_] = stage.world.now();
+}
+
+bool StepEffects::acts_without_fault(const Stage& stage, const std::vector<NodeId>& nodes) {
+  const Action& action = scenario_.steps[step_].action;
+  if (const auto* clients = std::get_if<actions::Clients>(&action)) {
+    const std::vector<Rate> wanted(rates_.size(), clients->rate.value());
+    return std::exchange(rates_, wanted) != wanted;
+  }
+  if (const auto* note = std::get_if<actions::Note>(&action))
+    return note->as.empty() || !nodes.empty();
+  if (std::holds_alternative<actions::Calm>(action))
+    return std::ranges::any_of(scenario_.steps, yields_to_calm);
+  // One that replaces another begins later.
+  if (std::holds_alternative<actions::RollingRestart>(action))
+    return std::ranges::any_of(nodes, [&](NodeId node) { return stage.world.is_up(node); });
+  if (node::is_any_of<actions::Put, actions::Get, actions::Snapshot>(action)) return !nodes.empty();
+  return std::holds_alternative<actions::ByClient>(action);
+}
+
+bool StepEffects::keeps_capacities(const actions::DiskFull& full, const World& world,
+                                   const std::vector<NodeId>& nodes) {
+  bool keeps = !full.in_place || full.room.value() == 0;  // writes may have used up the last room
+  for (const NodeId node : nodes) {
+    const SimDisk::Room wanted{world.disk(node).used() + full.room.value(), full.in_place};
+    if (std::exchange(capacities_[node], wanted) != wanted || !world.disk(node).has_limit())
+      keeps = false;
+  }
+  return keeps;
+}
+
+bool StepEffects::is_change(const Fault& fault) {
+  if (const auto* refusal = std::get_if<DiskRefuses>(&fault)) {
+    traps_.push_back({step_, refusal->node, refusal->operation});
+    return false;
+  }
+  if (const auto* aimed = std::get_if<WriteAimedAt>(&fault)) {
+    traps_.push_back({step_, aimed->node, std::nullopt});
+    return false;
+  }
+  const auto* set = std::get_if<ClockFault>(&fault);
+  if (set == nullptr) return true;
+  ClockState& clock = clocks_[set->node.value()];
+  const ClockState wanted{set->change.drift_ppm.value_or(clock.drift_ppm),
+                          set->change.stands_still.value_or(clock.stands_still)};
+  return std::exchange(clock, wanted) != wanted || set->change.jump > Duration();
+}
+
+void StepEffects::on_fault(Instant /*at*/, const Fault& fault) {
+  if (is_change(fault)) has_changed_ = true;
+  if (const auto* lost = std::get_if<WriteLost>(&fault)) spring(lost->node, std::nullopt);
+  if (const auto* astray = std::get_if<WriteMisdirected>(&fault))
+    spring(astray->node, std::nullopt);
+  const auto* disk = std::get_if<DiskFault>(&fault);
+  if (disk != nullptr && disk->kind == DiskFault::Kind::kMended)
+    std::erase_if(traps_,
+                  [&](const Trap& each) { return each.node == disk->node && each.refused; });
+}
+
+void StepEffects::on_disk_error(Instant /*at*/, NodeId node, DiskOperation operation) {
+  spring(node, operation);
+}
+
+void StepEffects::spring(NodeId node, std::optional<DiskOperation> refused) {
+  const auto is_hit = [&](const Trap& each) {
+    return each.node == node && each.refused == refused;
+  };
+  for (const Trap& trap : traps_) {
+    if (is_hit(trap)) idle_.erase(trap.step);
+  }
+  std::erase_if(traps_, is_hit);
+}
+
+}  // namespace vesper::sim

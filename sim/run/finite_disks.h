@@ -1,0 +1,37 @@
+// What the checks of progress must know about disks with a size.
+#pragma once
+
+#include <algorithm>
+
+#include "core/node/api/disk_use.h"
+#include "core/node/node.h"
+#include "sim/scenario/scenario.h"
+#include "sim/world/disk.h"
+
+namespace vesper::sim {
+
+inline bool has_finite_disk(const Scenario& scenario) {
+  const auto is_finite = [](const DiskSpec& disk) { return disk.size.value().bytes != 0; };
+  return is_finite(scenario.disk) || std::ranges::any_of(scenario.disks, [&](const auto& each) {
+           return is_finite(each.second);
+         });
+}
+
+// A fault that fills the disk for good must leave room for a few segments.
+inline bool leaves_a_way_out(const Scenario& scenario, const SimDisk& disk) {
+  const std::uint64_t least =
+      std::max(8 * storage::kSegmentBytesMin, disk.size().value_or(UINT64_MAX) / 8);
+  return !disk.has_limit() || std::ranges::all_of(scenario.steps, [&](const Step& step) {
+    const auto* full = std::get_if<actions::DiskFull>(&step.action);
+    return full == nullptr || (full->room.value() >= least && !full->in_place);
+  });
+}
+
+// Whether the disks of the voters let the leader refuse a new key of this size. The invariant
+// way-out then demands that deleting and compacting end that.
+inline bool exceeds_disks(const node::Node& leader, std::uint64_t bytes) {
+  const node::StoreLimits limits = leader.disk_use().store;
+  return bytes > limits.put || leader.machine()->store().live_bytes() + bytes > limits.size.keys;
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,233 @@
+#include "sim/run/progress_probe.h"
+
+#include <fmt/format.h>
+
+#include "core/storage/snapshot_format.h"
+#include "sim/run/finite_disks.h"
+
+namespace vesper::sim {
+
+namespace {
+
+// A node that is behind gets more time while it makes progress, but at most this much.
+constexpr Duration kCatchUpMax = Duration::seconds(900);
+
+std::uint64_t applied_by_all(const World& world) {
+  std::uint64_t sum = 0;
+  for (NodeId node; node.value() < world.config().all_nodes(); node = node.next()) {
+    if (takes_part(world, node)) sum += world.view(node).applied.value();
+  }
+  return sum;
+}
+
+// A disk that a fault has slowed may need long for what it has been given.
+bool is_any_storing(const World& world) {
+  return std::ranges::any_of(all_machines(world.config()), [&](NodeId node) {
+    return takes_part(world, node) && !has_broken_disk(world, node) &&
+           !is_as_configured(world, node) && !world.disk(node).is_idle();
+  });
+}
+
+// A member applies nothing while a snapshot or one batch of entries is on its way, perhaps twice.
+// A lasting fault may have made the link slower than the scenario's tables say.
+Duration longest_transfer(const World& world) {
+  const std::optional<NodeId> leader = world.leader();
+  if (!leader) return {};
+  WorldConfig present = world.config();
+  for (const NodeId to : all_machines(present))
+    present.links[{*leader, to}] = world.network().config(*leader, to);
+  const Capacity capacity(present);
+  const Duration batch = capacity.is_limited()
+                             ? capacity.time_for({1, world.config().node.raft.append_bytes_max})
+                             : Duration();
+  return std::min(kCatchUpMax,
+                  (capacity.time_for_snapshot(world.view(*leader).snapshot_bytes) + batch) * 2);
+}
+
+// It changes with each piece of a snapshot that a node stores.
+std::uint64_t hash_of_incoming(const World& world) {
+  std::uint64_t hash = 0;
+  for (const NodeId node : all_machines(world.config())) {
+    const auto file = world.disk(node).look_at(storage::kIncomingTemporary);
+    if (file.ok()) hash += hash64(file.value().view());
+  }
+  return hash;
+}
+
+// From version 3 on the leader must have the profile that the node was started with; before, none.
+std::optional<std::string> wrong_profile(const World& world, NodeId leader, NodeId node) {
+  const raft::Member* const known = world.node(leader).raft()->configuration().find(node);
+  if (known == nullptr) return std::nullopt;
+  const bool has_profiles = world.node(leader).machine()->version() >= kVersion3;
+  if (known->profile == (has_profiles ? world.node(node).config().profile : raft::Profile()))
+    return std::nullopt;
+  return fmt::format("the leader has the wrong profile of {}: \"{}\" at \"{}\"", name_of(node),
+                     known->profile.name, raft::joined(known->profile.client_urls));
+}
+
+// Which working node disagrees with the leader, and how; nothing if all agree. Only nodes count
+// that the leader reaches at least so well.
+std::optional<std::string> disagreement(const World& world, const Group& group, NodeId leader,
+                                        Reach least, bool has_written = true) {
+  const node::NodeView& first = world.view(leader);
+  if (first.applied != first.last)
+    return fmt::format("n{} has not applied its whole log", leader.value());
+  if (auto wrong = wrong_profile(world, leader, leader)) return wrong;
+  const raft::Configuration& members = world.node(leader).raft()->configuration();
+  for (const NodeId node : group.nodes) {
+    if (node == leader || members.find(node) == nullptr || !takes_part(world, node)) continue;
+    if (has_broken_disk(world, node) ||
+        std::min(reach_of(world, node), reach_between(world, leader, node)) < least)
+      continue;
+    const node::NodeView& view = world.view(node);
+    if (view.doubt) return fmt::format("n{} is in doubt about its log", node.value());
+    if (view.applied != first.applied) {
+      return fmt::format("n{} has applied {} and the leader n{} {}", node.value(),
+                         view.applied.value(), leader.value(), first.applied.value());
+    }
+    if (auto wrong = wrong_profile(world, leader, node)) return wrong;
+    // A node that has reported a different state did all that it can: without a majority, nobody
+    // knows which state is right. An idle cluster compares no states.
+    if (has_written && view.state_hash != first.state_hash && view.differences == 0) {
+      return fmt::format("n{} and the leader n{} differ after entry {}", node.value(),
+                         leader.value(), first.applied.value());
+    }
+  }
+  return std::nullopt;
+}
+
+// If the leader reaches all voters, it must go by the memory of the smallest.
+std::optional<std::string> wrong_memory_limit(const World& world, const Group& group,
+                                              NodeId leader) {
+  if (world.config().node.store.memory_limit == 0 ||
+      world.node(leader).machine()->version() < kVersion3)
+    return std::nullopt;
+  const Works is_healthy = at_least(world, Reach::kFair);
+  std::uint64_t least = UINT64_MAX;
+  for (const NodeId voter : group.voters.back()) {
+    if (!raft::has(group.nodes, voter) || !is_healthy(voter, voter) || !is_healthy(leader, voter))
+      return std::nullopt;
+    least = std::min(least, world.node(voter).memory().usable);
+  }
+  const std::uint64_t used = world.node(leader).memory().cluster_limit;
+  if (used == least) return std::nullopt;
+  return fmt::format("the leader goes by {} bytes of memory, but the smallest voter has {}", used,
+                     least);
+}
+
+// The probe's put may be refused then. The model of the store judges each refusal.
+bool is_over_quota(const node::Node& leader) {
+  if (exceeds_disks(leader, 2 * kv::kRecordOverhead)) return true;
+  return leader.machine()->store().memory() + 2 * kv::kRecordOverhead >
+         (leader.config().store.quota != 0 ? leader.memory().keys_max
+                                           : leader.config().store.memory_max);
+}
+
+// The probe of one group. It is told apart by a node, because groups change as nodes join them.
+class GroupProbe {
+ public:
+  GroupProbe(World& world, Crowd& crowd, const ProgressProbe& how, NodeId node)
+      : world_(world), crowd_(crowd), how_(how), node_(node) {}
+
+  Probed run() {
+    const Duration patience = how_.bound + longest_transfer(world_);
+    const Instant last_end = world_.now() + patience + kCatchUpMax;
+    Instant end = world_.now() + patience;
+    std::uint64_t applied = applied_by_all(world_);
+    std::set<std::uint64_t> incoming{hash_of_incoming(world_)};
+    while (const Group* const group = find_group()) {
+      if (world_.next_at() > end &&
+          (is_any_storing(world_) || incoming.insert(hash_of_incoming(world_)).second))
+        end = std::min(last_end, end + patience);
+      const bool is_late = world_.next_at() > end;
+      const auto missing = advance(*group, is_late ? Reach::kImpaired : Reach::kPoor);
+      if (!missing) return {};
+      if (world_.next_at() > end) return explain(*group, *missing);
+      if (!how_.step()) return {};
+      if (const std::uint64_t reached = applied_by_all(world_); reached > applied) {
+        applied = reached;
+        end = std::min(last_end, world_.now() + patience);
+      }
+    }
+    return {};
+  }
+
+ private:
+  // The largest one with the node.
+  const Group* find_group() const {
+    const Group* found = nullptr;
+    for (const Group& each : how_.liveness.groups()) {
+      if (raft::has(each.nodes, node_) &&
+          (found == nullptr || each.nodes.size() > found->nodes.size()))
+        found = &each;
+    }
+    return found;
+  }
+
+  // Sends the next request if one is due. Returns what is still missing.
+  std::optional<std::string> advance(const Group& group, Reach least) {
+    const std::optional<NodeId> leader = leader_of(world_, group);
+    if (!leader) return "no leader";
+    if (crowd_.open() > 0) return "an operation has no answer";
+    const WorldCounts& counts = world_.counts();
+    // A write would hide that only a write makes the nodes agree. But a sick leader needs writes to
+    // notice its ailment.
+    if (!puts_ && leads_quorum(group, at_least(world_, Reach::kFair), *leader)) {
+      if (auto differs = disagreement(world_, group, *leader, Reach::kFair, /*has_written=*/false))
+        return differs;
+    }
+    const bool has_room = !is_over_quota(world_.node(*leader));
+    if (has_room && puts_.value_or(counts.put_successes) == counts.put_successes) {
+      puts_ = counts.put_successes;
+      crowd_.put(*leader, kProbeKey, fmt::format("\"{}\"", ++asked_), how_.bound);
+      return "no put succeeds";
+    }
+    if (has_room && found_.value_or(counts.found) == counts.found) {
+      found_ = counts.found;
+      crowd_.get(*leader, kProbeKey, how_.bound);
+      return "no get finds what was put";
+    }
+    if (auto differs = disagreement(world_, group, *leader, least)) return differs;
+    return wrong_memory_limit(world_, group, *leader);
+  }
+
+  Probed explain(const Group& group, const std::string& missing) const {
+    const Blame blame = find_blame(world_, how_.liveness.faults(), group);
+    if (blame.is_stuck && blame.is_proved) return {.stuck = blame.text};
+    return {.missing = fmt::format("{}, and nobody has come nearer for {} ms", missing,
+                                   how_.bound.nanoseconds() / 1'000'000)};
+  }
+
+  World& world_;
+  Crowd& crowd_;
+  const ProgressProbe& how_;
+  const NodeId node_;
+  std::uint64_t asked_ = 0;
+  std::optional<std::uint64_t> puts_;   // successful puts before the probe's own
+  std::optional<std::uint64_t> found_;  // gets that found a value before the probe's own
+};
+
+}  // namespace
+
+Probed probe_progress(World& world, Crowd& crowd, const ProgressProbe& probe) {
+  crowd.set_rate(Rate{0});
+  // Clients retry open operations until they get an answer. With losses, that could take forever.
+  crowd.end_losses();
+  // Losses and delays are an excuse only after a cluster has had its time.
+  std::vector<Group> groups = probe.liveness.groups();
+  std::erase_if(
+      groups, [&](const Group& each) { return !has_quorum(each, at_least(world, Reach::kDead)); });
+  if (groups.empty()) {
+    if (world.had_disaster()) return {.stuck = "no lineage has a connected quorum"};
+    const Blame blame = find_blame(world, probe.liveness.faults(), whole_cluster(world));
+    if (blame.is_proved) return {.stuck = blame.text};
+    return {.missing = "no majority works, and no fault explains it: " + blame.text};
+  }
+  for (const Group& group : groups) {
+    Probed probed = GroupProbe(world, crowd, probe, group.nodes.front()).run();
+    if (probed.missing || !probed.stuck.empty()) return probed;
+  }
+  return {};
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,35 @@
+// Remembers how the `put` and `get` steps without a client have ended, to explain a run.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "sim/run/trace.h"
+#include "sim/world/answers.h"
+
+namespace vesper::sim {
+
+class SingleRequests final : public WorldObserver {
+ public:
+  // The step of each request, as Stage has them. Call it before the first answer.
+  void follow(const std::map<OperationId, std::size_t>& steps) { steps_ = &steps; }
+  // By step: what it got instead of a success.
+  const std::map<std::size_t, std::string>& failures() const { return failures_; }
+
+  void on_answer(Instant /*at*/, OperationId id, const node::Answer& answer) override {
+    if (!steps_->contains(id) || is_done(answer)) return;
+    std::string text = describe(answer);
+    if (text.ends_with(' ')) text.pop_back();
+    if (const auto leader = leader_in(answer)) text += " to " + name_of(*leader);
+    failures_[steps_->at(id)] = "the answer \"" + text + '"';
+  }
+  void on_give_up(Instant /*at*/, OperationId id) override {
+    if (steps_->contains(id)) failures_[steps_->at(id)] = "no answer";
+  }
+
+ private:
+  const std::map<OperationId, std::size_t>* steps_ = nullptr;
+  std::map<std::size_t, std::string> failures_;
+};
+
+}  // namespace vesper::sim
