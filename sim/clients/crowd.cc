@@ -1,5 +1,7 @@
 #include "sim/clients/crowd.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <iterator>
 #include <string>
@@ -176,6 +178,17 @@ std::optional<std::uint32_t> Crowd::second_try(std::uint32_t client_index) {
     operations_[slot].late = twice.between(Duration(), Duration::seconds(2));
   }
   return slot;
+}
+
+std::string Crowd::describe_open() const {
+  const auto open = std::ranges::find_if(operations_, &OpenOperation::is_open);
+  if (open == operations_.end()) return "a put that waits for its next attempt";
+  const std::string what =
+      open->kind == OperationKind::kRegister
+          ? "the registration of a session"
+          : fmt::format("the {} of {:?}", open->kind == OperationKind::kPut ? "put" : "get",
+                        open->key);
+  return fmt::format("{} by client {} at n{}", what, open->client.value(), open->node.value());
 }
 
 bool Crowd::is_retry_due(std::uint32_t client, std::uint32_t operation) const {

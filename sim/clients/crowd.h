@@ -63,6 +63,8 @@ class Crowd final : private DirectClients {
   void stop_store_clients();
   // Puts and gets that were invoked and neither answered nor given up.
   std::uint64_t open() const { return operations_.size() - free_slots_.size() + pausing_; }
+  // One of them in words, such as `the put of "k1" by client 3 at n0`. Requires: open() > 0.
+  std::string describe_open() const;
 
  private:
   // --- What the clients decide: crowd.cc ---

@@ -11,6 +11,8 @@ namespace {
 
 // A node that is behind gets more time while it makes progress, but at most this much.
 constexpr Duration kCatchUpMax = Duration::seconds(900);
+// The operation is named only in the report, because the probe asks after every event.
+constexpr std::string_view kNoAnswer = " has no answer";
 
 std::uint64_t applied_by_all(const World& world) {
   std::uint64_t sum = 0;
@@ -168,7 +170,7 @@ class GroupProbe {
   std::optional<std::string> advance(const Group& group, Reach least) {
     const std::optional<NodeId> leader = leader_of(world_, group);
     if (!leader) return "no leader";
-    if (crowd_.open() > 0) return "an operation has no answer";
+    if (crowd_.open() > 0) return std::string(kNoAnswer);
     const WorldCounts& counts = world_.counts();
     // A write would hide that only a write makes the nodes agree. But a sick leader needs writes to
     // notice its ailment.
@@ -180,12 +182,12 @@ class GroupProbe {
     if (has_room && puts_.value_or(counts.put_successes) == counts.put_successes) {
       puts_ = counts.put_successes;
       crowd_.put(*leader, kProbeKey, fmt::format("\"{}\"", ++asked_), how_.bound);
-      return "no put succeeds";
+      return "no put succeeds at the leader " + name_of(*leader);
     }
     if (has_room && found_.value_or(counts.found) == counts.found) {
       found_ = counts.found;
       crowd_.get(*leader, kProbeKey, how_.bound);
-      return "no get finds what was put";
+      return fmt::format("no get at the leader {} finds what was put", name_of(*leader));
     }
     if (auto differs = disagreement(world_, group, *leader, least)) return differs;
     return wrong_memory_limit(world_, group, *leader);
@@ -194,7 +196,8 @@ class GroupProbe {
   Probed explain(const Group& group, const std::string& missing) const {
     const Blame blame = find_blame(world_, how_.liveness.faults(), group);
     if (blame.is_stuck && blame.is_proved) return {.stuck = blame.text};
-    return {.missing = fmt::format("{}, and nobody has come nearer for {} ms", missing,
+    return {.missing = fmt::format("{}{}, and no node has applied an entry for {} ms",
+                                   missing == kNoAnswer ? crowd_.describe_open() : "", missing,
                                    how_.bound.nanoseconds() / 1'000'000)};
   }
 
