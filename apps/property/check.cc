@@ -126,6 +126,11 @@ void print_case(const std::string& name, const Trial& trial) {
   print_story(trial.input.value().input, history);
   const sim::RunResult& result = trial.report.result;
   const bool has_failed = trial.report.has_failed();
+  for (const auto& [who, call] : history.open_writes) {
+    if (has_failed)
+      fmt::print("{:>9}  {:<9} has no answer yet for: {:.300}\n", seconds_of(to_time(result.at)),
+                 who, call);
+  }
   if (has_failed)
     fmt::print("{:>9}  {}: {}\n", seconds_of(to_time(result.at)), result.violation, result.detail);
   fmt::print("{}{}", lines_of_remarks(trial.report.remarks),
@@ -157,11 +162,14 @@ void write_picture(const Trials& trials, const Trial& failed) {
 }
 
 // An operation that ends with an error in a fault may simply be outside of the user's fault model.
+// That excuses no `always`, which must hold even if a client crashes.
 void print_advice(const CaseReport& failed) {
   if (failed.history.uncaught.empty() || failed.history.faults == 0) return;
+  if (failed.result.violation == "always") return;
   fmt::print(
-      "note: a program gave up with an uncaught error during a fault. If it need not survive that "
-      "fault, set without_faults or longest_fault in PlanOptions\n");
+      "note: a program gave up with an uncaught error during a fault. If that caused the failure, "
+      "and the program need not survive the fault, set without_faults or longest_fault in "
+      "PlanOptions\n");
 }
 
 // Returns whether the case has passed.
@@ -263,7 +271,7 @@ class Search {
       return draw();
     }();
     if (trial.report.has_failed()) {
-      fmt::print("{} fails in case {}. After shrinking:\n", quote(trials_.name), passed_ + 1);
+      fmt::print("{} fails in case {}.", quote(trials_.name), passed_ + 1);
       return report(trial, [&] { shrink_best_of_several(trials_, trial, [&] { return draw(); }); });
     }
     if (trial.report.is_discarded) {
@@ -295,7 +303,7 @@ class Search {
     }
     planned_events_ += trial->report.result.counts.events;
     if (trial->report.has_failed()) {
-      fmt::print("{} fails in planned case {}. After shrinking:\n", quote(trials_.name), planned_);
+      fmt::print("{} fails in planned case {}.", quote(trials_.name), planned_);
       return report(*trial, [&] { shrink(trials_, *trial); });
     }
     if (trial->report.is_discarded) return true;
@@ -305,6 +313,7 @@ class Search {
   }
 
   bool report(Trial& failed, const std::function<void()>& make_small) {
+    fmt::print("{}\n", params_.disableShrinking ? "" : " After shrinking:");
     trials_.shrinking = fmt::format("while shrinking: {}\n", command_for(failed.replay));
     try {
       if (!params_.disableShrinking) make_small();

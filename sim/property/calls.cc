@@ -97,10 +97,12 @@ Task<T> Process::call(std::string text, CallKind kind, Task<T> work) {
   try {
     if constexpr (std::is_void_v<T>) {
       co_await work;
+      shared_.history.open_writes.erase(name_);
       note(last_call_);
       co_await interrupt(ClientFault::kPauseAfter, ClientFault::kCrashAfter);
     } else {
       T result = co_await work;
+      shared_.history.open_writes.erase(name_);
       note(fmt::format("{} -> {}", last_call_, result_text(result)));
       co_await interrupt(ClientFault::kPauseAfter, ClientFault::kCrashAfter);
       co_return result;

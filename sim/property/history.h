@@ -47,7 +47,8 @@ struct History {
   const Running* running = nullptr;
   std::vector<Line> lines;
   std::vector<Call> calls;
-  std::vector<Visit> visits;                                    // the first few thousand
+  std::map<std::string, std::string> open_writes;  // by client: its write that has no answer yet
+  std::vector<Visit> visits;                       // the first few thousand
   std::set<std::pair<std::string, ClientFault::Kind>> strikes;  // each fault with its site
   std::uint64_t operations = 0;                                 // that began
   std::uint64_t completed = 0;  // operations whose program ran to its end

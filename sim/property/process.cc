@@ -133,6 +133,7 @@ void Process::count_uncaught(const CallError& failed) {
 
 void Process::end_operation(std::optional<Duration> delay) {
   const Running running(shared_.history.running, name_, &last_call_);
+  shared_.history.open_writes.erase(name_);
   program_.reset();
   leases_->clear();
   watchers_->close_all();
@@ -160,6 +161,7 @@ Task<> Process::begin_call(std::string text, CallKind kind) {
   instant_calls_ =
       std::exchange(last_call_at_, world_.now()) == world_.now() ? instant_calls_ + 1 : 1;
   note_visit(kind);
+  if (kind == CallKind::kWrite) shared_.history.open_writes[name_] = last_call_;
   disconnect_if_due();
   return interrupt(ClientFault::kPauseBefore, ClientFault::kCrashBefore);
 }
@@ -183,6 +185,7 @@ void Process::note_visit(CallKind kind) {
 }
 
 void Process::note_failure(const CallError& failed) {
+  shared_.history.open_writes.erase(name_);
   recovers_until_ = calls_ + kRecoveryCalls;
   failed_call_ = last_call_;
   note(fmt::format("{} throws {}", last_call_, error_text(failed)));
@@ -310,14 +313,16 @@ std::optional<sim::FaultChoice> Process::fault_for(const sim::Target& target) {
   const std::optional<Duration> delay = request_fault_->length;
   if (delay) shared_.timeline.changes_at(world_.now() + *delay + kCallTimeout);
   if (request_fault_->kind == Kind::kLateRequest) {
-    note("its request is delayed");
+    note("its request is delayed: " + last_call_);
     world_.after(*delay,
                  [this, text = last_call_] { note("its delayed request arrives: " + text); });
   } else if (delay) {
-    note(fmt::format("its call meets the fault {}",
-                     sim::kCallFaultWords[static_cast<std::size_t>(request_fault_->kind)]));
+    note(fmt::format("the fault {} strikes its call: {}",
+                     sim::kCallFaultWords[static_cast<std::size_t>(request_fault_->kind)],
+                     last_call_));
   } else {
-    note(request_fault_->kind == Kind::kLoseRequest ? "its request is lost" : "its answer is lost");
+    const bool is_request = request_fault_->kind == Kind::kLoseRequest;
+    note((is_request ? "its request is lost: " : "its answer will be lost: ") + last_call_);
   }
   return std::exchange(request_fault_, {});
 }
