@@ -31,13 +31,21 @@ Planner::Group group_of_move(std::size_t move) {
 }
 
 // Recovery code fails most often if the same fault comes again, or if its own call fails. A lost
-// session leads to more such code than one failed call does.
-Planner::Group group_of_recovery(std::size_t first, std::size_t second, std::size_t failure) {
-  const Harm harm = harm_of_move(first);
+// session leads to more such code than one failed call does. The same fault at the same method has
+// a group of its own, so that it need not wait for the other calls of the recovery.
+Planner::Group group_of_recovery(const PlannedFault& first, const PlannedFault& second,
+                                 std::size_t failure) {
+  const Harm harm = harm_of_move(first.move);
+  const bool is_same = second.move == first.move;
+  const bool repeats = is_same && second.fault.aim.method == first.fault.aim.method;
   const std::uint64_t wait = harm == Harm::kSession || harm == Harm::kRare ? 2 : 16;
-  const std::uint64_t later = second == first || second == failure ? 0 : 20 + second;
-  return {(first + 1) * all_moves().size() + second, first + wait + later,
-          harm == Harm::kLong ? 30u : 8u, true};
+  const std::uint64_t later = repeats                  ? 0
+                              : is_same                ? 4
+                              : second.move == failure ? 0
+                                                       : 20 + second.move;
+  const std::size_t moves = all_moves().size();
+  return {(first.move + 1) * (moves + 1) + (repeats ? moves : second.move),
+          first.move + wait + later, harm == Harm::kLong ? 30u : 8u, true};
 }
 
 Duration time_of(const PlannedStrike& strike) {
@@ -112,8 +120,9 @@ void CallPlanner::learn(const PlannedRun& run, const RunFindings& findings) {
   for (const Sighting& seen : findings.sightings) {
     const PlannedFault& first = run.at(seen.after_strike.value()).first;
     for (const auto& [move, fault] : seen.offers) {
-      offer(group_of_recovery(first.move, move, seen.failure_move), seen.place.site,
-            {.first = first, .second = PlannedFault{seen.place, move, fault}});
+      const PlannedFault second{seen.place, move, fault};
+      offer(group_of_recovery(first, second, seen.failure_move), seen.place.site,
+            {.first = first, .second = second});
     }
   }
 }

@@ -51,6 +51,7 @@ std::string tail_of(std::string_view output) {
 
 bool repeats_error(const TrialResult& failed) {
   if (failed.faults() == 0 || failed.run.violation != kCommandFailed) return false;
+  if (!lines_of_remarks(failed.remarks).empty()) return false;  // the calls show a real mistake
   std::optional<bool> all_do;
   for (const TestResult& test : failed.tests) {
     if (test.failure) all_do = all_do.value_or(true) && repeats_error(test);

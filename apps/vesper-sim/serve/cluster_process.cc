@@ -48,7 +48,9 @@ FaultReport faults_of(const sim::Scenario& scenario, const LiveResult& live) {
       continue;
     }
     report.effective.emplace_back(sim::kCallFaultWords[static_cast<std::size_t>(each.fault.kind)]);
-    if (each.lasts >= Duration::seconds(1) && !each.is_asked_for && end_of(each) > live.run.at)
+    // A member that lags makes nobody wait.
+    if (each.lasts >= Duration::seconds(1) && each.fault.kind != sim::CallFault::Kind::kLagMember &&
+        !each.is_asked_for && end_of(each) > live.run.at)
       report.lasting = report.effective.back();
   }
   return report;
