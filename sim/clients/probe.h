@@ -1,4 +1,5 @@
-// A client that makes each kind of call at one member of a calm cluster, and waits for each.
+// A client that tests whether a member serves clients once the faults are over. The probe makes
+// each kind of call at that member, and runs the simulation while it waits for the replies.
 #pragma once
 
 #include "sim/clients/client.h"
@@ -12,13 +13,14 @@ class Probe {
     cluster.client_names[kId] = "final probe";
   }
 
-  // Which call has failed in each of a few tries, and how. `is_full`: more than a write and a read.
+  // Returns the call that still fails after a few tries, and its error; nothing if there is none.
+  // Without `is_full`, the probe makes only a write and a read.
   std::optional<std::string> try_member(NodeId member, bool is_full);
-  // The same for deleting all keys, compacting, and then writing about so many bytes.
+  // Like try_member, but the calls delete all keys, compact, and then write about `bytes` bytes.
   std::optional<std::string> try_way_out(NodeId member, std::size_t bytes);
   // False: the time has passed, or the run is over.
   bool wait(Duration most, const std::function<bool()>& is_done);
-  // The one that it has waited for last.
+  // The id of the call that the probe has waited for last.
   std::uint64_t last_call() const { return last_call_; }
 
  private:

@@ -1,5 +1,6 @@
-// When etcd's Go client (clientv3) repeats a call without telling its program. This shares nothing
-// with the service's own list of such signals, so that each checks the other.
+// Models when etcd's Go client (clientv3) repeats a call without telling its program. The service
+// has its own list of the errors that make clients retry. This model shares no code with that list,
+// so a mistake in either shows as a difference.
 #pragma once
 
 #include "sim/service/call.h"
@@ -8,7 +9,8 @@ namespace vesper::sim {
 
 enum class Retry : std::uint8_t { kNo, kYes, kAfterLogin };
 
-// Also for the reason of a refused watcher.
+// Whether this error message makes the client log in again. The text may also be the reason for
+// which a watcher was refused.
 inline bool asks_for_login(std::string_view text) {
   return text.ends_with("etcdserver: invalid auth token") ||
          text.ends_with("etcdserver: user name is empty") ||

@@ -1,5 +1,6 @@
-// When the random program of one client takes its turns: when it likes, or as ServiceSpec::only
-// lists them. It outlives the client's crashes.
+// Schedules the turns of one client's random program (workload.h). Usually the program chooses the
+// time of each turn. If ServiceSpec::only is set, the program gets only the turns and calls that
+// are listed there. The schedule outlives the client's crashes.
 #pragma once
 
 #include "sim/clients/client.h"
@@ -15,7 +16,7 @@ class Turns {
   // The program is ready for another turn, and wants it now, or after the delay.
   void take(const std::function<void()>& turn);
   void take_after(Duration delay, const std::function<void()>& turn);
-  // Counts a call of the current turn. False: it is left out.
+  // Counts a call of the current turn. False: the list of turns leaves this call out.
   bool admit_call();
 
  private:

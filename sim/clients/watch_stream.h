@@ -1,5 +1,6 @@
-// The watchers of a client, on one stream. It joins fragments. When the stream ends, it opens
-// another, and each watcher continues after the last revision that it has heard.
+// Runs the watchers of a simulated client on one stream, and joins fragmented responses. When the
+// stream ends, WatchStream opens a new one, on which each watcher continues after the last revision
+// that it has received.
 #pragma once
 
 #include "sim/clients/client.h"
@@ -8,7 +9,8 @@ namespace vesper::sim {
 
 class WatchStream {
  public:
-  // It must last until the client crashes. `tap` sees each reply after the stream has handled it.
+  // A WatchStream must live until its client crashes. `tap` sees each reply after the WatchStream
+  // has handled it.
   using Tap = std::function<void(const service::Reply&)>;
   WatchStream(Client& client, bool needs_leader, Tap tap = {})
       : client_(client), needs_leader_(needs_leader), tap_(std::move(tap)) {
@@ -20,7 +22,7 @@ class WatchStream {
   std::uint64_t add(const service::CreateWatch& wanted, OnEvents on_events = {});
   void remove(std::uint64_t number);
   bool has(std::uint64_t number) const { return watchers_.contains(number); }
-  // The current one.
+  // The id of the call that is the current stream.
   std::uint64_t call() const { return call_; }
 
  private:

@@ -1,5 +1,7 @@
-// A random program on top of a Client. Its keys begin with "s/", or with "t/", which only some
-// users may use. Draws are made in statements or in braces, where their order is defined.
+// The base class of the random programs that simulated clients (client.h) run. Their keys begin
+// with "s/" or "t/"; only some users may use the keys under "t/". C++ does not define the order in
+// which a function's arguments are evaluated, so a program makes its random draws in separate
+// statements or within braces.
 #pragma once
 
 #include "sim/clients/turns.h"
@@ -7,7 +9,7 @@
 
 namespace vesper::sim {
 
-// What the programs of a world know of each other. It outlives their crashes.
+// What the programs of a world know of each other. The noticeboard outlives their crashes.
 struct Noticeboard {
   kv::Revision revision = 1;  // the newest in a reply
   kv::LeaseId lease = 1;      // the last that was granted
@@ -18,12 +20,12 @@ struct Noticeboard {
 // The last one has the role root.
 inline constexpr std::array<const char*, 4> kWorkloadUsers{"u0", "u1", "u2", "admin"};
 
-// A value that no other call writes. The rules know a call's write by it.
+// A value that no other call writes, by which the checkers recognise this call's write.
 inline std::string unique_value(Cluster& cluster) {
   return '#' + std::to_string(++cluster.last_id);
 }
 
-// Some are longer than the 72 bytes that bcrypt reads.
+// With bcrypt, some passwords are longer than the 72 bytes that bcrypt reads.
 inline std::string new_password(Cluster& cluster) {
   std::string password = unique_value(cluster);
   if (cluster.spec.bcrypt) password.resize(71 + cluster.last_id % 4, '.');
@@ -40,7 +42,7 @@ class Workload {
   }
 
  protected:
-  // Does something, and sees to it that one more step follows.
+  // Takes one turn of the program, and arranges for exactly one further step to follow.
   virtual void step() = 0;
 
   std::int64_t below(std::uint64_t bound) {
@@ -70,8 +72,9 @@ class Workload {
     return one_of(all);
   }
 
-  // With a random deadline. Some have a wrong login, and some are cancelled early. 0: the
-  // scenario leaves it out, and `then` never runs.
+  // Makes a call with random settings: most calls get a deadline, some get a wrong login, and some
+  // are cancelled early. Returns the call's id, or 0 if the scenario leaves the call out (turns.h);
+  // `then` never runs in that case.
   std::uint64_t call(service::Request request, Client::Then then = {}, CallSettings settings = {}) {
     if (!settings.timeout && !one_in(6)) settings.timeout = one_in(6) ? up_to(30) : up_to(4000);
     settings.needs_leader = one_in(4);

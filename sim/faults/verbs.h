@@ -1,6 +1,7 @@
-// What a named client can do in a step. Like an action (action.h), each verb has kWord, keys and
-// perhaps check. kExpects lists the keys of `expect` that fit its answer. sim/faults/scripted.h
-// carries the verbs out.
+// The verbs of a scenario: what a named client can do in a step, such as `put` or `lock`. Like an
+// action (action.h), each verb is a struct with the members kWord, keys() and perhaps check(). Its
+// kExpects lists the keys of `expect` that fit its answer. The clients in sim/faults/scripted.h
+// carry the verbs out.
 #pragma once
 
 #include <variant>
@@ -33,12 +34,12 @@ struct Call {
   static constexpr std::string_view kExpects = "revision";
   bool operator==(const Call&) const = default;
 };
-// It gets events until the client cancels it.
+// A call that gets events until the client cancels it.
 struct Stream {
   static constexpr std::string_view kExpects = "events";
   bool operator==(const Stream&) const = default;
 };
-// It happens within the client, and has no answer.
+// A verb that acts within the client, and has no answer.
 struct Local : NoKeys {
   static constexpr std::string_view kExpects{};
 };

@@ -1,12 +1,14 @@
-// Operations and their results as the author of a client knows them, for pictures, witnesses and
-// the reports of property tests. kv::describe has every field instead, and programs read its text.
+// Describes operations and their results in the terms of a client's author, for pictures, witnesses
+// and the reports of property tests. In contrast, kv::describe prints every field, in a form that
+// programs read.
 #pragma once
 
 #include "core/store/change_reader.h"
 
 namespace vesper::sim {
 
-// As a string literal of C++. Dots after it mean that the text has more than `most` bytes.
+// The text as a string literal of C++. A text with more than `most` bytes is cut, and dots follow
+// the literal.
 std::string quote(std::string_view text, std::size_t most = std::string_view::npos);
 // "lease 7". An id that a member has chosen is hexadecimal, as in the keys of locks.
 std::string name_of_lease(kv::LeaseId lease);

@@ -1,5 +1,6 @@
-// Records what all clients ask and get, in words, and what their writes do to the store. It knows
-// each operation by all the names that a rule may use for it (OperationRef). Picture extends it.
+// Records in words what all clients ask, which answers they get, and what their writes do to the
+// store. The log finds an operation by any of the ids that a checker may cite for it
+// (OperationRef). The class Picture extends the log.
 #pragma once
 
 #include <deque>
@@ -9,15 +10,16 @@
 
 namespace vesper::sim {
 
-// For keys and values of clients.
+// Cuts a client's key or value to at most `most` bytes, and marks the cut with dots.
 inline std::string shortened(std::string_view text, std::size_t most = 60) {
   while (most > 0 && most < text.size() && (text[most] & 0xC0) == 0x80) --most;  // inside UTF-8
   return std::string(text.substr(0, most)) + (text.size() > most ? "..." : "");
 }
 
-// What an operation asks, and the lane that it belongs to.
+// What an operation asks, and the lane of the picture that the operation belongs to.
 struct Summary {
-  // In the order of TOPICS in run.js. A mark is no operation: it happens to a client.
+  // In the order of TOPICS in run.js. kMark is not an operation, but something that happens to a
+  // client, such as a fault.
   enum class Topic : std::uint8_t { kOther, kGet, kPut, kLease, kLock, kWatcher, kStream, kMark };
   std::string text;
   Topic topic = Topic::kOther;
@@ -35,7 +37,7 @@ class OperationLog : public WorldObserver {
   // An operation, a call, or a watcher or a keep-alive of a stream.
   struct Logged {
     std::string client;
-    std::optional<NodeId> node;  // that it has asked last
+    std::optional<NodeId> node;  // the node that was asked last
     Summary asked;
     Stamp start;
     bool is_internal = false;  // a service or the leader asks
@@ -45,16 +47,16 @@ class OperationLog : public WorldObserver {
     std::string answer;  // before the end: what is on its way to the client
     std::vector<std::pair<Stamp, std::string>> notes;   // replies of a stream, and further attempts
     std::vector<std::pair<Stamp, std::string>> faults;  // that were aimed at it
-    const Logged* newest_part = nullptr;  // of a stream, which it stands for as a witness
+    const Logged* newest_part = nullptr;  // of a stream: the witness in the stream's place
     Duration lasts;                       // of a mark
   };
   struct Change {
     Stamp when;
     Index entry;
-    kv::Revision revision = 0;  // 0: it has made none
+    kv::Revision revision = 0;  // 0: the entry has made no revision
     std::string text;
   };
-  // Of a lease, or of a key that was created with it.
+  // The lifetime of a lease, or of a key that was created with a lease.
   struct Lifetime {
     kv::LeaseId lease = 0;
     std::string key;
@@ -67,7 +69,7 @@ class OperationLog : public WorldObserver {
     std::string role;
   };
 
-  // Leaves out the plain gets and puts up to this event: a long run has millions.
+  // Leaves out the plain gets and puts up to the event `begin`, because a long run has millions.
   explicit OperationLog(std::uint64_t begin) : begin_(begin) {}
   OperationLog(const OperationLog&) = delete;
   OperationLog& operator=(const OperationLog&) = delete;
@@ -75,9 +77,9 @@ class OperationLog : public WorldObserver {
   const std::deque<Logged>& operations() const { return operations_; }
   const std::vector<Change>& changes() const { return changes_; }
   const std::deque<Lifetime>& lifetimes() const { return lifetimes_; }
-  // Nullptr: it is not known.
+  // Nullptr: the log has no operation with this id.
   const Logged* find(const OperationRef& name) const;
-  // The operations in the evidence that are known, each once.
+  // The operations that the evidence cites and the log has, each only once.
   std::vector<Named> witnesses(const Evidence& evidence) const;
 
   void on_invoke(Instant at, const Operation& operation) override;
@@ -114,17 +116,18 @@ class OperationLog : public WorldObserver {
   void end_call(Instant at, std::uint64_t call, const std::string& why);
   void on_noted(Instant at, const CallStep& step);
   void on_stream_reply(Instant at, Logged& stream, const CallStep& step);
-  // The only open call at this node that asks the same.
+  // The open call at this node that asks what `asked` says. Nullptr unless there is exactly one.
   Logged* served_by(NodeId node, const Summary& asked) const;
 
   std::deque<Logged> operations_;
   std::map<OperationRef, Logged*> names_;
   std::map<OperationRef, Index> entries_;  // of revisions and changes of the rules
   std::map<std::string, Logged*> puts_;    // of /request, by their text
-  Logged* service_put_ = nullptr;          // it is about to get its OperationId
+  Logged* service_put_ = nullptr;          // a service's put, about to get its OperationId
   CallRef replied_;  // the part of a stream that has got a reply in this event
   Index applied_;
-  // Of each open call: itself, or the watchers and keep-alives that have had no reply yet.
+  // By the id of each open call: the call itself or, for a stream, the watchers and keep-alives
+  // that have had no reply yet.
   std::map<std::uint64_t, std::vector<Logged*>> unanswered_;
   std::vector<Change> changes_;
   std::deque<Lifetime> lifetimes_;
@@ -132,8 +135,9 @@ class OperationLog : public WorldObserver {
   std::map<std::string, Lifetime*> leased_keys_;
 };
 
-// As run_scenario, and fills RunResult::witnesses. A run whose violation names operations is made
-// twice, so that the others need no log. `again` are the observers of the second run.
+// Like run_scenario, but also fills RunResult::witnesses. Only if the violation cites operations is
+// the scenario run a second time, with an OperationLog, so other runs do not pay for the log.
+// `again` are the observers of the second run.
 RunResult run_with_witnesses(const Scenario& scenario, RunOptions options, const Observers& again);
 
 }  // namespace vesper::sim

@@ -1,4 +1,5 @@
-// Requests and answers in few words. A request reads the same at a service and at its node.
+// Summarises requests and answers in a few words, for the operation log. A client's call and the
+// request that the service makes of its node get equal summaries, by which the log matches the two.
 #pragma once
 
 #include "core/store/command.h"

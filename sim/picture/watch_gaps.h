@@ -1,6 +1,7 @@
-// Finds a change that a real program has missed: it comes after the last read or event of some
-// keys, and before their next watcher starts. A program may spread its calls over connections, so
-// all clients count as one.
+// Finds a change that a served program has missed, to explain a failure. A change is missed if it
+// comes after the program's last read or watch event for some keys, and before the start of the
+// next watcher of these keys. A program may spread its calls over several connections, so all
+// clients count as one program.
 #pragma once
 
 #include <deque>
@@ -27,14 +28,14 @@ class WatchGaps final : public WorldObserver {
   struct OpenCall {
     std::optional<std::string> read;  // its first key
     std::deque<service::CreateWatch> asked;
-    std::map<node::WatchId, std::string> watched;  // likewise
+    std::map<node::WatchId, std::string> watched;  // each watcher's first key
   };
   void on_answered(Instant at, std::uint64_t call, const service::Reply& reply);
   void find_gap(CallRef watcher, const service::CreateWatch& watch, kv::Revision start);
 
   const Instant since_;
   std::map<std::uint64_t, OpenCall> calls_;
-  std::map<std::string, kv::Revision> known_;  // how far, by the first key of a range
+  std::map<std::string, kv::Revision> known_;  // revision last seen, by a range's first key
   std::vector<kv::Event> events_;
   Witnesses found_;
 };

@@ -1,4 +1,5 @@
-// The state at one revision. It remembers what a condition has read, to explain a failure.
+// The State that the conditions of a property read: the store at one revision, the nodes and the
+// time. ObservedState remembers what a condition has read, to explain a failure.
 #pragma once
 
 #include <fmt/format.h>
@@ -47,7 +48,7 @@ class ObservedState final : public State {
     return std::find_first_of(keys.begin(), keys.end(), read_.begin(), read_.end(),
                               std::mem_fn(&Keys::overlaps)) != keys.end();
   }
-  // The time or the nodes, which any event may change.
+  // Whether the condition has read the time or the nodes, which any event may change.
   bool has_read_world() const { return has_read_world_; }
   // Whether the write that made this revision has changed a key that was read.
   bool has_read_change() const {

@@ -1,6 +1,7 @@
-// The fault model of a property test, in both directions. FaultFilter holds the drawn faults to
-// what PlanOptions state. PlanLimits learns from the random plans which faults the property must
-// survive, so that the systematic search respects the user's own generators too.
+// Limits the faults of a property test to those that the user expects the program to survive.
+// FaultFilter restricts the randomly drawn faults to what PlanOptions allow. PlanLimits records
+// which faults the random plans contain, so that the systematic search also stays within what the
+// user's own generators produce.
 #pragma once
 
 #include <climits>
@@ -12,7 +13,7 @@
 
 namespace vesper::property {
 
-// As in scenario files.
+// The name of this kind of fault in scenario files.
 std::string_view name_of(ClientFault::Kind kind);
 std::string_view name_of(Fault::Kind kind);
 
@@ -52,8 +53,9 @@ struct PlanLimits {
   };
 
   void add(const Plan<int>& plan);
-  // What both allow. A user's code may edit plans between gen::plan() and run(), and will edit the
-  // planned cases too. So these must stay within what was drawn, and within what was run.
+  // The limits that both this and `other` allow. A user's code may edit plans between gen::plan()
+  // and run(), and will edit the cases of the systematic search too. So these cases must stay
+  // within the limits of the plans that were drawn, and of the plans that were run.
   PlanLimits within(const PlanLimits& other) const;
   bool allows(ClientFault::Kind kind, int call) const;
 

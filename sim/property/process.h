@@ -1,6 +1,6 @@
-// One client of a plan. It runs the user's coroutine for each of its operations, or a background
-// program, and injects their faults (process.cc). It turns the calls into those of the simulated
-// client library (calls.cc).
+// Runs one client of a property test's plan. A Process runs the user's coroutine for each of the
+// client's operations, or one background program, and injects the planned faults (process.cc). It
+// passes the coroutine's calls on to the simulated client library (calls.cc).
 #pragma once
 
 #include <deque>
@@ -32,16 +32,17 @@ class Process final : public Client {
 
   Process(Shared& shared, int id, std::string name);
 
-  // Their times count from now. They must outlive this.
+  // The times of the operations count from now. The operations must outlive this Process.
   void start(std::deque<const Operation<Program>*> operations);
   void start_in_background(const Operation<Program>& program);
-  // For a background program. The call counts from its first start.
+  // For a background program. ClientFault::call counts from the program's first start.
   void add_fault(const ClientFault& fault) { faults_.emplace(fault.call, fault); }
   // Closes its connections.
   void stop() { library_.crash({}); }
   bool is_done() const { return is_background_ || operations_.empty(); }
   bool spins() const { return instant_calls_ > kInstantCallsMax; }
-  // Its last operation reacts to changes in a loop, and has no lease that others could wait for.
+  // Whether the client's last operation reacts to changes in a loop, and has no lease that others
+  // could wait for.
   bool acts_as_controller() const;
   // For the injector, which asks at each of its requests and messages.
   std::optional<sim::FaultChoice> fault_for(const sim::Target& target);
@@ -104,9 +105,11 @@ class Process final : public Client {
   void count_uncaught(const CallError& failed);
   void note(std::string text) { shared_.history.add(world_.now(), name_, std::move(text)); }
 
-  // Of a background program. The call in which it waits counts as the first.
+  // Gives a background program the fault of another client. The call in which the program is
+  // waiting counts as the first.
   void share_fault(ClientFault fault);
-  // Its length, if this fault is due at the current call. It then counts as injected.
+  // The length of a fault of this kind, if one is due at the current call. The fault then counts as
+  // injected.
   std::optional<Time> take_fault(ClientFault::Kind kind);
   std::optional<sim::FaultChoice> take_request_fault();
   void disconnect_if_due();

@@ -1,5 +1,5 @@
-// The times of one case that depend on its programs: how long a long fault lasts, and how long to
-// wait before the case counts as stuck.
+// Computes two times that depend on what the programs of a property's case do: how long a fault of
+// the length Fault::kLong lasts, and when the case counts as stuck.
 #pragma once
 
 #include <algorithm>
@@ -24,7 +24,8 @@ class Timeline {
 
   // A program has a lease, a timeout or a sleep of this length.
   void relies_on(Time time) { longest_ = std::max(longest_, time); }
-  // Twice, because a new leader renews each lease, and a wait may begin after the fault.
+  // By default a long fault outlasts twice the longest time that a program relies on, because a new
+  // leader renews each lease, and a wait may begin after the fault does.
   Time length_of(Time planned) const {
     return planned == Fault::kLong ? long_fault_.value_or(8s + 2 * longest_) : planned;
   }
@@ -36,8 +37,9 @@ class Timeline {
   void changes_at(Instant at) { last_change_ = std::max(last_change_, at); }
   Instant last_change() const { return last_change_; }
 
-  // The timeout counts from the end of this wait. One that begins too late gets no such allowance,
-  // or an endless series of them would never be stuck.
+  // Makes the timeout count from the end of this wait. A wait that begins more than the timeout
+  // after the last change has no such effect, or an endless series of waits would never count as
+  // stuck.
   void allow_for(Instant began, Instant until) {
     if (began <= last_change_ + timeout_) allowed_ = std::max(allowed_, until);
   }

@@ -1,4 +1,5 @@
-// A mistake of the user's program that its calls show. sim/remarks/judge.h finds them.
+// A remark reports a mistake of the user's program that shows in the program's calls, such as the
+// use of an expired lease. The judge in sim/remarks/judge.h finds these mistakes.
 #pragma once
 
 #include <cstdint>
@@ -33,8 +34,8 @@ struct CallRemark {
   Duration at;  // since the start of the run
   Source source;
   std::string text;  // what has happened, and what a correct client does
-  // Otherwise it is a suspicion: the program had too little time to react, or may have reacted on
-  // another connection. A suspicion can explain a failure, but proves nothing.
+  // If false, the remark is only a suspicion: the program had too little time to react, or may have
+  // reacted on another connection. A suspicion can explain a failure, but proves nothing.
   bool is_certain = false;
 
   bool operator==(const CallRemark&) const = default;

@@ -1,5 +1,6 @@
-// What all rules of the judge share: the time that a program has had, the latest change of each
-// key, and the remarks that are final. Whatever is forgotten here can only prevent a remark.
+// The state that all rules of the judge (judge.h) share: how long the program has had to react, the
+// latest change of each key, and the remarks that are final. To bound its memory, this state
+// forgets old changes. Forgetting can suppress a remark, but never cause a false one.
 #pragma once
 
 #include <map>
@@ -11,7 +12,8 @@
 
 namespace vesper::sim::remarks {
 
-// A program gets so much time without any fault to react. A run of `serve` that hangs lasts longer.
+// A program gets this much time without any fault to react. A run of `vesper-sim serve` that hangs
+// lasts longer than this.
 inline constexpr Duration kFairTime = Duration::seconds(15);
 
 // A kv::KeyRange with its own bytes.
@@ -48,8 +50,8 @@ class LatestChanges {
   void restart(kv::Revision revision);
   kv::Revision revision() const { return revision_; }
   bool is_deleted(std::string_view key) const;
-  // Words for a needed change before this revision, if it is still the latest one of its key. So a
-  // program that lacks this change has a wrong idea of the key now.
+  // Describes a change before the revision `before` that the program needs, and that is still the
+  // latest change of its key. A program that lacks such a change has a wrong idea of the key now.
   std::optional<std::string> missed(const Need& need, kv::Revision before = INT64_MAX) const;
 
  private:
@@ -68,10 +70,10 @@ struct Facts {
   static constexpr std::size_t kRemarksMax = 20;
 
   bool is_overdue(Instant since) const { return now >= std::max(since, calm_since) + kFairTime; }
-  // Unless there are enough.
+  // Keeps a remark as final, up to kRemarksMax certain remarks and as many suspicions.
   void keep(CallRemark remark);
-  // The program has repaired what this remark is about. If that happens on another connection, it
-  // may be only a test that looks at the result, so a suspicion remains.
+  // The program has repaired the mistake of this remark. If the repair came on another connection,
+  // it may have been only a test that reads the result, so a suspicion remains.
   void withdraw(const std::optional<CallRemark>& remark, const std::string& repairer);
 
   Instant now;

@@ -1,6 +1,7 @@
-// Follows the watchers of one program, from each to the one that replaces it, and finds changes
-// that the program has lost on the way. A real program may use any connection for any call, and a
-// read by any of them may be the repair. So every doubt counts for the program.
+// Finds changes that a program has missed when it replaced one watcher by another, or did not
+// replace a watcher that had ended. A real program may use any connection for any call, so a read
+// on any connection may have made up for the missed changes. In doubt, the program counts as
+// correct.
 #pragma once
 
 #include <deque>
@@ -102,7 +103,7 @@ class Watches {
   void on_created(Watcher& watcher, kv::Revision revision);
   void on_watcher_reply(Stream& stream, const service::Reply& reply);
   void orphan(Watcher watcher, End end);
-  // False: it is over.
+  // False: the orphan or gap needs no further review.
   bool review(Orphan& orphan) const;
   bool review(Gap& gap) const;
   // Nothing: the program lacks no change.

@@ -1,6 +1,7 @@
-// Finds the steps that changed nothing. Most actions have an effect if the world reports a fault
-// while they run. But it also reports requests for what is so already, and faults that wait for a
-// disk operation which may never come.
+// Finds the steps of a scenario that changed nothing. As a rule, an action has had an effect if the
+// world reports a fault while the action runs. There are two exceptions. The world also reports an
+// action that asks for a state which holds already. And the world reports a disk fault when it is
+// armed, although the disk operation that triggers it may never come.
 #pragma once
 
 #include <map>
@@ -57,7 +58,7 @@ class StepEffects final : public WorldObserver {
   bool is_futile_ = false;
   std::uint64_t faults_before_ = 0;
   bool has_changed_ = false;
-  std::map<std::string, Instant> endings_;  // before it
+  std::map<std::string, Instant> endings_;  // of faults, before that step
 };
 
 }  // namespace vesper::sim

@@ -1,4 +1,4 @@
-// What the checks of progress must know about disks with a size.
+// Tells the checks of progress when a disk of limited size is a valid reason to refuse writes.
 #pragma once
 
 #include <algorithm>
@@ -17,7 +17,8 @@ inline bool has_finite_disk(const Scenario& scenario) {
          });
 }
 
-// A fault that fills the disk for good must leave room for a few segments.
+// Whether deleting keys can make this disk usable again. If a fault still limits the disk, each
+// `disk-full` step must have left room for a few segments.
 inline bool leaves_a_way_out(const Scenario& scenario, const SimDisk& disk) {
   const std::uint64_t least =
       std::max(8 * storage::kSegmentBytesMin, disk.size().value_or(UINT64_MAX) / 8);
@@ -27,8 +28,8 @@ inline bool leaves_a_way_out(const Scenario& scenario, const SimDisk& disk) {
   });
 }
 
-// Whether the disks of the voters let the leader refuse a new key of this size. The invariant
-// way-out then demands that deleting and compacting end that.
+// Whether the voters' disks are so full that the leader may refuse a new key of this size. The
+// invariant `way-out` then demands that writes succeed again after a delete and a compaction.
 inline bool exceeds_disks(const node::Node& leader, std::uint64_t bytes) {
   const node::StoreLimits limits = leader.disk_use().store;
   return bytes > limits.put || leader.machine()->store().live_bytes() + bytes > limits.size.keys;

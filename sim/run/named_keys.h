@@ -1,5 +1,6 @@
-// The keys that a scenario's conditions name, as of the last entry that any member has applied. A
-// live run asks this instead of the store's model, which forgets nothing.
+// Tracks the keys that a scenario's conditions name, as of the last entry that any member has
+// applied. A live run reads these keys here, and not in the model of the store, because the model
+// keeps the whole history.
 #pragma once
 
 #include "sim/scenario/scenario.h"
@@ -17,7 +18,7 @@ class NamedKeys final : public WorldObserver {
     for (const auto& [key, value] : scenario.at_end.values) keys_.try_emplace(key);
   }
 
-  // Empty: it does not exist. Requires: the scenario names it.
+  // Empty: the key does not exist. Requires: the scenario names the key.
   std::vector<kv::KeyValue> find(const std::string& key) const {
     const kv::Record& record = keys_.at(key);
     return record ? std::vector{record.fields()} : std::vector<kv::KeyValue>();

@@ -1,4 +1,5 @@
-// A line of a scenario file that did not test what it says. Only a strict run fails for it.
+// A remark warns that a line of a scenario file did not test what it says, such as a step without
+// an effect. Remarks make a run fail only if the run is strict.
 #pragma once
 
 #include <cstdint>

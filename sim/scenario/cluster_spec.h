@@ -1,6 +1,6 @@
-// The table [cluster] of a scenario. Each key has one row here: its name, meaning and bounds, the
-// member that holds it, and the setting that it becomes. The parser, the serializer, the draws,
-// scenarios/KEYS.md and world_config_of all follow these rows.
+// The table [cluster] of a scenario. Each key except the knobs (knobs.h) has one row here: its
+// name, meaning and bounds, the member that holds it, and the setting that it becomes. The parser,
+// the serializer, the draws, scenarios/KEYS.md and world_config_of all follow these rows.
 #pragma once
 
 #include <variant>

@@ -1,6 +1,6 @@
-// What a scenario with backups, restores or forced new clusters must not say, because no run could
-// do or check it. The parser asks with the scenario as far as it has read it, so the second of two
-// things that exclude each other is refused.
+// The parser's rules for scenarios with backups, restores or forced new clusters. The rules refuse
+// what no run could carry out or check. The parser passes the part of the scenario that it has read
+// so far, so if two things exclude each other, the error is reported at the second.
 #pragma once
 
 #include "sim/scenario/scenario.h"

@@ -1,4 +1,5 @@
-// Between the words of a step and the service: the request for a verb, and the parts of a reply.
+// Translates between the steps of named clients and the service. A step's verb becomes a request,
+// and the response becomes an AnswerSpec, which is compared with what the step expects.
 #pragma once
 
 #include "sim/clients/client.h"
@@ -23,10 +24,10 @@ struct Learned {
 // Requires: the verb is a Call or Observe, and its references are known.
 service::Request request_of(const actions::ByClient& action, const Learned& learned);
 
-// Every part that the response has.
+// The response in the form of a step's `expect`, with every part that the response has.
 AnswerSpec parts_of(const Response& response);
-// The expected parts that the answer has otherwise, with the answer's values. Nothing: it fits.
-// Requires: the expected revision is a number.
+// Compares an answer with what a step expects. Returns the parts that differ, each with the value
+// that the answer has; nothing if the answer fits. Requires: the expected revision is a number.
 std::optional<AnswerSpec> difference(const AnswerSpec& expected, const AnswerSpec& answer);
 
 }  // namespace vesper::sim

@@ -1,5 +1,5 @@
-// Finds the keys that have no effect in a scenario because of its other keys. The parser warns
-// about those that the file has.
+// Finds the TOML keys that have no effect in a scenario because of its other settings, such as
+// `queue` without `bandwidth`. The parser warns about such a key if the file sets it.
 #pragma once
 
 #include <string>

@@ -133,7 +133,7 @@ void draw_service_limits(Dice& draws, ServiceSpec& spec, StoreSpec& store) {
 Duration put_and_get(Dice& draws, Scenario& scenario) {
   scenario.clients.push_back(draw_clients(draws));
   draw_sessions(draws, scenario);
-  // Mostly just enough for an election and a yardstick; otherwise for a longer log.
+  // Mostly just enough for an election and a baseline rate; otherwise for a longer log.
   return scenario.cluster.election_timeout_max.value() +
          ms(draws.between(500, draws.percent(75) ? 1000 : 8000));
 }

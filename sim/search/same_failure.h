@@ -1,6 +1,7 @@
-// Decides whether a smaller scenario has the same failure as the original: it has the same
-// violation, it reacts to each control (controls.h) as the original does, and each cure that the
-// user has named cures it. This class runs nothing itself; the caller may use other processes.
+// Decides for the shrinker whether a smaller scenario fails for the same reason as the original.
+// The smaller scenario must have the same violation, must react to each control (controls.h) as the
+// original does, and must pass with each cure that the user has named. SameFailure runs scenarios
+// only through a function of its caller, which may use other processes.
 #pragma once
 
 #include <functional>
@@ -48,7 +49,7 @@ class SameFailure {
   struct Check {
     Control control;
     std::uint64_t seed = 0;
-    bool passes = true;  // false: the control does not help, and must not begin to
+    bool passes = true;  // false: the scenario must still fail with the control
   };
 
   // Nothing: the control does not change the scenario, or makes it invalid.

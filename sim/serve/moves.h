@@ -1,5 +1,6 @@
-// The faults that `vesper-sim serve` can plan, and the calls that each of them fits: only what
-// could happen on etcd, and what a correct program can outlive. The planner (plan.h) combines them.
+// The moves of `vesper-sim serve`: each move is a fault that the search can plan, together with the
+// rule for which calls the fault fits. Moves include only what could happen on etcd, and what a
+// correct program can survive. The planner (plan.h) combines the moves into runs.
 #pragma once
 
 #include <span>
@@ -12,10 +13,11 @@ namespace vesper::sim {
 // A call, and what came after it in the same run.
 struct SeenCall : Target {
   bool has_keys = false;
-  Duration time_left;  // of its test
-  // The test still has work to do. Later it may wait for a result, and not for long.
+  Duration time_left;  // from the call to the end of its test
+  // The call comes early in its test, which still has work to do. Later the test may only be
+  // waiting for a result, with a short timeout.
   bool is_early = false;
-  bool has_other_member = false;  // the program uses several
+  bool has_other_member = false;  // the program uses several members
 
   bool is_watch() const { return method.starts_with("Watch"); }
   bool is_renewal() const { return method == "LeaseKeepAlive"; }
@@ -28,22 +30,22 @@ struct Move {
     kNoError,
     kCall,     // one call fails
     kSession,  // a watch, a lease or a token is lost, so the program has to recover
-    kLong,     // the same, and it costs many seconds
+    kLong,     // like kSession, and the fault lasts many seconds
     kRare,     // few programs must survive it, so the user has to ask for it
   };
   Harm harm;
-  // Nothing: it does not fit.
+  // The fault for this call; nothing if the move does not fit the call.
   std::optional<FaultChoice> (*fault_for)(const SeenCall&);
 };
 
-// The likeliest to show a bug is first.
+// The move that is likeliest to show a bug comes first.
 std::span<const Move> all_moves();
-// The place of the move that makes a call fail in a way that client libraries do not hide with a
-// retry.
+// The index in all_moves() of the move that makes this call fail in a way that client libraries do
+// not hide with a retry.
 std::size_t failure_move(const Target& call);
 
-// What the user allows the search to do. A test can narrow it through the control URL, and then
-// each of its calls has Target::model.
+// The faults that the user allows the search to inject. A test can narrow them through the control
+// URL; each call of that test then carries the narrower model in Target::model.
 struct AllowedFaults {
   FaultModel model;
   bool has_errors = true;  // false: calls only wait or lag

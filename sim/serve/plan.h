@@ -1,6 +1,8 @@
 // Plans the runs of `vesper-sim serve` (sim/SERVE.md) with the planner that property tests use too
-// (sim/search/planner.h). Runs take real time, so one run tries several pairs with the same fault.
-// CallPlanner belongs to the process that starts the runs, and PlannedChooser to that of a cluster.
+// (sim/search/planner.h). The planner proposes pairs of a site in the program and a fault. Runs
+// take real time, so one run tries the same fault at several sites. CallPlanner works in the
+// process that starts the runs, and PlannedChooser in the process that simulates the cluster of one
+// run.
 #pragma once
 
 #include <set>
@@ -16,8 +18,8 @@ struct PlannedFault {
   CallFault fault;
 };
 
-// One pair of the plan. If the pair is in recovery code, `first` only leads there, and `second`
-// hits the first call at its site with which the program recovers.
+// One pair of a site and a fault. If the site is in recovery code, the fault `first` only makes the
+// program recover, and the fault `second` hits the first call of the recovery at that site.
 struct PlannedStrike {
   std::size_t pair = 0;
   PlannedFault first;

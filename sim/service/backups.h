@@ -1,4 +1,5 @@
-// The backups from which the fault `restore` takes one. Taking them changes nothing in the run.
+// Takes backups of the store during a run, so that the fault `restore` has one to go back to.
+// Taking a backup changes nothing in the run.
 #pragma once
 
 #include <memory>
@@ -17,7 +18,7 @@ class World;
 // uses the last but one. So it loses at least half of the revisions, however long the run is.
 class FaultBackups {
  public:
-  // Call it before each call.
+  // Takes a backup if one is due. Call it before each call of a client.
   void update(const World& world);
   // Whether a restore would take the store back from this revision.
   bool can_restore(kv::Revision now) const;

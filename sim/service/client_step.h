@@ -1,5 +1,6 @@
-// What a client sends, and what really reaches it after all faults. Connections tell this to the
-// observers of the world. A step is only valid while they are told.
+// One event at the client's end of a connection: something that the client sends, or that reaches
+// the client after all faults. Connections pass each ClientStep to the observers of the world. A
+// ClientStep holds references, so it is valid only during the observer's call.
 #pragma once
 
 #include "sim/service/call.h"

@@ -1,5 +1,6 @@
-// A stand-in for the converter of saved snapshots. Its format is a snapshot of the records, as a
-// restore from etcd's format would make it, so a checker can still read the result.
+// The simulator's stand-in for the converter that writes a saved snapshot in etcd's format. The
+// stand-in writes vesper's own format instead, so that a checker can still read the result. It
+// rebuilds the snapshot from the backup's records, as a restore from etcd's format would.
 #pragma once
 
 #include "core/offline/flat_state.h"

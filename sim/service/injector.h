@@ -1,6 +1,7 @@
-// Decides which calls meet a fault, and keeps what the faults of all connections share: the counts,
-// the clients' leases and links, and the record. connection_faults.cc has what a connection does,
-// and injector_cluster.cc what is done to the members and their store.
+// Injects faults into the calls of clients. The Injector decides which calls meet a fault, and
+// keeps the state that all connections share: the counts of calls, the clients' leases and links,
+// and the list of faults that have fired. connection_faults.cc carries out the faults on a
+// connection, and injector_cluster.cc the faults on the members and their store.
 #pragma once
 
 #include <functional>
@@ -29,7 +30,7 @@ struct FaultChoice {
   std::optional<Duration> length;
   std::optional<CallError> error;
 
-  // It hits the same call in another run.
+  // This choice as a CallFault that hits the same call in another run.
   CallFault at(const Target& call) const {
     return {
         kind, {std::string(call.method), call.prefix, call.nth, {}, call.test}, length, 0, error};
@@ -60,9 +61,9 @@ class Injector {
   }
   void set_chooser(FaultChooser chooser) { chooser_ = std::move(chooser); }
   void set_listener(std::function<void(const FiredFault&)> tell) { listener_ = std::move(tell); }
-  // The first 10,000.
+  // The first 10,000 faults that have fired.
   const std::vector<FiredFault>& fired() const { return fired_; }
-  // Of those that were added.
+  // The faults from add() that have not fired.
   std::vector<CallFault> unfired() const;
   // Ends the faults that have fired, and disarms those that a test has asked for.
   void calm();
@@ -99,17 +100,19 @@ class Injector {
   std::optional<Hit> aim(Target target);
   void on_lease(kv::LeaseId lease, const std::string& client);
   using Then = std::function<void()>;
-  // Records it, and does its part at leases and members. Returns its length; nothing if the call
-  // has no lease for it to act on, or if there is no earlier backup to restore.
+  // Records the fault, and carries out what it does to leases and members. Returns the fault's
+  // length; nothing if the call has no lease for the fault to act on, or if there is no earlier
+  // backup to restore.
   std::optional<Duration> fire(const Hit& hit, bool has_committed = false);
-  // The fault that has just fired counts as idle until the result is called.
+  // The fault that has just fired counts as having no effect until the returned function is called.
   Then await_effect();
-  // A member has told a client of this revision, so it cannot go back behind it.
+  // A member has shown this revision to a client, so a lag must not take the member back before it.
   void on_shown(NodeId member, kv::Revision revision);
-  // What a serializable read sees there; nothing unless the member lags.
+  // The revision that a serializable read sees at this member; nothing unless the member lags.
   std::optional<kv::Revision> read_stale(NodeId member);
   bool is_withheld(kv::LeaseId lease) const { return withheld_.contains(lease); }
-  // After a restore, so that clients can see that the revision has gone back.
+  // Writes wait for a while after a restore, so that clients can see that the revision has gone
+  // back.
   bool holds_writes() const { return restores_ > 0; }
   EndedTokens& tokens() { return tokens_; }
   // The highest of any member.

@@ -1,5 +1,6 @@
-// What passes between the clients, the services and their nodes. The rules in sim/check/service
-// implement it. A reply is told when the service gives it to the transport.
+// The interface through which checkers see what passes between the clients, the services and their
+// nodes; sim/check/service implements it. The observer sees a reply when the service hands the
+// reply to the transport, which is before the client gets it.
 #pragma once
 
 #include "sim/service/call.h"
@@ -32,16 +33,18 @@ class ServiceObserver {
   virtual void on_long_lived(const Attempt& /*attempt*/) {}
   // So many bytes now wait for the client's window.
   virtual void on_unsent(const Attempt& /*attempt*/, std::size_t /*bytes*/) {}
-  // So many bytes of the budget for streams count for it. Told before each message.
+  // The attempt now takes this many bytes of the memory budget for streams. Called before each
+  // message.
   virtual void on_account(const Attempt& /*attempt*/, std::uint64_t /*bytes*/) {}
   virtual void on_reply(const Attempt& /*attempt*/, const service::Reply& /*reply*/) {}
   virtual void on_end(const Attempt& /*attempt*/, const service::Ending& /*ending*/) {}
   virtual void on_cancel(const Attempt& /*attempt*/) {}
 
   // --- A client library ---
-  // It repeats the call by itself, because the member has ended this attempt so.
+  // The library repeats the call by itself, because the attempt has had this ending.
   virtual void on_retry(const Attempt& /*attempt*/, const service::Ending& /*ending*/) {}
-  // It gives a program the events of a watcher that had all up to `after`.
+  // The library gives a program these events of a watcher, which already had all events up to the
+  // revision `after`.
   virtual void on_watched(const kv::Interest& /*interest*/, kv::Revision /*after*/,
                           const std::vector<kv::Event>& /*events*/, std::uint64_t /*call*/,
                           node::WatchId /*watcher*/) {}

@@ -1,5 +1,7 @@
-// The tokens that the error `invalid_token` has ended for good. A member gives all logins of a user
-// at about the same time an equal token, so a client that logs in again gets an alias of it.
+// Keeps a token invalid for good once a fault has injected the error `invalid_token` for it. A
+// member gives equal tokens to all logins of a user at about the same time, so a new login could
+// get the invalid token again. The client then gets an alias, which is translated back for the
+// member.
 #pragma once
 
 #include <map>

@@ -1,6 +1,7 @@
-// The memory of the lists that a transport would still be sending to slow clients. It counts among
-// the service's unread results, so long reads and writes wait, and lists are dropped. Only the
-// memory is modelled: the client gets its reply all the same. Server owns it.
+// Models the memory of results (lists of keys) that a real transport would still be sending to slow
+// clients. This memory counts among the service's unread results. When too much is held, long reads
+// and writes wait, and the service drops results. Only the memory is modelled: a client still gets
+// a reply whose result was dropped. Server owns the UnsentLists.
 #pragma once
 
 #include <map>
@@ -25,7 +26,7 @@ class UnsentLists {
     lists_.try_emplace(id, *this, outcome, sizes);
     on_change();
   }
-  // Its client makes progress.
+  // The client of this list has read more of it.
   void read(RequestId id) {
     if (List& list = lists_.at(id); list.outcome) list.read();
     on_change();
@@ -34,7 +35,8 @@ class UnsentLists {
     lists_.erase(id);
     on_change();
   }
-  // While the share is full, the node knows it, and no stalled list stays.
+  // Asserts that the node is told while unread results fill their share of the memory, and that no
+  // list whose client has stalled is kept during that time.
   void check_after_run(node::MemoryPressure reported) {
     constexpr Duration kDelay = Duration::milliseconds(10);
     VESPER_CHECK(reported.has_unread_replies == service_.results().is_full());

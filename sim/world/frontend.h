@@ -1,4 +1,5 @@
-// The two ways in which the requests of clients reach a node. The world calls both interfaces.
+// The two interfaces through which the world connects clients to nodes. A Frontend serves clients
+// within a member's process; DirectClients send their requests straight to the nodes.
 #pragma once
 
 #include "core/base/time.h"
@@ -14,7 +15,7 @@ class Frontend {
   virtual ~Frontend() = default;
   // The node has read its disk.
   virtual void on_start() = 0;
-  // To World::submit, from within a turn.
+  // The answer to a request from World::submit. Called from within a turn.
   virtual void on_answer(RequestId id, const node::Answer& answer) = 0;
   virtual void after_turn() = 0;
   // By the node's clock.
@@ -33,9 +34,9 @@ class DirectClients {
   virtual ~DirectClients() = default;
   // The world has started its nodes.
   virtual void on_start() = 0;
-  // One that they gave to World::schedule.
+  // An event that the clients have passed to World::schedule is due.
   virtual void on_event(const Event& event) = 0;
-  // To World::hand_request, from within a turn.
+  // The answer to a request from World::hand_request. Called from within a turn.
   virtual void on_answer(RequestId id, const node::Answer& answer) = 0;
   // The node's process is gone, so its connections close.
   virtual void on_disconnect(NodeId node) = 0;

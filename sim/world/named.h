@@ -1,5 +1,6 @@
-// The commands of nodes that are started by name, as in a StatefulSet: a machine that replaces a
-// initial member at its peer URLs is started with that initial member's command.
+// Gives the names and URLs to nodes that are started by name, as in a Kubernetes StatefulSet. A
+// machine that takes over the peer URLs of an initial member is started with that member's name and
+// options.
 #pragma once
 
 #include "core/bootstrap/place.h"

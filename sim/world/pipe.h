@@ -1,5 +1,5 @@
-// Something with a bandwidth that two lanes share: one direction of a link, or a disk. Each lane
-// passes its items in order. While both have some, each gets half of the bandwidth.
+// Models a bandwidth that two lanes share, for one direction of a link or for a disk. Each lane
+// passes its items in order. While both lanes have items, each lane gets half of the bandwidth.
 #pragma once
 
 #include <algorithm>

@@ -1,6 +1,6 @@
-// Runs Bootstrap for one start of a machine: initial members by their ip list or by name, and
-// spares with --join or by name. A peer's answer is its state at the time of the question. It may
-// come late, and it may not come at all.
+// Runs node::Bootstrap for one start of a simulated machine, and answers its questions to peers. An
+// initial member starts with its ip list or by name, and a spare with --join or by name. An answer
+// has the peer's state at the time of the question, and may come late or not at all.
 #pragma once
 
 #include <optional>
@@ -30,7 +30,8 @@ class Starter final : private node::BootstrapPeers, private node::BootstrapLog {
   Starter& operator=(const Starter&) = delete;
 
   void on_disk_done(const Status& status) { bootstrap_->on_disk_done(status); }
-  // Nullopt: it goes on after the disk's next completion, or at next_deadline().
+  // Nullopt: the bootstrap is not over, and continues after the disk's next completion or at
+  // next_deadline().
   std::optional<Result<node::NodeConfig>> run_turn();
   Instant next_deadline() const;
 

@@ -1,5 +1,6 @@
-// Finds further witnesses of a violation in the model of the store. These functions are slow: rules
-// call them only when they are broken.
+// Finds the witnesses of a violation in the model of the store: the operations that help to explain
+// it, such as the last write to a key. These functions are slow, so a checker calls the ones that
+// return witnesses only after it has found a violation.
 #pragma once
 
 #include <functional>
@@ -16,13 +17,15 @@ Witnesses last_write(const StoreModel& model, kv::KeyRange keys, kv::Revision un
 Witnesses last_write(const StoreModel& model, const kv::Operation& operation, kv::Revision until);
 // The write at which the events of a watcher first differ from the model's.
 Witnesses first_difference(const std::vector<kv::Event>& got, const std::vector<kv::Event>& wanted);
-// The change of the access rules since which `is_allowed` says what it says `at` this moment.
+// The change of the access rules that decides a permission: the latest change, up to the moment
+// `at`, that has reversed the result of `is_allowed`.
 Witnesses deciding_rule(StoreModel::Moment at,
                         const std::function<bool(StoreModel::Moment)>& is_allowed);
 Witnesses deciding_rule(const StoreModel& model, const kv::Operation& operation, kv::Caller caller,
                         StoreModel::Moment at);
 
-// An event may lack a previous value that is compacted.
+// Whether a watcher got the wanted events. An event up to the revision `compacted` may lack its
+// previous value.
 bool are_same_events(const std::vector<kv::Event>& got, const std::vector<kv::Event>& wanted,
                      kv::Revision compacted);
 

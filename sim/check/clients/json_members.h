@@ -1,4 +1,5 @@
-// Reads the members of one object. error() names the first that is missing or has the wrong type.
+// Parses a line with one JSON object, and reads the object's members by name and type. error() has
+// the first problem: invalid JSON, or a member that is missing or has the wrong type.
 #pragma once
 
 #include <rapidjson/document.h>
@@ -22,7 +23,8 @@ class JsonMembers {
   std::string text(const char* name) { return text_of(find(name), name); }
   // Written as 16 hexadecimal digits.
   std::uint64_t hash(const char* name) { return hash_of(find(name), name); }
-  // `what`: what it must be, for the error. `length`: how many elements it must have; 0: any.
+  // `what` describes the expected list, for the error message. `length` is the required number of
+  // elements; 0 allows any number.
   rapidjson::Value::ConstArray list(const char* name, const char* what, std::size_t length = 0);
 
   // For the elements of a list.

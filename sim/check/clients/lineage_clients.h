@@ -1,4 +1,5 @@
-// What clients get within each lineage (lineages.h), also after a disaster.
+// Checks the answers that clients get in a world with several clusters, as after a restore. Each
+// lineage, which is one history of the log (sim/check/safety/lineages.h), is checked by itself.
 //   linearizability  a read sees all that its lineage had applied when the read arrived, a get
 //                    returns the last put, and an acknowledged put is in the lineage's log
 //   lease-time, lease-answer, lease-late  as in leases.h
@@ -14,7 +15,8 @@ namespace vesper::sim {
 
 class LineageClients final : public Checker {
  public:
-  // `lineages` must outlive this, and hear each call before it. `fastest`: as for LeaseChecker.
+  // `lineages` must outlive this checker, and must be told of each event first. `fastest` is the
+  // drift of the fastest clock, as for LeaseChecker.
   LineageClients(const LineageChecker& lineages, Drift fastest, bool checks_reads)
       : lineages_(lineages), fastest_(fastest), checks_reads_(checks_reads) {}
 

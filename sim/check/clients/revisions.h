@@ -1,9 +1,9 @@
-// Checks what a member shows of its own state, across its restarts:
+// Checks that the revision which a member shows to clients does not go back across a restart:
 //   revision-goes-back  a read, a new watcher, a progress notice, a status or a saved snapshot has
-//                       no lower revision than a reply in an earlier life of the same directory and
-//                       cluster
-// A directory that a fault has damaged is excused. So is every member once a fault has altered a
-// state, because a snapshot can carry that anywhere.
+//                       no lower revision than a reply that the member gave before its restart,
+//                       from the same data directory and in the same cluster
+// A data directory that a fault has damaged is exempt. Once a fault has altered the state of any
+// member, all members are exempt, because a snapshot can carry the altered state to each of them.
 #pragma once
 
 #include <map>

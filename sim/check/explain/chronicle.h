@@ -1,6 +1,7 @@
-// Remembers when things happened, because the world knows only how they are now: when each link was
-// cut or changed, when a machine became slow, and when the cluster last had a leader or made
-// progress. Explainer owns it. It runs in every run, so it makes no text.
+// Records the times that the explanation of a failure needs, because the world knows only its
+// present state: when each link was cut or changed, when a machine became slow, and when the
+// cluster last had a leader or made progress. Explainer owns the Chronicle. The Chronicle observes
+// every run, also those that pass, so it spends no time on formatting text.
 #pragma once
 
 #include <cstddef>
@@ -48,7 +49,8 @@ class Chronicle final : public WorldObserver {
 
   // Longer than a healthy cluster needs to commit an entry and to apply it everywhere.
   Duration patience() const { return patience_; }
-  // The next two know only one history. When an entry was last applied for the first time:
+  // When an entry was last applied for the first time. This function and long_applied() assume that
+  // the world has only one history of the log.
   Instant progressed() const { return newest_.at; }
   // An entry that some node has applied at least patience() ago, and not much earlier.
   Index long_applied(Instant now) const;
@@ -81,7 +83,8 @@ class Chronicle final : public WorldObserver {
   void note(Instant at, const ProcessFault& fault);
   void note(Instant at, const DiskFault& fault);
   void note(Instant at, const ClockFault& fault);
-  // The FaultLedger has what matters of the others.
+  // Other kinds of faults are ignored here: the FaultLedger records what an explanation needs of
+  // them.
   template <class Other>
   void note(Instant /*at*/, const Other& /*fault*/) {}
 

@@ -1,4 +1,5 @@
-// The one record of what faults have done to each machine, and so of which stops they explain.
+// Records what faults have done to each machine, for the checks of liveness. From this record, the
+// ledger decides whether a fault explains why a node has stopped itself.
 #pragma once
 
 #include <optional>
@@ -17,7 +18,7 @@ class FaultLedger final : public WorldObserver {
   struct Stop {
     Instant at;
     Error reason;
-    bool follows_fault = false;  // one that makes this reason true, or the node's removal
+    bool follows_fault = false;  // a fault or the node's removal explains `reason`
   };
   struct Node {
     Instant changed_at;        // last crash, start, pause or resume

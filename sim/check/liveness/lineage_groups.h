@@ -1,10 +1,13 @@
-// Which running nodes belong together after a disaster: those that have applied entries of one
-// lineage (lineages.h), or those of one restore. A restored directory that has heard of another
-// restore with its cluster id may have joined that one, so it counts only by lineage.
-//   quorum-stops    no member of a quorum stops itself; nor does one that was restored with a new
-//                   cluster id and has had no leader. A fault of its disk excuses it, and so does
-//                   its removal from its lineage
-//   explained-stop  with the same excuses, a directory of a cluster starts, also a forced one
+// Divides the running nodes into the groups in which quorums are counted after a disaster, and
+// checks the stops of these nodes. A group is either the nodes that have applied entries of one
+// lineage (sim/check/safety/lineages.h), or the nodes of one restore. A restored node that has
+// heard from another restore with the same cluster id may have joined that restore, so the node
+// counts only in the group of its lineage.
+//   quorum-stops    no member of a quorum stops itself; nor does a node that was restored with a
+//                   new cluster id and has had no leader. A node is exempt if its disk had a
+//                   fault, or if it was removed from its lineage
+//   explained-stop  a node can start from its data directory, also after a forced new cluster.
+//                   The exemptions of quorum-stops apply
 #pragma once
 
 #include <map>
@@ -18,11 +21,12 @@ namespace vesper::sim {
 
 class LineageGroups final : public Checker {
  public:
-  // `lineages` must outlive this, and hear each call before it.
+  // `lineages` must outlive this checker, and must be told of each event first.
   explicit LineageGroups(const LineageChecker& lineages) : lineages_(lineages) {}
 
   std::vector<Group> groups() const;
-  // Grows when a node that runs changes its group.
+  // Grows when a directory applies its first entry, or first hears from another restore. Both can
+  // change groups().
   std::uint64_t version() const { return exposed_.size() + have_applied_.size(); }
   // The node has stopped itself in the last event, and leaves its groups.
   void judge_stop(NodeId node, const FaultLedger::Stop& stop, bool is_explained,
@@ -48,8 +52,9 @@ class LineageGroups final : public Checker {
   std::set<const Directory*> exposed_;  // to another restore
   // Each node that a directory has seen removed.
   std::multimap<NodeId, const Directory*> removals_;
-  // They have heard of a stale directory and cannot know it, so they may take its successor for a
-  // stranger: by an old frame, or from a member that has met another restore with this token.
+  // Directories that count in no group. Each has been told of an outdated directory of a peer, by
+  // an old frame or by a member that has met another restore with the same token. The node cannot
+  // know that the information is outdated, so it may refuse the peer's present directory.
   std::set<const Directory*> misled_;
   Marks marks_;
 };

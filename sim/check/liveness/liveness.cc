@@ -8,12 +8,13 @@ namespace vesper::sim {
 
 namespace {
 
-// Beside a partial fault, a leader may stay if it is only a little slower, and a successor that is
-// sick too is slow to give way (apps/manual/FAILURES.md).
+// During a partial fault, a leader that is only a little slower may keep its role. And if its
+// successor is impaired too, the next handover takes longer (apps/manual/FAILURES.md).
 constexpr Duration kTolerableSlowness = Duration::milliseconds(400);
 constexpr Duration kTimeForHandovers = Duration::seconds(90);
 
-// On a slow clock the timeout passes later, and the node's turn may come a little after it.
+// The longest time that a request may wait at this node. On a slow clock the request's timeout
+// passes later, and the node's next turn may come a little after the timeout.
 Duration longest_request(const World& world, NodeId node) {
   constexpr std::int64_t kMillion = 1'000'000;
   const std::int64_t speed = kMillion + std::min<std::int64_t>(world.drift_ppm(node), 0);
@@ -139,7 +140,8 @@ void Liveness::survey(const World& world) {
   rate_.set_terms(terms);
   const bool has_new_fault =
       std::exchange(surveyed_faults_, world.counts().faults) != world.counts().faults;
-  // The state before it counts too, because the fault may be the end of a slowness.
+  // The after-effects as of the previous survey count too, because the new fault may be the end of
+  // a slow period.
   const Duration earlier = std::exchange(aftermath_, aftermath_of(world, capacity_));
   if (has_new_fault) settled_at_ = std::max(settled_at_, fault_at + std::max(earlier, aftermath_));
   if (has_new_fault || (terms.serving.none() && world.counts().successes > 0)) rate_.restart();
@@ -153,7 +155,8 @@ void Liveness::survey(const World& world) {
     marks_.hit("fault budget left");
 }
 
-// The group has a healthy quorum.
+// Adds what this group must achieve to `situation_` and `terms`. Requires: the group has a healthy
+// quorum.
 void Liveness::admit(const World& world, const Group& group, RateChecker::Terms& terms) {
   const std::optional<NodeId> leader = leader_of(world, group);
   // A bootstrap needs all initial members, and all their links.
@@ -189,15 +192,16 @@ void Liveness::admit(const World& world, const Group& group, RateChecker::Terms&
   }
 }
 
-// A scenario may provoke a stop that the ledger does not know, such as by too little memory. That
-// fails only if it takes the quorum away.
+// A scenario may make a node stop for a cause that the ledger does not record, such as too little
+// memory. Unless the scenario demands recovery or the node reports an I/O error, such a stop is a
+// violation only if it leaves no working quorum.
 void Liveness::judge_stops(const World& world) {
   for (const NodeId node : std::exchange(stopped_, {})) {
     const std::optional<FaultLedger::Stop>& stop = faults_.node(node).stop;
     if (!stop) continue;  // a step has started it again
     const bool is_explained = faults_.explains_stop(world, node);
     if (world.had_disaster()) {
-      // It need not know yet of a peer that has just started.
+      // The stopped node need not have known of a peer that had only just started.
       const Works is_known = [&](NodeId a, NodeId b) {
         return at_least(world, Reach::kPoor)(a, b) &&
                (a != b ||

@@ -1,5 +1,6 @@
-// The model of liveness (sim/INVARIANTS.md). After each change of the world it finds the healthy
-// quorums, and tells the checkers of this folder what is owed. It reads only the world.
+// Decides when a cluster must make progress (sim/INVARIANTS.md). After each change of the world,
+// Liveness finds the healthy quorums, and tells the other checkers of this folder which deadlines
+// apply. Liveness checks one invariant itself:
 //   explained-stop  a node stops itself only for a fault, or because it was removed
 #pragma once
 
@@ -19,9 +20,10 @@ class Liveness final : public Checker {
   Liveness(const WorldConfig& config, const LineageChecker& lineages, bool demands_recovery);
 
   Observers observers(bool may_have_disaster);
-  // Those of them that know only one history.
+  // The observers that assume one history of the log, which a disaster ends.
   Observers of_one_history() { return {&load_}; }
-  // Call it after each event. `has_deadlines`: otherwise only stops and single requests are judged.
+  // Call it after each event. Without `has_deadlines`, only the stops of nodes and the waits of
+  // single requests are checked.
   void observe(const World& world, bool has_deadlines);
   // Nullptr: none of the checkers has one.
   const Violation* first_violation() const;
@@ -31,7 +33,8 @@ class Liveness final : public Checker {
   const RateChecker& rate() const { return rate_; }
   // As of the last observe.
   const std::vector<Group>& groups() const { return groups_; }
-  // Since when a quorum has worked without any fault beginning, ending or lasting in part.
+  // Since when a quorum has been healthy, no fault has begun or ended, and no partial fault
+  // (reach.h) has lasted.
   Instant calm_since() const { return calm_since_; }
   // Whether all members are healthy and connected, and the load is light.
   bool are_all_well() const { return are_all_healthy_ && !rate_.is_overloaded(); }
@@ -76,7 +79,7 @@ class Liveness final : public Checker {
   bool has_data_ = true;  // a quorum of disks has all that it acknowledged
   Instant calm_since_;
   Duration aftermath_;  // at the last survey
-  Instant settled_at_;  // when that of the faults so far is over
+  Instant settled_at_;  // when the after-effects of all faults so far are over
   Instant counted_to_;
   Marks marks_;
 };

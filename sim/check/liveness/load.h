@@ -1,11 +1,11 @@
-// What a cluster owes its clients under any load, while its links, disks or processors stay slow:
+// Checks that a cluster keeps working under any load, also on slow links, disks or processors:
 //   load-election  the leader stays
-//   load-lease     a lease that is renewed within each half of its time does not expire, and its
-//                  client hears so before it has to give the lease up
+//   load-lease     a lease that is renewed at least twice in its time to live does not expire, and
+//                  a renewal is answered before the client has to give the lease up
 //   catch-up       a member gets the log no later than a transfer at half of the possible speed,
-//                  and needs only one snapshot for that
-// They apply while there is no other cause: no recent fault, no loss, and machines that can carry
-// the heartbeats (capacity.h).
+//                  and needs at most one snapshot to catch up
+// These invariants apply only while nothing but load can explain a failure: there was no recent
+// fault, no message is lost, and the machines can carry the heartbeats (capacity.h).
 #pragma once
 
 #include <map>
@@ -28,7 +28,8 @@ class LoadChecker final : public Checker {
   bool is_in_force(Instant at) const {
     return at < next_look_ + config_.node.raft.election_timeout_min && is_settled(at);
   }
-  // Call it after each event. `undisturbed_since`: a quorum works, and no step disturbs it.
+  // Call it after each event. Since `undisturbed_since`, a quorum has worked and no step has
+  // disturbed it.
   void observe(const World& world, Instant undisturbed_since);
   const Marks& marks() const { return marks_; }
 
@@ -63,8 +64,9 @@ class LoadChecker final : public Checker {
     kv::LeaseId lease = 0;
     Instant at;
   };
-  // An imagined transfer of all that a member lacks, and of what is committed meanwhile. If the
-  // writes are faster, it never ends. Otherwise the member must soon be as far.
+  // The reference for `catch-up`: a hypothetical transfer of all that a member lacks, and of what
+  // is committed meanwhile. If writes come faster than the transfer, it never ends. If the transfer
+  // ends, the member must reach the same entry soon afterwards.
   struct Race {
     Instant began;
     Index from;
@@ -75,13 +77,13 @@ class LoadChecker final : public Checker {
     Instant due = Instant::never();
   };
 
-  // The last piece that a member has received.
+  // The last chunk of a snapshot that a member has received.
   struct Piece {
     Index snapshot;
-    Index newest;  // the leader's at that time
+    Index newest;  // the leader's newest snapshot at that time
   };
 
-  // Something else than load has happened.
+  // Begins all checks anew, because something other than load has happened.
   void excuse(Instant at);
   bool is_settled(Instant at) const;
   void watch_leader(const World& world);

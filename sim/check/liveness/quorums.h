@@ -1,4 +1,4 @@
-// The one search for a quorum.
+// Finds out whether the nodes and links that work form a quorum, for the checks of liveness.
 #pragma once
 
 #include <functional>
@@ -12,7 +12,7 @@ namespace vesper::sim {
 // The nodes of one history. A world has several only after a disaster (lineage_groups.h).
 struct Group {
   std::vector<NodeId> nodes;
-  // Of each configuration in force. A quorum has a majority of each.
+  // The voters of each configuration in force. A quorum has a majority of each of these lists.
   std::vector<std::vector<NodeId>> voters;
 
   void require(const raft::Configuration& configuration);
@@ -20,17 +20,19 @@ struct Group {
 
 // Requires: there was no disaster.
 Group whole_cluster(const World& world);
-// It may be outside of the group, if that is a restore.
+// The group's leader. If the group is the nodes of one restore, the leader may be outside of it.
 std::optional<NodeId> leader_of(const World& world, const Group& group);
 
-// Whether the link between two nodes is good enough; for one node twice, whether that node is.
+// works(a, b) says whether the link between two nodes is good enough, and works(a, a) whether the
+// node itself is.
 using Works = std::function<bool(NodeId, NodeId)>;
 // The world must outlive the result.
 Works at_least(const World& world, Reach least);
 
 // Whether some working nodes, among them `with`, are a quorum and all reach each other.
 bool has_quorum(const Group& group, const Works& works, std::optional<NodeId> with = {});
-// The same if they need to reach only the leader.
+// Whether the leader works, and forms a quorum with the working nodes that it reaches. These nodes
+// need not reach each other.
 bool leads_quorum(const Group& group, const Works& works, NodeId leader);
 
 }  // namespace vesper::sim

@@ -36,7 +36,7 @@ void RateChecker::on_submitted(Instant at, NodeId node, RequestId id, const node
     offer(call->operation.size());
     open_[id] = {&calls_, at};
   } else if (const auto* cancel = std::get_if<node::Cancel>(&request)) {
-    // Its client has less patience than the rule.
+    // A call does not count if its client cancels it before the allowed wait is over.
     const auto asked = open_.find(cancel->call);
     if (asked != open_.end() && at - asked->second.at < longest_wait(calls_)) open_.erase(asked);
   } else if (is_any_of<node::Register>(request)) {
@@ -53,7 +53,8 @@ void RateChecker::on_request_answered(Instant at, NodeId /*node*/, RequestId id,
   const auto asked = open_.extract(id);
   const auto* redirect = std::get_if<node::Elsewhere>(&answer);
   if (!asked || (redirect != nullptr && terms_.leaders[redirect->leader.value()])) return;
-  // To refuse what does not fit on the disks is a result, which `way-out` judges.
+  // On disks with a size, a refusal for lack of space counts as a success here. The invariant
+  // `way-out` checks such refusals.
   const bool may_be_full = config_.disk.size.value() != Size() ||
                            std::ranges::any_of(config_.disks, [](const auto& each) {
                              return each.second.size.value() != Size();
@@ -82,7 +83,8 @@ void RateChecker::on_request_answered(Instant at, NodeId /*node*/, RequestId id,
     close_window(at, flow);
 }
 
-// Writes and long reads then wait for the readers that hold the memory (apps/manual/MEMORY.md).
+// Counts the turns in which a node is short of memory. Writes and long reads then wait for the
+// readers that hold the memory (apps/manual/MEMORY.md).
 void RateChecker::on_turn_end(Instant /*at*/, const node::Node& node, const SimDisk& /*disk*/) {
   if (config_.node.store.memory_limit == 0 || open_.empty()) return;
   const node::MemoryUse use = node.memory();
@@ -91,11 +93,12 @@ void RateChecker::on_turn_end(Instant /*at*/, const node::Node& node, const SimD
   if (use.shortage != node::Shortage::kNone || do_reads_wait) ++load_.shortages;
 }
 
-// The yardstick may have had luck, or no request. A forwarded one takes two round trips.
+// The longest allowed mean wait for a success. The baseline may be fast by chance, or have no
+// request, so it counts as at least two round trips: the time of a forwarded request.
 Duration RateChecker::longest_wait(const Flow& flow) const {
   const Duration usual =
       flow.yardstick.waited / std::max<std::int64_t>(flow.yardstick.successes, 1);
-  // A call may scan keys that did not exist then, with a pause after each slice.
+  // A call may scan keys that did not exist during the baseline, with a pause after each slice.
   const node::StoreOptions& store = config_.node.store;
   std::uint64_t keys = 0;
   for (const ClientsSpec& each : config_.clients) keys += each.calls ? each.keys.value() : 0;
@@ -116,7 +119,8 @@ void RateChecker::close_window(Instant at, Flow& flow) {
   const LogAmount offered{load_.offered.entries - window.load.offered.entries,
                           load_.offered.bytes - window.load.offered.bytes};
   Duration work = capacity_.time_to_commit(offered) + (load_.busy - window.load.busy);
-  // A leader that may stay takes the slack for each full window of uncommitted entries.
+  // An impaired leader that has not handed over yet may need the slack once for each full window of
+  // uncommitted entries.
   const std::uint64_t windows = std::min<std::uint64_t>(
       offered.entries, offered.bytes / std::max<std::uint64_t>(capacity_.admitted_bytes(), 1));
   if (terms_.needs_handover) work = work + terms_.slack * static_cast<std::int64_t>(windows);

@@ -1,8 +1,9 @@
-// The service that a healthy quorum gives, for each kind of request. Its rate is what one client
-// would get: successes per second of waiting. The yardstick is the rate before the first fault.
+// Checks that a healthy quorum serves each kind of request fast enough. The rate of service is what
+// one client would get: successes per second of waiting. The baseline (`yardstick` in the code) is
+// the rate before the first fault or outage.
 //   progress      within the deadline, some put and some get succeed
 //   service-rate  within the deadline, there is a window of time in which requests succeed
-//                 at a quarter of the yardstick's rate. An overloaded cluster owes no rate
+//                 at a quarter of the baseline or more. An overloaded cluster is exempt
 #pragma once
 
 #include <array>
@@ -20,23 +21,24 @@ class RateChecker final : public Checker {
   struct Terms {
     std::bitset<limits::kNodes> serving;  // the nodes whose requests count
     std::bitset<limits::kNodes> leaders;
-    bool needs_handover = false;  // a leader is sick
+    bool needs_handover = false;  // a leader has no healthy quorum, and must hand over
     Duration deadline;
-    Duration slack;  // for each request, beyond the yardstick's share
+    Duration slack;  // extra wait for each request, beyond what the baseline allows
   };
 
   // The configuration must outlive this.
   explicit RateChecker(const WorldConfig& config) : config_(config) {}
 
   void set_terms(const Terms& terms) { terms_ = terms; }
-  // The deadlines begin again, and the yardstick is complete.
+  // Begins the deadlines again, and ends the measurement of the baseline.
   void restart();
-  // Whether the latest requests of some kind are served worse than they must be in the end.
+  // Whether the latest requests of some kind are still served worse than `service-rate` demands.
   bool is_recovering(Instant now) const;
   bool is_overloaded() const { return was_overloaded_ || !carries_puts_; }
-  // Whether requests come, and have a rate to keep.
+  // Whether `service-rate` applies: requests were answered lately, and the cluster is not
+  // overloaded.
   bool is_in_force(Instant now) const { return !was_overloaded_ && now < counts_until_; }
-  // Of service-rate. violation() has that of progress.
+  // The first violation of `service-rate`. violation() has the first one of `progress`.
   const std::optional<Violation>& shortfall() const { return shortfalls_.first(); }
 
   void on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
@@ -89,7 +91,7 @@ class RateChecker final : public Checker {
   const Capacity capacity_{config_};
   const bool carries_puts_ = capacity_.carries_puts();
   Terms terms_;
-  Instant first_success_ = Instant::never();  // the yardstick begins with it
+  Instant first_success_ = Instant::never();  // the baseline counts later requests
   Instant counts_until_;
   bool has_yardstick_ = false;
   bool was_overloaded_ = false;

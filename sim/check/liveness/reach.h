@@ -1,6 +1,6 @@
-// How well machines and links work. Every check of liveness asks here. The answer follows from what
-// the world does, not from the words of the scenario that made it so, and not from how well the
-// nodes cope: a node cannot excuse its own stall.
+// Rates how well each machine and link works, for the checks of liveness. A rating follows from the
+// simulated delays, losses and faults. It depends neither on the scenario's words for a fault, nor
+// on how well the nodes cope, so a node cannot excuse its own stall.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@ namespace vesper::sim {
 // How well a request and its reply pass a link or a machine, from worst to best.
 enum class Reach : std::uint8_t {
   kCut,       // a cut, a partition or a clog; or a node that cannot vote
-  kDead,      // by losses, which is the same to the nodes
+  kDead,      // (almost) all is lost, which looks like a cut to the nodes
   kPoor,      // too lossy or too slow for the timeouts: it may work, but need not
   kImpaired,  // it must work in the end, but a fault makes it worse than configured
   kFair,      // healthy, although some messages are lost or replayed
@@ -30,23 +30,23 @@ inline bool can_vote(const World& world, NodeId node) {
 }
 // Whether no fault slows its disk or processor, or disturbs its clock.
 bool is_as_configured(const World& world, NodeId node);
-// Of its disk, processor and clock. Requires: takes_part.
+// Rates the node's disk, processor and clock. Requires: takes_part.
 Reach reach_of(const World& world, NodeId node);
-// Of the link alone.
+// Rates the link in both directions, without the machines at its ends.
 Reach reach_between(const World& world, NodeId a, NodeId b);
 inline bool must_cooperate(const World& world, NodeId a, NodeId b) {
   return reach_between(world, a, b) >= Reach::kImpaired;
 }
-// The worst among the machines that take part and their links, without those that fail entirely.
-// Below kFair, the world has a partial fault.
+// The worst rating among the machines that take part and their links, except links that are cut or
+// dead. If the result is below kFair, the world has a partial fault.
 Reach worst_reach(const World& world);
 
 // "the link from n0 to n1 loses 90% of its messages". Empty: only a cut, or nothing, is in the way.
 std::string obstacles_between(const World& world, NodeId a, NodeId b);
 // Whether a step has lately dropped, held or long delayed a message in this direction.
 bool is_withheld(const World& world, NodeId from, NodeId to);
-// Whether a step withholds some of their messages and lets others pass. If heartbeats pass, no
-// node can tell that another leader would do better.
+// Whether a step withholds some messages between the two nodes and lets others pass. If heartbeats
+// pass, no node can tell that another leader would do better.
 bool is_filtered(const World& world, NodeId a, NodeId b);
 
 // Why the node's machine cannot answer within the timeouts over any link; nothing if it can.

@@ -1,7 +1,9 @@
-// Counts the effects of each call over all its attempts. It knows a write by a value, a lease id or
-// an address that contains '#'.
-//   at-most-once  a call takes effect at most once, and no library repeats one that may take effect
-//   no-effect     a call whose attempts all ended "without an effect" has none
+// Checks how often each call takes effect, over all its attempts. The checker recognises a call's
+// write by a tag: the id of the lease that the call grants, or a value or member address that
+// contains '#'. The effects of calls without a tag are not counted.
+//   at-most-once  a call takes effect at most once, and no client library repeats an attempt that
+//                 may have taken effect
+//   no-effect     a call whose attempts all ended "without an effect" changes nothing
 #pragma once
 
 #include "sim/check/service/facts.h"
@@ -15,7 +17,7 @@ class EffectChecker {
   void on_open(const Attempt& attempt);
   void on_end(const Attempt& attempt, const service::Ending& ending);
   void on_retry(const Attempt& attempt, const service::Ending& ending) const;
-  // The model has carried it out.
+  // The model of the store has carried out this operation.
   void on_write(const kv::Operation& operation);
   void on_members(const raft::Configuration& committed);
 

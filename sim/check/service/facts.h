@@ -1,5 +1,6 @@
-// What the rules of the service know: the model of the store at each entry, and what each member's
-// node has done. CallChecker has judged the node's answers, so a reply may rely on them.
+// The state that the checkers of the service share: the model of the store at each entry, and what
+// each member's node has done. CallChecker has already checked the nodes' answers, so these
+// checkers may trust an answer when they check the service's reply.
 #pragma once
 
 #include <fmt/format.h>
@@ -28,15 +29,16 @@ struct Exchange {
   bool is_cancelled = false;
 };
 
-// Of one life of a member.
+// What is known of a member since its last start.
 struct MemberFacts {
   NodeId id;
   Instant started;  // instants are by its own clock
-  // Counts only while it takes turns, so pauses, slowness and jumps make nothing late.
+  // Grows only while the member takes turns, so that a pause, a slow machine or a jump of the clock
+  // makes no call late.
   Duration uptime;
   Instant last_turn;
   std::optional<Instant> led_at;         // when it last knew a leader
-  Duration led_uptime;                   // the same
+  Duration led_uptime;                   // its uptime at led_at
   std::optional<Duration> lost_uptime;   // when it last had been without one for long
   std::optional<Duration> alone_uptime;  // the same, for the time of a call
   std::optional<Instant> drained_at;
@@ -46,7 +48,7 @@ struct MemberFacts {
   std::uint64_t submitted = 0;
   std::map<RequestId, Exchange> waiting;
   std::vector<Exchange> answered;  // since the service last ran
-  std::uint64_t failed_write = 0;  // the highest serial of one
+  std::uint64_t failed_write = 0;  // the highest Exchange::serial of a write that failed
 };
 
 // When a call or a message came to its member.
@@ -82,7 +84,7 @@ struct Facts {
             at.submitted, now(at.id),
             at.uptime,    wall_seconds(world, at.id)};
   }
-  // Whether it is true of the state after this entry, or of a later one.
+  // Whether `holds` is true of the state after the entry `since`, or of any later state.
   bool ever(Index since, const std::function<bool(Moment)>& holds) const {
     for (Index at = since; at <= calls.last(); at = at.next()) {
       if (holds(calls.state_after(at))) return true;
@@ -101,7 +103,7 @@ struct Facts {
   Duration time_for(std::int64_t steps) const {
     return config.store.call_timeout * steps + Duration::seconds(1);
   }
-  // One turn of a node is enough for all its watchers.
+  // Whether one turn of a node is enough to serve all its watchers.
   bool is_prompt() const { return config.store.slice_keys >= limits::kSliceKeys; }
 
   void report(const char* rule, std::optional<NodeId> member, const std::string& what,

@@ -1,4 +1,5 @@
-// Who an attempt's credentials prove, by the model's rules and by the times of tokens.
+// Decides which user the credentials of an attempt prove, and what that user may do. The decision
+// follows from the access rules in the model of the store, and from the lifetimes of tokens.
 #pragma once
 
 #include "sim/check/service/facts.h"
@@ -6,8 +7,8 @@
 namespace vesper::sim {
 
 struct Tokens {
-  // At one member, by its wall clock. Its end is not known: a call uses its token at some time
-  // between its start and its end.
+  // The lifetime of a token at one member, by that member's wall clock. Only bounds of the expiry
+  // are known, because a call uses its token at some unknown time between the call's start and end.
   struct Life {
     std::uint64_t valid_before = 0;
     std::uint64_t expired_at = 0;  // unless a call with it is open
@@ -16,7 +17,7 @@ struct Tokens {
   // The bounds of RulesModel::disablings when the token was made.
   struct Epoch {
     std::uint64_t least = 0;
-    std::uint64_t most = UINT64_MAX;  // none before cluster version 4, when tokens outlast them
+    std::uint64_t most = UINT64_MAX;  // no bound before cluster version 4: tokens stay valid
   };
   std::map<service::Token, Epoch> epochs;
   std::map<service::Token, std::string> verifiers;  // at the login
@@ -38,7 +39,8 @@ class Identity {
   bool user_may(const kv::Operation& operation, Moment at) const {
     return !facts_.model.refusal(operation, {user_}, at);
   }
-  // In each state since this entry, the rules were enabled and the credentials counted.
+  // Whether, in each state since this entry, the access rules were enabled and the credentials were
+  // valid.
   bool is_proved_since(Index entry) const;
   bool may_have_expired() const;
   // The member has accepted the token, at this time or later.

@@ -1,13 +1,15 @@
-// Judges one attempt. This class has the rules for all calls; each family of calls has a subclass.
+// Checks the replies, errors and timing of one attempt of a call. The class Judge has the rules for
+// all calls; each family of calls has a subclass.
 //   call-error     each error has its documented cause
 //   call-hangs     a call that waits only for its node ends in time
 //   call-slot      a stream holds none of its connection's slots
 //   deadline       a deadline ends a call, neither early nor late
-//   has-leader     with hasleader, calls and streams end without a leader; not while a node starts
+//   has-leader     calls and streams that require a leader (hasleader) end if their member has
+//                  none, but not while the member is still starting
 //   graceful-stop  a node that drains has no long-lived call
-//   access         a call succeeds only with its rights, and is refused only without them
+//   access         a call succeeds only if its user has the rights, and is denied only otherwise
 //   token          a token is valid while it is in use, and no longer
-//   reply          a call that succeeds has its reply, and that says the truth
+//   reply          a call that succeeds gets a complete and correct reply
 #pragma once
 
 #include "sim/check/service/identity.h"
@@ -51,7 +53,8 @@ class Judge {
   // Whether its user has lacked a right for the call, since this entry.
   virtual bool lacks_rights(Index since) const;
   virtual void check_progress() {}
-  // For the writes that effects.h cannot follow: the node has not refused this one.
+  // For the writes that effects.h cannot follow: whether this write may take effect, because the
+  // node has not refused it.
   virtual bool may_take_effect() const { return false; }
 
   // The call is the first witness.
@@ -66,7 +69,8 @@ class Judge {
     return std::get_if<Wanted>(&reply.body);
   }
   void expect_current(const service::Reply& reply) const;
-  // The member has let the caller do this, by a state since this entry.
+  // The member has served this operation. Reports a violation unless the caller had the rights in
+  // some state since the entry `since`.
   void expect_rights(const kv::Operation& operation, Index since, const Arrival& asked);
   bool may_be_unknown(Index since) const;
   // Whether the node has just given such an answer, to a request made since the attempt began.
@@ -75,7 +79,9 @@ class Judge {
   bool has_answer_of() const {
     return has_answer([](const Exchange& each) { return is_any_of<Kinds...>(each.answer); });
   }
-  // The member's uptime since then, without its start and the time until the client last blocked.
+  // How long the call has waited, in the member's uptime. The wait counts from the latest of
+  // `since`, the end of the member's time to start, and the last moment at which the call was
+  // blocked.
   Duration waited(Duration since) const;
 
   const Facts& facts_;

@@ -1,6 +1,8 @@
-// The rules for locks and elections that span several calls.
+// Checks the rules for locks and elections that span several calls. A winner is a client that has
+// got the lock or won the election.
 //   lock-holder   a winner is the first in its queue, until it lets go or its lease ends
-//   lock-fencing  a write that is guarded by a winner's key succeeds only while that one holds
+//   lock-fencing  a write that is guarded by a winner's key succeeds only while the winner is
+//                 the first in the queue
 //   lock-queue    a waiter that gives up leaves the queue, if its member can write
 #pragma once
 
@@ -25,12 +27,12 @@ class LockChecker {
   }
   // A client has sent an Unlock (`created` is 0) or a Resign.
   void on_release(const std::string& key, kv::Revision created) { released_.emplace(key, created); }
-  // A client has sent it. It may delete the key of a lock like any other.
+  // A client has sent this operation, which may delete the key of a lock like any other key.
   void on_execute(const kv::Operation& operation);
   // The attempt has ended without a win, and may have put its key.
   void on_abandoned(const Attempt& attempt, const Arrival& opened, bool has_waited);
   void on_start(NodeId member) { abandoned_.erase(member); }
-  // The model has just carried it out.
+  // The model of the store has just carried out this operation.
   void on_write(const kv::Operation& operation, const kv::Outcome& outcome);
   void check_queues(const MemberFacts& member);
   // The call that the first key of a queue belongs to.
