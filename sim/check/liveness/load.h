@@ -1,7 +1,7 @@
 // Checks that a cluster keeps working under any load, also on slow links, disks or processors:
 //   load-election  the leader stays
-//   load-lease     a lease that is renewed at least twice in its time to live does not expire, and
-//                  a renewal is answered before the client has to give the lease up
+//   load-lease     a lease whose renewals are at most half its time to live apart does not expire,
+//                  and a renewal is answered before the client has to give the lease up
 //   catch-up       a member gets the log no later than a transfer at half of the possible speed,
 //                  and needs at most one snapshot to catch up
 // These invariants apply only while nothing but load can explain a failure: there was no recent
