@@ -1,6 +1,7 @@
-// The container image starts in /var/lib/etcd, as etcd's does. That of release 0.2.0 started in
-// /var/lib/vesper, and pods still have their volumes there. The image names both directories, as
-// VESPER_WORKING_DIRS=CURRENT:FORMER. This does nothing unless the process starts in CURRENT.
+// Keeps relative paths working in containers that were set up for the image of release 0.2.0. That
+// image started in /var/lib/vesper, and pods still have their volumes there. The current image
+// starts in /var/lib/etcd, as etcd's does, and names both directories in
+// VESPER_WORKING_DIRS=CURRENT:FORMER. Nothing changes unless the process starts in CURRENT.
 #pragma once
 
 #include <fcntl.h>
@@ -28,7 +29,8 @@ inline bool is_volume(const std::filesystem::path& folder) {
          own.stx_dev_major != parent.stx_dev_major || own.stx_dev_minor != parent.stx_dev_minor;
 }
 
-// Hidden ones do not count: FORMER is also a home folder. An unreadable folder may have some.
+// Hidden files do not count, because FORMER is also a home folder. A folder that the process may
+// not read is assumed to have files.
 inline bool has_visible_files(const std::filesystem::path& folder) {
   std::error_code error;
   for (std::filesystem::directory_iterator at(folder, error), end; at != end; at.increment(error)) {

@@ -1,4 +1,5 @@
-// A signal may arrive inside malloc or stdio, so all that prints here uses neither.
+// Implements guard.h. A signal may arrive inside malloc or stdio, so the code that prints from a
+// signal handler uses neither.
 #include "apps/property/guard.h"
 
 #include <fmt/format.h>
@@ -151,7 +152,8 @@ void on_signal(int number, siginfo_t* info, void* context) {
   }
   report_end("crash", handled.cause);
   ::sigaction(number, &before, nullptr);
-  // After the return, a faulty instruction runs again, so the next handler learns its address.
+  // After a hardware fault, returning runs the faulting instruction again, so the restored handler
+  // gets the real fault address. Any other signal has to be raised again.
   if (info->si_code <= 0 || number == SIGTRAP || number == kCpuSignal) std::raise(number);
 }
 

@@ -1,6 +1,7 @@
-// Reports a case that never returns, because it aborts, crashes, exits or loops for ever. The
-// process then ends as it would have, through any handler of the user, a test framework or a
-// sanitizer. A loop ends it with abort().
+// Reports a case of a property test that never returns, because the case aborts, crashes, exits or
+// loops for ever. After the report, the process ends as it would have without the guard, through
+// any signal handler of the user, a test framework or a sanitizer. After an endless loop, the guard
+// calls abort().
 #pragma once
 
 #include <csignal>
@@ -10,7 +11,7 @@
 
 namespace vesper::property {
 
-// While it lives, it handles the fatal signals, and measures the CPU time of this thread.
+// While a Guard exists, it handles the fatal signals and measures the CPU time of its thread.
 class Guard {
  public:
   // Throws if VESPER_CPU_SECONDS is invalid.
@@ -19,7 +20,7 @@ class Guard {
   Guard& operator=(const Guard&) = delete;
   ~Guard();
 
-  // As run_case. `replay` is the last lines of the report, if the case never returns.
+  // Runs the case with run_case. If the case never returns, the report ends with the text `replay`.
   CaseReport run(const std::string& name, const detail::Case& one, const std::string& replay,
                  sim::Observers observers = {}) const;
 
@@ -30,7 +31,7 @@ class Guard {
   std::optional<timer_t> timer_;
 };
 
-// The input, and the last lines of the history. It bypasses the buffer of stdout.
+// Prints the input and the last lines of the history, bypassing the buffer of stdout.
 void print_story(std::string_view input, const History& history);
 
 }  // namespace vesper::property

@@ -1,4 +1,4 @@
-// A file as bytes. Recordings may be larger than memory.
+// Maps a file into memory for reading, because a recording may be too large to load.
 #pragma once
 
 #include <fcntl.h>

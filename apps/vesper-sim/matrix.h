@@ -1,6 +1,6 @@
-// The table of --matrix: how often each fault was injected, and what the clusters did in the runs
-// that had it. It is counted from the marks of the runs. A run has several faults, so a row shows
-// what came with a fault, not what the fault caused.
+// Builds the table that --matrix prints: how often each fault was injected, and what the clusters
+// did in the runs with that fault. The counts come from each run's marks (RunResult::marks). A run
+// has several faults, so a row shows what came with a fault, not what the fault caused.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,7 @@ class FaultMatrix {
   struct Row {
     sim::Mark fault;
     std::uint64_t times = 0;
-    // Numbers of runs. Masked: none of the four that follow it.
+    // The fields below count runs. A masked run has passed without a repair, a refusal or a stop.
     std::uint64_t runs = 0;
     std::uint64_t masked = 0;
     std::uint64_t repaired = 0;

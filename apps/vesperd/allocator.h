@@ -1,22 +1,23 @@
-// What a node asks its allocator.
+// Measures the fragmentation of the heap (jemalloc), which counts towards a node's use of memory.
 #pragma once
 
 #include <cstdint>
 
 namespace vesper {
 
-// `ulimit -d` and `ulimit -v` count addresses, and the allocator keeps those of free pages.
+// `ulimit -d` and `ulimit -v` limit address space, and the allocator keeps free pages mapped. The
+// margin says how much address space such pages may take before they count as fragmentation.
 struct AddressMargin {
   std::uint64_t spare_bytes = UINT64_MAX;  // by which the ulimit exceeds the node's limit of memory
   std::uint64_t request_bytes = 0;         // of the longest request
 };
 
-// The addresses of these functions are null in builds with a sanitizer.
+// In builds with a sanitizer, the two functions below are not linked, and their addresses are null.
 
-// Call it before other threads start.
+// Call set_address_margin() before other threads start.
 [[gnu::weak]] void set_address_margin(AddressMargin margin);
-// The free bytes in pages that are in use. Beyond the margin, also the runs of free pages that are
-// too short for the longest request.
+// Returns the free bytes in pages that are in use. Runs of free pages that are too short for the
+// longest request count too, as far as their sum exceeds AddressMargin::spare_bytes.
 [[gnu::weak]] std::uint64_t heap_fragmentation();
 
 }  // namespace vesper

@@ -1,6 +1,7 @@
-// The folder `member` that `etcdutl snapshot restore` has made in a data directory, for Bootstrap
-// to convert. It counts only as long as etcd has not served from it: after that, the members'
-// databases may differ, and lack what their WALs have.
+// Lets a node start from the output of `etcdutl snapshot restore`: reads the folder `member` in the
+// data directory, for Bootstrap to convert. The folder is accepted only if etcd has never served
+// from it. Once etcd has, the members' databases may differ, and may lack writes that are only in
+// their WALs.
 #pragma once
 
 #include <filesystem>
@@ -13,15 +14,15 @@ namespace vesper {
 
 class EtcdRestore final : public node::ForeignRestore {
  public:
-  // Only reads. Nullopt: there is no such folder, or etcd has written to it.
-  // If the folder has no WAL, that is in `wal_directory`, unless this is empty.
-  // Errors: kCorruption, kIo, kMismatch; they name the file and say what to do.
+  // Only reads. Nullopt: there is no folder `member`, or etcd has written to it. If the folder has
+  // no WAL and `wal_directory` is not empty, the WAL is looked for there. Errors: kCorruption, kIo,
+  // kMismatch; they name the file and say what to do.
   static Result<std::optional<RestoredWal>> find(const std::filesystem::path& directory,
                                                  const std::filesystem::path& wal_directory);
   // Deletes what an interrupted remove() has left. Requires: the directory is locked.
   static void delete_converted(const std::filesystem::path& directory, node::BootstrapLog& log);
 
-  // `disk` is that of `directory`. It and `log` must outlive this.
+  // `disk` gives access to `directory`. `disk` and `log` must outlive this object.
   EtcdRestore(std::filesystem::path directory, RestoredWal wal, net::PosixDisk& disk,
               node::BootstrapLog& log)
       : directory_(std::move(directory)), wal_(std::move(wal)), disk_(disk), log_(log) {}

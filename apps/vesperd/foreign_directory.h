@@ -1,6 +1,6 @@
-// Keeps a node from serving an empty store beside the data that its operator meant: in etcd's data
-// directory, in a folder above a node's directory, or beside a backup. It only reads. Content that
-// it does not recognize, such as lost+found or the ip list, is harmless.
+// Keeps a node from starting with an empty store when its operator meant it to serve existing data.
+// The checks refuse a data directory that belongs to etcd, lies above a node's directory, or holds
+// a backup. They only read, and ignore unknown content such as lost+found or the ip list.
 #pragma once
 
 #include <string>
@@ -10,7 +10,8 @@
 
 namespace vesper {
 
-// The core reads these, and reports a log without an identity as damage.
+// Whether `directory` has a node's identity, a log segment or a restore in progress. The core
+// checks these files itself, and reports a log without an identity as damage.
 bool has_files_of_a_node(const std::string& directory);
 
 // A directory that is missing, or already has a node's identity, passes. Errors: kMismatch; it says

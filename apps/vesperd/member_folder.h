@@ -1,6 +1,8 @@
-// etcd keeps all its data in DIR/member, so its runbooks delete, copy or swap only that folder. A
-// node's files lie beside it. So a node with etcd's flags leaves a marker in that folder and one
-// among its files, and does not start if only one of the two is left.
+// Detects that an operator has deleted, copied or swapped only DIR/member, as etcd's runbooks do.
+// etcd keeps all its data in that folder, but a vesper node keeps its files beside the folder. So a
+// node started with etcd's flags leaves one marker inside `member` and one among its own files. The
+// node refuses to start if the inner marker is there without the node's files, or if the files and
+// the outer marker are there without the inner marker.
 #pragma once
 
 #include <filesystem>

@@ -1,7 +1,8 @@
-// etcd's --wal-dir. A node keeps its WAL in the data directory all the same, so that a changed flag
-// or a lost volume cannot separate the WAL from the snapshots. But the operator may count on this
-// directory to outlast the other. So the node leaves a marker in it, and does not start empty
-// beside that marker or beside a WAL of etcd.
+// Handles etcd's --wal-dir. A node ignores the flag for its WAL and keeps the WAL in the data
+// directory, so that a changed flag or a lost volume cannot separate the WAL from the snapshots.
+// But the operator may count on --wal-dir to outlast the data directory. So the node leaves a
+// marker in --wal-dir, and refuses to start without data if it finds that marker or a WAL of etcd
+// there.
 #pragma once
 
 #include "apps/vesperd/options.h"

@@ -1,4 +1,5 @@
-// Which of the image's two working directories has the data directory.
+// Resolves a relative data directory against one of the container image's two working directories
+// (apps/working_directories.h).
 #pragma once
 
 #include <string>
@@ -8,7 +9,7 @@
 
 namespace vesper {
 
-// Puts a relative data directory where its data is, or else on a volume.
+// Prefers the working directory that already has the data, and otherwise one that is a volume.
 // Errors: kMismatch (both have data).
 Status locate_data(const app::WorkingDirectories& tops, std::string& data_directory);
 

@@ -1,5 +1,6 @@
-// The member behind the clients' API. In vesperd, that is the service itself (router.h). In
-// `vesper-sim serve`, it is a simulated connection to one.
+// The interface through which ClientApi (client_api.h) passes calls to a member. In vesperd, Router
+// (router.h) implements it with the node's own service. In `vesper-sim serve`, the implementation
+// is a simulated connection to a member.
 #pragma once
 
 #include "core/service/service.h"
@@ -22,7 +23,8 @@ class Backend {
   virtual const node::NodeView& view() const = 0;
   virtual HttpReply health(const api::CheckHealth& check,
                            const std::optional<service::RpcError>& read_error) const = 0;
-  // Makes the reply count in the member's memory. `outcome`: what it is made of, or null.
+  // Charges the reply to the member's memory. `outcome`: the result that the reply encodes, or
+  // null.
   virtual std::unique_ptr<LongReply> count(std::unique_ptr<LongReply> reply,
                                            const std::shared_ptr<kv::Outcome>& outcome) = 0;
 };

@@ -22,7 +22,8 @@ class CallFields {
     const std::string_view user = token ? token->user : call_.user;
     out_ += R"("user":)";
     user.empty() ? void(out_ += "null") : append_quoted(user, most_.key_bytes, out_);
-    // The name in a refused token may be a part of another system's token.
+    // The claimed name is logged only for a wrong password. In a refused token, the bytes read as a
+    // name may be a part of another system's secret token.
     if (!call_.claimed_user.empty() && call_.error && *call_.error == service::wrong_password())
       text("claimed_user", call_.claimed_user);
     word("address", call_.address.text());
@@ -72,7 +73,7 @@ class CallFields {
     out_.back() = ']';
   }
   void target(NodeId id) { number("target", id.value()); }
-  // A password may come before an @.
+  // Leaves out everything before the last @, because a URL may have a password there.
   void peer_urls(std::string_view urls) {
     const std::size_t at = urls.rfind('@');
     text("peer_urls", at == std::string_view::npos ? urls : urls.substr(at));
@@ -82,7 +83,7 @@ class CallFields {
   void add_first_key() {
     if (!call_.key.empty()) text(call_.is_range ? "first_range" : "first_key", call_.key);
   }
-  // False: there is no room.
+  // Opens the JSON object for one key. False: the list is full, and the key is counted as omitted.
   bool begin_key(std::string_view op, const kv::KeyRange& keys) {
     if (out_.size() > most_.list_bytes) {
       ++omitted_;

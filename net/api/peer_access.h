@@ -1,10 +1,10 @@
-// Decides who is a member, for requests at a listener that is only for peers. That listener has
-// other TLS than the clients', or none, so it gives nothing but the list of members to anybody
-// else.
+// Decides whether a request at a peer-only listener comes from a member. Such a listener does not
+// use the clients' TLS settings, and may have no TLS, so it gives other callers nothing but
+// /version and the list of members. Router owns this class.
 //
-// A member knows the cluster's secret, if there is one. With verified TLS its certificate is also
-// for the host of a member's peer URL, unless it has moved and the secret vouches for it. Router
-// owns this class.
+// A caller must prove that it knows the cluster's secret, if there is one. If the listener verifies
+// certificates, the caller's certificate must also be for the host of a member's peer URL. A member
+// that has moved to another host is exempt from the host check if the cluster has a secret.
 #pragma once
 
 #include "net/http/message.h"
@@ -17,8 +17,10 @@ class Runtime;
 
 namespace api {
 
-// For the header Vesper-Proof. That of a change is valid only while the term and the members last,
-// so an eavesdropper cannot repeat it.
+// These compute the value of the header Vesper-Proof. The proof for a change of members is valid
+// only while the term and the members stay the same, so an eavesdropper cannot replay it later.
+// Without a known leader, the proof for a move is tied to the member's old address and to the state
+// of the users instead.
 std::string proof_for_status(const Runtime& runtime);
 std::string proof_for_change(const Runtime& runtime, std::string_view body);
 
@@ -26,7 +28,8 @@ class PeerAccess {
  public:
   PeerAccess(Runtime& runtime, PeerClient& client) : runtime_(runtime), client_(client) {}
 
-  // Nullopt: serve it. A member then has root's certificate in its credentials.
+  // Returns a refusal, or nullopt if the request may be served. A request with a valid Vesper-Proof
+  // gets root as the certificate in its credentials.
   std::optional<HttpReply> admit(HttpRequest& request);
 
  private:
@@ -38,7 +41,8 @@ class PeerAccess {
 
   Runtime& runtime_;
   PeerClient& client_;
-  // A node that was down may not know the leader yet. The members that it knows tell it these.
+  // The lists of members that other members have reported. A node that was down needs them, because
+  // its own log may not name the current leader yet.
   std::vector<MemberList> reports_;
   LoopTime asked_at_;
   std::deque<std::string> unanswered_;  // the URLs of this round; the first is being asked

@@ -1,6 +1,6 @@
-// Passes each HTTP request and gRPC call of one node to what serves it. For most, that is the
-// service (core/service/service.h), which it owns with its real environment. The HTTP server calls
-// it, on the loop's thread.
+// Routes each HTTP request and gRPC call of one node to its handler. Most go to the service
+// (core/service/service.h). Router owns the service, and supplies the service's real environment.
+// The HTTP server calls Router on the loop's thread.
 #pragma once
 
 #include "net/api/client_api.h"
@@ -20,7 +20,8 @@ class Router : public ClientApi, private service::WallClock {
  public:
   // The runtime must outlive the router.
   explicit Router(Runtime& runtime, RouterOptions options = {});
-  // Sends the later replies. Call before the runtime starts. It must outlive the loop's thread.
+  // `server` sends the replies that are not ready at once, and must outlive the loop's thread. Call
+  // this before the runtime starts.
   void set_server(HttpServer& server);
   // Call before the loop starts. Errors: kIo.
   Status open_audit_log() { return request_log_.start(); }

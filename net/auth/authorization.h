@@ -1,5 +1,6 @@
-// The header Authorization: a token, "Bearer" and a token, or "Basic" and a password. A token is
-// its proof and its claims, in base64url without padding.
+// Parses and formats the HTTP header Authorization. The header holds a bare token, "Bearer" and a
+// token, or "Basic" and a user's name and password. A token consists of its proof followed by its
+// claims, in base64url without padding.
 #pragma once
 
 #include "core/service/passwords.h"
@@ -7,7 +8,7 @@
 
 namespace vesper::net::auth {
 
-// Takes any bytes.
+// Accepts any bytes. A malformed header gives service::Garbled.
 service::Authorization parse_authorization(std::string_view header);
 std::string format_authorization(const service::Authorization& authorization);
 

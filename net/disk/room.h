@@ -1,4 +1,5 @@
-// What a file system really gives this process.
+// Measures the size of a file system, and how much space and how many inodes this process can still
+// use there.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +9,7 @@
 namespace vesper::net {
 
 struct Room {
-  std::uint64_t size = 0;                    // 0: it has none, as ramfs
+  std::uint64_t size = 0;                    // 0: no fixed size, as with ramfs
   std::uint64_t free = 0;                    // with root's reserve, if this process may use that
   std::optional<std::uint64_t> free_inodes;  // none: they are not limited
   bool is_memory = false;

@@ -1,5 +1,6 @@
-// Cuts the replies of a gRPC call into the parts that its frames take, and counts their memory. It
-// makes only what is asked for, so a call that stalls keeps no buffer.
+// Cuts the replies of a gRPC call into the payloads of HTTP/2 frames, and charges their memory to a
+// budget. A long reply is encoded only as frames are requested, so a stalled call keeps no large
+// buffer.
 #pragma once
 
 #include "net/http/server_stream.h"
@@ -10,19 +11,20 @@ class CallOutput {
  public:
   CallOutput(Budget& budget, Budget::Account& account) : share_(budget, account) {}
 
-  // The end of the one message of a unary call.
+  // Sets the "rest": the part of a unary call's reply that is encoded later, piece by piece.
   void set_rest(std::shared_ptr<LongReply> message) { rest_ = std::move(message); }
   LongReply* rest() const { return rest_.get(); }
-  // Begins that message, in the memory of `buffer`. Requires: the rest, if any, is measured.
+  // Begins the reply with `start`, reusing the memory of `buffer`. Requires: the rest, if any, is
+  // measured.
   void begin(std::string_view start, std::string buffer);
-  // False: the budget has no room for what it holds.
+  // Charges the memory that this object holds to the budget. False: the budget has no room.
   bool count();
   void move_to(Budget::Account& account) { share_.move_to(account); }
 
-  // Appends at most so many bytes: its own, and then those of the stream, if any. False: the reply
-  // cannot be completed.
+  // Appends at most `most` bytes to `out`: first buffered ones, and then those of `stream`, or of
+  // the rest if `stream` is null. False: the reply cannot be completed.
   bool take(std::size_t most, ServerStream* stream, std::string& out);
-  // True once for each full frame of the rest that was taken.
+  // Whether at least a full frame of the rest has been taken since this last returned true.
   bool take_progress();
   bool is_empty() const { return bytes_.empty() && !rest_; }
   void clear();
@@ -32,7 +34,7 @@ class CallOutput {
 
   Budget::Share share_;
   std::string bytes_;
-  std::size_t sent_ = 0;  // of these
+  std::size_t sent_ = 0;  // of bytes_
   std::shared_ptr<LongReply> rest_;
   std::size_t taken_ = 0;  // of the rest, since the last progress
 };

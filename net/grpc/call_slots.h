@@ -1,6 +1,6 @@
-// A connection has a limited number of slots, and further calls wait for one, so that a burst does
-// not use up the client's share of requests. Long-lived streams give their slot back: otherwise the
-// call that they wait for could never begin.
+// Limits how many gRPC calls of one connection run at once, so that a burst does not use up the
+// client's share of requests. Each running call takes a slot, and further calls wait in a queue. A
+// long-lived stream gives its slot back, because the stream may be waiting for a queued call.
 //
 // HTTP/2's limit on streams cannot do this: it counts all streams alike, and gRPC's C library does
 // not begin its queued calls when that limit rises.
@@ -28,7 +28,7 @@ class CallSlots {
     --used_;
   }
 
-  // Call it again for each further part of the request.
+  // Queues the call `id`. Call enqueue() again for each further part of the call's request.
   void enqueue(Id id, std::size_t bytes) {
     queue_[id] += bytes;
     queued_bytes_ += bytes;

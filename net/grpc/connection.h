@@ -16,7 +16,7 @@ class GrpcConnection {
   void flush();
   void on_deadline();
 
-  // Passes on the input that it has.
+  // Passes the buffered input to the session.
   void feed();
   HttpStreams* http() const { return session_.http(); }
   void go_away() { session_.go_away(); }
@@ -26,13 +26,13 @@ class GrpcConnection {
   bool is_unfinished() const { return session_.has_calls() || transport_.has_output(); }
 
  private:
-  // False: it has closed.
+  // False: the connection has closed.
   bool send_next_piece();
 
   ServerContext& server_;
   Transport& transport_;
   std::string input_;
-  std::size_t piece_bytes_ = 0;  // that the socket is likely to take
+  std::size_t piece_bytes_ = 0;  // how much the socket is likely to accept in one send
   GrpcSession session_;
 };
 

@@ -1,6 +1,6 @@
-// The frames of one HTTP/2 connection, by the ids of their streams. nghttp2 does the framing,
-// header compression, flow control and pings. This class knows no call, and lets no frame leave
-// that breaks the rule of RetryGuard.
+// Reads and writes the HTTP/2 frames of one gRPC connection. nghttp2 does the framing, header
+// compression, flow control and pings. GrpcFramer knows streams only by their ids, and leaves the
+// state of calls to its Listener. It never sends a frame that RetryGuard (retry_guard.h) forbids.
 #pragma once
 
 #include "net/grpc/retry_guard.h"
@@ -13,7 +13,8 @@ namespace vesper::net {
 class GrpcFramer {
  public:
   using Id = std::int32_t;
-  // After a part of a reply. kWaits: there is none until resume(). kBroken: the stream is reset.
+  // A reply's state after Listener::take_part(). kWaits: no further part is ready until resume().
+  // kBroken: the stream is reset.
   enum class Flow : std::uint8_t { kGoesOn, kWaits, kEnded, kBroken };
 
   class Listener {
@@ -26,14 +27,14 @@ class GrpcFramer {
     virtual void on_data(Id id, std::string_view bytes) = 0;
     virtual void on_input_end(Id id) = 0;
     virtual void on_answered(Id id) = 0;
-    // True: the client has left it without an answer.
+    // True: the stream has closed before its call was answered.
     virtual bool on_close(Id id) = 0;
     virtual Effect effect_of(Id id) const = 0;
-    // Appends at most so many bytes of a reply. Before kEnded, it must send the trailers.
+    // Appends at most `most` bytes of a reply. Must send the trailers before it returns kEnded.
     virtual Flow take_part(Id id, std::size_t most, std::string& out) = 0;
   };
 
-  // Both must outlive it.
+  // `loop` and `listener` must outlive the framer.
   GrpcFramer(const Reactor& loop, Listener& listener);
   ~GrpcFramer();
   GrpcFramer(const GrpcFramer&) = delete;
@@ -54,10 +55,11 @@ class GrpcFramer {
   void begin_reply(Id id);
   void resume(Id id);
   void send_trailers(Id id, const GrpcError& status);
-  // Instead of these three. `http_status` must be a constant.
+  // Answers with a status alone, instead of begin_reply(), resume() and send_trailers().
+  // `http_status` must be a constant.
   void send_only_status(Id id, const GrpcError& status, Effect effect,
                         std::string_view http_status);
-  // Three ways to reset a stream. After the first, clients send the call to another node.
+  // Three ways to reset a stream. After refuse(), clients send the call to another node.
   void refuse(Id id);
   void cancel(Id id, Effect effect);
   void fail(Id id);

@@ -1,7 +1,7 @@
-// The streams of an HTTP/2 connection that are ordinary requests and not gRPC. In a handshake of
-// TLS, a browser and a proxy for gRPC both prefer HTTP/2, and cannot be told apart. The handler
-// gets these requests like those of HTTP/1; a ticket has the stream's id. GrpcSession owns this
-// class.
+// Serves the streams of an HTTP/2 connection that carry ordinary HTTP requests instead of gRPC.
+// Such streams arrive because a browser and a gRPC proxy both prefer HTTP/2 in the TLS handshake,
+// where the server cannot tell them apart. The handler gets these requests like those of HTTP/1,
+// with the stream's id in the HttpTicket. GrpcSession owns this class.
 #pragma once
 
 #include <map>
@@ -16,7 +16,7 @@ namespace vesper::net {
 class HttpStreams {
  public:
   using Id = std::int32_t;
-  // All three must outlive it.
+  // The three arguments must outlive this object.
   HttpStreams(ServerContext& server, Transport& transport, nghttp2_session& session);
   ~HttpStreams();
   HttpStreams(const HttpStreams&) = delete;
@@ -29,7 +29,7 @@ class HttpStreams {
   void open(Id id);
   void on_data(Id id, std::string_view bytes);
   void on_input_end(Id id);
-  // True: the client has left a request without its reply.
+  // True: the stream has closed before its reply began.
   bool on_close(Id id);
 
   // Handles a few requests, and continues replies.
@@ -47,7 +47,8 @@ class HttpStreams {
 
  private:
   struct Exchange;
-  // Of the stream that is being opened. Their text is that of HTTP/1, for the one strict parser.
+  // The headers of the stream that is being opened. They are rewritten as HTTP/1 text, so that the
+  // same strict parser checks both protocols.
   struct Headers {
     std::string method;
     std::string path;

@@ -1,7 +1,7 @@
-// Enforces one rule: a client never gets a signal on which it repeats a call by itself, if that
-// call may take effect. apps/manual/RETRIES.md lists the signals. Handlers only say what a call may
-// have done (Effect). GrpcCall asks about every status, and GrpcFramer about every reset and
-// GOAWAY.
+// Keeps clients from automatically retrying a call that may take effect. For such a call, the
+// server sends none of the signals that trigger a retry (apps/manual/RETRIES.md lists them).
+// Handlers only say what a call may have done (Effect). GrpcCall consults RetryGuard about every
+// status, and GrpcFramer about every stream reset and GOAWAY.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +20,7 @@ class RetryGuard {
                                       std::string_view method);
   // Whether a status may come without headers before it. Retry policies apply only then.
   static bool allows_trailers_only(Effect effect) { return effect == Effect::kNone; }
-  // `code`: that of RST_STREAM.
+  // Whether a stream may be reset with `code`, the error code of RST_STREAM.
   static bool allows_reset(std::uint32_t code, Effect effect);
 
   // False: a GOAWAY excludes this new stream, so its call must not begin.

@@ -1,4 +1,5 @@
-// Whom a listener serves. The server chooses the protocols by it, and the handler the paths.
+// Says which kind of caller a listener serves. The audience determines which protocols the server
+// accepts there, and which paths the handler serves.
 #pragma once
 
 #include <cstdint>

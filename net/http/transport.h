@@ -1,5 +1,7 @@
-// The part of a connection that outlasts a change of its protocol: the socket, the output that is
-// not sent yet, one deadline, and the client that it counts for. The current protocol drives it.
+// Holds the state of a connection that all its protocols (HTTP/1, gRPC, WebSocket and others)
+// share: the socket, the unsent output, one deadline, and the client whose budgets the connection
+// is charged to. The Transport stays when the connection switches protocols, and the current
+// protocol calls it.
 #pragma once
 
 #include "net/http/server_context.h"
@@ -7,7 +9,8 @@
 
 namespace vesper::net {
 
-// kReserved: for other nodes (HttpLimits::peer_connections).
+// The budget of connections that a connection is charged to. kReserved is kept for other nodes
+// (HttpLimits::peer_connections).
 enum class Seat : std::uint8_t { kOrdinary, kReserved };
 
 // What replaces the current protocol.
@@ -37,11 +40,11 @@ class Transport {
   const Client& client() const { return client_; }
   bool has_reserved_seat() const { return has_reserved_seat_; }
   Arrival arrival() const { return {audience_, channel_.tls() != nullptr}; }
-  // Without its body.
+  // Builds the request for `head`, without the body.
   HttpRequest request_of(const HttpHead& head) const;
   Credentials credentials(std::string_view authorization) const;
-  // The same, and from now on the connection counts for the user that they prove, if any.
-  // Requires: an ordinary seat.
+  // Like credentials(), but also charges the connection from now on to the user that the
+  // credentials prove, if that user's share has room. Requires: an ordinary seat.
   Credentials identify(std::string_view authorization);
 
   void report_refusal(const HttpReply& reply) {
@@ -52,17 +55,20 @@ class Transport {
   std::size_t receive(std::string& input, std::size_t most = kSocketReadBytes);
 
   std::string& output() { return output_; }
-  // These follow output(), and nothing may follow them. False: the budget does not admit the value.
+  // Queues `value` and then `rest` behind output(). No further output may be added until they are
+  // sent. False: the budget does not admit the value.
   bool attach_value(const SharedBytes& value, std::string_view rest);
   bool has_value() const { return value_ != nullptr; }
   bool has_output() const;
   // The protocol's flush() will run at the end of the round.
   void schedule_flush();
-  // True: all output is sent. Otherwise it waits for the socket, or has closed.
+  // True: all output is sent. False: the connection waits for the socket, or has closed.
   bool send_all();
-  // For output that is made in pieces. `held`: other memory of the reply. False: it has closed.
+  // Sends output that is made in pieces. `held`: the memory that the reply holds elsewhere. False:
+  // the connection has closed.
   bool send_piece(std::size_t held = 0);
-  // The same from another buffer: it keeps only what the socket does not take. Requires: no output.
+  // Like send_piece(), but sends `piece`, and copies to output() only what the socket does not
+  // take. Requires: no output is pending.
   bool send_from(std::string_view piece);
 
   // `events`: EPOLLIN etc.
@@ -80,14 +86,16 @@ class Transport {
   LoopTime active_at() const { return active_at_; }
   void mark_active() { active_at_ = server_.loop.now(); }
 
-  // The protocol is replaced after it has returned, and gets no further event.
+  // The current protocol is replaced after its running event handler returns, and gets no further
+  // event.
   void switch_to(Successor successor) { successor_ = successor; }
   void close() { switch_to(Successor::kClosed); }
 
   // --- For its owner ---
   std::optional<Successor> take_successor() { return std::exchange(successor_, {}); }
   void on_flush() { is_flush_scheduled_ = false; }
-  // For each of its entries in ServerContext::timers. True: the deadline has passed.
+  // Called for each of this connection's entries in ServerContext::timers. True: the deadline has
+  // passed.
   bool on_timer(LoopTime time);
   void close_socket();
   void leave_seat() { seat_.give_back(); }

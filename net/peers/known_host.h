@@ -1,6 +1,6 @@
-// The IP addresses of one peer's name. While lookups fail or take long, the last ones that were
-// found count, so an outage of DNS keeps no member from another. They are only dialled: the
-// handshake shows whether the member is still there.
+// Caches the IP addresses of one peer's host name. While lookups fail or take long, the addresses
+// from the last successful lookup stay in use, so an outage of DNS does not separate the members. A
+// cached address is not trusted: the handshake shows whether the member is still there.
 #pragma once
 
 #include <map>
@@ -12,7 +12,7 @@ namespace vesper::net {
 class KnownHost {
  public:
   void look_up(const std::string& host, std::uint16_t port) {
-    addresses();  // of a lookup for which nobody has waited
+    addresses();  // keeps the result of the previous lookup, if nobody has read it yet
     lookup_.begin(host, port);
   }
   const HostLookup& lookup() const { return lookup_; }

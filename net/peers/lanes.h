@@ -1,16 +1,18 @@
-// The two links to one peer, one for each lane (core/node/api/lane.h). On a single connection, a
-// heartbeat would wait behind all entries that the kernel has already taken. The peer treats both
-// alike, and need not know which is which.
+// Keeps two connections to one peer: a control link and a bulk link, one for each lane
+// (core/node/api/lane.h). On a single connection, a heartbeat would wait behind all entries that
+// the kernel has already buffered. The peer treats both links alike, and need not know which is
+// which.
 //
-// A full link delays and loses packets, and a new connection would have to send long frames from
-// their start. So the bulk link is patient, and the control link decides whether the peer is there.
+// A saturated network delays and loses packets, and a new connection would have to send long frames
+// again from their start. So the bulk link has longer timeouts, and the control link decides
+// whether the peer is reachable.
 #pragma once
 
 #include "net/peers/link.h"
 
 namespace vesper::net {
 
-// Its functions are those of PeerLink.
+// The member functions mean the same as in PeerLink.
 class PeerLanes {
  public:
   PeerLanes(const OwnIdentity& own, NodeId to, const std::vector<NodeAddress>& addresses,

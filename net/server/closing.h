@@ -1,5 +1,6 @@
-// A connection that sends its last output. Then it may linger: closing with unread input resets a
-// connection, and the client may lose the reply.
+// The last state of a connection: sends the remaining output, and then closes the socket. The
+// socket may first linger (stay open for a while), because closing with unread input resets the
+// connection, and the client may then lose the reply.
 #pragma once
 
 #include "net/http/transport.h"
@@ -16,7 +17,7 @@ class ClosingConnection {
   }
   void flush() {
     if (is_lingering_ || !transport_.send_all()) return;
-    // Others need a reserved seat.
+    // A connection with a reserved seat never lingers, because other nodes need that seat.
     is_lingering_ =
         !transport_.has_reserved_seat() && (must_linger_ || transport_.channel().has_input());
     if (!is_lingering_) return transport_.close();
@@ -31,8 +32,9 @@ class ClosingConnection {
   }
 
  private:
-  // At first nothing is read: most clients close at once and need not send the rest of a long body.
-  // Then input is discarded: other clients read the reply only after they have sent everything.
+  // For kPauseTime nothing is read: most clients close at once, and need not send the rest of a
+  // long body. Then input is discarded for kDiscardTime: other clients read the reply only after
+  // they have sent everything.
   static constexpr std::chrono::milliseconds kPauseTime{100};
   static constexpr std::chrono::milliseconds kDiscardTime{2000};
 

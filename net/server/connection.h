@@ -1,6 +1,7 @@
-// One accepted connection: a transport, and the protocol that it speaks now. HttpServer owns it.
-// Each protocol takes three events: on_readable(), on_deadline(), and flush() at the end of a round
-// in which it has asked for that or the socket has room again.
+// Represents one accepted connection, and passes its events to the protocol that it speaks now.
+// HttpServer owns each Connection, and a Connection owns its Transport. Each protocol handles three
+// events: on_readable(), on_deadline() and flush(). flush() runs at the end of a round of the event
+// loop, if the protocol has scheduled a flush or the socket has room again.
 #pragma once
 
 #include <variant>
@@ -19,26 +20,26 @@ class Connection : private Reactor::Source {
 
   void answer(HttpTicket ticket, const HttpReply& reply);
   void go_away();
-  // These may replace the protocol, so it must not be running.
+  // These functions may replace the protocol, so the protocol's own code must not call them.
   void read_postponed();
   void on_timer(LoopTime time);
   void flush();
   void close();
-  // Frees the replies that its client has not read since then.
+  // Frees the replies of which the client has read nothing since `stalled_since`.
   void shed(LoopTime stalled_since);
   // Before the server stops: sends what it can without waiting.
   void send_last();
 
-  // Nullptr: it speaks another protocol.
+  // Nullptr: the connection speaks another protocol.
   Http1Connection* http1() { return std::get_if<Http1Connection>(&protocol_); }
   HttpStreams* http2() { return grpc() ? grpc()->http() : nullptr; }
   const HttpClients::Client& client() const { return *transport_.client(); }
   bool is_closed() const { return std::holds_alternative<Closed>(protocol_); }
-  // A request may still wait for its reply without one.
+  // The socket may be closed before is_closed() is true, while a request still awaits its reply.
   bool has_socket() { return transport_.channel().is_open(); }
-  // Whether another node has proved itself on it.
+  // Whether another node has proved its identity on this connection.
   bool is_trusted() const;
-  // Whether it has an ordinary seat, and the server has waited so long for its client.
+  // Whether the connection has an ordinary seat, and has waited at least `time` for its client.
   bool is_idle_for(std::chrono::milliseconds time);
   // Whether a gRPC call or a reply in pieces is in progress.
   bool is_unfinished() const;

@@ -1,5 +1,6 @@
-// What a certificate says about its holder, read as Go's crypto/x509 and so etcd read it. Where
-// OpenSSL differs, one of the two would admit somebody whom the other refuses.
+// Reads from a certificate who its holder is, and verifies the certificate's chain. The rules are
+// those of Go's crypto/x509, which etcd uses. With OpenSSL's own rules, vesper would admit some
+// certificates that etcd refuses, and refuse some that etcd admits.
 #pragma once
 
 #include <openssl/types.h>
@@ -13,14 +14,15 @@ namespace vesper::net {
 
 enum class TlsUsage : std::uint8_t { kServer, kClient };
 
-// By its extended key usages alone.
+// Whether the certificate may be used for `usage`, judged only by its extended key usages.
 bool has_usage(X509& certificate, TlsUsage usage);
 // `host`: a name or an IP address.
 bool is_for_host(X509& certificate, const std::string& host, Trust trust);
 bool names_a_host(const X509& certificate);
 // A full name may end with a dot, but never does in a certificate.
 std::string without_final_dot(const std::string& host);
-// The last one; with kUsers, the only one. Empty: it has none that can be a user's.
+// The subject's last common name. Empty: there is none, the name is too long or contains a NUL, or
+// `trust` is kUsers and the subject has several.
 std::string common_name_in(const X509& certificate, Trust trust);
 // For X509_STORE_set_get_issuer. As in Go, a trusted CA is the issuer if it has the right name and
 // its key has made the signature. OpenSSL goes by key identifiers, which a renewal may change.

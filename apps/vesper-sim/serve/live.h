@@ -1,6 +1,7 @@
-// One live run: the members of a scenario listen on loopback ports and follow the wall clock. The
-// first leader is elected at once, so the times of steps count from about news::Ready. The run ends
-// when it is stopped or fails, whatever the scenario's duration is. It starts no thread.
+// Runs a simulated cluster that real clients can use (a "live run"): the members of a scenario
+// listen on loopback ports and follow the wall clock. The first leader is elected at once, so the
+// times of the scenario's steps count from about news::Ready. The run ends when it is stopped or
+// fails, whatever the scenario's duration is. It starts no thread.
 #pragma once
 
 #include "sim/remarks/call_remark.h"
@@ -10,9 +11,9 @@
 
 namespace vesper::app {
 
-// What a run tells as it goes.
+// The events that a run reports to LiveOptions::tell while it is in progress.
 namespace news {
-// A first call would succeed.
+// The cluster is ready for a client's first call.
 struct Ready {
   std::vector<std::string> urls;  // of the initial members
   std::string control;
@@ -21,12 +22,12 @@ struct Fault {
   Duration at;
   std::string sentence;
   Duration lasts;
-  Duration lease;  // the longest so far
+  Duration lease;  // the longest Target::lease_time so far, ignoring those over 60 s
 };
 struct Hangs {};
 // LiveOptions::run_for is over, and the program has had time to react to all faults.
 struct RanEnough {};
-// The remarks so far. It comes when they have changed, and at the end of the run.
+// The remarks on the program's calls so far. Sent when they change, and at the end of the run.
 struct Judged {
   sim::CallRemarks remarks;
 };
@@ -41,7 +42,9 @@ struct LiveOptions {
   std::string stand_in_folder;   // empty: none
   std::string recording;         // a path; empty: none
   std::uint64_t recording_bytes_max = 0;
-  // If the calls stop for much longer after a fault, all faults end. Soon after, the command hangs.
+  // The longest pause between calls that is normal for the command. If the command pauses much
+  // longer after a fault, the run ends all faults. If there is still no call, the run reports
+  // news::Hangs.
   std::optional<Duration> usual_pause;
   std::optional<Duration> run_for;  // after this time, the chooser is no longer asked
   int stop_descriptor = -1;         // the run stops when this is readable or closed
@@ -61,7 +64,7 @@ struct LiveResult {
   std::vector<sim::FiredFault> fired;
   std::vector<sim::CallFault> unfired;
   std::set<std::size_t> steps_run;  // by their place in the scenario
-  std::vector<sim::Step> steps;     // with those from the control URL
+  std::vector<sim::Step> steps;     // including the steps sent to the control URL
   Traffic traffic;
   Duration worst_lag;  // behind the wall clock
   bool is_recording_full = false;

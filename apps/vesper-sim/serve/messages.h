@@ -1,4 +1,5 @@
-// Plain structs between the processes of `serve`: each is its u32 length and its fields.
+// Sends plain structs between the processes of `serve`. Each message is a u32 length, followed by
+// the struct's encoded fields.
 #pragma once
 
 #include "apps/vesper-sim/jobs.h"
@@ -16,7 +17,7 @@ void send_message(int file, const Message& message) {
   write_all(file, as_text(bytes));
 }
 
-// Removes the first one from what has arrived. Nothing: it is not complete yet.
+// Removes the first message from `arrived` and returns it. Nullopt: that message is incomplete.
 template <class Message>
 std::optional<Message> take_message(std::string& arrived) {
   ByteReader in(as_bytes(arrived));

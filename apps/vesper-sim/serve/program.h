@@ -1,5 +1,6 @@
-// Runs the user's command so that none of its processes outlives it. A keeper process starts it,
-// adopts its orphans, and ends them all when the command or this process ends, even by SIGKILL.
+// Runs the user's command so that none of the processes that it starts is left behind. An
+// intermediate process, the keeper, starts the command and adopts its orphans. The keeper ends them
+// all when the command or vesper-sim ends, even by SIGKILL.
 #pragma once
 
 #include <poll.h>
@@ -21,26 +22,26 @@ struct Channel {
   net::FileDescriptor child;
 };
 
-// Appends what has arrived, without waiting. False: nothing more will.
+// Appends what has arrived, without waiting. False: no more input will arrive.
 bool read_some(int file, std::string& text);
 
 class Program {
  public:
-  using Variables = std::map<std::string, std::optional<std::string>>;  // none: it is removed
+  using Variables = std::map<std::string, std::optional<std::string>>;  // nullopt: unset it
   struct End {
     int start_error = 0;  // an errno
     int wait_status = 0;
   };
 
-  // Its standard input is empty. Requires: `words` is not.
+  // Starts the command `words`, with an empty standard input. Requires: `words` is not empty.
   Program(const std::vector<std::string>& words, const Variables& variables);
   ~Program() { stop(); }
 
   void add_files(std::vector<pollfd>& polled) const;
-  // The next part of its standard output and error, without waiting.
+  // The next part of the command's standard output and error, without waiting.
   std::string read();
   bool has_ended() const;
-  // Sends SIGTERM, later SIGKILL, and waits until all of its processes are gone.
+  // Sends SIGTERM, later SIGKILL, and waits until all of the command's processes are gone.
   End stop();
 
  private:

@@ -1,5 +1,6 @@
-// Finds the fewest faults with which the user's command still fails. Unlike in sim/search/shrink.h,
-// each run costs real seconds, and one that passes proves nothing.
+// Reduces a failing scenario to as few faults as still make the user's command fail. Unlike in
+// sim/search/shrink.h, each run costs real seconds and is not deterministic, so a run that passes
+// does not prove that its scenario cannot fail.
 #pragma once
 
 #include "apps/vesper-sim/serve/trial.h"
@@ -12,7 +13,7 @@ sim::Scenario without_faults(const sim::Scenario& scenario);
 
 struct Reduced {
   TrialResult smallest;
-  // Of its scenario. The run that came first is not among them.
+  // The runs of the scenario of `smallest`, not counting the failure given to reduce_faults().
   std::size_t reruns = 0;
   std::size_t failed_reruns = 0;
   bool is_out_of_time = false;  // before all smaller scenarios were tried

@@ -1,5 +1,6 @@
-// One TCP connection of a live run. Each has a server of its own and is that server's loop, so that
-// a fault can freeze it alone, with its timers and its answers to pings.
+// Serves one TCP connection of a live run (live.h). Each ServedSocket has its own HttpServer and
+// acts as that server's event loop. So a fault can freeze one connection, including its timers and
+// its answers to pings, while the others go on.
 #pragma once
 
 #include <poll.h>
@@ -41,8 +42,8 @@ class ServedSocket : public net::Reactor {
   // --- From the loop ---
   pollfd awaited() const;
   void on_ready(short events);
-  // Sends what it has, and runs its timers. Returns when it wants the next call at the latest.
-  // `freezes`: after that it does nothing, until a call without it.
+  // Sends pending output and runs the timers. Returns the time by which flush() must run again.
+  // With `freezes`, the socket then does nothing until flush() is called without `freezes`.
   net::LoopTime flush(net::LoopTime time, bool freezes);
   bool is_over() {
     return !server_->has_socket(net::ConnectionId{1}) || now_ >= given_up_at_ || port_->is_gone;

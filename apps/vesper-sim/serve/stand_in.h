@@ -1,5 +1,7 @@
-// The `etcd` on the PATH of a served command. That process only sends its flags to the cluster's
-// process, which then listens for it as one member, until it ends.
+// Provides a substitute `etcd` program (a "stand-in") on the PATH of the user's command, for tests
+// that start etcd themselves. A stand-in only sends its flags, environment and working directory to
+// the process that runs the cluster. That process then serves one simulated member at the
+// stand-in's client URLs, until the stand-in exits.
 #pragma once
 
 #include <poll.h>
@@ -19,10 +21,12 @@ struct EtcdStart {
 
 class StandIns {
  public:
-  // Writes the script `etcd` into this private folder, and awaits its starts. Errors: kIo.
+  // Writes the script `etcd` into the private `folder`, and listens for the stand-ins that the
+  // script starts. Errors: kIo.
   Status open(const std::string& folder, std::size_t members);
   void add_files(std::vector<pollfd>& polled) const;
-  // Takes starts and ends. True: one has a new data directory, so the store must be cleared.
+  // Handles the stand-ins that have started or exited, and adds or removes their `ports`. True: the
+  // only running stand-in has a new data directory, so the store must be cleared.
   bool update(ServedPorts& ports);
 
  private:
@@ -32,7 +36,7 @@ class StandIns {
     std::string cluster;  // its --initial-cluster
     ServedPorts ports;
   };
-  // Returns what it prints. It goes on if it has ports.
+  // Returns the text for the stand-in to print. The stand-in keeps running if it was given ports.
   Result<std::string> start(const EtcdStart& asked, Process& process);
   // `is_alone`: no other stand-in runs. Errors: kMismatch (the cluster lacks its keys), kIo.
   Status take_directory(const std::string& directory, bool is_alone);

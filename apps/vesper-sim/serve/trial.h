@@ -1,4 +1,5 @@
-// Runs of the user's command, each against a new live cluster in a process of its own.
+// Runs the user's command repeatedly and judges each run (a "trial"). Each trial gets a new live
+// cluster (live.h), which runs in a process of its own.
 #pragma once
 
 #include <functional>
@@ -12,7 +13,7 @@
 
 namespace vesper::app {
 
-// Violations, besides those of the cluster's side.
+// The violations that a trial can report, in addition to those that the simulator finds.
 inline constexpr std::string_view kCommandFailed = "command";
 inline constexpr std::string_view kCommandHangs = "timeout";
 inline constexpr std::string_view kHasRemark = "remark";
@@ -25,18 +26,18 @@ struct TrialPlan {
   bool is_shown = false;  // prints the command's output and the faults as they come
 };
 
-// One that the command has named at the control URL.
+// The result of one test, whose start and name the command has announced at the control URL.
 struct TestResult {
   std::string name;
   double seconds = 0;
   std::string story;
   std::optional<std::string> failure;
-  bool has_calmed = false;             // it has posted to /calm, as fixtures do at a test's end
+  bool has_calmed = false;             // the test has posted to /calm, as fixtures do at its end
   std::optional<std::string> cut_off;  // how the run ended while this test was running
 };
 
 struct TrialResult {
-  // Those that a rerun can leave out.
+  // The number of faults that happened in this trial, each of which a rerun could leave out.
   std::size_t faults() const {
     return report.faults.steps_run.size() + scenario.call_faults.size();
   }
@@ -48,11 +49,11 @@ struct TrialResult {
   sim::CallRemarks remarks;
   std::vector<TestResult> tests;
   double seconds = 0;
-  std::string output;             // its beginning and its end
+  std::string output;             // of the command; the middle of a long output is cut
   net::FileDescriptor recording;  // a file without a name; closed: there is none
 };
 
-// These hold until a run without faults is known.
+// The time limits of a trial. The defaults apply until Trials::expect() replaces them.
 struct TrialLimits {
   std::optional<double> seconds;  // none: no run has ended yet
   Duration usual_pause = Duration::seconds(50);
@@ -60,13 +61,14 @@ struct TrialLimits {
 
 class Trials {
  public:
-  // From now on SIGINT, SIGTERM, SIGHUP and SIGPIPE end the runs instead of this process.
+  // From now on SIGINT, SIGTERM, SIGHUP and SIGPIPE end the runs instead of this process. SIGHUP
+  // stays ignored under nohup.
   explicit Trials(const ServeCommand& command);
-  // The signal that has done so, or 0.
+  // The signal that has ended the runs, or 0.
   static int interruption();
-  // Without --timeout, later runs get limits that fit this run without faults.
+  // Derives the limits of later runs from `usual`, a run without faults. --timeout overrides them.
   void expect(const TrialResult& usual);
-  // By --max-time. No run starts then, and those that are under way have no result.
+  // Whether --max-time has passed. Then no run starts, and the runs in progress give no result.
   bool is_out_of_time() const { return wall_seconds() >= deadline_; }
 
   // Runs what `next` gives, --jobs at a time, until `take` returns false.
@@ -79,7 +81,7 @@ class Trials {
   mutable TrialLimits limits_;  // the first run that ends sets `seconds`
 };
 
-// A path for this process and its forks.
+// A path that opens `file`, valid only in this process and its forks.
 std::string path_of(const net::FileDescriptor& file);
 // Prints at once. Writes what a terminal would not show as text as \xNN.
 void print_as_text(std::string_view bytes, int file = STDOUT_FILENO);

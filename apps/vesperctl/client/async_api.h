@@ -1,5 +1,5 @@
-// Like Api, but it never blocks, so that one event loop drives many of them. Only the loop's thread
-// uses it.
+// A non-blocking client of the nodes' HTTP API, so that one event loop can drive many clients. Api
+// (api.h) is the blocking counterpart. Only the loop's thread uses an AsyncApi.
 #pragma once
 
 #include <chrono>

@@ -1,6 +1,7 @@
-// What an undo does with each key. It takes back changes up to the revision `until`, and leaves a
-// key alone if that has changed later. An existing key shows this by its revision, and a missing
-// one only by a deletion in the history. Nothing here writes.
+// Decides what `vesperctl undo` does with each key, without writing anything. An undo takes back
+// changes up to the revision `until`, and leaves alone any key that has changed after `until`. For
+// an existing key, the key's revision shows such a change. For a missing key, only a deletion in
+// the history does.
 #pragma once
 
 #include <map>
@@ -10,7 +11,7 @@
 
 namespace vesper::ctl::undoing {
 
-// Saved plans have these numbers.
+// The outcome for one key. Plan files store these numbers, so the order must not change.
 enum class Fate : std::uint8_t {
   kPending,
   kRestored,
@@ -22,15 +23,15 @@ enum class Fate : std::uint8_t {
   kAsText,       // it is restored, but the cluster could not store its JSON type
 };
 
-// No record: the key does not exist.
+// The change that the undo makes to one key. An empty Record means that the key does not exist.
 struct Repair {
   std::string_view key;  // the plan owns it
   kv::Record wanted;
-  kv::LeaseId lease = 0;  // that it gets
+  kv::LeaseId lease = 0;  // the lease that the restored key gets
   kv::Record found;       // in the cluster
   Fate fate = Fate::kPending;
   bool has_existed = false;     // at any time in this run
-  kv::Revision deleted_at = 0;  // first after `until`
+  kv::Revision deleted_at = 0;  // the key's first deletion after `until`
   kv::Revision created_at = 0;  // by this run
 
   bool is_pending() const { return fate == Fate::kPending; }
@@ -60,20 +61,21 @@ class Plan {
         until_(until),
         checked_(until) {}
 
-  // Call one of them, once. The first takes back only the revision `until`.
+  // Call one of these two functions, once. take_back() undoes only the revision `until`;
+  // return_to() restores the keys as they were at the revision `to`.
   Status take_back(Past& source);
   Status return_to(Past& source, kv::Revision to);
-  // In their place, if the source is compacted.
+  // Replaces those two functions if the history that they need has been compacted.
   Status resume(const SavedPlan& saved);
 
   kv::Revision until() const { return until_; }
-  // All deletions up to it are known.
+  // The revision up to which all deletions are known.
   kv::Revision checked() const { return has_warned_ ? until_ : checked_; }
   bool may_lose_json_types() const;
   // False: a key may return although another client has deleted it since.
   bool knows_all_deletions() const { return !has_warned_; }
 
-  // Of the keys that differ from what is wanted, or did when the plan was made.
+  // The repairs of the keys that differ from their wanted state, or did when the plan was made.
   Repairs repairs() const { return order_; }
   // Decides again about pending keys, after their write has failed.
   Status review(Repairs some);
@@ -93,7 +95,7 @@ class Plan {
   const bool drops_ended_leases_;
   const bool includes_locks_;
   const kv::Revision until_;
-  kv::Revision checked_;  // the deletions up to it are known
+  kv::Revision checked_;  // the history has been searched for deletions up to here
   bool has_warned_ = false;
   std::map<std::string, Repair, std::less<>> by_key_;
   std::vector<Repair*> order_;

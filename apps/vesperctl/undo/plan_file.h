@@ -1,10 +1,12 @@
-// Keeps the plan of an unfinished undo in a file that only its owner can read. The next run needs
-// the values, because the undo's own writes may get their source compacted. And it needs `until`,
-// or it would also take back what other clients have written since.
+// Saves the plan of an unfinished undo, so that the next run can resume it. Only the file's owner
+// can read the file. The next run needs the saved values, because the undo's own writes may trigger
+// a compaction of the history that they came from. The next run also needs the revision `until`, or
+// it would take back what other clients have written since.
 //
-// The file has `until` as a line of text; release 0.3.0 wrote no more. Then follow, for each key,
-// u8 Fate, u8 has_existed, u64 the hash of the wanted record or of a tombstone, and that record
-// after its length. The byte 0xff and u64 `checked` end it.
+// The file begins with `until` as a line of text; a file of release 0.3.0 ends there. Then follow,
+// for each key: u8 Fate, u8 has_existed, u64 the record's hash, the record's length, and the
+// record. The record is the wanted one, or a tombstone if the key is to be deleted. The byte 0xff
+// and u64 `checked` end the file.
 #pragma once
 
 #include <filesystem>
@@ -16,15 +18,16 @@ namespace vesper::ctl::undoing {
 
 class PlanFile {
  public:
-  // Of the undo of these keys in this cluster. `goal` tells it from others, as a part of a name.
+  // The plan file for an undo of `keys` in `cluster`. `goal` becomes a part of the file's name, to
+  // distinguish different undos of the same keys.
   PlanFile(std::int64_t cluster, kv::KeyRange keys, const std::string& goal);
 
-  // Nullopt: there is none. Errors: kCorruption, kIo.
+  // Nullopt: no plan is saved. Errors: kCorruption, kIo.
   Result<std::optional<SavedPlan>> read();
   // Errors: kIo.
   Status write(const Plan& plan);
   void remove() const;
-  // Where it was last read or written.
+  // Where the plan was last read or written.
   const std::string& path() const { return path_; }
 
  private:

@@ -1,8 +1,10 @@
-// Carries out a plan with ordinary transactions. Each holds only if all its keys still have the
-// revisions that the plan found, so it is safe to repeat after a lost reply.
+// Carries out the plan of an undo (plan.h) with ordinary transactions. A transaction succeeds only
+// if all its keys still have the revisions that the plan found, so it is safe to repeat after a
+// lost reply.
 //
-// No compare can tell that a missing key was created and deleted again. So the writer checks the
-// history between rounds of transactions, and removes a key that it has created over such a change.
+// No comparison in a transaction can detect that another client has created a missing key and
+// deleted it again. So the writer checks the history between rounds of transactions, and removes
+// any key that the writer has restored after such a deletion.
 #pragma once
 
 #include "apps/vesperctl/undo/plan.h"
@@ -25,7 +27,7 @@ class Writer {
 
   GrpcClient& cluster_;
   Plan& plan_;
-  // Of a transaction. They shrink to what the cluster takes.
+  // The limits of one transaction. They shrink until the cluster accepts the transactions.
   std::size_t keys_max_ = limits::kTransactionOperations;
   std::size_t bytes_max_ = 1024 * 1024;
   bool takes_json_ = true;

@@ -1,5 +1,5 @@
-// Turns the values of etcd's flags into vesperd's options, with etcd's defaults. Nothing after it
-// knows in which way the node was started. Pure.
+// Turns the values of etcd's flags into vesperd's options, with etcd's defaults. So the rest of
+// vesperd works from the same options, whichever kind of flags the node was started with. Pure.
 #pragma once
 
 #include "apps/vesperd/etcd/values.h"
@@ -9,7 +9,8 @@ namespace vesper::etcd_start {
 
 // Errors: kInvalid, naming the flag's place.
 Status adapt(const Values& values, VesperdOptions& options);
-// What a member with data need not get right. Requires: adapt() has passed. Errors: kInvalid.
+// Checks what matters only at a member's first start: the peer listener and the advertised peer
+// URLs must agree about TLS. Requires: adapt() has passed. Errors: kInvalid.
 Status check_first_start(const Values& values, const VesperdOptions& options);
 
 // The first line of `etcd --version`, which scripts read.

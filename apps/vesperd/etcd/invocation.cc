@@ -14,7 +14,7 @@ namespace {
 constexpr std::string_view kVariablePrefix = "ETCD_";
 constexpr std::size_t kYamlBytesMax = std::size_t{256} * 1024;
 
-// Go takes one dash or two. Empty: it is not a flag.
+// The name of the flag in `word`, after one dash or two, as in Go. Empty: `word` is not a flag.
 std::string name_in(const std::string& word) {
   if (!word.starts_with('-')) return "";
   return word.substr(0, word.find('=')).substr(word.starts_with("--") ? 2 : 1);
@@ -54,7 +54,7 @@ Result<Input> read_words(const Invocation& invocation) {
       return Error{ErrorCode::kInvalid, app::escape_typed(word) +
                                             ": is not a flag; a boolean is written as --flag=true"};
     const std::string place = "--" + name;
-    // As vesperd's own option, it also counts beside --config-file.
+    // --audit-log is read as vesperd's own option, so that --config-file does not replace it.
     const Flag* const flag = name == "audit-log" ? nullptr : find_flag(name);
     if (flag == nullptr && !invocation.own_options.contains(name))
       return Error{ErrorCode::kInvalid, unknown_flag(name, invocation)};
@@ -63,7 +63,7 @@ Result<Input> read_words(const Invocation& invocation) {
     if (const std::size_t equals = word.find('='); equals != std::string::npos) {
       value = word.substr(equals + 1);
     } else if (!is_bool) {
-      // After an unset shell variable, the next flag would be lost.
+      // If the value was an unset shell variable, the next flag must not be taken as the value.
       if (++at == words.size() || words[at].starts_with("--"))
         return Error{ErrorCode::kInvalid, place + ": needs a value"};
       value = words[at];
@@ -79,7 +79,7 @@ Result<Input> read_words(const Invocation& invocation) {
   return input;
 }
 
-// Values of unknown variables are never shown: charts keep passwords in them.
+// Values of unknown variables are never shown, because Helm charts keep passwords in them.
 Status add_variables(const std::vector<std::string>& environment, Values& values) {
   std::string unknown;
   Status valid;  // of no concern if a file replaces the variables
@@ -108,7 +108,7 @@ Status add_variables(const std::vector<std::string>& environment, Values& values
   return {};
 }
 
-// Whether the node would be less protected without it.
+// Whether the node would be less protected if this setting were ignored.
 bool is_protection(const Values::Value& value) {
   return value.flag->treatment == Treatment::kProtects &&
          value.is_off() == (value.flag->name == "enable-grpc-gateway");

@@ -1,5 +1,6 @@
-// Tells a start in etcd's way from one with an id, and collects its flags, variables and file in
-// etcd's order: a file replaces the other two, and a flag must not have its variable beside it.
+// Detects whether vesperd was started with etcd's flags or with a node id, and reads etcd's
+// settings from flags, ETCD_* variables and --config-file. As in etcd, the file replaces both flags
+// and variables. Without a file, a flag and its variable must not have different values.
 #pragma once
 
 #include "apps/vesperd/etcd/values.h"
@@ -12,7 +13,7 @@ struct Invocation {
   std::vector<std::string> environment;  // NAME=VALUE
   // The options of vesperd that may stand beside etcd's; kBool or kText.
   std::map<std::string, Type> own_options;
-  std::vector<std::string> excluded_options;  // the others
+  std::vector<std::string> excluded_options;  // vesperd's options that may not stand beside etcd's
 };
 
 // Never true for a valid start with an id or --config, unless the program is named etcd.

@@ -1,5 +1,5 @@
-// The adapter's part for TLS, tokens and hosts. What cannot be kept at least as strictly as in etcd
-// is an error. Pure.
+// Turns etcd's flags for TLS, tokens and allowed hosts into vesperd's options, as a part of
+// adapter.h. A setting that vesperd cannot enforce at least as strictly as etcd is an error. Pure.
 #pragma once
 
 #include "apps/vesperd/etcd/values.h"

@@ -1,4 +1,5 @@
-// A long reply that counts among the service's unread results, and may be dropped by it.
+// Wraps a LongReply so that the service accounts for the reply's memory until the client has read
+// it. When memory is short, the service may drop the reply (core/service/unread_results.h).
 #pragma once
 
 #include "core/service/service.h"
@@ -36,7 +37,7 @@ class CountedReply final : public LongReply, private service::UnreadResults::Res
   bool is_lost() const override { return reply_ == nullptr; }
 
  private:
-  // Less is no progress.
+  // The service is told of the client's progress only after this many bytes have been written.
   static constexpr std::size_t kStepBytes = std::size_t{32} * 1024;
 
   void count() {

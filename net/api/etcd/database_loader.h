@@ -1,4 +1,4 @@
-// Makes a backup that can be restored from a database of etcd (database.h). Blocking.
+// Converts a database of etcd (database.h) into a vesper backup, ready to be restored. Blocking.
 #pragma once
 
 #include "core/offline/restoration.h"
@@ -17,7 +17,7 @@ Result<node::Backup> load(bolt::Reader& file, const Warn& warn, const OnRecord& 
 // Errors: kMismatch (that would lock root out; says what to do).
 Status check_passwords(const kv::Users& users, const Warn& warn);
 
-// The error of reading a backup, with the name of its file.
+// Adds the file's name to an error from reading a backup.
 Error about_file(const std::string& path, const Error& why);
 
 }  // namespace vesper::net::etcd::database

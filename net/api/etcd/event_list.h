@@ -1,5 +1,6 @@
-// A watcher's message with long events. Between two writes it has only a position, which may be in
-// the middle of a value (core/service/unread_events.h).
+// Encodes a long watch response piece by piece, as the client reads it. Between two writes, an
+// EventList keeps only its position in the events (core/service/unread_events.h), and no encoded
+// copy of them. That position may be in the middle of a value.
 #pragma once
 
 #include "core/service/replies.h"
@@ -34,7 +35,7 @@ class EventList final : public LongReply {
   const std::shared_ptr<EventTexts> texts_;  // may be null
   const std::shared_ptr<service::UnreadEvents> events_;
   const std::size_t count_;
-  std::optional<service::UnreadEvents::Position> ahead_;  // of the first that is not measured
+  std::optional<service::UnreadEvents::Position> ahead_;  // at the first unmeasured event
   std::size_t measured_ = 0;
   std::size_t written_ = 0;
   std::size_t offset_ = 0;  // in the text of the next event

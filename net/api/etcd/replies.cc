@@ -15,10 +15,10 @@ namespace vesper::net::etcd {
 
 namespace {
 
-// The outcome of an operation within both limits is written at once.
+// An operation's outcome that is within both limits is encoded at once, without a LongReply.
 constexpr std::size_t kShortRecords = 32;
 constexpr std::size_t kShortBytes = std::size_t{16} * 1024;
-// So much of a list is written in one go.
+// About this many bytes of a list are encoded or measured in one step.
 constexpr std::size_t kListBytesAtOnce = std::size_t{32} * 1024;
 
 // The last field of a reply, if it may be long.
@@ -28,7 +28,8 @@ struct List {
   std::function<void(std::size_t, const FieldOutput&)> element;  // owns what it writes
 };
 
-// Writes each element twice: once to measure it.
+// A reply that ends with a long list. Each element is encoded twice: first to measure the reply's
+// length, and then to send it.
 class LongList final : public LongReply {
  public:
   LongList(bool is_json, std::string start, List list, std::size_t first, std::string end)
@@ -41,7 +42,7 @@ class LongList final : public LongReply {
         left_(start_.size() + end_.size()) {}
 
   bool measure() override {
-    std::string text(measured_ == 0 ? "[" : "");  // the first has no comma
+    std::string text(measured_ == 0 ? "[" : "");  // so that the first element gets no comma
     left_ -= text.size();
     while (measured_ < list_.size && text.size() < kListBytesAtOnce)
       list_.element(measured_++, {is_json_, text});
@@ -71,7 +72,7 @@ class LongList final : public LongReply {
   std::size_t left_;
 };
 
-// In etcd's words.
+// The member's errors for a status response, worded as etcd words them.
 std::vector<std::string> errors_in(const service::MemberStatus& status) {
   std::vector<std::string> errors;
   if (!status.leader) errors.push_back(service::no_leader().message);

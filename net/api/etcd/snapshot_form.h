@@ -1,5 +1,7 @@
-// Decides which form of a snapshot a client gets (apps/manual/SNAPSHOTS.md). etcd's tools refuse
-// vesper's own form. So a file that would lock its users out of etcd is never sent without a sign.
+// Decides whether a client gets a snapshot as a database of etcd or in vesper's own form, which
+// etcd's tools refuse (apps/manual/SNAPSHOTS.md). etcd cannot check every password that vesper
+// stores. If users would be locked out of etcd, the client gets vesper's form, or the node logs a
+// warning.
 #pragma once
 
 #include "core/service/snapshot_converter.h"

@@ -1,7 +1,8 @@
-// Finds the heaviest of any number of things in constant memory and time: the Space-Saving
-// algorithm, within each set of a set-associative table. A newcomer replaces the lightest of its
-// set and inherits that weight, so many small steps add up. Its row begins empty, so a row never
-// shows too much.
+// Finds the items with the greatest total weight in a stream (the heavy hitters), in constant
+// memory and constant time per update. It runs the Space-Saving algorithm within each set of a
+// set-associative table. A new item replaces the lightest item of its set and inherits that item's
+// weight, so an item with many small updates can still rise. The new item's Row does not inherit
+// anything, so a Row never overcounts.
 #pragma once
 
 #include <algorithm>
@@ -15,7 +16,7 @@ namespace vesper::net::top {
 template <class Row>
 class Heaviest {
  public:
-  // `make` returns the row of a newcomer.
+  // Adds `weight` to the item `hash`, and returns its row. `make` creates the row of a new item.
   Row& add(std::uint64_t hash, std::uint64_t weight, const auto& make) {
     if (sets_.empty()) sets_.resize(kSets);
     Set& set = sets_[hash % kSets];

@@ -1,7 +1,8 @@
-// Counts the recent work of one member's clients and prefixes, in constant memory.
+// Counts the recent load on one member by client and by key prefix, in constant memory.
 //
-// A client is a user on one connection. The first requests of each connection count for its user
-// and host instead, by their kind, so that a client that connects for each call adds up too.
+// A client is one user on one connection. But the first few requests of each connection are grouped
+// by user, host and method, with heavy requests apart from light ones. So a program that opens a
+// new connection for each call also shows up with its total load.
 #pragma once
 
 #include "net/api/finished_call.h"
@@ -16,7 +17,7 @@ struct Usage {
   std::uint64_t keys = 0;
   std::uint64_t bytes = 0;
 
-  // Rates::work, in bytes.
+  // The measure of Rates::work, expressed in bytes: each request and key counts as a fixed size.
   std::uint64_t weight() const;
   void add(const Usage& other);
   Rates per(double seconds) const;
@@ -34,7 +35,8 @@ class LoadMeter {
   Report report(NodeId member, LoopTime now);
 
  private:
-  // What makes more than half of a client's work, if anything does (Boyer and Moore's vote).
+  // The method and prefix that cause more than half of a client's work, if any pair does. Found
+  // with the Boyer-Moore majority vote.
   struct Habit {
     std::uint64_t hash = 0;
     std::uint64_t lead = 0;
@@ -43,7 +45,7 @@ class LoadMeter {
   };
   struct Client {
     std::string user;
-    ClientAddress address;  // port 0: several
+    ClientAddress address;  // port 0: the row covers several connections
     Usage usage;
     Habit habit;
   };

@@ -1,5 +1,6 @@
-// Answers GET /top: the load of all members, and the room of this member's keys. Router owns it,
-// and checks who asks. Only the loop's thread calls it.
+// Answers GET /top with the load on all members, and with the memory that this member's key
+// prefixes take. Router owns Top, and checks that the caller is allowed to ask. Only the loop's
+// thread calls Top.
 #pragma once
 
 #include "net/api/survey.h"
@@ -9,7 +10,7 @@
 
 namespace vesper::net::top {
 
-// Where members ask each other.
+// The path at which one member asks another for its report.
 inline constexpr std::string_view kMemberPath = "/top/member";
 
 class Top : public CallObserver, private Reactor::User {
