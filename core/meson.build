@@ -5,18 +5,20 @@ core_sources = files(
   'raft/codec.cc', 'raft/configuration.cc', 'raft/doubt.cc', 'raft/durability.cc', 'raft/election.cc', 'raft/entry.cc',
   'raft/follower_reads.cc', 'raft/lease.cc', 'raft/log.cc', 'raft/membership.cc', 'raft/profile.cc', 'raft/progress.cc',
   'raft/raft.cc', 'raft/read_index.cc', 'raft/replication.cc', 'raft/snapshot.cc', 'raft/snapshot_sender.cc',
-  'raft/state_bytes.cc', 'raft/transfer.cc', 'raft/window.cc',
+  'raft/state_bytes.cc', 'raft/transfer.cc', 'raft/verify.cc', 'raft/window.cc',
   # The WAL and snapshots.
   'snapshot/backup.cc', 'snapshot/intake.cc', 'snapshot/loader.cc', 'snapshot/snapshots.cc', 'snapshot/writer.cc',
   'storage/disk.cc', 'storage/doubt.cc', 'storage/file_window.cc', 'storage/identity.cc', 'storage/lineage.cc',
   'storage/small_file.cc', 'storage/snapshot_format.cc', 'storage/wal.cc', 'storage/wal_format.cc',
   'storage/wal_reader.cc', 'storage/wal_recovery.cc', 'storage/wal_salvage.cc', 'storage/wal_space.cc',
+  'snapshot/verify.cc', 'storage/verify.cc',
   # The state machine.
   'store/alarms.cc', 'store/change_reader.cc', 'store/command.cc', 'store/cost.cc', 'store/execution.cc',
   'store/expiry_order.cc',
   'store/key_tree.cc', 'store/operation.cc', 'store/operation_bytes.cc', 'store/operation_words.cc', 'store/origins.cc',
   'store/record.cc', 'store/rights.cc', 'store/sessions.cc', 'store/state_machine.cc', 'store/store.cc',
   'store/table.cc', 'store/table_image.cc', 'store/users.cc', 'store/verifier.cc', 'store/version_1.cc',
+  'store/verify_state.cc', 'store/verify_table.cc',
   # A node: its identity, members and cluster version.
   'bootstrap/bootstrap.cc', 'bootstrap/directory.cc', 'bootstrap/place.cc', 'node/forming.cc',
   'node/members/initial_cluster.cc', 'node/members/lineage.cc', 'node/members/membership.cc',
@@ -33,6 +35,8 @@ core_sources = files(
   # A node: its turns and messages.
   'node/flow/appender.cc', 'node/api/events.cc', 'node/node.cc', 'node/log/outbox.cc', 'node/log/pacing.cc',
   'node/api/ports.cc', 'node/replication.cc', 'node/running.cc', 'node/api/wire.cc',
+  # What a node and its start believe.
+  'bootstrap/verify.cc', 'node/verify.cc',
   # Recordings, and tools for a stopped node.
   'offline/flat_state.cc', 'offline/restoration.cc', 'offline/survivor.cc',
   'record/format.cc', 'record/reader.cc', 'record/recorder.cc', 'record/values.cc', 'record/writer.cc',
@@ -45,6 +49,6 @@ service_lib = static_library('vesper_service',
   'service/health.cc', 'service/kv.cc', 'service/lease.cc', 'service/maintenance.cc', 'service/members.cc',
   'service/node_client.cc', 'service/passwords.cc', 'service/request_traits.cc', 'service/service.cc',
   'service/snapshot.cc', 'service/status.cc', 'service/unread_events.cc', 'service/unread_results.cc',
-  'service/watch.cc',
+  'service/verify.cc', 'service/watch.cc',
   cpp_pch: '../apps/pch/service.h', include_directories: root, dependencies: [fmt])
 core = declare_dependency(link_with: [service_lib, core_lib], include_directories: root, dependencies: [fmt])

@@ -36,6 +36,8 @@ class Bootstrap {
   // must act), and those of the disk.
   const Result<Place>* result() const { return step_ == Step::kDone ? &result_ : nullptr; }
 
+  void verify() const;
+
  private:
   enum class Step : std::uint8_t { kPreparing, kAsking, kPausing, kKeeping, kDone };
 

@@ -123,6 +123,8 @@ class Node final : public FrameSink, public Reporter {
   // For checkers, right after open: the log with all its entries in memory. Blocking.
   // Requires: raft(). Errors: as WalReader::scan.
   Result<raft::Log> read_whole_log() const;
+  // For the simulator and tests, right after a turn: checks what each part believes (verify.cc).
+  void verify() const;
   // For tests and checkers, between turns. Null until the cluster is formed.
   const raft::Raft* raft() const;
   const kv::StateMachine* machine() const;

@@ -98,6 +98,7 @@ class Replication {
   void add_memory(MemoryUse& use) const;
   DiskUse disk_use() const;
   Result<raft::Log> read_whole_log() const;
+  void verify() const;
 
  private:
   void send(const NodeView& view, const raft::Message& message, Instant now);

@@ -26,6 +26,7 @@ class Running {
   const kv::StateMachine& machine() const { return state_.machine; }
   Replication& replication() { return replication_; }
   StoreDriver& driver() { return driver_; }
+  void verify() const;
 
  private:
   std::optional<Answer> refusal_of(const Request& request) const;

@@ -59,6 +59,7 @@ class StoreDriver final : private Proposer, private FrameSink {
   Instant next_slice() const { return next_slice_; }
 
   std::size_t waiting_requests() const { return writes_.size() + reads_.size(); }
+  void verify() const;
   MemoryUse memory() const;
   std::optional<BackupOpened> offered_backup() const { return backups_.offered(); }
   kv::Revision compaction_horizon() const { return compactor_.horizon(); }

@@ -121,6 +121,8 @@ class Configuration {
 
   bool operator==(const Configuration&) const = default;
 
+  void verify() const;
+
  private:
   const Member* search(NodeId id) const;
   Member* find(NodeId id);
@@ -132,6 +134,8 @@ class Configuration {
   NodeId next_id_;
   bool joint_ = false;
 };
+
+class Log;
 
 class Configurations {
  public:
@@ -154,6 +158,8 @@ class Configurations {
   void truncate_from(Index from);
   // Drops configurations that only indexes below `to` need.
   void compact(Index to);
+
+  void verify(const Log& log) const;
 
  private:
   struct Placed {

@@ -50,6 +50,8 @@ class Durability {
   // See Raft::encode_state.
   void encode_state(ByteWriter& out) const;
 
+  void verify(const Log& log) const;
+
  private:
   // A write that was handed out and is not persisted yet.
   struct Pending {

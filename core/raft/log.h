@@ -79,6 +79,8 @@ class Log {
   // none. Terms below the base are unknown, so there the result is only an upper bound.
   LogPosition find_hint(LogPosition at_most) const;
 
+  void verify() const;
+
  private:
   // Where each term begins. Sorted, because terms never decrease.
   struct TermStart {

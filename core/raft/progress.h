@@ -82,6 +82,8 @@ class Progress {
   // It needed a snapshot, and has neither caught up nor fallen silent since (Raft::needed_after).
   bool holds_log = false;
 
+  void verify() const;
+
  private:
   enum class State : std::uint8_t { kProbe, kReplicate, kSnapshot };
 

@@ -290,6 +290,8 @@ class Raft {
   // changes or doubt.
   void encode_state(std::span<const NodeId> names, std::vector<std::byte>& out) const;
 
+  void verify() const;
+
  private:
   // raft.cc
   void adopt_term(Term term);
@@ -415,6 +417,13 @@ class Raft {
   // state_bytes.cc
   void encode_role(std::span<const NodeId> names, ByteWriter& out) const;
   void encode_log(ByteWriter& out) const;
+
+  // verify.cc
+  void verify_log() const;
+  void verify_candidate(const Candidate& candidate) const;
+  void verify_leader(const Leader& leader) const;
+  void verify_member(const Leader& leader, const Progress& progress) const;
+  void verify_reads(const Leader& leader) const;
 
   RaftConfig config_;
   Duration round_interval_ = config_.heartbeat_interval;

@@ -29,6 +29,8 @@ class ReadResults {
     ready.lost_reads.swap(lost_);
   }
 
+  void verify() const;
+
  private:
   Index last_index_;  // granted indexes never decrease
   std::vector<GrantedRead> granted_;
@@ -58,6 +60,8 @@ class AskedReads {
   std::optional<ReadBatch> ask(Instant now, Duration interval);
   // A reply also answers every earlier batch.
   void on_reply(const ReadIndexReply& reply, ReadResults& results);
+
+  void verify() const;
 
  private:
   struct Read {

@@ -30,6 +30,8 @@ class SnapshotSender {
   // The member answers that it neither has the snapshot nor is storing a piece of it.
   void on_idle(Instant now);
 
+  void verify() const;
+
  private:
   void on_loss(Instant now, std::uint64_t next);
   void move_to(Instant now, std::uint64_t next);

@@ -51,6 +51,8 @@ class SnapshotTransfer {
   // No transfer is in progress (see Raft::encode_state).
   bool is_idle() const { return !incoming_ && !has_output(); }
 
+  void verify() const;
+
  private:
   struct Incoming {
     SnapshotId snapshot;

@@ -29,6 +29,9 @@ class Window {
   // See Raft::encode_state.
   void encode_state(ByteWriter& out) const;
 
+  // The requests in flight must end after `acknowledged`, and the newest one at `sent`.
+  void verify(std::uint64_t acknowledged, std::uint64_t sent) const;
+
  private:
   struct Request {
     std::uint64_t end = 0;

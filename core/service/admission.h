@@ -50,6 +50,8 @@ class Admission {
   // Those with a ticket.
   std::size_t clients() const { return clients_.size(); }
 
+  void verify() const;
+
  private:
   Budget requests_;
   Budget bytes_;

@@ -53,6 +53,8 @@ class Authenticator {
   // Another member has not seen the uses that have kept a token valid here.
   Authorization for_other_member(const Authorization& authorization) const;
 
+  void verify() const;
+
  private:
   struct Login {
     Key fingerprint;

@@ -61,6 +61,9 @@ class Handler : public std::enable_shared_from_this<Handler> {
   void on_stop();
   std::size_t memory() const { return ticket_.bytes.amount(); }
 
+  // Requires: the call is not over, and NodeClient has no answer due.
+  virtual void verify() const;
+
  protected:
   using Step = std::function<void()>;
   using Outcome = std::shared_ptr<kv::Outcome>;

@@ -46,6 +46,8 @@ class HashQueue {
     for (auto& [fingerprint, job] : jobs_) job.waiting.clear();
   }
 
+  void verify() const;
+
  private:
   // A few seconds of work. Beyond it, only a client with none waiting may add one.
   static constexpr std::size_t kJobs = 64;

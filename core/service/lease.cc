@@ -86,6 +86,15 @@ class KeepAliveHandler final : public StreamHandler {
     });
   }
 
+  void verify() const override {
+    StreamHandler::verify();
+    // Each lease waits for an answer that will come, and so does the end of the stream.
+    VESPER_CHECK(confirmed_ == waiting_.size() || is_confirming_);
+    VESPER_CHECK(confirmed_ == 0 || asked_ > 0);
+    VESPER_CHECK(!has_all_ || asked_ > 0 || is_confirming_);
+    VESPER_CHECK(memory() > asked_ * kAskedBytes + waiting_.size() * sizeof(kv::LeaseId));
+  }
+
   std::deque<kv::LeaseId> waiting_;
   std::size_t confirmed_ = 0;  // so many of them can be judged by this node's state
   bool is_confirming_ = false;

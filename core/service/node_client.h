@@ -43,6 +43,10 @@ class NodeClient {
   bool has_stopped() const { return has_stopped_; }
   void stop();
 
+  // Whether the answer to this request is still to come.
+  bool awaits(RequestId id) const { return waiting_.contains(id); }
+  void verify() const;
+
  private:
   Replica& replica_;
   bool has_stopped_ = false;

@@ -68,6 +68,9 @@ class Service {
   std::uint64_t memory_of(CallId id) const { return find(id) ? find(id)->memory() : 0; }
   std::uint64_t result_memory() const { return results_.memory(freed()); }
 
+  // For the simulator and tests, right after run().
+  void verify() const;
+
  private:
   std::shared_ptr<Handler> find(CallId id) const;
   bool is_prepare_due() const;

@@ -27,6 +27,8 @@ class StreamHandler : public Handler {
     if (state_ == State::kTaking || state_ == State::kUnused) on_last_message();
   }
 
+  void verify() const override;
+
  protected:
   // The client wants an error when the node loses its leader.
   virtual void follow_leader() = 0;

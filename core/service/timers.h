@@ -59,6 +59,8 @@ class Timers {
     }
   }
 
+  void verify() const;
+
  private:
   static constexpr int kTimersAtOnce = 32;
 

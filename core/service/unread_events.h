@@ -17,6 +17,8 @@ struct EventCache {
   std::uint64_t bytes_max = 0;
   std::uint64_t bytes = 0;         // with their values, which the store usually holds too
   std::list<UnreadEvents*> users;  // oldest first
+
+  void verify() const;
 };
 
 class UnreadEvents {
@@ -47,7 +49,11 @@ class UnreadEvents {
   // It does little work, so there may be none. Requires: !is_lost().
   void read(Position& from, const std::function<bool(const kv::Event&)>& take) const;
 
+  void verify() const;
+
  private:
+  friend struct EventCache;
+
   void leave_cache();
 
   const kv::Table& table_;

@@ -75,6 +75,8 @@ class UnreadResults {
   // Drops what it has to. Returns what the node must know of the rest, without the fragmentation.
   node::MemoryPressure limit(const Freed& now, const kv::Table& table, const node::MemoryUse& use);
 
+  void verify() const;
+
  private:
   std::uint64_t pinned(const Freed& now) const;
   bool has_long_ones(const kv::Table& table) const;

@@ -256,6 +256,19 @@ class WatchHandler final : public StreamHandler {
     }
   }
 
+  void verify() const override {
+    StreamHandler::verify();
+    std::size_t charged = 0;
+    for (const auto& [id, watcher] : watchers_) charged += watcher.memory;
+    VESPER_CHECK(charged == memory_ && charged < memory());
+    for (const auto& [id, is_quiet] : is_quiet_) VESPER_CHECK(watchers_.contains(id));
+    for (const auto& each : unread_) each->verify();
+    if (watchers_.empty()) return;
+    // The stream waits for the node or for its client, and goes on watching the compactions.
+    VESPER_CHECK(is_polling_ || client_check_.is_pending());
+    VESPER_CHECK(history_check_.is_pending());
+  }
+
   std::map<node::WatchId, Watcher> watchers_;
   std::map<node::WatchId, bool> is_quiet_;  // of those that want notices: no event since the last
   Instant noticed_at_ = context_.timers.now();

@@ -67,6 +67,8 @@ class BackupImage {
   std::optional<kv::Revision> oldest_revision() const;
   std::uint64_t kept_memory() const { return keys_.kept_memory() + leases_.kept_memory(); }
 
+  void verify() const;
+
  private:
   bool is_read() const { return keys_.is_read() && leases_.is_read(); }
   BackupPart take_records(std::size_t bytes);

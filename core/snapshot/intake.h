@@ -75,6 +75,8 @@ class SnapshotIntake {
   // Whether the disk had no room for the last piece; the leader sends it again.
   bool was_refused() const { return was_refused_; }
 
+  void verify() const;
+
  private:
   struct Incoming {
     raft::SnapshotId id;

@@ -158,6 +158,9 @@ class Snapshots {
   // The log may be cut up to here.
   Index cut(const raft::Raft& raft) const;
 
+  // `applied` is the last entry in `machine`, which is null while the store is being reloaded.
+  void verify(const raft::Raft& raft, const kv::StateMachine* machine, Index applied) const;
+
  private:
   static constexpr raft::SnapshotId kNoSnapshot = {};
 

@@ -276,6 +276,8 @@ class Wal {
   };
   const std::optional<Flight>& in_flight() const { return flight_; }
 
+  void verify() const;
+
  private:
   // The result of all records up to some place in the log.
   struct State {
@@ -377,6 +379,9 @@ class Wal {
   void on_given();
   bool submit_refused();
   std::vector<DiskOp> removal_of_leftovers();
+  void verify_groups() const;
+  void verify_segments() const;
+  void verify_space() const;
 
   friend class WalRecovery;
 

@@ -57,6 +57,9 @@ class WalIndex {
     return Index(0);
   }
 
+  // The log has the segments from `oldest` to `current`, and `current` is written up to `end`.
+  void verify(std::uint64_t oldest, std::uint64_t current, std::uint64_t end) const;
+
  private:
   std::deque<Extent>::const_iterator after(Index entry) const {
     return std::partition_point(extents_.begin(), extents_.end(),

@@ -30,6 +30,8 @@ class WalReader {
   using Visit = std::function<bool(const raft::Entry&)>;
   Status scan(const raft::Log& log, Index after, const Visit& visit) const;
 
+  void verify() const;
+
  private:
   struct Read {
     LogPosition entry;

@@ -55,6 +55,8 @@ class ChangeReader {
     return std::exchange(events_, {});
   }
 
+  void verify() const;
+
  private:
   bool walk(const Table& table, const Interest& interest, std::size_t& at, Work& work);
   bool jump(const Table& table, const Interest& interest, Work& work);

@@ -35,6 +35,8 @@ class Execution {
   bool has_outcome() const { return has_outcome_; }
   Outcome take_outcome() { return std::move(outcome_); }
 
+  void verify() const;
+
  private:
   using Step = std::variant<Range, Put, Delete, Decided, Compact, Grant, Revoke, List, Skip,
                             ChangeRules, SetAlarm>;

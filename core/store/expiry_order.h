@@ -21,6 +21,10 @@ class ExpiryOrder {
   // Whether any session has an owner.
   bool has_owners() const { return owners_.size() > owners_.count(OwnerId()); }
 
+  bool contains(OwnerId owner, Index last_use, SessionId id) const;
+  // `sessions` is how many the order must have.
+  void verify(std::size_t sessions) const;
+
  private:
   using ByUse = std::map<Index, SessionId>;
   struct Rank {

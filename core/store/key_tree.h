@@ -29,6 +29,8 @@ class Versions {
   // Nullptr: the key did not exist at this revision.
   const Record* at(Revision revision) const;
 
+  void verify() const;
+
  private:
   friend class KeyTree;
   void add(Record record);
@@ -95,6 +97,8 @@ class KeyTree {
   Place next_live(Place place) const;
   Place end() const;
 
+  void verify() const;
+
  private:
   struct Child {
     std::string least;  // no key below it is less; not used for the first child
@@ -121,6 +125,8 @@ class KeyTree {
   static Child split_inner(Node& node);
   void add_after(Node& node, Child right);
   void remove_empty(Node& node);
+  // `last_leaf` is the leaf before `node`, and becomes the last leaf below `node`.
+  static void verify_node(const Node& node, const Node*& last_leaf);
 
   std::unique_ptr<Node> root_ = std::make_unique<Node>();
 };

@@ -28,6 +28,9 @@ class Origins {
   // Removes an encoding from the start of `bytes`. False: it is not complete yet.
   bool load(ByteView& bytes);
 
+  // `newest` is the last entry that was begun.
+  void verify(Index newest) const;
+
  private:
   struct Row {
     std::uint64_t life = 0;

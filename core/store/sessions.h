@@ -95,6 +95,9 @@ class Sessions {
   // Errors: kInvalid.
   static Result<Sessions> decode(ByteView bytes, SessionBounds bounds, Index applied);
 
+  // `newest` is the last entry that was begun.
+  void verify(Index newest) const;
+
  private:
   struct Kept {
     RequestNumber number;

@@ -95,6 +95,9 @@ class StateMachine {
     return store_.state_hash() + sessions_.state_hash() + origins_.state_hash();
   }
 
+  // `applied` is the last entry that is done. Requires: as Table::verify.
+  void verify(Index applied) const;
+
  private:
   bool is_allowed(const PutCommand& put) const;
   struct Entry {

@@ -123,6 +123,9 @@ class Store {
   void limit_load(std::uint64_t memory_max) { keys_.limit_load(memory_max); }
   Store take_records();
 
+  // Requires: as Table::verify.
+  void verify() const;
+
  private:
   using Attached = std::set<std::pair<LeaseId, std::string_view>>;
   void detach(const Record& record);

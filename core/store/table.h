@@ -162,6 +162,10 @@ class Table {
   // Moves all records into the result. This table keeps only its revisions and its hash.
   Table take_records();
 
+  bool is_capturing() const { return capture_.has_value(); }
+  // Requires: the table is whole: not being loaded, discarded or left by take_records.
+  void verify() const;
+
  private:
   // A compaction at this revision leaves so much dropped, since the table was made.
   struct Doom {
@@ -212,6 +216,10 @@ class Table {
   bool admit(const Record& record);
   Status load_record(KeyTree::Place place, Record record);
   bool scrub_older(Work work);
+  void verify_changes() const;
+  void verify_weights() const;
+  void verify_dooms() const;
+  void verify_sweep() const;
 
   KeyTree tree_;
   Revision revision_ = 1;

@@ -41,6 +41,8 @@ class TableImage {
   // Of the unread records that the table has freed, or may free.
   std::uint64_t kept_memory() const { return kept_memory_; }
 
+  void verify() const;
+
  private:
   // One slice of the base, sorted. The next record is the last one.
   struct Run {

@@ -30,6 +30,9 @@ class KeySet {
   // An empty range counts as its first key.
   bool covers(const KeyRange& keys) const;
 
+  bool operator==(const KeySet&) const = default;
+  void verify() const;
+
  private:
   std::vector<std::pair<std::string, std::string>> runs_;  // first key and end; they do not touch
 };
@@ -89,6 +92,8 @@ class Users {
   std::uint64_t state_hash() const { return hash_; }
   // Whether the rules in memory still match the hash. Linear.
   bool is_sound() const;
+
+  void verify() const;
 
  private:
   struct Check;

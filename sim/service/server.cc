@@ -114,10 +114,21 @@ void Server::send_slowly(RequestId id, const std::shared_ptr<const kv::Outcome>&
   post(time, [this, id](service::Service&) { lists_->remove(id); });
 }
 
+// The more the service holds, the longer the check takes, so the rarer it is. Real clients, which
+// have a facade, do not wait for it.
+void Server::verify_if_due() {
+  constexpr std::size_t kLeastRuns = 16;
+  const service::Service::Usage held = service_->usage();
+  if (facade_ != nullptr || ++unverified_runs_ < kLeastRuns + held.calls) return;
+  unverified_runs_ = 0;
+  service_->verify();
+}
+
 void Server::after_turn() {
   if (!service_) return;
   cluster_.observer().before_run(id_);
   service_->run();
+  verify_if_due();
   cluster_.faults.end_waits();
   VESPER_CHECK(pressure_.fragmentation ==
                (is_fragmented(world_.config()) && store() ? kAllowedGaps : 0));

@@ -67,6 +67,7 @@ class Server final : public Frontend,
   std::uint64_t seconds_since_1970() const override { return wall_seconds(world_, id_); }
   void begin(const std::string& password, const std::string& salt) override;
 
+  void verify_if_due();
   void fragment_later();
   void send_slowly(RequestId id, const std::shared_ptr<const kv::Outcome>& outcome);
   void stop(bool is_graceful);
@@ -82,6 +83,7 @@ class Server final : public Frontend,
   node::MemoryPressure pressure_;     // as the service has reported it
   std::uint64_t gaps_ = 0;            // more fragmentation, too little for the service to measure
   std::uint64_t life_ = 0;
+  std::size_t unverified_runs_ = 0;
   std::vector<Input> held_;  // during a pause
   std::vector<std::shared_ptr<Connection>> connections_;
 };

@@ -84,6 +84,7 @@ std::optional<Result<node::NodeConfig>> Starter::run_turn() {
     bootstrap_->on_answer(std::move(answer));
   }
   bootstrap_->on_time();
+  bootstrap_->verify();
   const Result<node::Place>* const place = bootstrap_->result();
   if (place == nullptr) return std::nullopt;
   if (!place->ok() || place->value().id == member_.id) return outcome(*place);

@@ -5,6 +5,8 @@
 
 #include "sim/check/node/facts.h"
 #include "sim/check/node/leases.h"
+#include "sim/check/node/replicas.h"
+#include "sim/check/node/verifier.h"
 
 namespace vesper::sim {
 
@@ -18,9 +20,10 @@ bool is_raft_frame(ByteView frame, ClusterId cluster) {
 
 class NodeDispatcher final : public NodeChecker {
  public:
-  explicit NodeDispatcher(std::size_t nodes) : lives_(nodes), directories_(nodes) {}
+  explicit NodeDispatcher(std::size_t nodes)
+      : lives_(nodes), directories_(nodes), verifier_(nodes) {}
 
-  Observers observers() override { return {this}; }
+  Observers observers() override { return {this, &verifier_}; }
 
   void on_crash(Instant /*at*/, NodeId node) override { lives_[node.value()].reset(); }
   void on_wipe(Instant at, NodeId node) override { on_damage(at, node); }
@@ -134,6 +137,7 @@ class NodeDispatcher final : public NodeChecker {
     Life* const life = enter(at, view.id);
     if (life == nullptr) return;
     life->applied = entry.index();
+    replicas_.on_applied(*life);
     for (const auto& each : life->invariants) each->on_applied(entry, applied.verdict);
   }
 
@@ -217,6 +221,8 @@ class NodeDispatcher final : public NodeChecker {
   ClusterVersion highest_format_;
   Index highest_commit_;
   LeaseLedger leases_;
+  Replicas replicas_;
+  Verifier verifier_;
 };
 
 }  // namespace

@@ -1,0 +1,19 @@
+// What a start believes between two calls. Only the simulator and tests check it.
+#include "core/bootstrap/bootstrap.h"
+
+namespace vesper::node {
+
+void Bootstrap::verify() const {
+  // What a round has learned of the leader ends with the round.
+  VESPER_CHECK(step_ == Step::kAsking ? !asked_.empty()
+                                      : to_ask_.empty() && !asks_leader_ && !has_leaders_answer_);
+  VESPER_CHECK(!has_leaders_answer_ || (answer_ && answer_->is_of_leader));
+  VESPER_CHECK(!is_called_ || (options_.named && !peers_.empty()));
+  VESPER_CHECK(!is_final_ || step_ == Step::kKeeping || step_ == Step::kDone);
+  if (step_ != Step::kPausing) return;
+  // It asks again only if a later answer can help, and only within its time.
+  VESPER_CHECK(!result_.ok() && result_.error().code == ErrorCode::kUnavailable);
+  VESPER_CHECK(asks_at_ < gives_up_at_);
+}
+
+}  // namespace vesper::node

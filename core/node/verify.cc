@@ -1,0 +1,51 @@
+// What a node believes after a turn: each part verifies itself, and its owner checks that the parts
+// agree. Only the simulator and tests call this, so a wrong assertion cannot end a real node.
+#include "core/node/node.h"
+#include "core/node/running.h"
+
+namespace vesper::node {
+
+// A node may stop in the middle of any change, and uses its parts no more.
+void Node::verify() const {
+  if (running_ && !stopped()) running_->verify();
+}
+
+void Running::verify() const {
+  replication_.verify();
+  driver_.verify();
+  // A store that was freed for a leader's snapshot has only its revision and its hash.
+  if (!replication_.is_reloading()) state_.machine.verify(state_.applied);
+}
+
+void Replication::verify() const {
+  raft_.verify();
+  wal_.verify();
+  reader_.verify();
+  intake_.verify();
+  snapshots_.verify(raft_, is_reloading() ? nullptr : &state_.machine, state_.applied);
+
+  // The WAL can read back each durable entry, so its segments were not removed too early.
+  const raft::Log& log = raft_.log();
+  if (raft_.durable() >= log.first_index())
+    wal_.index().find(log.first_index());  // it asserts that some extent has the entry
+  // A restart would find the doubt that Raft has.
+  VESPER_CHECK(raft_.doubt() == (doubt_ ? std::optional(doubt_->hard_state.term) : std::nullopt));
+  // Raft must accept the snapshot for which the store was freed.
+  VESPER_CHECK(!is_reloading() || !raft_.is_leader());
+}
+
+void StoreDriver::verify() const {
+  Index index = applied_;
+  std::size_t memory = 0;
+  for (const raft::Entry& entry : unapplied_) {
+    index = index.next();
+    VESPER_CHECK(entry.index() == index);
+    memory += entry.memory();
+  }
+  VESPER_CHECK(memory == unapplied_memory_);
+  VESPER_CHECK(index <= raft_.commit());
+  VESPER_CHECK(unapplied_.empty() || raft_.log().contains(unapplied_.back().position()));
+  VESPER_CHECK(!machine_.is_busy() || !unapplied_.empty());
+}
+
+}  // namespace vesper::node

@@ -1,0 +1,30 @@
+#include "sim/check/node/verifier.h"
+
+namespace vesper::sim {
+
+namespace {
+
+// With these two, a hunt spends under a tenth of its time in Node::verify, whatever the size of the
+// nodes' states. Counting turns instead of time makes a failure repeat with its seed.
+constexpr std::uint64_t kTurnsBetweenChecks = 24;
+constexpr std::uint64_t kItemsForATurn = 4;
+
+// How many entries, records and sessions Node::verify visits, roughly.
+std::uint64_t items_to_verify(const node::Node& node) {
+  if (node.raft() == nullptr) return 0;
+  const raft::Log& log = node.raft()->log();
+  const kv::Store& store = node.machine()->store();
+  return log.last_index().value() - log.evicted().value() + store.size() +
+         store.keys().changes().size() + store.lease_count() + node.machine()->sessions().size();
+}
+
+}  // namespace
+
+void Verifier::on_turn_end(Instant /*at*/, const node::Node& node, const SimDisk& /*disk*/) {
+  std::uint64_t& left = turns_left_[node.config().id.value()];
+  if (left > 0 && --left > 0) return;
+  node.verify();
+  left = kTurnsBetweenChecks + items_to_verify(node) / kItemsForATurn;
+}
+
+}  // namespace vesper::sim
