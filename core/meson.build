@@ -33,7 +33,7 @@ core_sources = files(
   'node/driver/keep_alives.cc', 'node/driver/lease_timers.cc', 'node/flow/memory_budget.cc', 'node/driver/reads.cc',
   'node/store_driver.cc', 'node/driver/watches.cc', 'node/flow/write_window.cc', 'node/driver/writes.cc',
   # A node: its turns and messages.
-  'node/flow/appender.cc', 'node/api/events.cc', 'node/node.cc', 'node/log/outbox.cc', 'node/log/pacing.cc',
+  'node/flow/admission.cc', 'node/api/events.cc', 'node/node.cc', 'node/log/outbox.cc', 'node/log/pacing.cc',
   'node/api/ports.cc', 'node/replication.cc', 'node/running.cc', 'node/api/wire.cc',
   # What a node and its start believe.
   'bootstrap/verify.cc', 'node/verify.cc',

@@ -75,14 +75,19 @@ Replication::Replication(Node& node, AppliedState& state, StoredState& stored)
       disk_budget_({config_.wal.segment_bytes, config_.sessions, node.environment().disk, raft_,
                     wal_, snapshots_, intake_, state_.machine, state_.applied}),
       disk_limits_({disk_budget_, raft_, state_.machine, state_.applied, snapshots_, node}),
-      disk_health_({raft_, wal_, snapshots_, intake_, disk_budget_, store_limits(), node}),
-      health_({raft_, state_.machine, state_.applied, wal_, freshness_, disk_health_, node, node}),
+      disk_health_({raft_, wal_, snapshots_, intake_, disk_budget_, node}),
+      health_({raft_, [this] { return features_of(state_.machine.version()); }, state_.applied,
+               wal_, freshness_, disk_health_, node, node}),
       state_check_({config_.check_interval, config_.scrub_pairs, config_.unwritten_bytes_max, raft_,
                     wal_, state_.machine, state_.applied, node, node}),
-      appender_({config_.request_timeout, config_.store.call_timeout, config_.unwritten_bytes_max,
-                 raft_, wal_, state_.applied, disk_health_}),
+      admission_({config_.request_timeout, config_.store.call_timeout, config_.unwritten_bytes_max,
+                  raft_, wal_, state_.applied, disk_budget_, store_limits(), disk_health_,
+                  [this](ByteView command, Instant now) {
+                    return health_.succession().holds_back(command, now);
+                  },
+                  [this](Instant now) { return upgrade_.append_raise(now); }}),
       upgrade_({config_.highest_version, config_.request_timeout, raft_, wal_, state_.machine,
-                appender_, node, waiters_}),
+                admission_, node, waiters_}),
       reported_{.role = Role::kFollower, .term = raft_.term(), .leader = {}},
       reported_snapshot_(state_.applied),
       counts_{.torn_tails = stored.log.torn_tails} {
@@ -231,14 +236,6 @@ void Replication::decide(Instant now) {
   if (waiters_.has(Pending::kTransfer)) follow_transfer();
   disk_health_.run_turn(now);
   health_.run_turn(now);
-}
-
-std::optional<Answer> Replication::append(Proposal proposal, Instant now) {
-  if (health_.succession().holds_back(proposal.command, now))
-    return Rejected();  // as in a transfer
-  if (auto refusal = upgrade_.append_raise(now)) return refusal;
-  if (auto refusal = disk_health_.admit(proposal)) return refusal;
-  return appender_.append(proposal, now);
 }
 
 // Follows the contract of core/raft/ready.h. Raft does not change until the committed entries are

@@ -3,6 +3,7 @@
 // calls the phases of a turn, and says why they have their order.
 #pragma once
 
+#include "core/node/flow/admission.h"
 #include "core/node/flow/disk_limits.h"
 #include "core/node/health/health.h"
 #include "core/node/log/consistency.h"
@@ -69,8 +70,7 @@ class Replication {
   ReadIndex& read_index() { return read_index_; }
   const Freshness& freshness() const { return freshness_; }
   const StoreLimits& store_limits() const { return disk_limits_.of_store(); }
-  // As Appender::append.
-  std::optional<Answer> append(Proposal proposal, Instant now);
+  Admission& admission() { return admission_; }
   // The next entry waits for the disk, whose completion causes a turn.
   bool waits_for_disk() const {
     return waits_for_snapshot() || !freshness_.may_apply(state_.applied.next());
@@ -155,7 +155,7 @@ class Replication {
   DiskHealth disk_health_;
   Health health_;
   StateCheck state_check_;
-  Appender appender_;
+  Admission admission_;
   Upgrade upgrade_;
   std::optional<Error> fatal_;         // this turn is the last
   std::uint64_t observed_ticket_ = 0;  // the last log batch reported to the observer

@@ -78,15 +78,15 @@ void StoreDriver::take(RequestId id, const Call& call) {
   kv::Operation operation;
   // Members of version 2 read no more than the defaults.
   const RequestLimits most = options_.request_limits().within(
-      machine_.version() >= kVersion3 ? RequestLimits::widest() : RequestLimits());
+      features().has_large_requests ? RequestLimits::widest() : RequestLimits());
   std::optional<kv::Failure> failure = kv::decode_operation(bytes, operation, most);
   if (!failure && kv::has_duplicate_key(operation)) failure = kv::Failure::kDuplicateKey;
   if (!failure) failure = budget_.early_refusal(operation);
   if (failure) return answers_.add(id, Failed{*failure, applied_});
-  if (std::holds_alternative<kv::SetAlarm>(operation.what) && machine_.version() < kVersion3)
+  if (std::holds_alternative<kv::SetAlarm>(operation.what) && !features().has_alarms)
     return answers_.add(id,
                         Impossible{"alarms need cluster version 3: run vesperctl raise-version"});
-  if (machine_.version() < kVersion5 && kv::has_json_put(operation))
+  if (!features().has_json_values && kv::has_json_put(operation))
     return answers_.add(
         id, Impossible{"JSON values need cluster version 5: run vesperctl raise-version"});
   // The leader would drop it without an answer.
@@ -100,7 +100,7 @@ void StoreDriver::take(RequestId id, const Call& call) {
         id, {Writes::Kind::kCall, bytes, options_.call_timeout, kv::has_put(operation), call.caller,
              call.requester, kv::scan_cost(operation, machine_.store().keys())});
   // In version 1 a revision does not name a state, so every read waits for a leader.
-  const bool has_revisions = machine_.version() > kVersion1;
+  const bool has_revisions = features().has_revisions;
   reads_.add(id, bytes, has_revisions ? access : kv::Access::kRead, call.caller, call.requester);
 }
 
@@ -138,8 +138,7 @@ void StoreDriver::take(RequestId id, const ReadSnapshot& request) {
 }
 
 void StoreDriver::take(RequestId id, const OpenBackup& request) {
-  if (!node_.view().is_current || machine_.version() == kVersion1)
-    return answers_.add(id, Rejected());
+  if (!node_.view().is_current || !features().has_revisions) return answers_.add(id, Rejected());
   backups_.take(id, request);
 }
 
@@ -152,7 +151,7 @@ BackupImage StoreDriver::capture(BackupImage::Form form) const {
 
 StoreDriver::Urgency StoreDriver::serve_backups(Instant now) {
   if (promised_ && node_.view().snapshot >= *promised_) promised_.reset();
-  if (promised_ && node_.view().disk_full && machine_.version() > kVersion1) {
+  if (promised_ && node_.view().disk_full && features().has_revisions) {
     promised_.reset();
     backups_.offer();
   }
@@ -189,7 +188,7 @@ void StoreDriver::take(RequestId id, const Get& get) {
 void StoreDriver::take(RequestId id, const Put& put) {
   const kv::Store& store = machine_.store();
   std::uint64_t quota = budget_.keys_max();
-  if (machine_.version() < kVersion4) {
+  if (!features().has_quota_in_puts) {
     // Older members read no quota in this command, so the leader checks it beforehand.
     if (store.check_quota(quota, put.key, put.value.size()) == kv::Quota::kExceeded)
       return answers_.add(id, Failed{kv::Failure::kNoSpace, applied_});
@@ -232,13 +231,8 @@ void StoreDriver::decide(Instant now) {
 std::optional<Answer> StoreDriver::propose(Proposal proposal, Instant now) {
   if (proposal.has_put && !backups_.empty())
     budget_.is_tight() ? backups_.on_write_delayed(now) : backups_.on_write_admitted();
-  // A leader compacts only what it has applied, so its followers must not get far ahead of that.
-  const bool lags = raft_.commit() > applied_.plus(unapplied_.size()) &&
-                    (room_to_apply() == 0 || !raft_.has_more_committed());
-  if (lags && proposal.has_put) return Overloaded{Overload::kApply};
-  if (budget_.is_tight() && proposal.has_put) return Overloaded{Overload::kMemory};
-  if (!budget_.reserve_copies(proposal.command, applied_)) return Overloaded{Overload::kMemory};
-  return replication_.append(proposal, now);
+  return replication_.admission().admit(proposal, {unapplied_.size(), room_to_apply(), budget_},
+                                        now);
 }
 
 // --- Applying ---

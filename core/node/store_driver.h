@@ -3,6 +3,7 @@
 // that no request delays a heartbeat.
 #pragma once
 
+#include "core/base/features.h"
 #include "core/node/driver/auto_compactor.h"
 #include "core/node/driver/backups.h"
 #include "core/node/driver/forwards.h"
@@ -71,6 +72,7 @@ class StoreDriver final : private Proposer, private FrameSink {
   }
 
  private:
+  Features features() const { return features_of(machine_.version()); }
   std::uint64_t all_work() const { return work_ + reads_.work() + watches_.work(); }
   std::optional<Answer> propose(Proposal proposal, Instant now) override;
   // For keep-alives, which a leader also sends to itself.

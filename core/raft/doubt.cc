@@ -48,6 +48,8 @@
 // hide how long the log was, so the whole suffix counts as lost.
 #include "core/raft/raft.h"
 
+#include "core/raft/peer_view.h"
+
 namespace vesper::raft {
 
 void Raft::notice_loss(Index acknowledged) {
@@ -84,7 +86,7 @@ void Raft::lead_anew_for_doubt() {
   if (leader.transfer) return;
   const auto is_heard = [&](const Progress& progress) {
     return progress.member() == config_.id ||
-           now_ - progress.heard_at < config_.election_timeout_min;
+           PeerView(config_, now_).is_heard(progress, Silence::kElection);
   };
   const bool is_waited_for =
       std::any_of(leader.progress.begin(), leader.progress.end(),

@@ -2,6 +2,8 @@
 // longer hears a majority. The rule for granting a vote is in on_vote_request.
 #include "core/raft/raft.h"
 
+#include "core/raft/peer_view.h"
+
 namespace vesper::raft {
 
 // Dissertation section 4.2.3: a server that hears a live leader ignores vote requests, and so does
@@ -192,11 +194,12 @@ void Raft::count_vote(NodeId voter, bool granted) {
 // successful round of heartbeats to a majority of its cluster", so that its clients look elsewhere.
 void Raft::check_quorum() {
   const auto& leader = std::get<Leader>(role_);
-  const Instant majority = reached_by_quorum(configuration(), [&](std::size_t i) {
+  const PeerView peers(config_, now_);
+  const bool hears_quorum = has_quorum(configuration(), [&](std::size_t i) {
     const Progress& progress = leader.progress[i];
-    return progress.member() == config_.id ? now_ : progress.heard_at;
+    return progress.member() == config_.id || peers.is_heard(progress, Silence::kOverElection);
   });
-  if (now_ - majority > config_.election_timeout_min) become_follower(std::nullopt);
+  if (!hears_quorum) become_follower(std::nullopt);
 }
 
 }  // namespace vesper::raft

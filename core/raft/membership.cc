@@ -14,6 +14,8 @@
 //     a leader (4.2.3: must_ignore_vote_request), and pre-votes raise no term.
 #include "core/raft/raft.h"
 
+#include "core/raft/peer_view.h"
+
 namespace vesper::raft {
 
 const Progress* progress_of(const Leader& leader, NodeId member) {
@@ -165,7 +167,7 @@ Status Raft::may_promote(const std::vector<NodeId>& learners) const {
     if (!progress->is_intact()) {
       return Error{ErrorCode::kUnavailable, name_of(id) + " lost a part of its log"};
     }
-    if (now_ - progress->heard_at >= config_.election_timeout_min) {
+    if (!PeerView(config_, now_).is_heard(*progress, Silence::kElection)) {
       return Error{ErrorCode::kUnavailable, name_of(id) + " has not answered recently"};
     }
     const Progress::CatchUp& round = progress->catch_up;
@@ -186,7 +188,7 @@ bool Raft::answers(NodeId id) const {
   if (progress->is_moving()) return false;
   // heard_at alone is not enough: a new leader sets it for all members.
   const bool has_answered = progress->acked_round > Round() || progress->match() > Index();
-  return has_answered && now_ - progress->heard_at < config_.election_timeout_min;
+  return has_answered && PeerView(config_, now_).is_heard(*progress, Silence::kElection);
 }
 
 // Nobody reaches the member until it runs at its new address, and that address may be wrong.

@@ -5,6 +5,8 @@
 // the network's own pace decides how many reads share a round. On a long link, rounds overlap.
 #include "core/raft/raft.h"
 
+#include "core/raft/peer_view.h"
+
 namespace vesper::raft {
 
 Status Raft::read_index(RequestId request) {
@@ -36,7 +38,8 @@ void Raft::send_heartbeats() {
   for (Progress& progress : leader.progress) {
     if (progress.member() == config_.id) continue;
     // A snapshot stays on disk while it is being sent. Stop sending to a follower that is gone.
-    if (now_ - progress.heard_at > config_.election_timeout_max) progress.release();
+    if (!PeerView(config_, now_).is_heard(progress, Silence::kOverLongestElection))
+      progress.release();
     // At most the peer's match index: a heartbeat cannot verify the peer's log.
     send_now(progress.member(), term(),
              HeartbeatRequest{std::min(commit_, progress.match()), leader.last_round});

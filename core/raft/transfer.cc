@@ -4,6 +4,8 @@
 // still starts a normal election.
 #include "core/raft/raft.h"
 
+#include "core/raft/peer_view.h"
+
 namespace vesper::raft {
 
 Status Raft::transfer(Instant now, std::optional<NodeId> target) {
@@ -45,7 +47,7 @@ void Raft::resign(NodeId successor) {
 bool Raft::may_succeed(const Progress& progress, Instant now) const {
   return progress.member() != config_.id && progress.is_intact() &&
          is_new_voter(configuration().find(progress.member())->standing) &&
-         now - progress.heard_at < config_.election_timeout_min;
+         PeerView(config_, now).is_heard(progress, Silence::kElection);
 }
 
 // The other voter with the highest match index, among those that were heard recently.

@@ -1,5 +1,6 @@
 // Calls that need a password's hash, and the lists of users and roles. Other changes of the rules
 // are plain operations.
+#include "core/base/features.h"
 #include "core/service/handlers.h"
 #include "core/store/verifier.h"
 
@@ -64,7 +65,7 @@ class SetPasswordHandler final : public HandlerOf<SetPassword> {
           "etcdserver: hashedPassword must be a bcrypt hash in base64, with a cost of at most " +
               std::to_string(kv::kBcryptCostMax)};
     }
-    if (context_.replica.version() >= kVersion3) return *request_.password;
+    if (features_of(context_.replica.version()).has_bcrypt) return *request_.password;
     return RpcError{Code::kFailedPrecondition,
                     "etcdserver: hashedPassword needs cluster version 3: run vesperctl "
                     "raise-version, or send the password"};

@@ -1,6 +1,8 @@
 // An operator's calls about one member.
 #include "core/service/handlers.h"
 
+#include "core/base/features.h"
+
 namespace vesper::service {
 
 namespace {
@@ -43,7 +45,8 @@ class DefragmentHandler final : public Handler {
   static constexpr Duration kPoll = Duration::milliseconds(20);
 
   void run() override {
-    if (context_.replica.version() == kVersion1) return reply(revision());  // it makes none
+    if (!features_of(context_.replica.version()).has_revisions)
+      return reply(revision());  // it makes none
     ask<node::SnapshotPromised>(node::MakeSnapshot{.is_local = true},
                                 [this](auto promised) { await(promised.index); });
   }

@@ -1,5 +1,6 @@
 #include "core/snapshot/snapshots.h"
 
+#include "core/raft/peer_view.h"
 #include "core/snapshot/loader.h"
 
 namespace vesper::node {
@@ -18,11 +19,10 @@ std::uint64_t keys_and_history(const kv::StateMachine& machine) {
 Index held_by_live_members(const raft::Raft& raft, Index most) {
   const auto* leader = std::get_if<raft::Leader>(&raft.role());
   if (leader == nullptr) return most;
-  Instant latest;
-  for (const raft::Progress& each : leader->progress) latest = std::max(latest, each.heard_at);
+  const auto peers = raft::PeerView::at_newest_message(raft.config(), *leader);
   for (const raft::Progress& each : leader->progress) {
     if (each.member() != raft.id() && each.match() > raft.log().base().index &&
-        latest - each.heard_at < raft.config().election_timeout_min)
+        peers.is_heard(each, raft::Silence::kElection))
       most = std::min(most, each.match());
   }
   return most;

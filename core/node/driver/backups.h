@@ -62,6 +62,7 @@ class Backups {
   void on_write_admitted() { delayed_since_ = Instant::never(); }
   // Ends backups that are abandoned or in the way. Heartbeats cause enough turns.
   void expire(Instant now, bool is_memory_tight);
+  void verify() const;
 
  private:
   struct Open {

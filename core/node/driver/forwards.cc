@@ -6,11 +6,10 @@
 namespace vesper::node {
 
 void Forwards::ApplyLag::follow(Index commit, Index applied, Instant now) {
-  const bool is_slow = applied < commit && now - since > WriteWindow::kBytesTime;
-  is_long = is_slow || (is_long && applied < awaited);
-  if (applied < awaited) return;
-  awaited = commit;
-  since = now;
+  const bool is_slow = applied < commit && sample.age(now) > WriteWindow::kBytesTime;
+  sample.reach(applied);
+  is_long = is_slow || (is_long && !sample.empty());
+  sample.note(commit, now);
 }
 
 void Forwards::on_forward(NodeId from, ByteView command) {

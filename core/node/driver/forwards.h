@@ -5,7 +5,9 @@
 
 #include <map>
 
+#include "core/node/api/policy.h"
 #include "core/node/api/ports.h"
+#include "core/node/flow/index_lag.h"
 #include "core/node/flow/memory_budget.h"
 #include "core/raft/raft.h"
 #include "core/store/state_machine.h"
@@ -49,8 +51,9 @@ class Forwards {
   };
   // How long this node needs to apply what is committed. It times one index after the other.
   struct ApplyLag {
-    Index awaited;
-    Instant since;
+    ApplyLag() { sample.note(Index(), Instant()); }
+
+    IndexLag sample{1};
     bool is_long = false;
 
     void follow(Index commit, Index applied, Instant now);
@@ -58,7 +61,9 @@ class Forwards {
 
   bool settle(const kv::CallCommand& call, bool has_put, Instant now);
   void retry(Queue& queue, Instant now);
-  Duration retry_interval() const { return in_.raft.config().heartbeat_interval / 4; }
+  Duration retry_interval() const {
+    return in_.raft.config().heartbeat_interval * policy::kRetryOfHeartbeat;
+  }
 
   const Inputs in_;
   std::map<NodeId, Proposed> proposed_;

@@ -1,16 +1,10 @@
 #include "core/node/driver/watches.h"
 
+#include "core/node/api/policy.h"
 #include "core/node/api/steady.h"
 #include "core/store/rights.h"
 
 namespace vesper::node {
-
-namespace {
-
-// A node has lost the leader after so many of the longest election timeouts without one.
-constexpr std::int64_t kLeaderlessElections = 3;
-
-}  // namespace
 
 // --- Requests ---
 
@@ -339,7 +333,7 @@ void Watches::expire(Instant now) {
 }
 
 void Watches::follow_leader(Instant now) {
-  const bool is_lost = now - led_at_ >= in_.election_timeout_max * kLeaderlessElections;
+  const bool is_lost = now - led_at_ >= in_.election_timeout_max * policy::kLeaderlessLongElections;
   if (std::exchange(has_lost_leader_, is_lost) || !is_lost) return;
   for (auto& [id, stream] : streams_) {
     if (stream.needs_leader && stream.poll) answer_poll(stream, Rejected());

@@ -1,5 +1,8 @@
 #include "core/node/driver/writes.h"
 
+#include "core/base/features.h"
+#include "core/node/api/policy.h"
+
 namespace vesper::node {
 
 Answer answer_of(kv::Execution& execution, Index applied) {
@@ -72,7 +75,7 @@ void Writes::admit_backlog(Instant now) {
 // The quota or the cluster version may have changed while a put has waited.
 SharedBytes Writes::with_present_quota(SharedBytes command) {
   const auto decoded = kv::decode_put(command.view());
-  if (!decoded.ok() || in_.machine.version() < kVersion4) return command;
+  if (!decoded.ok() || !features_of(in_.machine.version()).has_quota_in_puts) return command;
   const kv::PutCommand& put = decoded.value();
   const std::uint64_t quota = in_.budget.keys_max();
   if (put.memory_max == quota) return command;
@@ -189,7 +192,7 @@ void Writes::send_queue(Instant now) {
   if (sent_ == 0) silent_since_.reset();
   send_at_ = std::max(send_at_, now);
   while (send_at_ == now && may_send()) {
-    if (!send_next()) send_at_ = now + times.heartbeat_interval / 4;
+    if (!send_next()) send_at_ = now + times.heartbeat_interval * policy::kRetryOfHeartbeat;
   }
   if (sent_ > 0 && leader.second != self_ && !silent_since_) silent_since_ = now;
 }
@@ -197,7 +200,8 @@ void Writes::send_queue(Instant now) {
 // Copies of writes that are merely slow would make their link slower. A few bytes do no harm.
 Instant Writes::repeat_at() const {
   if (!silent_since_) return Instant::never();
-  const Instant earliest = *silent_since_ + in_.raft.config().election_timeout_min / 2;
+  const Instant earliest =
+      *silent_since_ + in_.raft.config().election_timeout_min * policy::kRepeatOfElection;
   if (window_.used().bytes < WriteCost::kLight) return earliest;
   return earliest +
          std::min(window_.drain_time() * 2 * (1 + repeats_), in_.options.call_timeout / 2);

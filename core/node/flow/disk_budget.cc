@@ -2,13 +2,12 @@
 
 #include <utility>
 
+#include "core/node/api/policy.h"
+
 namespace vesper::node {
 
 using storage::DiskPlan;
 using storage::left_of;
-
-// Only other programs change the capacity. It is also measured with each new segment.
-constexpr Duration kMeasureInterval = Duration::seconds(1);
 
 DiskBudget::DiskBudget(const Inputs& inputs) : in_(inputs), volume_(in_.disk.measure()) {
   size_next_snapshot();
@@ -28,7 +27,7 @@ void DiskBudget::run_turn(Instant now) {
   if (!is_limited()) return;
   if (was_too_large && use_.next_snapshot <= use_.snapshot_max) in_.snapshots.try_again();
   if (now >= measure_at_ && !std::exchange(is_measuring_, true)) {
-    measure_at_ = now + kMeasureInterval;
+    measure_at_ = now + policy::kMeasureInterval;
     in_.disk.submit({storage::DiskLane::kBackground, kMeasureTicket, {storage::MeasureVolume()}});
   }
   if (!in_.intake.is_reloading()) {
@@ -57,7 +56,7 @@ DiskBudget::Room DiskBudget::claim(Need need, std::size_t bytes) {
 DiskLimit DiskBudget::limit() const {
   return {
       .bytes = use_.snapshot_max,
-      .is_crowded = use_.capacity < volume_.size / 16,
+      .is_crowded = use_.capacity < volume_.size / policy::kCrowdedDivisor,
       .is_stuck = is_overdrawn_ || (in_.intake.was_refused() && in_.snapshots.making_bytes() == 0)};
 }
 

@@ -1,14 +1,12 @@
 #include "core/node/flow/disk_health.h"
 
+#include "core/node/api/policy.h"
+
 namespace vesper::node {
 
 namespace {
 
 using Use = storage::Wal::Use;
-
-// How long a leader waits for a hanging disk, in maximum election timeouts. A disk that is only
-// slow needs no new leader, and a transfer delays the clients for a moment.
-constexpr std::int64_t kPatience = 4;
 
 Use use_of(const raft::Entry& entry) {
   return entry.kind() == raft::EntryKind::kCommand ? Use::kEntry : Use::kProtocolEntry;
@@ -23,30 +21,23 @@ bool fits_last_segment(const storage::Wal& wal, std::size_t bytes) {
   return wal.is_full() && wal.room() >= bytes + wal.footprint().current / 8;
 }
 
-// Clients repeat these with each refused put, and would use up the room of deletes.
-bool adds_lease_or_session(ByteView bytes) {
-  const Result<kv::Command> command = kv::decode_command(bytes);
-  if (const auto* call = std::get_if<kv::DecodedCall>(&command.value()))
-    return std::holds_alternative<kv::Grant>(call->operation.what);
-  return std::holds_alternative<kv::RegisterCommand>(command.value());
-}
-
 }  // namespace
 
 void DiskHealth::run_turn(Instant now) {
   if (is_disk_full() || try_at_ || has_refused_) keep_room(now);
   // A backlog of several segments takes several batches, each of which may be quick.
   const Index last = in_.raft.log().last_index();
-  if (sampled_ != Index() && in_.wal.pending_bytes() > in_.wal.options().segment_bytes)
-    note_write(now - sampled_at_, now);
-  if (in_.raft.durable() < std::min(sampled_, last)) return;
-  sampled_ = in_.raft.durable() < last ? last : Index();
-  sampled_at_ = now;
+  if (!unwritten_.empty() && in_.wal.pending_bytes() > in_.wal.options().segment_bytes)
+    note_write(unwritten_.age(now), now);
+  if (in_.raft.durable() >= last) return unwritten_.clear();
+  unwritten_.reach(in_.raft.durable());
+  unwritten_.note(last, now);
 }
 
 std::optional<Ailment> DiskHealth::ailment(Instant now) const {
   if (is_short_of_room()) return Ailment::kDiskFull;
-  if (log_wait(now) >= in_.raft.config().election_timeout_max * kPatience || background_hangs(now))
+  if (log_wait(now) >= in_.raft.config().election_timeout_max * policy::kHungDiskLongElections ||
+      background_hangs(now))
     return Ailment::kDiskHangs;
   return std::nullopt;
 }
@@ -65,34 +56,11 @@ bool DiskHealth::is_short_of_room() const {
   return wal.is_full() && (has_refused_ || !wal.has_room(Use::kClientWrite, 0));
 }
 
-// Few puts are uncommitted, because no follower can free them, and no leader can compact them.
-std::optional<Answer> DiskHealth::admit(const Proposal& proposal) {
-  using enum DiskBudget::Room;
-  const std::size_t bytes = proposal.command.size();
-  const std::size_t uncommitted = std::get<raft::Leader>(in_.raft.role()).uncommitted_bytes;
-  DiskBudget::Room room = kNone;
-  const bool is_full = in_.budget.is_full() || in_.limits.put == 0;
-  if (!proposal.has_put && !(is_full && adds_lease_or_session(proposal.command))) {
-    room = in_.budget.claim(DiskBudget::Need::kOther, bytes);
-  } else if (bytes <= in_.limits.put && !in_.budget.lacks_room_for_keys()) {
-    if (uncommitted > 0 && uncommitted + bytes > in_.limits.uncommitted)
-      return Overloaded{Overload::kCommit};
-    room = in_.budget.claim(DiskBudget::Need::kPut, bytes);
-  }
-  if (room == kNow) return std::nullopt;
-  lacks_room_ |= room == kSoon;
+void DiskHealth::on_refused_by_budget(DiskBudget::Room room) {
+  const bool is_soon = room == DiskBudget::Room::kSoon;
+  lacks_room_ |= is_soon;
   // The budget waits for a snapshot. That takes for ever if the disk has less room than it reports.
-  has_refused_ |= in_.snapshots.was_refused();
-  if (room == kSoon) return Overloaded{Overload::kDisk};
-  has_refused_ |= in_.budget.is_full();
-  return DiskFull();
-}
-
-// A smaller write may still fit, but other nodes may have room for this one: the leader hands over.
-Answer DiskHealth::refuse_write() {
-  has_refused_ = true;
-  if (in_.wal.is_full()) return DiskFull();
-  return Overloaded{Overload::kDisk};
+  has_refused_ |= in_.snapshots.was_refused() || (!is_soon && in_.budget.is_full());
 }
 
 bool DiskHealth::takes(raft::Message& message, Instant now) {
@@ -169,7 +137,7 @@ void DiskHealth::on_log_written(Instant now) {
 void DiskHealth::note_write(Duration took, Instant now) {
   if (took < slowest_write_ && now < slowest_until_) return;
   slowest_write_ = took;
-  slowest_until_ = now + in_.raft.config().election_timeout_max * 2;
+  slowest_until_ = now + in_.raft.config().election_timeout_max * policy::kSlowWriteLongElections;
 }
 
 // Without a batch in flight, the log may still wait for its next segment. On a full disk, waiting
@@ -181,7 +149,8 @@ Duration DiskHealth::log_wait(Instant now) const {
 }
 
 bool DiskHealth::background_hangs(Instant now) const {
-  return waits_since_ && now - *waits_since_ >= in_.raft.config().election_timeout_max * kPatience;
+  return waits_since_ && now - *waits_since_ >= in_.raft.config().election_timeout_max *
+                                                    policy::kHungDiskLongElections;
 }
 
 }  // namespace vesper::node

@@ -16,6 +16,7 @@
 
 #include "core/node/api/ports.h"
 #include "core/node/flow/disk_budget.h"
+#include "core/node/flow/index_lag.h"
 #include "core/snapshot/intake.h"
 #include "core/snapshot/snapshots.h"
 #include "core/storage/wal.h"
@@ -30,7 +31,6 @@ class DiskHealth {
     Snapshots& snapshots;
     SnapshotIntake& intake;
     DiskBudget& budget;
-    const StoreLimits& limits;
     Reporter& reporter;
   };
   explicit DiskHealth(const Inputs& inputs) : in_(inputs) {}
@@ -39,10 +39,11 @@ class DiskHealth {
     return in_.wal.is_full() || in_.snapshots.was_refused() || in_.intake.was_refused() ||
            in_.budget.is_full();
   }
-  // Takes its room in the budget, or returns why not. Requires: this node is the leader.
-  std::optional<Answer> admit(const Proposal& proposal);
-  // Called when the log has no room for a client's write. Returns the answer.
-  Answer refuse_write();
+  // Admission has refused a write, because the budget has room only soon or not at all.
+  void on_refused_by_budget(DiskBudget::Room room);
+  // Admission has refused a write, because the log has no room. A smaller write may still fit, but
+  // other nodes may have room for this one: the leader hands over.
+  void on_refused_by_log() { has_refused_ = true; }
   // Whether the node accepts the message. If not, the caller drops it, like a lost message. Removes
   // the entries from `message` that the log has no room for.
   bool takes(raft::Message& message, Instant now);
@@ -85,9 +86,8 @@ class DiskHealth {
   bool lacks_room_ = false;
   Duration slowest_write_;  // of the recent batches
   Instant slowest_until_;   // then it is forgotten
-  Index sampled_;           // an entry whose way to the disk is being timed
-  Instant sampled_at_;
-  Instant refuses_until_;  // it has just had no room for a leader's entries
+  IndexLag unwritten_{1};   // an entry whose way to the disk is being timed
+  Instant refuses_until_;   // it has just had no room for a leader's entries
 };
 
 }  // namespace vesper::node

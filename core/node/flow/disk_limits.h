@@ -11,6 +11,7 @@
 
 #include "core/node/api/ports.h"
 #include "core/node/flow/disk_budget.h"
+#include "core/node/flow/peer_limits.h"
 
 namespace vesper::node {
 
@@ -33,25 +34,13 @@ class DiskLimits {
   const StoreLimits& of_store() const { return store_; }
 
  private:
-  struct Peer {
-    DiskLimit limit;
-    std::uint64_t offered = UINT64_MAX;  // the size of the snapshot made for it, while it is stuck
-  };
-  struct Told {
-    DiskLimit limit;
-    Term term;
-    Index configuration;
-    bool operator==(const Told&) const = default;
-  };
-
-  void tell(Instant now);
   void derive();
 
   const Inputs in_;
-  std::map<NodeId, Peer> peers_;  // a member that is down keeps its last limit
+  PeerLimits<DiskLimit> peers_{in_.raft, in_.peers};
+  DiskLimit told_;                           // this node's last
+  std::map<NodeId, std::uint64_t> offered_;  // the size of the snapshot made for a stuck member
   StoreLimits store_;
-  Told told_;
-  Instant tell_at_;
   std::vector<std::uint64_t> rooms_;  // kept for its memory
 };
 

@@ -5,27 +5,14 @@
 
 namespace vesper::node {
 
-// A frame may be lost, and its receiver may restart.
-constexpr Duration kLimitInterval = Duration::seconds(1);
-
 void MemoryBudget::run_turn(Instant now) {
-  const raft::Raft& raft = in_.raft;
-  if (in_.options.memory_limit == 0 || in_.machine.version() < kVersion3 || !raft.leader()) return;
-  const std::pair current(raft.term(), raft.configurations().latest_index());
-  if (std::exchange(told_in_, current) == current && now < tell_at_) return;
-  tell_at_ = now + kLimitInterval;
-  for (const raft::Member& each : raft.configuration().members()) {
-    const bool has_joined = each.incarnation != Incarnation();
-    if (each.id != raft.id() && has_joined) in_.peers.send_frame(each.id, MemoryLimit{usable()});
-  }
+  if (in_.options.memory_limit != 0 && features().has_memory_limits) limits_.tell({usable()}, now);
 }
 
-// The plan has some room for what no account covers. More than that lowers the limit.
 std::uint64_t MemoryBudget::usable() const {
   constexpr std::uint64_t kLeaseTimerBytes = 160;  // at a leader, which any voter may become
-  constexpr std::uint64_t kPlannedBytes = std::uint64_t{16} << 20;
   const std::uint64_t limit = in_.options.memory_limit;
-  const std::uint64_t planned = kPlannedBytes + limit / 32;
+  const std::uint64_t planned = policy::kUncountedBytes + limit / policy::kUncountedDivisor;
   const std::uint64_t uncounted =
       pressure_.fragmentation + kLeaseTimerBytes * in_.machine.store().lease_count();
   return limit - std::min(std::max(uncounted, planned) - planned, limit / 4 * 3);
@@ -33,7 +20,8 @@ std::uint64_t MemoryBudget::usable() const {
 
 std::uint64_t MemoryBudget::cluster_limit() const {
   std::uint64_t least = usable();
-  for (const auto& [id, limit] : limits_) {
+  for (const auto& [id, told] : limits_.heard()) {
+    const std::uint64_t limit = told.bytes;
     if ((least == 0 || limit < least) && in_.raft.configuration().is_voter(id)) least = limit;
   }
   return least;
@@ -72,12 +60,12 @@ std::uint64_t MemoryBudget::history_max() const {
 kv::CallCommand MemoryBudget::with_limits(kv::CallCommand call) const {
   call.memory_max =
       std::min({call.memory_max, MemoryPlan(cluster_limit()).keys(), keys_within(disk_.keys)});
-  if (in_.machine.version() >= kVersion3) call.history_max = history_max();
+  if (features().has_work_limits) call.history_max = history_max();
   return call;
 }
 
 std::optional<kv::Failure> MemoryBudget::early_refusal(const kv::Operation& operation) const {
-  if (in_.machine.version() >= kVersion3) return std::nullopt;
+  if (features().has_work_limits) return std::nullopt;
   const auto* transaction = std::get_if<kv::Transaction>(&operation.what);
   if (transaction != nullptr && kv::scan_cost(*transaction, table()) > kv::scan_allowance(table()))
     return kv::Failure::kScansTooMuch;
@@ -85,7 +73,7 @@ std::optional<kv::Failure> MemoryBudget::early_refusal(const kv::Operation& oper
 }
 
 bool MemoryBudget::reserve_copies(ByteView command, Index applied) {
-  if (in_.machine.version() >= kVersion3 || !kv::is_call(command)) return true;
+  if (features().has_work_limits || !kv::is_call(command)) return true;
   const Result<kv::Command> call = kv::decode_command(command);
   const std::uint64_t copied =
       kv::copy_cost(std::get<kv::DecodedCall>(call.value()).operation, table());

@@ -5,12 +5,13 @@
 #pragma once
 
 #include <functional>
-#include <map>
 
+#include "core/base/features.h"
 #include "core/base/memory_plan.h"
 #include "core/node/api/memory_use.h"
 #include "core/node/api/ports.h"
 #include "core/node/api/store_options.h"
+#include "core/node/flow/peer_limits.h"
 #include "core/raft/raft.h"
 #include "core/store/state_machine.h"
 
@@ -27,7 +28,7 @@ class MemoryBudget {
   };
   explicit MemoryBudget(const Inputs& inputs) : in_(inputs) {}
 
-  void on_limit(NodeId from, MemoryLimit limit) { limits_[from] = limit.bytes; }
+  void on_limit(NodeId from, MemoryLimit limit) { limits_.on_limit(from, limit); }
   void on_pressure(MemoryPressure pressure) { pressure_ = pressure; }
   void on_disk_room(SizeLimit room) { disk_ = room; }
   // Heartbeats cause enough turns.
@@ -60,6 +61,7 @@ class MemoryBudget {
 
  private:
   const kv::Table& table() const { return in_.machine.store().keys(); }
+  Features features() const { return features_of(in_.machine.version()); }
   std::uint64_t usable() const;
   std::uint64_t cluster_limit() const;
   std::uint64_t keys_within(std::uint64_t size) const;
@@ -73,11 +75,9 @@ class MemoryBudget {
   MemoryPressure pressure_;
   Shortage shortage_ = Shortage::kNone;
   Instant short_since_;
-  std::map<NodeId, std::uint64_t> limits_;  // a member that is down keeps its last one
-  std::uint64_t copies_ = 0;                // reserved bytes
-  Index copies_until_;                      // the last of their entries
-  Instant tell_at_;
-  std::pair<Term, Index> told_in_;  // and with this configuration
+  PeerLimits<MemoryLimit> limits_{in_.raft, in_.peers};
+  std::uint64_t copies_ = 0;  // reserved bytes
+  Index copies_until_;        // the last of their entries
 };
 
 }  // namespace vesper::node

@@ -59,6 +59,9 @@ class WriteWindow {
   // Whether, in an overload, the window and so much weight behind it need more than this time.
   bool takes_longer(std::uint64_t waiting, Duration time) const;
 
+  // `admitted`: the costs of the writes that the owner has on their way.
+  void verify(const std::vector<WriteCost>& admitted) const;
+
  private:
   // It lasts until a write that was admitted in it is applied.
   struct Round {

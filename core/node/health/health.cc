@@ -1,23 +1,15 @@
 #include "core/node/health/health.h"
 
+#include "core/raft/peer_view.h"
+
 namespace vesper::node {
-
-namespace {
-
-// In minimum election timeouts.
-constexpr std::int64_t kTolerableDelay = 4;
-constexpr std::int64_t kHandoverTime = 16;
-
-constexpr std::size_t kKeptCommits = 64;
-
-}  // namespace
 
 Health::Health(const Inputs& inputs)
     : in_(inputs),
       election_(in_.raft.config().election_timeout_min),
-      pace_({in_.raft, in_.machine, in_.freshness}),
+      pace_({in_.raft, in_.features, in_.freshness}),
       succession_(
-          {in_.raft, in_.machine, in_.wal, in_.disk_health, pace_, in_.peers, in_.reporter}) {}
+          {in_.raft, in_.features, in_.wal, in_.disk_health, pace_, in_.peers, in_.reporter}) {}
 
 void Health::follow_role(Instant now) {
   const raft::Raft& raft = in_.raft;
@@ -27,7 +19,7 @@ void Health::follow_role(Instant now) {
     following_.emplace(Following{raft.term(), Uplink(raft, in_.peers)});
   }
   if (!raft.is_leader() || !offered_at_) return;
-  if (now - *offered_at_ < election_ * kHandoverTime) pace_.begin_probation();
+  if (now - *offered_at_ < election_ * policy::kHandoverElections) pace_.begin_probation();
   offered_at_.reset();
 }
 
@@ -37,13 +29,12 @@ void Health::run_turn(Instant now) {
   succession_.run_turn(now);
   if (in_.raft.is_leader()) tell_laggards(now);
   if (!following_) return;
-  auto& commits = following_->commits;
-  while (!commits.empty() && commits.front().first <= in_.applied) commits.pop_front();
+  following_->commits.reach(in_.applied);
   following_->ailment = examine(now);
 }
 
 void Health::on_forwarded(Workload forwarded, Instant now) {
-  if (following_ && in_.machine.version() >= kVersion5) following_->uplink.run_turn(forwarded, now);
+  if (following_ && in_.features().has_follower_probes) following_->uplink.run_turn(forwarded, now);
 }
 
 void Health::on_probe(NodeId from, const LinkProbe& probe, Instant now) {
@@ -71,8 +62,7 @@ void Health::on_probe(NodeId from, const LinkProbe& probe, Instant now) {
     case kComplaint:
       return pace_.on_complaint({probe.within, probe.bytes}, now);
     case kCommitted:
-      if (is_of_leader && following_->commits.size() < kKeptCommits)
-        following_->commits.emplace_back(Index(probe.id), now);
+      if (is_of_leader) following_->commits.note(Index(probe.id), now);
       return;
   }
 }
@@ -105,14 +95,14 @@ bool Health::can_store_within(Duration time, Instant now) const {
 
 // --- A sick follower ---
 
-// A heartbeat tells a follower only of the commits that it has acknowledged.
 void Health::tell_laggards(Instant now) {
   const raft::Raft& raft = in_.raft;
-  if (now < next_telling_ || in_.machine.version() < kVersion5) return;
-  next_telling_ = now + election_ / 2;
+  if (now < next_telling_ || !in_.features().has_follower_probes) return;
+  next_telling_ = now + election_ * policy::kTellLaggardsOfElection;
+  const raft::PeerView peers(raft.config(), now);
   for (const raft::Progress& each : std::get<raft::Leader>(raft.role()).progress) {
     if (each.member() != raft.id() && each.match() < earlier_commit_ &&
-        now - each.heard_at < election_)
+        peers.is_heard(each, raft::Silence::kElection))
       in_.peers.send_frame(each.member(),
                            LinkProbe{LinkProbe::Step::kCommitted, earlier_commit_.value()});
   }
@@ -120,11 +110,10 @@ void Health::tell_laggards(Instant now) {
 }
 
 std::optional<Ailment> Health::examine(Instant now) const {
-  const Duration tolerable = election_ * kTolerableDelay;
-  const auto& commits = following_->commits;
+  const Duration tolerable = election_ * policy::kTolerableDelayElections;
   if (in_.applied < in_.raft.commit() && in_.disk_health.background_hangs(now))
     return Ailment::kDiskHangs;
-  if (!commits.empty() && now - commits.front().second > tolerable) return Ailment::kBehind;
+  if (following_->commits.age(now) > tolerable) return Ailment::kBehind;
   if (following_->uplink.is_slower_than(tolerable, now)) return Ailment::kSlowUplink;
   return std::nullopt;
 }

@@ -12,7 +12,7 @@ class Health {
  public:
   struct Inputs {
     raft::Raft& raft;
-    const kv::StateMachine& machine;
+    std::function<Features()> features;
     const Index& applied;
     const storage::Wal& wal;
     const Freshness& freshness;
@@ -40,7 +40,7 @@ class Health {
     std::uint64_t question = 0;  // the leader's last
     std::optional<Trial> trial;  // for it
     // What the leader had committed when, as far as this node has not applied it.
-    std::deque<std::pair<Index, Instant>> commits;
+    IndexLag commits{policy::kTimedCommits};
     std::optional<Ailment> ailment;
   };
   void follow_role(Instant now);

@@ -2,22 +2,9 @@
 
 #include <algorithm>
 
+#include "core/raft/peer_view.h"
+
 namespace vesper::node {
-
-namespace {
-
-constexpr Duration kNoticeable = Duration::milliseconds(100);
-constexpr Duration kLeastPatience = Duration::milliseconds(7500);
-constexpr std::int64_t kSevereWeight = 4;
-constexpr std::int64_t kProbationFactor = 8;
-// A leader whose turns are long because it serves many clients is not sick. So a successor has to
-// match that effort too, as bytes that cost about the same processor time.
-constexpr std::uint64_t kBytesOfAnswer = 1024;
-constexpr std::uint64_t kBytesOfWork = 64;
-constexpr std::uint64_t kTurnsOfCommit = 4;
-constexpr std::uint64_t kLightTraffic = std::uint64_t{64} * 1024;
-
-}  // namespace
 
 Pace::Pace(const Inputs& inputs) : in_(inputs), election_(in_.raft.config().election_timeout_min) {}
 
@@ -38,18 +25,17 @@ void Pace::on_sent(const raft::Message& message, std::size_t bytes) {
 }
 
 void Pace::on_served(std::uint64_t answers, std::uint64_t work) {
-  const std::uint64_t effort = answers * kBytesOfAnswer + work * kBytesOfWork;
+  const std::uint64_t effort = answers * policy::kBytesOfAnswer + work * policy::kBytesOfWork;
   sample_.turn_effort = std::max(sample_.turn_effort, effort - std::exchange(effort_, effort));
 }
 
-// A follower repeats it after each election timeout.
 void Pace::on_complaint(Workload workload, Instant now) {
   complaint_ = {workload.time, std::max(workload.bytes, completed_.bytes)};
-  complaint_ends_ = now + election_ * 3 / 2;
+  complaint_ends_ = now + election_ * policy::kComplaintOfElection;
 }
 
 void Pace::begin_probation() {
-  probation_ = election_ * 4;
+  probation_ = election_ * policy::kProbationElections;
 }
 
 void Pace::run_turn(Instant now) {
@@ -66,7 +52,7 @@ void Pace::run_turn(Instant now) {
     if (is_complete()) {
       completed_ = measured();
       is_slow_without_load_ =
-          is_slow(completed_) && sample_.began_idle && sample_.bytes < kLightTraffic;
+          is_slow(completed_) && sample_.began_idle && sample_.bytes < policy::kLightTrafficBytes;
       begin_sample();
     }
     if (now >= complaint_ends_) complaint_ = {};
@@ -75,7 +61,7 @@ void Pace::run_turn(Instant now) {
   }
   // The strain outlasts a term, because a sick node may be elected again and again.
   if (is_slow(worst_)) {
-    const Duration more = step * (is_severe(worst_) ? kSevereWeight : 1);
+    const Duration more = step * (is_severe(worst_) ? policy::kSevereWeight : 1);
     strain_ = std::min(strain_ + more, patience() + election_ / 2);
   } else {
     strain_ = std::clamp(strain_ - step, Duration(), patience());
@@ -90,9 +76,10 @@ void Pace::begin_sample() {
       .term = in_.raft.term(), .round = leader.last_round.next(), .commit = in_.raft.commit()};
   for (auto& [peer, sent] : sent_to_) sent = {};
   sample_.began_idle = in_.raft.commit() == in_.raft.log().last_index();
-  if (in_.machine.version() >= kVersion5) sample_.last = in_.raft.log().last_index();
+  if (in_.features().has_loaded_trials) sample_.last = in_.raft.log().last_index();
+  const raft::PeerView peers(in_.raft.config(), last_turn_);
   const auto is_heard = [&](std::size_t i) {
-    return last_turn_ - leader.progress[i].heard_at < election_;
+    return peers.is_heard(leader.progress[i], raft::Silence::kElection);
   };
   const auto keeps_up = [&](std::size_t i) {
     const raft::Progress& each = leader.progress[i];
@@ -118,16 +105,18 @@ Workload Pace::measured() const {
   const auto windows =
       static_cast<std::uint32_t>(sample_.commits / in_.raft.config().inflight_appends_max);
   return {sample_.age - in_.raft.round_interval(),
-          sample_.bytes / peers + sample_.turn_effort * kTurnsOfCommit, std::max(windows, 1U)};
+          sample_.bytes / peers + sample_.turn_effort * policy::kTurnsOfCommit,
+          std::max(windows, 1U)};
 }
 
 bool Pace::is_slow(Workload workload) const {
-  if (in_.machine.version() < kVersion5) return is_severe(workload);
-  return workload.time > std::max(kNoticeable, in_.raft.config().heartbeat_interval);
+  if (!in_.features().has_loaded_trials) return is_severe(workload);
+  return workload.time > std::max(policy::kNoticeableDelay, in_.raft.config().heartbeat_interval);
 }
 
 Duration Pace::patience() const {
-  return std::max(kLeastPatience, election_ * 7) * (probation_ > Duration() ? kProbationFactor : 1);
+  return std::max(policy::kLeastPatience, election_ * policy::kPatienceElections) *
+         (probation_ > Duration() ? policy::kProbationFactor : 1);
 }
 
 std::optional<Workload> Pace::symptom() const {

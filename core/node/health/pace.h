@@ -7,11 +7,13 @@
 // decided here (succession.h).
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 
+#include "core/base/features.h"
+#include "core/node/api/policy.h"
 #include "core/node/log/freshness.h"
-#include "core/store/state_machine.h"
 
 namespace vesper::node {
 
@@ -26,7 +28,7 @@ class Pace {
  public:
   struct Inputs {
     const raft::Raft& raft;
-    const kv::StateMachine& machine;
+    std::function<Features()> features;
     const Freshness& freshness;
   };
   explicit Pace(const Inputs& inputs);

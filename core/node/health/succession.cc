@@ -2,16 +2,9 @@
 
 #include <algorithm>
 
+#include "core/raft/peer_view.h"
+
 namespace vesper::node {
-
-namespace {
-
-// All in minimum election timeouts.
-constexpr std::int64_t kFirstRest = 3;
-constexpr std::int64_t kLongestRest = 48;
-constexpr std::int64_t kOffersLast = 16;
-
-}  // namespace
 
 void Succession::run_turn(Instant now) {
   raft::Raft& raft = in_.raft;
@@ -23,9 +16,9 @@ void Succession::run_turn(Instant now) {
     question_->ages_from = now;
   if (is_outdone(now)) {
     if (carries_bytes() || in_.pace.is_slow_without_load()) return give_way(Ailment::kSlow, now);
-    rests_until_ = now + election_ * kLongestRest;
+    rests_until_ = now + election_ * policy::kLongestRestElections;
   } else if (const auto symptom = in_.pace.symptom()) {
-    if (in_.machine.version() >= kVersion4 && now >= rests_until_) ask(*symptom, now);
+    if (in_.features().has_trials && now >= rests_until_) ask(*symptom, now);
   }
   if (const auto ailment = in_.disk_health.ailment(now); ailment && now >= next_try_)
     return give_way(*ailment, now);
@@ -36,8 +29,9 @@ void Succession::run_turn(Instant now) {
 
 bool Succession::is_cut_off(Instant now) const {
   const Duration patience = in_.pace.patience();
+  const raft::PeerView peers(in_.raft.config(), now);
   const auto is_silent = [&](const raft::Progress& each) {
-    return now - each.heard_at > patience && each.member() != in_.raft.id() &&
+    return !peers.is_heard_within(each, patience) && each.member() != in_.raft.id() &&
            in_.raft.configuration().is_voter(each.member());
   };
   return std::ranges::count_if(std::get<raft::Leader>(in_.raft.role()).progress, is_silent) > 1;
@@ -46,10 +40,10 @@ bool Succession::is_cut_off(Instant now) const {
 // It waits before it acts on an offer, because the silent voters may have just returned.
 void Succession::seek_better_links(Instant now) {
   std::optional<Question>& question = question_for_all_;
-  if (!question || now - question->asked_at >= election_ * kOffersLast) {
-    question =
-        Question{.probe = {LinkProbe::Step::kAskForAll, LinkProbe::id_at(now), election_ / 2},
-                 .asked_at = now};
+  if (!question || now - question->asked_at >= election_ * policy::kOfferElections) {
+    question = Question{.probe = {LinkProbe::Step::kAskForAll, LinkProbe::id_at(now),
+                                  election_ * policy::kReachAllOfElection},
+                        .asked_at = now};
     tell_other_voters(in_.raft, in_.peers, question->probe);
   }
   if (now - question->asked_at >= election_ && now >= next_try_) give_way(Ailment::kCutOff, now);
@@ -60,20 +54,22 @@ void Succession::ask(Workload symptom, Instant now) {
   const bool is_news = !question_ || (is_severe && !question_->is_severe);
   if (is_news || now >= question_->ages_from + question_->rest) {
     const Workload goal = far_better_than(symptom, in_.raft.config());
-    question_ = Question{.probe = {LinkProbe::Step::kAsk, LinkProbe::id_at(now), goal.time,
-                                   carries_bytes() ? goal.bytes : 0},
-                         .took = symptom.time,
-                         .is_severe = is_severe || (question_ && question_->is_severe),
-                         .asked_at = now,
-                         .round = std::get<raft::Leader>(in_.raft.role()).last_round,
-                         .ages_from = now,
-                         .repeat_at = now,
-                         .rest = is_news ? election_ * kFirstRest
-                                         : std::min(question_->rest * 2, election_ * kLongestRest)};
+    question_ = Question{
+        .probe = {LinkProbe::Step::kAsk, LinkProbe::id_at(now), goal.time,
+                  carries_bytes() ? goal.bytes : 0},
+        .took = symptom.time,
+        .is_severe = is_severe || (question_ && question_->is_severe),
+        .asked_at = now,
+        .round = std::get<raft::Leader>(in_.raft.role()).last_round,
+        .ages_from = now,
+        .repeat_at = now,
+        .rest = is_news ? election_ * policy::kFirstRestElections
+                        : std::min(question_->rest * 2, election_ * policy::kLongestRestElections)};
   }
   if (now < question_->repeat_at || !is_open(now)) return;
   // A member of 0.3.0 would begin its trial anew.
-  question_->repeat_at = carries_bytes() ? now + election_ / 4 : Instant::never();
+  question_->repeat_at =
+      carries_bytes() ? now + election_ * policy::kQuestionOfElection : Instant::never();
   tell_other_voters(in_.raft, in_.peers, question_->probe);
 }
 
@@ -84,7 +80,7 @@ void Succession::on_offer(NodeId from, std::uint64_t question) {
 }
 
 bool Succession::is_open(Instant now) const {
-  return question_ && now - question_->ages_from < election_ * kOffersLast;
+  return question_ && now - question_->ages_from < election_ * policy::kOfferElections;
 }
 
 // Not at once, and only while it is about as slow as it was: the trials may have passed because a
@@ -96,8 +92,9 @@ bool Succession::is_outdone(Instant now) const {
   // A voter that was cut off before cannot answer, nor can one that does not know the members.
   // Each offer shows that a quorum is alive.
   std::set<NodeId> against = question_->offers;
+  const raft::PeerView when_asked(in_.raft.config(), question_->asked_at);
   for (const raft::Progress& each : std::get<raft::Leader>(in_.raft.role()).progress) {
-    const bool cannot_answer = each.heard_at + election_ < question_->asked_at ||
+    const bool cannot_answer = !when_asked.is_heard(each, raft::Silence::kOverElection) ||
                                each.match() < in_.raft.configurations().latest_index();
     if (each.member() != in_.raft.id() && cannot_answer) against.insert(each.member());
   }
@@ -148,8 +145,8 @@ void Succession::give_way(Ailment ailment, Instant now) {
   const Status begun = in_.raft.transfer(now, successor);
   VESPER_CHECK(begun.ok());
   if (ailment == Ailment::kSlow) question_->has_tried_transfer = true;
-  // Each attempt holds up the writes that a log which is not full still takes.
-  next_try_ = now + in_.raft.config().election_timeout_max * (in_.wal.is_full() ? 1 : 4);
+  next_try_ = now + in_.raft.config().election_timeout_max *
+                        (in_.wal.is_full() ? 1 : policy::kTransferPauseLongElections);
 }
 
 }  // namespace vesper::node

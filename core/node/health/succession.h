@@ -24,7 +24,7 @@ class Succession {
  public:
   struct Inputs {
     raft::Raft& raft;
-    const kv::StateMachine& machine;
+    std::function<Features()> features;
     const storage::Wal& wal;
     const DiskHealth& disk_health;
     const Pace& pace;
@@ -58,7 +58,7 @@ class Succession {
   bool is_cut_off(Instant now) const;
   void seek_better_links(Instant now);
   bool is_open(Instant now) const;
-  bool carries_bytes() const { return in_.machine.version() >= kVersion5; }
+  bool carries_bytes() const { return in_.features().has_loaded_trials; }
   bool is_outdone(Instant now) const;
   std::optional<NodeId> next_successor(Ailment ailment, Instant now);
   bool cannot_feed_successor(Instant now) const;

@@ -5,13 +5,12 @@
 namespace vesper::node {
 
 Workload far_better_than(Workload measured, const raft::RaftConfig& config) {
-  constexpr std::int64_t kFactor = 4;
-  Workload goal{measured.time / kFactor / measured.round_trips,
+  Workload goal{measured.time / policy::kFarBetterFactor / measured.round_trips,
                 measured.bytes / measured.round_trips};
   // A shorter trial shows the same rate.
   while (goal.time > config.election_timeout_min || goal.bytes > LinkProbe::kBytesMax)
     goal = {goal.time * 3 / 4, goal.bytes / 4 * 3};
-  goal.bytes = std::max(goal.bytes, kSeveralPackets);
+  goal.bytes = std::max(goal.bytes, policy::kSeveralPackets);
   return goal;
 }
 

@@ -10,9 +10,6 @@
 
 namespace vesper::node {
 
-// A ping of so many bytes shows whether a link loses long packets.
-inline constexpr std::uint64_t kSeveralPackets = 4096;
-
 // What a trial must achieve to be far better than `measured`.
 Workload far_better_than(Workload measured, const raft::RaftConfig& config);
 // To each voter but this node and its leader.
@@ -37,7 +34,7 @@ class Trial {
   FrameSink& peers_;
   const Workload goal_;
   const Needs needs_;
-  unsigned pings_left_ = 5;
+  unsigned pings_left_ = policy::kTrialPings;
   Instant pinged_at_;
   std::set<NodeId> answered_;
 };

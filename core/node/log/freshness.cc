@@ -2,14 +2,10 @@
 
 #include <algorithm>
 
+#include "core/base/features.h"
+#include "core/node/api/policy.h"
+
 namespace vesper::node {
-
-namespace {
-
-// A node is idle after so many heartbeat intervals without a new entry.
-constexpr std::int64_t kIdleHeartbeats = 6;
-
-}  // namespace
 
 Freshness::Freshness(const Inputs& inputs, storage::LogRecord::Commit found)
     : in_(inputs), last_(found) {
@@ -45,7 +41,7 @@ void Freshness::on_lost(RequestId read) {
 bool Freshness::may_fence() const {
   const raft::Raft& raft = in_.raft;
   if (last_.is_fence || !shown_ || raft.commit() < *shown_ || raft.doubt()) return false;
-  if (in_.wal.format_version() < kVersion4 || in_.wal.is_full()) return false;
+  if (!features_of(in_.wal.format_version()).has_fences || in_.wal.is_full()) return false;
   return std::min(raft.commit(), raft.durable()) == raft.log().last_index() || !raft.leader() ||
          in_.waiters.has(Pending::kStop);
 }
@@ -69,13 +65,13 @@ void Freshness::record(Instant now, bool has_entries) {
     fence_.reset();
     lifted_by_.reset();
   }
-  if (has_entries) idle_at_ = now + in_.raft.config().heartbeat_interval * kIdleHeartbeats;
+  if (has_entries) idle_at_ = now + in_.raft.config().heartbeat_interval * policy::kIdleHeartbeats;
   const bool stops = in_.waiters.has(Pending::kStop);
   const bool has_news = in_.raft.commit() > last_.index;
   if ((stops || now >= idle_at_) && !fence_ && may_fence()) {
     append(true);
   } else if (last_.is_fence ? !stops && (has_entries || has_news) : has_entries && has_news) {
-    if (in_.wal.format_version() >= kVersion4) append(false);
+    if (features_of(in_.wal.format_version()).has_fences) append(false);
   }
   if (stops && in_.wal.durable_commits() == last_number_ && !may_fence())
     in_.waiters.end(Pending::kStop, ReadyToStop());

@@ -43,6 +43,11 @@ class HeldMessages {
     held_.pop_front();
     return message;
   }
+  void verify() const {
+    VESPER_CHECK(std::ranges::is_sorted(held_, {}, &Held::write));
+    // Otherwise a message would wait for a write that was never begun.
+    VESPER_CHECK(held_.empty() || held_.back().write <= last_write_);
+  }
 
  private:
   struct Held {

@@ -20,6 +20,7 @@ class Outbox {
   void send_by(Instant deadline, NodeId to, ByteView frame);
   void end_turn(Instant now);
   Instant next_deadline() const;
+  void verify() const;
 
  private:
   struct Batch {

@@ -6,6 +6,7 @@
 
 #include <map>
 
+#include "core/base/features.h"
 #include "core/node/api/ports.h"
 #include "core/node/members/initial_cluster.h"
 #include "core/raft/raft.h"
@@ -27,7 +28,7 @@ class Publisher {
 
   const InitialCluster& initial_cluster() const { return in_.initial_cluster; }
   // Whether configurations may have profiles, and several addresses for a member.
-  bool is_allowed() const { return in_.machine.version() >= kVersion3; }
+  bool is_allowed() const { return features_of(in_.machine.version()).has_profiles; }
   // Requires: if the member has no incarnation yet, it may get this one.
   void on_publish(NodeId from, Incarnation incarnation, const raft::Profile& profile);
   bool is_waiting(NodeId member) const { return waiting_.contains(member); }

@@ -58,7 +58,7 @@ std::optional<Answer> Upgrade::append_raise(Instant now) {
   if (in_.machine.version() >= format() || raise_term_ == in_.raft.term()) return std::nullopt;
   std::vector<std::byte> command;
   kv::encode_raise(format(), command);
-  std::optional<Answer> refusal = in_.appender.append({command}, now);
+  std::optional<Answer> refusal = in_.admission.append({command}, now);
   if (!refusal) raise_term_ = in_.raft.term();
   return refusal;
 }

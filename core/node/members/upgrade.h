@@ -8,7 +8,7 @@
 #include <map>
 #include <set>
 
-#include "core/node/flow/appender.h"
+#include "core/node/flow/admission.h"
 #include "core/node/log/waiters.h"
 
 namespace vesper::node {
@@ -21,7 +21,7 @@ class Upgrade {
     const raft::Raft& raft;
     storage::Wal& wal;
     const kv::StateMachine& machine;
-    Appender& appender;
+    Admission& admission;
     FrameSink& peers;
     Waiters& waiters;
   };

@@ -1,0 +1,50 @@
+// What the members of a cluster may use at a cluster version (core/FORMATS.md). A node and its
+// service ask for a feature by name. Version numbers are compared only where bytes are encoded,
+// where the state machine applies an entry, and where the version itself is raised.
+#pragma once
+
+#include "core/base/version.h"
+
+namespace vesper {
+
+struct Features {
+  // A revision names a state of the store, so local reads and backups are possible.
+  bool has_revisions = false;
+
+  bool has_alarms = false;
+  bool has_bcrypt = false;          // password hashes in etcd's form
+  bool has_large_requests = false;  // beyond the default RequestLimits
+  bool has_memory_limits = false;   // members tell each other their limits of memory
+  bool has_profiles = false;        // the configuration has the members' names and URLs
+  bool has_work_limits = false;     // applying an entry limits its scans and copies
+
+  bool has_disk_limits = false;  // members tell each other their room for a snapshot
+  bool has_fences = false;       // the WAL records the commit index
+  bool has_lease_checkpoints = false;
+  bool has_quota_in_puts = false;  // in the entries of `PUT /request`
+  bool has_trials = false;         // a slow leader can ask whether another voter is faster
+
+  bool has_follower_probes = false;  // a follower can find out that it is sick
+  bool has_json_values = false;      // in transactions
+  bool has_loaded_trials = false;    // a trial carries bytes, and may have to reach all voters
+};
+
+constexpr Features features_of(ClusterVersion version) {
+  return {.has_revisions = version >= kVersion2,
+          .has_alarms = version >= kVersion3,
+          .has_bcrypt = version >= kVersion3,
+          .has_large_requests = version >= kVersion3,
+          .has_memory_limits = version >= kVersion3,
+          .has_profiles = version >= kVersion3,
+          .has_work_limits = version >= kVersion3,
+          .has_disk_limits = version >= kVersion4,
+          .has_fences = version >= kVersion4,
+          .has_lease_checkpoints = version >= kVersion4,
+          .has_quota_in_puts = version >= kVersion4,
+          .has_trials = version >= kVersion4,
+          .has_follower_probes = version >= kVersion5,
+          .has_json_values = version >= kVersion5,
+          .has_loaded_trials = version >= kVersion5};
+}
+
+}  // namespace vesper

@@ -1,0 +1,148 @@
+// The numbers that decide when a node refuses a write, how it shares its disk and memory, and when
+// it takes a machine for sick. They affect how well a cluster serves, never whether it is correct.
+// "Elections" in a name are minimum election timeouts, and "long elections" are maximum ones.
+//
+// The sizes of queues are in core/base/limits.h, and the thresholds of failure detection in
+// core/raft/peer_view.h. Pacing, WriteWindow, Backups and steady.h publish their own times, because
+// the simulator's checkers or the tests rely on them.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "core/base/time.h"
+
+namespace vesper::node::policy {
+
+// A fraction of a duration.
+struct Share {
+  std::int64_t parts = 1;
+  std::int64_t of = 1;
+};
+constexpr Duration operator*(Duration whole, Share share) {
+  return whole * share.parts / share.of;
+}
+
+// --- Admission (flow/admission.h) ---
+
+// Puts are refused once an entry has been uncommitted for this share of their timeout. A new
+// proposal would wait at least as long. With a longer queue, the leader would commit all proposals
+// and answer none in time, and the clients' retries would keep the queue full.
+inline constexpr Share kCommitWaitOfTimeout{3, 4};
+// A write that has found no room at the leader is proposed again after so much time.
+inline constexpr Share kRetryOfHeartbeat{1, 4};
+// A write that was forwarded without effect is repeated after at least so much time, and later if
+// it is large: copies of writes that are merely slow would make their link slower.
+inline constexpr Share kRepeatOfElection{1, 2};
+
+// --- The limits of disks and memory (flow/) ---
+
+// A member repeats its limit so often, because a frame may be lost, and its receiver may restart.
+inline constexpr Duration kLimitInterval = Duration::seconds(1);
+// Only other programs change a volume's capacity. It is also measured with each new segment.
+inline constexpr Duration kMeasureInterval = Duration::seconds(1);
+// A disk is crowded if other files leave less than one part in so many of its volume. That disk has
+// failed, and must not stop the other voters.
+inline constexpr std::uint64_t kCrowdedDivisor = 16;
+
+// The next four divide the voters' room for a snapshot, which is about 44 % of a volume.
+// The keys leave this part free, so they fill the 40 % that apps/manual/DISK.md promises.
+inline constexpr std::uint64_t kFreeOfKeysDivisor = 12;
+// Deleted keys may stay in the history, but leave as much free as a full store does, whose history
+// takes half of what its keys leave.
+inline constexpr std::uint64_t kFreeOfDeletedDivisor = 2 * kFreeOfKeysDivisor;
+// The largest put: about a tenth of the volume.
+inline constexpr std::uint64_t kLargestPutDivisor = 4;
+// Few puts are uncommitted, because no follower can free them, and no leader can compact them.
+inline constexpr std::uint64_t kUncommittedDivisor = 32;
+
+// The memory plan has room for what no account covers, such as fragmentation: so many bytes, and
+// one part in so many of the limit. More than that lowers the limit (apps/manual/MEMORY.md).
+inline constexpr std::uint64_t kUncountedBytes = std::uint64_t{16} << 20;
+inline constexpr std::uint64_t kUncountedDivisor = 32;
+
+// --- A sick disk (flow/disk_health.h) ---
+
+// How long a leader waits for a hanging disk. A disk that is only slow needs no new leader, and a
+// transfer delays the clients for a moment.
+inline constexpr std::int64_t kHungDiskLongElections = 4;
+// For so long, the slowest write counts when a voter judges whether its disk could take over.
+inline constexpr std::int64_t kSlowWriteLongElections = 2;
+
+// --- A slow leader (health/pace.h) ---
+
+// A leader is not slow if its work takes at most this time, or one heartbeat interval.
+inline constexpr Duration kNoticeableDelay = Duration::milliseconds(100);
+// A mild fault must last for the longer of these two times, so that one hiccup means nothing. The
+// manual promises a transfer "usually within ten seconds".
+inline constexpr Duration kLeastPatience = Duration::milliseconds(7500);
+inline constexpr std::int64_t kPatienceElections = 7;
+// Time counts so many times while the work takes an election timeout or more.
+inline constexpr std::int64_t kSevereWeight = 4;
+// A node that leads so soon after its offer has replaced a slow leader. If it is slow too, the
+// transfer has not helped. So its patience is multiplied until it has been quick for a while.
+inline constexpr std::int64_t kHandoverElections = 16;
+inline constexpr std::int64_t kProbationFactor = 8;
+inline constexpr std::int64_t kProbationElections = 4;
+// A complaint outlasts one election timeout, after which its follower repeats it.
+inline constexpr Share kComplaintOfElection{3, 2};
+// A leader whose turns are long because it serves many clients is not sick. So a successor has to
+// match that effort too, as bytes that cost about the same processor time.
+inline constexpr std::uint64_t kBytesOfAnswer = 1024;
+inline constexpr std::uint64_t kBytesOfWork = 64;
+inline constexpr std::uint64_t kTurnsOfCommit = 4;
+// With fewer bytes in a sample, the leader's links were as good as empty.
+inline constexpr std::uint64_t kLightTrafficBytes = std::uint64_t{64} * 1024;
+
+// --- Giving way (health/succession.h, health/trial.h) ---
+
+// A voter must move the leader's bytes so many times as fast. If all members are equally slow, or
+// the load is too high, none can.
+inline constexpr std::int64_t kFarBetterFactor = 4;
+// The pings of a trial begin small and double, so a trial fails before it fills a narrow link.
+inline constexpr unsigned kTrialPings = 5;
+// A ping of so many bytes shows whether a link loses long packets.
+inline constexpr std::uint64_t kSeveralPackets = 4096;
+// The pause between a slow leader's questions doubles from the first of these to the second.
+inline constexpr std::int64_t kFirstRestElections = 3;
+inline constexpr std::int64_t kLongestRestElections = 48;
+// The voters' offers for a question count for so long.
+inline constexpr std::int64_t kOfferElections = 16;
+// An open question is repeated so often, because a sick link may lose it.
+inline constexpr Share kQuestionOfElection{1, 4};
+// The time in which a voter must reach all others, to replace a leader that is cut off.
+inline constexpr Share kReachAllOfElection{1, 2};
+// The pause between attempts to transfer. Each holds up the writes that a log which is not full
+// still takes. A full log takes none, so it pauses for only one.
+inline constexpr std::int64_t kTransferPauseLongElections = 4;
+
+// --- A sick follower (health/health.h, health/uplink.h) ---
+
+// A follower that needs longer to apply or forward a write refuses calls, so that its clients go to
+// another member.
+inline constexpr std::int64_t kTolerableDelayElections = 4;
+// So often a leader tells its lagging followers the commit index. A heartbeat tells a follower only
+// of the commits that it has acknowledged.
+inline constexpr Share kTellLaggardsOfElection{1, 2};
+// So often a follower pings its leader while forwarded writes take long. A quicker answer shows
+// that the link has room for longer pings.
+inline constexpr Share kPingOfElection{1, 4};
+// The pause after a follower has failed the trial of its own links.
+inline constexpr std::int64_t kFailedTrialElections = 8;
+// For so long after its complaint, a follower takes the leader's end of the link for the sick one.
+inline constexpr std::int64_t kBlameLeaderElections = 2;
+// A long value on a narrow link is no fault, so each byte may take the time of one megabit a second.
+inline constexpr Duration kTimeOfByte = Duration::microseconds(8);
+// A follower times at most so many commits, and so many pings.
+inline constexpr std::size_t kTimedCommits = 64;
+inline constexpr std::size_t kTimedPings = 64;
+
+// --- Idle and leaderless nodes ---
+
+// After so many heartbeat intervals without a new entry, a node is idle and writes a fence
+// (log/freshness.h).
+inline constexpr std::int64_t kIdleHeartbeats = 6;
+// After so long without a leader, a node ends the watch streams that need one.
+inline constexpr std::int64_t kLeaderlessLongElections = 3;
+
+}  // namespace vesper::node::policy

@@ -1,0 +1,55 @@
+// The one place where a leader refuses a command. Admission::admit runs all checks, and appends the
+// command that passes them to the Raft log. Other parts supply facts and keep accounts, but give
+// no answers. Replication owns this class.
+#pragma once
+
+#include <functional>
+
+#include "core/node/flow/disk_health.h"
+#include "core/node/flow/index_lag.h"
+#include "core/node/flow/memory_budget.h"
+
+namespace vesper::node {
+
+class Admission {
+ public:
+  struct Inputs {
+    Duration request_timeout;
+    Duration call_timeout;
+    std::size_t unwritten_bytes_max;
+    raft::Raft& raft;
+    storage::Wal& wal;
+    const Index& applied;
+    DiskBudget& disk_budget;
+    const StoreLimits& store_limits;
+    DiskHealth& disk_health;
+    std::function<bool(ByteView command, Instant now)> holds_back;   // Succession::holds_back
+    std::function<std::optional<Answer>(Instant now)> append_raise;  // Upgrade::append_raise
+  };
+  explicit Admission(const Inputs& inputs) : in_(inputs) {}
+
+  // The state of the store's driver at the time of a proposal.
+  struct Load {
+    std::size_t unapplied = 0;      // committed entries that the driver has taken from Raft
+    std::size_t room_to_apply = 0;  // bytes of such entries that it would still take
+    MemoryBudget& memory;
+  };
+  // Appends the command, or returns why not. Requires: this node is the leader.
+  std::optional<Answer> admit(Proposal proposal, const Load& load, Instant now);
+  // The last steps of `admit`, which concern only the Raft log. A command that raises the cluster
+  // version takes only these. Requires: this node is the leader.
+  std::optional<Answer> append(Proposal proposal, Instant now);
+
+  void verify() const;
+
+ private:
+  std::optional<Answer> claim_memory(const Proposal& proposal, const Load& load) const;
+  std::optional<Answer> claim_disk(const Proposal& proposal) const;
+  Duration longest_wait(Instant now);
+
+  const Inputs in_;
+  Term term_;
+  IndexLag uncommitted_;  // the proposals of that term
+};
+
+}  // namespace vesper::node

@@ -1,0 +1,49 @@
+// Times how long indexes of the Raft log wait for a step of their way: to be durable, committed or
+// applied. The owner notes an index when its wait begins, and tells how far the step has come.
+#pragma once
+
+#include <algorithm>
+#include <deque>
+
+#include "core/base/check.h"
+#include "core/base/time.h"
+#include "core/base/types.h"
+
+namespace vesper::node {
+
+class IndexLag {
+ public:
+  // With a capacity of 1, it takes samples: it times one index after the other.
+  explicit IndexLag(std::size_t capacity = SIZE_MAX) : capacity_(capacity) {}
+
+  // Does nothing while `capacity` indexes wait.
+  void note(Index index, Instant now) {
+    if (waiting_.size() < capacity_) waiting_.push_back({index, now});
+  }
+  // Ends the waits of the indexes up to this one, in the order of their notes.
+  void reach(Index index) {
+    while (!waiting_.empty() && waiting_.front().index <= index) waiting_.pop_front();
+  }
+  void clear() { waiting_.clear(); }
+
+  bool empty() const { return waiting_.empty(); }
+  // Of the oldest wait. Zero: no index waits.
+  Duration age(Instant now) const { return empty() ? Duration() : now - waiting_.front().since; }
+
+  // `highest`: the step can never pass this index, so a wait for a later one would never end.
+  void verify(Index highest = Index(UINT64_MAX)) const {
+    VESPER_CHECK(waiting_.size() <= capacity_);
+    VESPER_CHECK(std::ranges::is_sorted(waiting_, {}, &Wait::since));
+    for (const Wait& each : waiting_) VESPER_CHECK(each.index <= highest);
+  }
+
+ private:
+  struct Wait {
+    Index index;
+    Instant since;
+  };
+  std::size_t capacity_;
+  std::deque<Wait> waiting_;  // oldest first
+};
+
+}  // namespace vesper::node

@@ -1,0 +1,48 @@
+// Exchanges one kind of limit, of memory or of disk space, between the members: tells this node's
+// limit to the others, and keeps the last limit that each has told.
+#pragma once
+
+#include <map>
+#include <utility>
+
+#include "core/node/api/policy.h"
+#include "core/node/api/ports.h"
+#include "core/raft/raft.h"
+
+namespace vesper::node {
+
+// `Limit` is an alternative of FrameBody.
+template <class Limit>
+class PeerLimits {
+ public:
+  PeerLimits(const raft::Raft& raft, FrameSink& peers) : raft_(raft), peers_(peers) {}
+
+  void on_limit(NodeId from, Limit limit) { heard_[from] = limit; }
+  // A member that is down keeps its last limit, and so does one that was removed.
+  const std::map<NodeId, Limit>& heard() const { return heard_; }
+
+  // Call it in each turn. While a leader is known, it sends `own` to each member that has joined:
+  // in a new term or configuration, after policy::kLimitInterval, and if the limit `is_news`.
+  void tell(Limit own, Instant now, bool is_news = false) {
+    if (!raft_.leader()) return;
+    const std::pair current(raft_.term(), raft_.configurations().latest_index());
+    if (std::exchange(told_in_, current) == current && !is_news && now < tell_at_) return;
+    tell_at_ = now + policy::kLimitInterval;
+    for (const raft::Member& each : raft_.configuration().members()) {
+      const bool has_joined = each.incarnation != Incarnation();
+      if (each.id != raft_.id() && has_joined) peers_.send_frame(each.id, own);
+    }
+  }
+
+  // An entry for this node itself would hide the changes of its own limit.
+  void verify() const { VESPER_CHECK(!heard_.contains(raft_.id())); }
+
+ private:
+  const raft::Raft& raft_;
+  FrameSink& peers_;
+  std::map<NodeId, Limit> heard_;
+  std::pair<Term, Index> told_in_;  // the term, and the index of the configuration
+  Instant tell_at_;
+};
+
+}  // namespace vesper::node

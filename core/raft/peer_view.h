@@ -1,0 +1,62 @@
+// Failure detection: whether a leader takes a member for alive. Every such decision, in Raft and in
+// the rest of the node, asks a PeerView and names the silence after which the member is lost.
+#pragma once
+
+#include <algorithm>
+
+#include "core/raft/raft.h"
+
+namespace vesper::raft {
+
+// The time without a message after which a member no longer counts as heard.
+enum class Silence : std::uint8_t {
+  // The minimum election timeout or more. Such a member is neither promoted nor made the leader,
+  // does not count when the voters change, and is not waited for.
+  kElection,
+  // More than the minimum election timeout. A leader steps down if it hears no quorum.
+  kOverElection,
+  // More than the maximum election timeout. No snapshot or entry is kept for such a member.
+  kOverLongestElection,
+  // More than two heartbeat intervals. A member that has never answered this leader was probably
+  // away before.
+  kOverTwoHeartbeats,
+};
+
+class PeerView {
+ public:
+  // Measures each silence up to `now`.
+  PeerView(const RaftConfig& config, Instant now) : config_(config), now_(now) {}
+  // Measures each silence up to the newest message of any member, so time in which the leader
+  // heard nobody does not count.
+  static PeerView at_newest_message(const RaftConfig& config, const Leader& leader) {
+    Instant newest;
+    for (const Progress& each : leader.progress) newest = std::max(newest, each.heard_at);
+    return {config, newest};
+  }
+
+  // A new leader has heard every member at its election. It sends no messages to itself, so the
+  // caller decides whether the leader counts.
+  bool is_heard(const Progress& member, Silence silence) const {
+    switch (silence) {
+      case Silence::kElection:
+        return now_ - member.heard_at < config_.election_timeout_min;
+      case Silence::kOverElection:
+        return is_heard_within(member, config_.election_timeout_min);
+      case Silence::kOverLongestElection:
+        return is_heard_within(member, config_.election_timeout_max);
+      case Silence::kOverTwoHeartbeats:
+        return is_heard_within(member, config_.heartbeat_interval * 2);
+    }
+    VESPER_UNREACHABLE();
+  }
+  // For a threshold that changes while the node runs.
+  bool is_heard_within(const Progress& member, Duration time) const {
+    return now_ - member.heard_at <= time;
+  }
+
+ private:
+  const RaftConfig& config_;
+  Instant now_;
+};
+
+}  // namespace vesper::raft
