@@ -281,4 +281,15 @@ void Forming::on_refusal(const Frame& frame, const Refusal& refusal) {
                                             "this node's peer URL, and start it again"});
 }
 
+void Forming::verify() const {
+  VESPER_CHECK(version_ <= node_->config().highest_version);
+  for (const auto* next : {&to_write_, &in_flight_}) {
+    if (!*next) continue;
+    // Other nodes may have heard of the incarnation already.
+    VESPER_CHECK((*next)->incarnation == node_->identity().incarnation);
+    VESPER_CHECK((*next)->founding_version <= (*next)->format);
+    VESPER_CHECK((*next)->formed() != (*next)->founders.empty());
+  }
+}
+
 }  // namespace vesper::node

@@ -83,6 +83,7 @@ class Forming {
   const Formed& how() const { return how_; }
   // Of its frames, and of a cluster that it forms: the newest, unless a peer speaks an older one.
   ClusterVersion version() const { return version_; }
+  void verify() const;
 
  private:
   std::uint64_t draw_identity();

@@ -157,9 +157,6 @@ class Node final : public FrameSink, public Reporter {
   void stop_for_good(const std::string& why) override;
   // For all frames except Raft messages, which are too many to copy (Replication::send).
   void send_frame(NodeId to, FrameBody body) override;
-  // Recomputes what the parts in core/node derive, and aborts at a difference. Call it between
-  // turns. Only the simulator and tests do.
-  void verify_parts() const;
 
  private:
   Status check_identity() const;

@@ -7,7 +7,9 @@ namespace vesper::node {
 
 // A node may stop in the middle of any change, and uses its parts no more.
 void Node::verify() const {
-  if (running_ && !stopped()) running_->verify();
+  if (stopped()) return;
+  outbox_.verify();
+  running_ ? running_->verify() : forming_.verify();
 }
 
 void Running::verify() const {
@@ -23,6 +25,18 @@ void Replication::verify() const {
   reader_.verify();
   intake_.verify();
   snapshots_.verify(raft_, is_reloading() ? nullptr : &state_.machine, state_.applied);
+  held_.verify();
+  pacing_.verify();
+  waiters_.verify();
+  freshness_.verify();
+  members_.verify();
+  disk_budget_.verify();
+  disk_limits_.verify();
+  disk_health_.verify();
+  health_.verify();
+  state_check_.verify();
+  admission_.verify();
+  upgrade_.verify();
 
   // The WAL can read back each durable entry, so its segments were not removed too early.
   const raft::Log& log = raft_.log();
@@ -35,6 +49,16 @@ void Replication::verify() const {
 }
 
 void StoreDriver::verify() const {
+  backups_.verify();
+  budget_.verify();
+  writes_.verify();
+  forwards_.verify();
+  reads_.verify();
+  compactor_.verify();
+  keep_alives_.verify();
+  lease_timers_.verify();
+  watches_.verify();
+
   Index index = applied_;
   std::size_t memory = 0;
   for (const raft::Entry& entry : unapplied_) {

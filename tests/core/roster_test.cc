@@ -35,9 +35,11 @@ TEST_CASE("only the process that answers at a member's address counts, and anoth
   roster.on_call(copy);
   CHECK(roster.urls_of(kPeer) == Urls{"b"});
   CHECK(roster.admits(member, second(0)));
+  roster.verify();
   CHECK_FALSE(roster.admits(copy, second(0)));
   CHECK(roster.ignored_callers(second(0)).empty());
   CHECK_FALSE(roster.admits(copy, second(3)));
+  roster.verify();
   CHECK(roster.ignored_callers(second(3)) == std::vector{copy});
   CHECK(roster.ignored_callers(second(60)).empty());
 

@@ -131,7 +131,7 @@ inline constexpr Share kPingOfElection{1, 4};
 inline constexpr std::int64_t kFailedTrialElections = 8;
 // For so long after its complaint, a follower takes the leader's end of the link for the sick one.
 inline constexpr std::int64_t kBlameLeaderElections = 2;
-// A long value on a narrow link is no fault, so each byte may take the time of one megabit a second.
+// A long value on a narrow link is no fault, so each byte gets its time at 1 Mbit/s.
 inline constexpr Duration kTimeOfByte = Duration::microseconds(8);
 // A follower times at most so many commits, and so many pings.
 inline constexpr std::size_t kTimedCommits = 64;

@@ -75,4 +75,11 @@ kv::Revision AutoCompactor::horizon() const {
   return keys.history_memory() > safe ? std::max(horizon, keys.compaction_for(safe)) : horizon;
 }
 
+void AutoCompactor::verify() const {
+  VESPER_CHECK(std::ranges::is_sorted(revisions_, {}, [](const auto& each) { return each.first; }));
+  // Or the leader would wait for that entry, and not compact again.
+  if (leading_ && in_.raft.is_leader() && leading_->term == in_.raft.term())
+    VESPER_CHECK(leading_->compaction <= in_.raft.log().last_index());
+}
+
 }  // namespace vesper::node

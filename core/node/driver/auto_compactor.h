@@ -33,6 +33,7 @@ class AutoCompactor {
   void on_client_compaction(Instant now);
   // Earlier revisions may soon be compacted, by any leader with the same options.
   kv::Revision horizon() const;
+  void verify() const;
 
  private:
   // What a node knows only while it leads.

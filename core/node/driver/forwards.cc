@@ -71,4 +71,14 @@ void Forwards::retry(Queue& queue, Instant now) {
   VESPER_CHECK(queue.bytes == 0);
 }
 
+void Forwards::verify() const {
+  lag_.sample.verify(in_.raft.commit());
+  VESPER_CHECK(held_.empty() || retry_at_ != Instant::never());
+  for (const auto& [member, queue] : held_) {
+    std::size_t bytes = 0;
+    for (const auto& [number, held] : queue.by_number) bytes += held.command.size();
+    VESPER_CHECK(bytes > 0 && queue.bytes == bytes);
+  }
+}
+
 }  // namespace vesper::node

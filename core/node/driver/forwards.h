@@ -33,6 +33,7 @@ class Forwards {
   // Call it before Raft's work is collected.
   void run_turn(Instant now);
   Instant next_deadline() const { return retry_at_; }
+  void verify() const;
 
  private:
   // The newest write of a node that this leader has in its log.

@@ -58,4 +58,16 @@ Instant KeepAlives::next_deadline() const {
   return waiting_.empty() ? Instant::never() : std::min(send_at_, waiting_.front().deadline);
 }
 
+void KeepAlives::verify() const {
+  VESPER_CHECK(waiting_.size() <= in_.options.waiting_keep_alives_max);
+  VESPER_CHECK(std::ranges::is_sorted(waiting_, {}, &Waiting::deadline));
+  VESPER_CHECK(sent_ <= waiting_.size() && sent_ <= questions_.size());
+  // A reply is matched to its requests by place.
+  for (std::size_t i = 0; i < sent_; ++i) {
+    const KeepAlive& question = questions_[questions_.size() - sent_ + i];
+    VESPER_CHECK(waiting_[i].asked.lease == question.lease &&
+                 waiting_[i].asked.renews == question.renews);
+  }
+}
+
 }  // namespace vesper::node

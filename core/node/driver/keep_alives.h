@@ -28,6 +28,7 @@ class KeepAlives {
   void on_reply(const LeaseReply& reply);
   void expire(Instant now);
   Instant next_deadline() const;
+  void verify() const;
 
  private:
   struct Waiting {

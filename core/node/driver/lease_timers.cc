@@ -280,4 +280,28 @@ void LeaseTimers::lead(Instant now, kv::Work& work) {
   own.check = Check{read, now, std::exchange(own.requests, {}), {}, own.last_removal};
 }
 
+void LeaseTimers::verify() const {
+  for (const Leading& old : retired_) VESPER_CHECK(!old.timers.empty());
+  if (!leading_) return;
+  const Leading& own = *leading_;
+  VESPER_CHECK(own.clock || own.timers.empty());
+  std::size_t due = 0;
+  std::uint64_t deadlines = 0;
+  for (const auto& [id, timer] : own.timers) {
+    if (timer.has_deadline()) ++deadlines;
+    if (!timer.due) continue;
+    ++due;
+    VESPER_CHECK(own.due.contains({*timer.due, id}) && *timer.due <= timer.ends);
+  }
+  VESPER_CHECK(own.due.size() == due && own.deadlines == deadlines);
+  for (const kv::LeaseId id : own.renewed) VESPER_CHECK(own.timers.at(id).has_deadline());
+  if (!in_.raft.is_leader() || own.term != in_.raft.term() || in_.machine.is_busy()) return;
+  // A lease without a timer would never end.
+  VESPER_CHECK(!own.has_all || own.timers.size() == in_.machine.store().lease_count());
+  for (const auto& [id, timer] : own.timers) {
+    const auto lease = in_.machine.store().lease(id);
+    VESPER_CHECK(lease && lease->serial == timer.lease.serial);
+  }
+}
+
 }  // namespace vesper::node

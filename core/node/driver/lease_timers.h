@@ -46,6 +46,7 @@ class LeaseTimers {
   void on_lost(RequestId read);
   // Call it after entries were applied. True: run_turn has work.
   bool serve(Instant now);
+  void verify() const;
 
  private:
   struct Timer {

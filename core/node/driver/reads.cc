@@ -190,4 +190,14 @@ Instant Reads::next_deadline() const {
   return is_idle ? Instant::never() : std::min(expires_at_, ask_at_);
 }
 
+void Reads::verify() const {
+  VESPER_CHECK(std::ranges::is_sorted(waiting_, {}, &Read::batch));
+  VESPER_CHECK(std::ranges::is_sorted(long_, {}, &LongRead::applied));
+  for (const Read& read : waiting_)
+    VESPER_CHECK(expires_at_ <= read.deadline && read.batch <= in_.read_index.next_id());
+  for (const Read& read : ready_) VESPER_CHECK(expires_at_ <= read.deadline);
+  for (const LongRead& read : long_)
+    VESPER_CHECK(expires_at_ <= read.deadline && read.applied <= in_.applied);
+}
+
 }  // namespace vesper::node

@@ -59,6 +59,7 @@ class Reads {
   std::size_t size() const { return waiting_.size() + ready_.size() + long_.size(); }
   std::uint64_t memory() const;
   std::uint64_t work() const { return work_; }
+  void verify() const;
 
  private:
   struct Read {

@@ -49,6 +49,16 @@ class WatchIndex {
     }
     return true;
   }
+  // `idle`: how many watchers the owner has that are not behind.
+  void verify(std::size_t idle) const {
+    VESPER_CHECK(watchers_.size() == idle);
+    std::map<std::ptrdiff_t, std::size_t> lengths;
+    for (const auto& [place, watcher] : watchers_) {
+      VESPER_CHECK(place == place_of(*watcher));
+      ++lengths[std::get<0>(place)];
+    }
+    VESPER_CHECK(lengths_ == lengths);
+  }
 
  private:
   static constexpr std::ptrdiff_t kOneKey = -1;

@@ -340,4 +340,32 @@ void Watches::follow_leader(Instant now) {
   }
 }
 
+void Watches::verify() const {
+  std::size_t idle = 0;
+  std::size_t polls = 0;
+  const auto verify_watchers = [&](const Stream& stream) {
+    std::size_t behind = 0;
+    for (const auto& [id, watcher] : stream.watchers) {
+      VESPER_CHECK(watcher.stream == &stream && watcher.next >= watcher.from);
+      VESPER_CHECK(!watcher.behind || **watcher.behind == &watcher);
+      ++(watcher.behind ? behind : idle);
+    }
+    VESPER_CHECK(stream.behind.size() == behind && stream.starts.size() == stream.watchers.size());
+    VESPER_CHECK(!stream.reader || behind > 0);
+  };
+  for (const auto& closed : closed_) verify_watchers(closed.mapped());
+  for (const auto& [id, stream] : streams_) {
+    verify_watchers(stream);
+    VESPER_CHECK(std::ranges::count(ready_, id) + std::ranges::count(long_, id) ==
+                 (stream.is_ready ? 1 : 0));
+    if (!stream.poll) continue;
+    ++polls;
+    VESPER_CHECK(*stream.in_polls == &stream);
+    VESPER_CHECK(stream.behind.empty() || stream.is_ready);  // or its events would wait for ever
+  }
+  idle_.verify(idle);
+  VESPER_CHECK(polls_.size() == polls && std::ranges::is_sorted(polls_, {}, &Stream::deadline));
+  for (const auto& [revision, id] : early_) VESPER_CHECK(streams_.at(id).awaited == revision);
+}
+
 }  // namespace vesper::node

@@ -53,6 +53,7 @@ class Watches {
   Instant next_deadline() const {
     return polls_.empty() ? Instant::never() : polls_.front()->deadline;
   }
+  void verify() const;
 
  private:
   struct Stream;

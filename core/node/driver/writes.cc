@@ -356,4 +356,28 @@ Instant Writes::next_deadline() const {
   return std::min({expires_at_, repeat_at(), may_send() ? send_at_ : Instant::never()});
 }
 
+void Writes::verify() const {
+  VESPER_CHECK(sent_ <= queue_.size());
+  std::vector<WriteCost> costs;
+  std::uint64_t previous = 0;
+  for (const Write& write : queue_) {
+    const bool is_sent = costs.size() < sent_;
+    costs.push_back(write.cost);
+    // A write without a number is answered as without effect, so no copy of it may be on its way.
+    VESPER_CHECK(write.number != 0 || (!is_sent && !write.position));
+    VESPER_CHECK(write.number == 0 || (previous < write.number && write.number <= last_number_));
+    previous = write.number == 0 ? UINT64_MAX : write.number;
+    VESPER_CHECK(write.position.has_value() == (write.kind != Kind::kCall));
+    VESPER_CHECK(expires_at_ <= write.deadline);
+  }
+  window_.verify(costs);
+  std::size_t bytes = 0;
+  for (const auto& [request, waiting] : backlog_) {
+    bytes += waiting.write.bytes.size();
+    VESPER_CHECK(waiting.write.number == 0 && expires_at_ <= deadline_of(waiting));
+  }
+  VESPER_CHECK(backlog_bytes_ == bytes);
+  turns_.verify(backlog_.size());
+}
+
 }  // namespace vesper::node

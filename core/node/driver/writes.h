@@ -84,6 +84,7 @@ class Writes {
   }
   // Those that have timed out, were cancelled, or were lost with their leader.
   std::uint64_t failed() const { return failed_; }
+  void verify() const;
 
  private:
   struct Write {

@@ -181,4 +181,14 @@ void DiskBudget::relieve(Relief relief) {
   }
 }
 
+void DiskBudget::verify() const {
+  VESPER_CHECK(use_.least_snapshot <= use_.next_snapshot);
+  VESPER_CHECK(early_snapshot_ <= in_.applied);
+  if (!is_limited()) return VESPER_CHECK(!is_full() && !overdraft_from_ && !is_measuring_);
+  // Two snapshots must fit, and the WAL is never promised more than the volume has.
+  VESPER_CHECK(use_.snapshot_max <= use_.capacity / 2);
+  VESPER_CHECK(use_.log_max + use_.snapshot_max <= use_.capacity);
+  VESPER_CHECK(room_ <= use_.capacity);
+}
+
 }  // namespace vesper::node

@@ -55,6 +55,7 @@ class DiskBudget {
   DiskLimit limit() const;
   // Without `store`.
   const DiskUse& use() const { return use_; }
+  void verify() const;
 
  private:
   using Footprint = storage::Wal::Footprint;

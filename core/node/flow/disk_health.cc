@@ -153,4 +153,9 @@ bool DiskHealth::background_hangs(Instant now) const {
                                                     policy::kHungDiskLongElections;
 }
 
+void DiskHealth::verify() const {
+  unwritten_.verify();
+  VESPER_CHECK(slowest_write_ >= Duration());
+}
+
 }  // namespace vesper::node

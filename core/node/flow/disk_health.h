@@ -69,6 +69,7 @@ class DiskHealth {
   bool background_hangs(Instant now) const;
   // Whether new entries would be durable so soon, to judge by the last ones.
   bool writes_within(Duration time, Instant now) const;
+  void verify() const;
 
  private:
   bool is_short_of_room() const;

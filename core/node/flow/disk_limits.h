@@ -32,6 +32,7 @@ class DiskLimits {
   void run_turn(Instant now);
   // Only run_turn changes them.
   const StoreLimits& of_store() const { return store_; }
+  void verify() const;
 
  private:
   void derive();

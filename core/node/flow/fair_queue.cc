@@ -40,4 +40,20 @@ std::uint64_t FairQueue::weight_before(FlowId id) const {
   return std::min<std::uint64_t>(weight_, flow->second.weight * flows_.size());
 }
 
+void FairQueue::verify(std::size_t requests) const {
+  std::uint64_t total = 0;
+  std::size_t count = 0;
+  for (const auto& [id, flow] : flows_) {
+    VESPER_CHECK(!flow.requests.empty() && turns_.contains({flow.finish(), id}));
+    VESPER_CHECK(flow.start <= virtual_time_);
+    std::uint64_t weight = 0;
+    for (const auto& [request, each] : flow.requests) weight += each;
+    VESPER_CHECK(flow.weight == weight);
+    total += weight;
+    count += flow.requests.size();
+  }
+  VESPER_CHECK(turns_.size() == flows_.size());
+  VESPER_CHECK(weight_ == total && count == requests);
+}
+
 }  // namespace vesper::node

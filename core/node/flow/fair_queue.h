@@ -25,6 +25,8 @@ class FairQueue {
   void erase(FlowId id, RequestId request, Exit exit);
   // About so much is served before a new request of this flow.
   std::uint64_t weight_before(FlowId id) const;
+  // `requests`: how many the owner has queued.
+  void verify(std::size_t requests) const;
 
  private:
   struct Flow {

@@ -58,6 +58,7 @@ class MemoryBudget {
 
   // The limits, and the accounts of the store.
   MemoryUse use() const;
+  void verify() const;
 
  private:
   const kv::Table& table() const { return in_.machine.store().keys(); }

@@ -110,4 +110,16 @@ bool WriteWindow::takes_longer(std::uint64_t waiting, Duration time) const {
   return used_.weight() + waiting > amount_in(time, round->applied, round->length);
 }
 
+void WriteWindow::verify(const std::vector<WriteCost>& admitted) const {
+  WriteCost sum;
+  std::uint64_t light = 0;
+  for (const WriteCost each : admitted) {
+    sum = {sum.bytes + each.bytes, sum.scans + each.scans};
+    if (each.is_light()) light += each.weight();
+  }
+  VESPER_CHECK(used_.bytes == sum.bytes && used_.scans == sum.scans);
+  VESPER_CHECK(light_ == light);
+  VESPER_CHECK(crowded_.size() <= kOverloadRounds);
+}
+
 }  // namespace vesper::node

@@ -118,4 +118,15 @@ std::optional<Ailment> Health::examine(Instant now) const {
   return std::nullopt;
 }
 
+void Health::verify() const {
+  pace_.verify();
+  succession_.verify();
+  // Followers are told that this index is committed.
+  VESPER_CHECK(earlier_commit_ <= in_.raft.commit());
+  if (!following_) return;
+  following_->uplink.verify();
+  following_->commits.verify();
+  if (following_->trial) following_->trial->verify();
+}
+
 }  // namespace vesper::node

@@ -32,6 +32,7 @@ class Health {
 
   // Why this follower cannot serve in time, as of the last turn.
   std::optional<Ailment> ailment() const { return following_ ? following_->ailment : std::nullopt; }
+  void verify() const;
 
  private:
   struct Following {

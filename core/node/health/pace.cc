@@ -123,4 +123,15 @@ std::optional<Workload> Pace::symptom() const {
   return is_slow(worst_) && strain_ >= patience() ? std::optional(worst_) : std::nullopt;
 }
 
+void Pace::verify() const {
+  VESPER_CHECK(strain_ >= Duration());
+  VESPER_CHECK(probation_ >= Duration() && probation_ <= election_ * policy::kProbationElections);
+  for (const auto& [peer, sent] : sent_to_) VESPER_CHECK(sent.first <= sent.second);
+  const raft::Raft& raft = in_.raft;
+  if (!raft.is_leader() || sample_.term != raft.term()) return;
+  // A sample that waited for a later entry or round would make an idle leader look slow.
+  VESPER_CHECK(sample_.last <= raft.log().last_index());
+  VESPER_CHECK(sample_.round <= std::get<raft::Leader>(raft.role()).last_round.next());
+}
+
 }  // namespace vesper::node

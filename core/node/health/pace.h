@@ -54,6 +54,7 @@ class Pace {
   // Whether the last sample was slow although the links were as good as empty.
   bool is_slow_without_load() const { return is_slow_without_load_; }
   bool is_severe(Workload workload) const { return workload.time >= election_; }
+  void verify() const;
 
  private:
   struct Sample {

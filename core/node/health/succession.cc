@@ -149,4 +149,14 @@ void Succession::give_way(Ailment ailment, Instant now) {
                         (in_.wal.is_full() ? 1 : policy::kTransferPauseLongElections);
 }
 
+void Succession::verify() const {
+  VESPER_CHECK(!tried_.contains(in_.raft.id()));
+  if (!question_) return;
+  VESPER_CHECK(question_->asked_at <= question_->ages_from);
+  VESPER_CHECK(question_->rest >= election_ * policy::kFirstRestElections);
+  VESPER_CHECK(question_->rest <= election_ * policy::kLongestRestElections);
+  VESPER_CHECK(question_->probe.bytes <= LinkProbe::kBytesMax);
+  VESPER_CHECK(!question_->has_tried_transfer || !question_->offers.empty());
+}
+
 }  // namespace vesper::node

@@ -39,6 +39,7 @@ class Succession {
   void run_turn(Instant now);
   // The leader must not append it now.
   bool holds_back(ByteView command, Instant now) const;
+  void verify() const;
 
  private:
   struct Question {

@@ -55,4 +55,10 @@ bool Trial::on_pong(NodeId from, std::uint64_t id, Instant now) {
   return has_passed();
 }
 
+void Trial::verify() const {
+  VESPER_CHECK(pings_left_ <= policy::kTrialPings);
+  VESPER_CHECK(answered_.contains(raft_.id()));
+  VESPER_CHECK(goal_.bytes <= LinkProbe::kBytesMax);
+}
+
 }  // namespace vesper::node

@@ -26,6 +26,7 @@ class Trial {
   // True: this answer completes the trial.
   bool on_pong(NodeId from, std::uint64_t id, Instant now);
   bool has_passed() const { return pings_left_ == 0; }
+  void verify() const;
 
  private:
   void ping(Instant now);

@@ -39,4 +39,9 @@ void Uplink::on_pong(NodeId from, std::uint64_t id, Instant now) {
   }
 }
 
+void Uplink::verify() const {
+  VESPER_CHECK(pings_.size() <= policy::kTimedPings && std::ranges::is_sorted(pings_));
+  if (trial_) trial_->verify();
+}
+
 }  // namespace vesper::node

@@ -19,6 +19,7 @@ class Uplink {
   void on_pong(NodeId from, std::uint64_t id, Instant now);
   // Whether writes wait longer than this, and the fault is at this end.
   bool is_slower_than(Duration time, Instant now) const;
+  void verify() const;
 
  private:
   // Of the oldest ping without an answer.

@@ -133,4 +133,17 @@ void StateCheck::propose_check_point(Instant now) {
   [[maybe_unused]] const auto proposed = in_.raft.propose(command_);
 }
 
+void Consistency::verify() const {
+  VESPER_CHECK(points_.size() <= kPoints && ahead_.size() <= kAhead);
+  VESPER_CHECK(std::ranges::is_sorted(points_, {}, &Point::index));
+  for (const Point& point : points_)
+    VESPER_CHECK(point.hashes.contains(self_) && !point.voters.empty());
+  for (const auto& [node, theirs] : ahead_) VESPER_CHECK(theirs.index > last());
+}
+
+void StateCheck::verify() const {
+  consistency_.verify();
+  VESPER_CHECK(consistency_.last() <= in_.applied);
+}
+
 }  // namespace vesper::node

@@ -56,6 +56,7 @@ class Consistency {
   Index last() const { return points_.empty() ? Index(0) : points_.back().index; }
   // Number of check points at which a majority, including this node, had the same hash.
   std::uint64_t agreed() const { return agreed_; }
+  void verify() const;
 
  private:
   struct Point {
@@ -105,6 +106,7 @@ class StateCheck {
     view.checks = consistency_.agreed();
     view.differences = differences_;
   }
+  void verify() const;
 
  private:
   void propose_check_point(Instant now);

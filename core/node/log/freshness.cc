@@ -77,4 +77,11 @@ void Freshness::record(Instant now, bool has_entries) {
     in_.waiters.end(Pending::kStop, ReadyToStop());
 }
 
+void Freshness::verify() const {
+  VESPER_CHECK(!last_.is_fence || (fence_ == last_.index && !lifted_by_));
+  // A fence that no record lifts would stop this node from applying entries.
+  VESPER_CHECK(last_.is_fence || fence_.has_value() == lifted_by_.has_value());
+  VESPER_CHECK(!lifted_by_ || *lifted_by_ <= last_number_);
+}
+
 }  // namespace vesper::node

@@ -46,6 +46,7 @@ class Freshness {
   // Call it when the log has got a term or a vote. That may begin a new segment, and the one with
   // the fence is then removed if a snapshot covers its entries.
   void repeat_fence();
+  void verify() const;
 
  private:
   bool may_fence() const;

@@ -46,4 +46,13 @@ Instant Outbox::next_deadline() const {
   return deadline;
 }
 
+void Outbox::verify() const {
+  for (const auto& [to, batch] : batches_) {
+    std::size_t bytes = 0;
+    for (const std::size_t size : batch.sizes) bytes += size;
+    VESPER_CHECK(batch.bytes.size() == bytes && bytes <= kBatchBytes);
+    VESPER_CHECK(!is_open(to) && batch.deadline != Instant::never());
+  }
+}
+
 }  // namespace vesper::node

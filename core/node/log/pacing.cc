@@ -88,4 +88,11 @@ void Pacing::watch(const raft::Progress& progress, Instant now) {
   follower.timed.reset();
 }
 
+void Pacing::verify() const {
+  for (const auto& [member, follower] : followers_) {
+    VESPER_CHECK(follower.took >= Duration());
+    VESPER_CHECK(follower.newest.leaves_at <= busy_until_ + kWhileGathering);
+  }
+}
+
 }  // namespace vesper::node

@@ -42,6 +42,7 @@ class Pacing {
   // The same two, for the state of a leader.
   Duration delay(const raft::Message& message, const Leadership& leader, Instant now);
   void watch(const raft::Progress& follower, Instant now);
+  void verify() const;
 
  private:
   // Entries that leave together.

@@ -39,4 +39,8 @@ void Waiters::end_part(RequestId request, Answer reply) {
   answers_.add(request, std::move(reply));
 }
 
+void Waiters::verify() const {
+  VESPER_CHECK(std::ranges::is_sorted(parts_, {}, [](const auto& part) { return part.second; }));
+}
+
 }  // namespace vesper::node

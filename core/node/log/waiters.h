@@ -32,6 +32,7 @@ class Waiters {
   // Answers all requests whose time is over.
   void expire(Instant now);
   Instant next_deadline() const;
+  void verify() const;
 
  private:
   Answers& answers_;

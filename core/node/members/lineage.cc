@@ -82,4 +82,14 @@ Status Lineage::on_written(const Status& status) {
   return status.error().code == ErrorCode::kNoSpace ? Status() : status;
 }
 
+void Lineage::verify() const {
+  const auto is_merged = [this](const storage::Founders& part) {
+    return std::ranges::equal(part, merged_, [](Incarnation each, Incarnation merged) {
+      return !is_known(each) || each == merged;
+    });
+  };
+  VESPER_CHECK(is_merged(durable_));
+  VESPER_CHECK(!in_flight_ || is_merged(*in_flight_));
+}
+
 }  // namespace vesper::node

@@ -46,6 +46,7 @@ class Lineage {
   void run_turn(storage::Disk& disk);
   // Errors: the disk's, unless it is full: then the next Form causes another attempt.
   Status on_written(const Status& status);
+  void verify() const;
 
  private:
   bool trusts(NodeId sender, const storage::Founders& theirs) const;

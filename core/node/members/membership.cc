@@ -462,4 +462,10 @@ void Membership::say_hello_as_learner(Instant now) {
   }
 }
 
+void Membership::verify() const {
+  lineage_.verify();
+  VESPER_CHECK(!in_.waiters.has(Pending::kChange) || change_.begins.index != Index());
+  VESPER_CHECK(!unconfirmed_ || unconfirmed_->term <= in_.raft.term());
+}
+
 }  // namespace vesper::node

@@ -90,6 +90,7 @@ class Membership {
   void on_restored(Index last);
 
   void look(NodeView& view) const;
+  void verify() const;
 
  private:
   bool prepare_change(RequestId id, std::string_view address);

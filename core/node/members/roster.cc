@@ -162,4 +162,14 @@ bool Roster::has_ignored(NodeId id, const std::string& url, Instant now) const {
   });
 }
 
+void Roster::verify() const {
+  // Anybody can call, so callers must not take more memory than members do.
+  VESPER_CHECK(announced_.size() <= limits::kNodes && ignored_.size() <= limits::kNodes);
+  for (const auto& [caller, calls] : ignored_) {
+    VESPER_CHECK(calls.first <= calls.last);
+    const auto answerer = answerers_.find(caller.id);
+    VESPER_CHECK(answerer == answerers_.end() || answerer->second.process != caller.process);
+  }
+}
+
 }  // namespace vesper::node

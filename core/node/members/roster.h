@@ -61,6 +61,7 @@ class Roster {
   const AddressList& list() const { return list_; }
   // Without a cluster while the node is empty.
   const AddressRecord& own_record() const { return own_; }
+  void verify() const;
 
  private:
   struct Answerer {

@@ -85,4 +85,10 @@ void Upgrade::answer_raise() {
   in_.waiters.end(Pending::kRaise, VersionRaised{in_.machine.version()});
 }
 
+void Upgrade::verify() const {
+  VESPER_CHECK(in_.wal.format_version() <= format_ && format_ <= kNewestVersion);
+  VESPER_CHECK(raise_term_ <= in_.raft.term());
+  VESPER_CHECK(!poll_ || (poll_->confirmed.contains(in_.raft.id()) && raise_to_ <= in_.highest));
+}
+
 }  // namespace vesper::node

@@ -40,6 +40,7 @@ class Upgrade {
   ClusterVersion format() const { return format_; }
   void raise_format(ClusterVersion to);
   void raise_format_for(const std::vector<raft::Entry>& entries);
+  void verify() const;
 
  private:
   // The leader asks every member, learners too, for the highest version that it reads. It asks anew
