@@ -146,7 +146,8 @@ class Suites(ServeCase):
         script = "etcdctl --command-timeout {} put a 1; etcdctl --command-timeout {} put b 1 && sleep 1"
         self.assertIn("gave up while the fault outage still lasted. If it need not wait so long, bound the faults with "
                       "--longest-fault", self.serve(*command, *shell(script.format("1s", "1s")), status=1))
-        self.assertIn("fired: outage 1", self.serve(*command, "--longest-fault", "1s", *shell(script.format("9s", "60s"))))
+        patient = shell(script.format("9s", "60s"))
+        self.assertIn("fired: outage 1", self.serve(*command, "--longest-fault", "1s", *patient))
 
     def test_variables_and_advice(self):
         command = shell("etcdctl --endpoints $ALL put a 1 && [ $MINE = etcd3://$ETCD_HOST:$ETCD_PORT ]")
