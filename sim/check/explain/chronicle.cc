@@ -33,7 +33,7 @@ void Chronicle::on_world(const WorldConfig& config) {
 
 // --- Leaders and their progress ---
 
-void Chronicle::end_reign(Instant at, NodeId node) {
+void Chronicle::end_leadership(Instant at, NodeId node) {
   if (std::exchange(machines_[node.value()].leads, false)) leader_lost_ = at;
 }
 
@@ -42,7 +42,7 @@ void Chronicle::on_pause(Instant at, NodeId node) {
 }
 
 void Chronicle::on_node_event(Instant at, const node::NodeEvent& event) {
-  if (event.view.role != node::Role::kLeader) return end_reign(at, event.view.id);
+  if (event.view.role != node::Role::kLeader) return end_leadership(at, event.view.id);
   Machine& leader = machines_[event.view.id.value()];
   if (!std::exchange(leader.leads, true)) leader.elected = at;
 }

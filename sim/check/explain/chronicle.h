@@ -56,9 +56,9 @@ class Chronicle final : public WorldObserver {
   Index long_applied(Instant now) const;
 
   void on_world(const WorldConfig& config) override;
-  void on_crash(Instant at, NodeId node) override { end_reign(at, node); }
+  void on_crash(Instant at, NodeId node) override { end_leadership(at, node); }
   void on_stopped(Instant at, NodeId node, const Error& /*reason*/) override {
-    end_reign(at, node);
+    end_leadership(at, node);
   }
   void on_pause(Instant at, NodeId node) override;
   void on_node_event(Instant at, const node::NodeEvent& event) override;
@@ -75,7 +75,7 @@ class Chronicle final : public WorldObserver {
   std::size_t place_of(NodeId from, NodeId to) const {
     return from.value() * machines_.size() + to.value();
   }
-  void end_reign(Instant at, NodeId node);
+  void end_leadership(Instant at, NodeId node);
   void add_strike(Instant at, const Fault& fault);
   void note(Instant at, const Partition& fault);
   void note(Instant at, const LinkFault& fault);

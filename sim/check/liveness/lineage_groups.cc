@@ -44,12 +44,13 @@ void LineageGroups::on_frame(Instant /*at*/, const FrameStep& step) {
   const bool shares_token = frame.value().cluster == own->cluster && own->restore > 0;
   const bool is_stale = sender != lineages_.directory_of(step.from);
   if (form != nullptr && is_stale && (is_replayed || (shares_token && !own->has_applied)))
-    misled_.insert(own);
+    with_outdated_peer_.insert(own);
   if (!shares_token) return;
   if (sender == nullptr || (sender->restore == own->restore && !exposed_.contains(sender))) return;
   const bool is_welcome = form != nullptr && own->node.value() < form->lineage.size() &&
                           form->lineage[own->node.value()] == Incarnation();
-  if (is_welcome && own->has_applied && !own->partners.contains(sender->node)) misled_.insert(own);
+  if (is_welcome && own->has_applied && !own->partners.contains(sender->node))
+    with_outdated_peer_.insert(own);
   // It knows that this directory is not the one that it has worked with.
   const auto known = sender->partners.find(own->node);
   if (!is_replayed && known != sender->partners.end() && known->second != own) return;
@@ -61,7 +62,7 @@ std::vector<Group> LineageGroups::groups() const {
   std::map<std::pair<ClusterId, std::uint32_t>, Group> by_restore;
   for (const auto& each : configurations_) {
     const Directory* const own = lineages_.directory_of(each.first);
-    if (own == nullptr || misled_.contains(own)) continue;
+    if (own == nullptr || with_outdated_peer_.contains(own)) continue;
     const auto join = [&](Group& group) {
       group.nodes.push_back(each.first);
       group.require(each.second);

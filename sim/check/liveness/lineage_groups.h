@@ -55,7 +55,7 @@ class LineageGroups final : public Checker {
   // Directories that count in no group. Each has been told of an outdated directory of a peer, by
   // an old frame or by a member that has met another restore with the same token. The node cannot
   // know that the information is outdated, so it may refuse the peer's present directory.
-  std::set<const Directory*> misled_;
+  std::set<const Directory*> with_outdated_peer_;
   Marks marks_;
 };
 

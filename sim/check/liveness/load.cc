@@ -60,18 +60,18 @@ bool LoadChecker::is_settled(Instant at) const {
 void LoadChecker::observe(const World& world, Instant undisturbed_since) {
   const Instant now = world.now();
   if (undisturbed_since > excused_at_) excuse(undisturbed_since);
-  if (now < next_look_ && (!reign_ || world.leader() == reign_->leader)) return;
+  if (now < next_look_ && (!leadership_ || world.leader() == leadership_->leader)) return;
   next_look_ = now + config_.node.raft.heartbeat_interval;
   violations_.set_now(now);
   if (has_lasting_fault(world)) excuse(now);
   watch_leader(world);
   if (excused_at_ == now) return;
-  newest_snapshot_ = world.view(reign_->leader).snapshot;
-  snapshot_bytes_ = snapshot_bytes_on(world.disk(reign_->leader));
+  newest_snapshot_ = world.view(leadership_->leader).snapshot;
+  snapshot_bytes_ = snapshot_bytes_on(world.disk(leadership_->leader));
   // A leader sends nothing to a member whose removal it has appended.
-  const raft::Configuration& in_force = world.node(reign_->leader).raft()->configuration();
+  const raft::Configuration& in_force = world.node(leadership_->leader).raft()->configuration();
   for (const raft::Member& each : world.members().members()) {
-    if (each.id != reign_->leader && is_running(world, each.id) &&
+    if (each.id != leadership_->leader && is_running(world, each.id) &&
         in_force.find(each.id) != nullptr)
       watch_member(world, each.id);
   }
@@ -81,11 +81,12 @@ void LoadChecker::observe(const World& world, Instant undisturbed_since) {
 
 void LoadChecker::watch_leader(const World& world) {
   const Instant now = world.now();
-  const std::optional<Reign> before = std::exchange(reign_, std::nullopt);
-  if (const auto leader = world.leader()) reign_ = {*leader, world.node(*leader).raft()->term()};
+  const std::optional<Leadership> before = std::exchange(leadership_, std::nullopt);
+  if (const auto leader = world.leader())
+    leadership_ = {*leader, world.node(*leader).raft()->term()};
   const std::uint64_t waits = world.counts().queued + world.counts().late_turns;
   const bool is_loaded = std::exchange(waits_, waits) != waits;
-  if (reign_ && reign_ == before) {
+  if (leadership_ && leadership_ == before) {
     if (is_loaded && is_settled(now)) marks_.hit("leader kept under load");
     if (is_loaded && !kept_.empty()) marks_.hit("lease kept under load");
     return;
@@ -118,8 +119,8 @@ void LoadChecker::on_node_event(Instant at, const node::NodeEvent& event) {
 void LoadChecker::on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
                                OperationId /*operation*/) {
   const auto* asked = std::get_if<node::KeepAlive>(&request);
-  if (asked == nullptr || !asked->renews || !reign_ || !is_settled(at)) return;
-  if (node != reign_->leader && !races_.contains(node)) return;  // no member
+  if (asked == nullptr || !asked->renews || !leadership_ || !is_settled(at)) return;
+  if (node != leadership_->leader && !races_.contains(node)) return;  // no member
   renewals_[id] = {asked->lease, at};
   const auto found = kept_.find(asked->lease);
   if (found == kept_.end()) return;
@@ -190,7 +191,7 @@ LogAmount LoadChecker::between(Index from, Index to) const {
 
 // There is always time for a snapshot: the leader may cut the log that the member is fetching.
 LoadChecker::Race LoadChecker::begin_race(const World& world, NodeId member) {
-  const NodeId leader = reign_->leader;
+  const NodeId leader = leadership_->leader;
   const Index base = world.view(leader).base;
   return {.began = world.now(),
           .from = std::max(world.view(member).commit, base),
@@ -204,7 +205,7 @@ void LoadChecker::watch_member(const World& world, NodeId member) {
   if (!races_.contains(member)) races_[member] = begin_race(world, member);
   Race& race = races_[member];
   const Instant now = world.now();
-  const NodeId leader = reign_->leader;
+  const NodeId leader = leadership_->leader;
   if (race.due == Instant::never()) {
     const Capacity capacity(config_, leader, member);
     const Index last(bytes_up_to_.size() - 1);
@@ -261,7 +262,8 @@ void LoadChecker::on_ready(Instant at, const node::NodeView& view, const raft::R
   if (last.index == before.snapshot || (!is_abandoned && last.index > before.newest)) return;
   const std::uint64_t needed =
       between(before.snapshot, std::max(last.index, newest_snapshot_)).framed_bytes();
-  const bool has_size = own_or(config_.disks, reign_->leader, config_.disk).size.value() != Size();
+  const bool has_size =
+      own_or(config_.disks, leadership_->leader, config_.disk).size.value() != Size();
   if (has_size ||
       needed > std::min<std::uint64_t>(config_.node.snapshots.bytes, 2 * snapshot_bytes_))
     return;
@@ -269,9 +271,9 @@ void LoadChecker::on_ready(Instant at, const node::NodeView& view, const raft::R
   violations_.report(
       "catch-up",
       fmt::format("{} needs a second snapshot, because {} has not kept the entries {} to {}",
-                  name_of(view.id), name_of(reign_->leader), before.snapshot.next().value(),
+                  name_of(view.id), name_of(leadership_->leader), before.snapshot.next().value(),
                   last.index.value()),
-      {.nodes = {view.id, reign_->leader}});
+      {.nodes = {view.id, leadership_->leader}});
 }
 
 }  // namespace vesper::sim

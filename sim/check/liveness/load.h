@@ -48,10 +48,10 @@ class LoadChecker final : public Checker {
   }
 
  private:
-  struct Reign {
+  struct Leadership {
     NodeId leader;
     Term term;
-    bool operator==(const Reign&) const = default;
+    bool operator==(const Leadership&) const = default;
   };
   // A lease whose renewals have all been sent in time, since one that was answered.
   struct Kept {
@@ -96,7 +96,7 @@ class LoadChecker final : public Checker {
   Marks marks_;
   Instant next_look_;
   Instant excused_at_;
-  std::optional<Reign> reign_;
+  std::optional<Leadership> leadership_;
   Index newest_snapshot_;                  // of the leader, at the last look
   std::uint64_t snapshot_bytes_ = 0;       // likewise
   std::uint64_t waits_ = 0;                // of frames and turns, at the last look

@@ -17,10 +17,10 @@ constexpr std::int64_t kWindowRequests = 12;
 }  // namespace
 
 void RateChecker::restart() {
-  has_yardstick_ = true;
+  has_baseline_ = true;
   counts_until_ = {};
   open_.clear();
-  for (Flow* const flow : flows_) *flow = {flow->name, flow->owes_progress, flow->yardstick};
+  for (Flow* const flow : flows_) *flow = {flow->name, flow->owes_progress, flow->baseline};
 }
 
 void RateChecker::on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
@@ -72,7 +72,7 @@ void RateChecker::on_request_answered(Instant at, NodeId /*node*/, RequestId id,
     tally.waited = tally.waited + (at - asked.mapped().at);
   };
   Flow& flow = *asked.mapped().flow;
-  if (!has_yardstick_ && asked.mapped().at > first_success_) count(flow.yardstick);
+  if (!has_baseline_ && asked.mapped().at > first_success_) count(flow.baseline);
   if (succeeds && terms_.leaders.any()) first_success_ = std::min(first_success_, at);
   if (!flow.window) flow.window = {at, load_};
   count(flow.window->tally);
@@ -96,8 +96,7 @@ void RateChecker::on_turn_end(Instant /*at*/, const node::Node& node, const SimD
 // The longest allowed mean wait for a success. The baseline may be fast by chance, or have no
 // request, so it counts as at least two round trips: the time of a forwarded request.
 Duration RateChecker::longest_wait(const Flow& flow) const {
-  const Duration usual =
-      flow.yardstick.waited / std::max<std::int64_t>(flow.yardstick.successes, 1);
+  const Duration usual = flow.baseline.waited / std::max<std::int64_t>(flow.baseline.successes, 1);
   // A call may scan keys that did not exist during the baseline, with a pause after each slice.
   const node::StoreOptions& store = config_.node.store;
   std::uint64_t keys = 0;

@@ -1,6 +1,6 @@
 // Checks that a healthy quorum serves each kind of request fast enough. The rate of service is what
-// one client would get: successes per second of waiting. The baseline (`yardstick` in the code) is
-// the rate before the first fault or outage.
+// one client would get: successes per second of waiting. The baseline is the rate before the first
+// fault or outage.
 //   progress      within the deadline, some put and some get succeed
 //   service-rate  within the deadline, there is a window of time in which requests succeed
 //                 at a quarter of the baseline or more. An overloaded cluster is exempt
@@ -72,7 +72,7 @@ class RateChecker final : public Checker {
   struct Flow {
     const char* name;
     bool owes_progress = false;
-    Tally yardstick;
+    Tally baseline;
     std::optional<Window> window;
     Instant answered_at;
     std::optional<Instant> poor_since;
@@ -93,7 +93,7 @@ class RateChecker final : public Checker {
   Terms terms_;
   Instant first_success_ = Instant::never();  // the baseline counts later requests
   Instant counts_until_;
-  bool has_yardstick_ = false;
+  bool has_baseline_ = false;
   bool was_overloaded_ = false;
   Load load_;
   Flow puts_{"put", true};
