@@ -191,6 +191,7 @@ Instant Backups::next_deadline() const {
 void Backups::verify() const {
   for (const Open& each : open_) {
     VESPER_CHECK(!each.opened || !each.backup || each.backup->is_collected());
+    if (each.backup) each.backup->verify();
     VESPER_CHECK(each.last_part.size() <= each.offset);
     // Only a backup that is read by offset can be found without its id, or is read again.
     VESPER_CHECK(each.form == OpenBackup::Form::kByOffset || (each.id && !each.is_done()));

@@ -198,6 +198,7 @@ void Reads::verify() const {
   for (const Read& read : ready_) VESPER_CHECK(expires_at_ <= read.deadline);
   for (const LongRead& read : long_)
     VESPER_CHECK(expires_at_ <= read.deadline && read.applied <= in_.applied);
+  for (const LongRead& read : long_) read.execution.verify();
 }
 
 }  // namespace vesper::node

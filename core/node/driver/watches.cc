@@ -352,6 +352,7 @@ void Watches::verify() const {
     }
     VESPER_CHECK(stream.behind.size() == behind && stream.starts.size() == stream.watchers.size());
     VESPER_CHECK(!stream.reader || behind > 0);
+    if (stream.reader) stream.reader->verify();
   };
   for (const auto& closed : closed_) verify_watchers(closed.mapped());
   for (const auto& [id, stream] : streams_) {
