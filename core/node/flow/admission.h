@@ -1,6 +1,7 @@
-// The one place where a leader refuses a command. Admission::admit runs all checks, and appends the
-// command that passes them to the Raft log. Other parts supply facts and keep accounts, but give
-// no answers. Replication owns this class.
+// Decides whether the leader appends a client's command. Admission::admit runs all checks, and
+// appends the command that passes them to the Raft log. Other parts supply facts and keep accounts.
+// A put can also be refused before it gets here; core/README.md lists those places under "A put".
+// Replication owns this class.
 #pragma once
 
 #include <functional>

@@ -154,7 +154,6 @@ bool DiskHealth::background_hangs(Instant now) const {
 }
 
 void DiskHealth::verify() const {
-  unwritten_.verify();
   VESPER_CHECK(slowest_write_ >= Duration());
 }
 

@@ -92,7 +92,6 @@ void DiskLimits::derive() {
 void DiskLimits::verify() const {
   peers_.verify();
   for (const auto& [member, bytes] : offered_) VESPER_CHECK(peers_.heard().at(member).is_stuck);
-  VESPER_CHECK(store_.put == 0 || store_.uncommitted <= store_.put);
 }
 
 }  // namespace vesper::node

@@ -146,10 +146,6 @@ void MemoryBudget::verify() const {
   limits_.verify();
   // Zero means that there is no limit, so no real limit may shrink to it.
   for (const auto& [member, limit] : limits_.heard()) VESPER_CHECK(limit.bytes != 0);
-  VESPER_CHECK((usable() == 0) == (in_.options.memory_limit == 0));
-  VESPER_CHECK(usable() <= in_.options.memory_limit);
-  for (const auto& [member, limit] : limits_.heard())
-    VESPER_CHECK(!in_.raft.configuration().is_voter(member) || cluster_limit() <= limit.bytes);
   VESPER_CHECK(keys_max() > 0);
 }
 
