@@ -11,7 +11,7 @@ void Bootstrap::verify() const {
   VESPER_CHECK(!is_called_ || (options_.named && !peers_.empty()));
   VESPER_CHECK(!is_final_ || step_ == Step::kKeeping || step_ == Step::kDone);
   if (step_ != Step::kPausing) return;
-  // It asks again only if a later answer can help, and only within its time.
+  // The node asks again only if a later answer can help, and only within its time.
   VESPER_CHECK(!result_.ok() && result_.error().code == ErrorCode::kUnavailable);
   VESPER_CHECK(asks_at_ < gives_up_at_);
 }

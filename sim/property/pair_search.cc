@@ -188,7 +188,8 @@ class Arrangement {
     if (percent(40)) add(end + long_fault_);
   }
 
-  // It is in the middle of its own work when the victim goes on, and a third client follows.
+  // This rival is in the middle of its own work when the victim goes on, and a third client
+  // follows.
   void add_overlapping_rival(Time end) {
     Operation<int>* const rival = add(end - 400ms);
     const int call = std::max(visit_.call + static_cast<int>(draws_.below(5)) - 2, 1);

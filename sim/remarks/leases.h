@@ -12,11 +12,12 @@ class Leases {
 
   // --- What the program sends ---
   void on_renewal(kv::LeaseId lease);
-  // It gives the lease to a key.
+  // The program attaches a key to the lease.
   void on_use(kv::LeaseId lease);
   void on_delete(kv::KeyRange keys);
   void on_revoke(kv::LeaseId lease);
-  // It asks for a lock or a leadership with this lease. Nobody has to ask again after a loss.
+  // The program asks for a lock or a leadership with this lease. Nobody has to ask again after a
+  // loss.
   void on_claim(kv::LeaseId lease);
 
   // --- What it is told ---

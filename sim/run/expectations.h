@@ -26,8 +26,8 @@ class Expectations {
   };
   // The first expectation that has failed, if any. Call it after each event and step.
   std::optional<Failed> check(Instant now);
-  // The same at the end of the run. An expected event that has not happened is now a failure, and
-  // so is an `always` or `never` that was never evaluated.
+  // Checks the expectations at the end of the run. An expected event that has not happened is now a
+  // failure, and so is an `always` or `never` that was never evaluated.
   std::optional<Failed> check_end(Instant now);
   // Call it before each step, which may end a state at the instant at which it began. Such a state
   // satisfies an expectation, but breaks one only in a remark: files of 0.2.0 must still pass.

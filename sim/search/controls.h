@@ -18,7 +18,8 @@ struct Control {
   std::string what;  // completes "it passes ...", such as "without its faults"
   // Works for the scenario that the control was made for, and for smaller ones made from it.
   std::function<Result<Scenario>(Scenario)> apply;
-  // It changes the whole scenario, so a run that then passes does not pass merely by other timing.
+  // The control changes the whole scenario, so a run that then passes does not pass merely by other
+  // timing.
   bool is_broad = false;
 };
 

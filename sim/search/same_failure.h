@@ -55,7 +55,7 @@ class SameFailure {
   // Nothing: the control does not change the scenario, or makes it invalid.
   static std::optional<Scenario> prepare(const Check& check, const Scenario& scenario);
   bool is_expected(const Check& check, const RunResult& result) const;
-  // Those of the checks whose outcome is the expected one for this scenario.
+  // The checks whose outcome is the expected one for this scenario.
   std::vector<Check> confirmed(const std::vector<Check>& checks, const Scenario& scenario) const;
   std::vector<std::uint64_t> other_failing_seeds(const Scenario& failing) const;
   bool passes_checks(const Scenario& candidate) const;

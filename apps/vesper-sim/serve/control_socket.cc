@@ -50,7 +50,7 @@ std::string toml_of(net::JsonReader& json) {
   return text;
 }
 
-// Its beginning and its end, which together fit into a report.
+// The message's beginning and end, which together fit into a report.
 std::string kept_of_failure(std::string_view message) {
   constexpr std::size_t kPartBytes = 1900;
   if (message.size() <= 2 * kPartBytes + 100) return std::string(message);

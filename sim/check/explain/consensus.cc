@@ -210,7 +210,7 @@ Clauses nodes(const Scene& scene) {
   return clauses_of(said);
 }
 
-// Only if they are not just the founders.
+// Empty while the members are still the founders.
 Clauses members(const Scene& scene) {
   const World& world = scene.world;
   const std::optional<NodeId> leader = world.leader();
