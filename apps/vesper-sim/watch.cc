@@ -183,7 +183,7 @@ sim::RunResult WatchedProcess::failure() const {
   } else {
     result.detail = describe_end(status);
   }
-  result.explanation = sim::rule_line(result.violation);
+  if (!is_undecided(result)) result.explanation = sim::rule_line(result.violation);
   return result;
 }
 
