@@ -314,8 +314,9 @@ void add_shrink(CLI::App& app, Work& work) {
       ->type_name("WHERE.KEY=VALUE")
       ->allow_extra_args(false);
   shrink
-      .add_option("--fixed-sim", command->fixed_program,
-                  "Another build of vesper-sim that passes the scenario, and must pass the result")
+      .add_option(
+          "--fixed-sim", command->fixed_program,
+          "Another build of this program, which passes the scenario and must pass the result")
       ->type_name("PROGRAM")
       ->check(CLI::ExistingFile);
   shrink.callback([command, &work] { work = [command] { return shrink_command(*command); }; });

@@ -113,7 +113,7 @@ class Shell:
         self.process.stdin.flush()
         printed, status, missing = [], None, list(command.expected)
         deadline = time.monotonic() + seconds
-        while status is None or missing:
+        while status is None or (missing and status == "0"):
             try:
                 line = self.lines.get(timeout=max(0.0, deadline - time.monotonic()))
             except queue.Empty:

@@ -22,15 +22,14 @@ TEST_CASE("what only needs more time than the duration passes") {
           "expect = [{after = 'c', within = '3 election timeouts', that = 'leader exists'}]",
       kLateCrash + "expect = [{after = 'c', eventually = 'leader exists'}]",
       "step = [{at = '30s', do = 'crash', node = 'n0'}]",
-      "step = [{at = '9.9s', do = 'crash', node = 'leader'}, {when = 'leader exists', do = "
-      "'note'}]",
-      "step = [{name = 'c', at = '5s', do = 'crash', node = 'n0', for = '30s'}]\n"
-      "expect = [{after = 'c', eventually = 'n0.up == 1'}]",
-      "step = [{at = '9.9999s', client = 'a', do = 'put', key = 'k', value = '1'},"
-      "{client = 'a', do = 'get', key = 'k', expect.value = '1'}]",
-      "step = [{client = 'a', do = 'grant', lease = 'l', ttl = '25s'},"
-      "{client = 'a', do = 'lock', lock = 'x', lease = 'l'},"
-      "{client = 'b', do = 'lock', lock = 'x', timeout = '40s'}]",
+      "step = [{at = '9.9s', do = 'crash', node = 'leader'}, {when = 'leaders > 0', do = 'note'}]",
+      ("step = [{name = 'c', at = '5s', do = 'crash', node = 'n0', for = '30s'}]\n"
+       "expect = [{after = 'c', eventually = 'n0.up == 1'}]"),
+      ("step = [{at = '9.9999s', client = 'a', do = 'put', key = 'k', value = '1'},"
+       "{client = 'a', do = 'get', key = 'k', expect.value = '1'}]"),
+      ("step = [{client = 'a', do = 'grant', lease = 'l', ttl = '25s'},"
+       "{client = 'a', do = 'lock', lock = 'x', lease = 'l'},"
+       "{client = 'b', do = 'lock', lock = 'x', timeout = '40s'}]"),
   };
   for (const std::string& each : cases) {
     CAPTURE(each);
