@@ -64,7 +64,7 @@ class HuntPlan {
   }
   // The place of its scenario.
   std::size_t group_of(std::size_t run) const { return run / seeds_.count(); }
-  // As the user has given it.
+  // The name of the run's scenario, as the user has given it.
   std::string name_of(std::size_t run) const;
   std::string stem_of(std::size_t run) const;
   sim::Scenario scenario_of(std::size_t run) const;

@@ -76,7 +76,7 @@ Choice deposed_writer(const SeenCall& call) {
                  {Kind::kEndLease, std::min(ms(1500), patience_of(call) * 2 / 3)});
 }
 
-// The same without an operator: the holder stands still until its lease has expired.
+// A holder loses its lease without an operator: it stands still until the lease has expired.
 Choice paused_writer(const SeenCall& call) {
   const Duration pause = call.lease_time + ms(1500);
   return only_if(has_lease(call) && call.writes && call.has_keys && call.lease == 0 &&

@@ -20,7 +20,7 @@ Task<> follow_compacted(Client& client, Reaction reaction) {
   co_await client.sleep(1h);
 }
 
-// Its read is no repair, because it is another client.
+// This client's read does not repair the watch, which belongs to another client.
 Task<> write_and_compact(Client& client) {
   co_await client.put("jobs/1", "a");
   co_await client.put("jobs/2", "b");

@@ -16,7 +16,7 @@ namespace {
 
 using Area = Meaning::Area;
 
-// As the page's markers name them.
+// The name of each area in the markers of sim/INVARIANTS.md.
 const std::map<Area, std::string> kAreaNames = {
     {Area::kScenario, "scenario"}, {Area::kProcess, "process"},   {Area::kLiveness, "liveness"},
     {Area::kLoad, "load"},         {Area::kRaft, "raft"},         {Area::kClients, "clients"},

@@ -210,7 +210,7 @@ void choose_in_steps(Scenario& scenario) {
   for (std::size_t i = 0; i < scenario.steps.size(); ++i) {
     Step& step = scenario.steps[i];
     Dice dice(choices_for(scenario.seed, "step.choice", i));
-    // As in the parser, a name counts as given if any of the step's choices gives it.
+    // A name counts as given if any of the step's choices gives it.
     std::vector<std::string> names;
     if (const OnNodes* on = nodes_of(step.action)) names.push_back(on->as);
     for (const Action& each : step.alternatives) {
