@@ -93,7 +93,7 @@ foreach folder : ['scenarios', 'tests/property/examples', 'tests/serve/examples'
   install_subdir(folder, install_dir: data_dir / folder, strip_directory: true, install_tag: 'runtime')
 endforeach
 install_subdir('apps/manual', install_dir: data_dir / 'apps', install_tag: 'doc')
-install_data('README.md', 'apps/DISK.md',
+install_data('README.md',
   'apps/packaging/etc/alerts.yml', 'apps/packaging/etc/vesperd.conf', 'apps/packaging/statefulset.yaml',
   'apps/playground/screenshot.png', 'core/CONTRIBUTING.md', 'core/FORMATS.md', 'core/README.md',
   'core/STORE.md', 'net/INTERNALS.md', 'sim/PROPERTIES.md',

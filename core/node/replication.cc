@@ -190,7 +190,8 @@ void Replication::take(RequestId id, const RaiseVersion& request) {
 
 void Replication::read_snapshot(RequestId id, const ReadSnapshot& request) {
   const Instant now = node_.now();
-  if (node_.stopped() || !snapshots_.read_part(id, request.snapshot, request.offset, now)) {
+  const Instant kept_until = now + config_.raft.waits.of(kPartKept);
+  if (node_.stopped() || !snapshots_.read_part(id, request.snapshot, request.offset, kept_until)) {
     return node_.answers().add(id, SnapshotRead());
   }
   waiters_.add_part(id, now + config_.request_timeout);

@@ -145,7 +145,7 @@ class Replication {
   raft::Raft raft_;
   raft::Ready ready_;
   HeldMessages held_;
-  Pacing pacing_;
+  Pacing pacing_{config_.raft.waits};
   ReadIndex read_index_{raft_};
   Waiters waiters_{node_.answers()};
   Freshness freshness_;

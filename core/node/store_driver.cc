@@ -7,7 +7,7 @@ namespace vesper::node {
 namespace {
 
 // An idle node frees compacted history at leisure, and so it sweeps if nobody waits for that.
-constexpr Duration kFreeingPause = Duration::milliseconds(1);
+constexpr FixedWait kFreeingPause{WaitKind::kFreeing, Duration::milliseconds(1)};
 
 // Requires: the operation is a range of one key.
 Answer answer_to_get(kv::Execution& execution, Index applied) {
@@ -26,7 +26,8 @@ StoreDriver::StoreDriver(Node& node, AppliedState& state, Replication& replicati
       machine_(state.machine),
       applied_(state.applied),
       backups_({options_, node.config().snapshots.io_bytes(), clock_, machine_,
-                [this](BackupImage::Form form) { return capture(form); }, answers_}),
+                [this](BackupImage::Form form) { return capture(form); }, answers_,
+                raft_.config().waits}),
       budget_({options_, raft_, machine_,
                [this] { return backups_.empty() ? 0 : backups_.excess_memory(); }, node}),
       writes_({options_, clock_, raft_, machine_, applied_, *this, node, answers_, budget_},
@@ -38,8 +39,7 @@ StoreDriver::StoreDriver(Node& node, AppliedState& state, Replication& replicati
       keep_alives_({options_, clock_, raft_, *this, answers_}, node.environment().random),
       lease_timers_(
           {options_, clock_, raft_, machine_, applied_, replication.read_index(), *this, *this}),
-      watches_(
-          {options_, raft_.config().election_timeout_max, clock_, machine_.store(), answers_}) {
+      watches_({options_, raft_.config(), clock_, machine_.store(), answers_}) {
   budget_.on_disk_room(replication_.store_limits().size);
 }
 
@@ -346,7 +346,7 @@ void StoreDriver::serve(Instant now) {
       std::max({sweep(), answer_clients(now), serve_backups(now), free_history(now)});
   const bool may_apply = !unapplied_.empty() && !replication_.waits_for_disk() &&
                          (machine_.is_busy() || !budget_.must_pause(unapplied_.front().payload()));
-  if (urgency == Urgency::kLeisure) next_slice_ = now + kFreeingPause;
+  if (urgency == Urgency::kLeisure) next_slice_ = now + raft_.config().waits.of(kFreeingPause);
   if (urgency == Urgency::kAtOnce || may_apply) next_slice_ = now + options_.slice_pause;
 }
 

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "core/base/random.h"
+#include "core/base/waits.h"
 #include "core/raft/durability.h"
 #include "core/raft/progress.h"
 #include "core/raft/quorum.h"
@@ -50,6 +51,9 @@ struct RaftConfig {
 
   // For the election timeouts and the first read batch. Use a new seed for every start of the node.
   Random random{0};
+
+  // For all parts of the node, whose waits mostly derive from the timeouts above.
+  WaitScales waits = {};
 };
 
 // The state of each role. A follower cannot touch leader state, because it has none.

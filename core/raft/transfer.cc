@@ -31,7 +31,9 @@ Status Raft::transfer(Instant now, std::optional<NodeId> target) {
   // "If leadership transfer does not complete after about an election timeout, the prior leader
   // aborts the transfer and resumes accepting client requests."
   leader->transfer = Leader::Transfer{
-      .target = *target, .ends_at = now_ + config_.election_timeout_min, .next_tell = now_};
+      .target = *target,
+      .ends_at = now_ + config_.waits.of(WaitKind::kTransfer, config_.election_timeout_min),
+      .next_tell = now_};
   leader->has_begun_transfer = true;
   return {};
 }

@@ -17,6 +17,7 @@ class Writer {
   explicit Writer(std::vector<std::byte>& out) : out_(out) {}
 
   void field(std::uint64_t value) { number(value); }
+  void field(std::uint16_t value) { number(value); }
   void field(std::int64_t value) { number(static_cast<std::uint64_t>(value)); }
   void field(bool value) { out_.u8(value ? 1 : 0); }
   void field(NodeId value) { number(value.value()); }
@@ -65,6 +66,11 @@ class Reader {
   explicit Reader(ByteView bytes) : in_(bytes) {}
 
   void field(std::uint64_t& value) { value = in_.varint(); }
+  void field(std::uint16_t& value) {
+    const std::uint64_t number = in_.varint();
+    value = static_cast<std::uint16_t>(number);
+    is_good_ = is_good_ && value == number;
+  }
   void field(std::int64_t& value) { value = static_cast<std::int64_t>(in_.varint()); }
   void field(bool& value) {
     const std::uint8_t byte = in_.u8();
@@ -146,13 +152,14 @@ void fields(auto& to, auto&&... values) {
 template <class Fields, class Config>
 void raft_fields(Fields& to, Config& config) {
   auto& [id, configuration, timeout_min, timeout_max, heartbeat, lease_reads, drift, entries, bytes,
-         inflight, uncommitted, reads, barred, random] = config;
+         inflight, uncommitted, reads, barred, random, waits] = config;
   // The node sets these three itself.
   static_cast<void>(id);
   static_cast<void>(configuration);
   static_cast<void>(random);
   fields(to, timeout_min, timeout_max, heartbeat, lease_reads, drift, entries, bytes, inflight,
          uncommitted, reads, barred);
+  for (auto& percent : waits.percents) to.field(percent);
 }
 
 template <class Fields, class Config>
@@ -309,9 +316,8 @@ class Hash {
 
 std::uint64_t number_of(const std::optional<DoubtView>& doubt) {
   if (!doubt) return 0;
-  const auto& [term, first, last, where] = *doubt;
   Hash hash;
-  fields(hash, term, first, last, where);
+  fields(hash, doubt->term, doubt->first, doubt->last);
   return hash.value();
 }
 
@@ -376,6 +382,45 @@ struct HashFields {
       const auto& [only] = value;
       hash.field(only);
     }
+  }
+};
+
+// Hashes the facts of an event. Its texts are left out, so that rewording a log line changes no
+// recording.
+struct HashEvent {
+  Hash& hash;
+
+  void operator()(const Waiting& event) const {
+    for (const NodeId node : event.nodes) hash.field(node);
+    hash.field(event.is_joining);
+  }
+  void operator()(const Formed& event) const { fields(hash, event.told_by, event.is_alone); }
+  void operator()(const Recovered& event) const {
+    fields(hash, event.entries, event.term, event.snapshot);
+  }
+  void operator()(const HandsOver& event) const {
+    fields(hash, event.to, event.resigns);
+    if (event.why) hash.field(*event.why);
+  }
+  void operator()(const MembersInForce& event) const {
+    hash.field(hash_of_members(event.configuration));
+  }
+  void operator()(const HasSnapshot& event) const { fields(hash, event.to, event.why); }
+  void operator()(const StateDiffers& event) const { fields(hash, event.node, event.at); }
+  void operator()(const InDoubt& event) const {
+    fields(hash, event.doubt.hard_state.term, event.doubt.first, event.doubt.last, event.is_new);
+  }
+  void operator()(const DoubtOver& event) const { hash.field(event.up_to); }
+  void operator()(const Ignored& event) const { hash.field(event.count); }
+  void operator()(const Stopped& /*event*/) const {}
+  void operator()(const DiskIsFull& event) const { hash.field(event.log_room); }
+  void operator()(const CompactsForRoom& event) const {
+    fields(hash, event.revision, event.history, event.history_max, event.count);
+  }
+  void operator()(const Refuses& event) const { fields(hash, event.why, event.count); }
+  template <class Event>
+  void operator()(const Event& /*event*/) const {
+    static_assert(std::is_empty_v<Event>, "hash the facts of the new event");
   }
 };
 
@@ -464,7 +509,8 @@ std::uint64_t hash_of_members(const raft::Configuration& members) {
 
 std::uint64_t hash_of_event(const NodeEvent& event) {
   Hash hash;
-  fields(hash, event.body.index(), describe(event.body));
+  hash.field(event.body.index());
+  std::visit(HashEvent{hash}, event.body);
   return hash.value();
 }
 

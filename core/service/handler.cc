@@ -4,10 +4,10 @@
 
 namespace vesper::service {
 
-constexpr Duration kStartPause = Duration::milliseconds(20);
+constexpr FixedWait kStartPause{WaitKind::kPoll, Duration::milliseconds(20)};
 // A write cannot end with DEADLINE_EXCEEDED (without_retry_signal). It ends so long after its
 // deadline, so that the client's own timer usually comes first and reports that.
-constexpr Duration kWriteDeadlineGrace = Duration::milliseconds(250);
+constexpr FixedWait kWriteDeadlineGrace{WaitKind::kDeadlineGrace, Duration::milliseconds(250)};
 
 namespace {
 
@@ -48,7 +48,8 @@ void Handler::start() {
 void Handler::await_node(bool waits_for_start) {
   const bool needs_store = need_ != Need::kNothing && wait_ == Wait::kThroughElection;
   if (context_.phase == Phase::kStarting && (waits_for_start || (needs_store && !store())))
-    return after(kStartPause, [this, waits_for_start] { await_node(waits_for_start); });
+    return after(context_.waits.of(kStartPause),
+                 [this, waits_for_start] { await_node(waits_for_start); });
   if (options_.needs_leader && !view().leader) return finish(no_leader());
   if (!needs_store || view().is_current) return on_node_ready();
   when_current([this] { on_node_ready(); });
@@ -219,7 +220,8 @@ void Handler::on_deadline() {
   if (effect_ == Effect::kNone) return finish(deadline_exceeded());
   is_overdue_ = true;
   cancel_operation();
-  set_timer(deadline_, kWriteDeadlineGrace, [this] { finish(deadline_exceeded()); });
+  set_timer(deadline_, context_.waits.of(kWriteDeadlineGrace),
+            [this] { finish(deadline_exceeded()); });
 }
 
 void Handler::on_drain() {

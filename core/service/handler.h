@@ -25,6 +25,7 @@ enum class Phase : std::uint8_t {
 struct Context {
   const Config config;
   const node::StoreOptions store_options;
+  const WaitScales waits;
   const Phase& phase;
   const Instant& led_at;  // when the node last knew a leader, or has started
   const Replica& replica;

@@ -31,7 +31,8 @@ class ServingHandler final : public HandlerOf<GetServing> {
     if (!request_.watches) return reply(0, serving());
     set_long_lived();
     send_change();
-    if (store() == nullptr) after(Duration::milliseconds(100), [this] { run(); });
+    if (store() == nullptr)
+      after(context_.waits.of(WaitKind::kPoll, Duration::milliseconds(100)), [this] { run(); });
   }
 
   void on_drain() override {

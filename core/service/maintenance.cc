@@ -42,7 +42,7 @@ class HashKeysHandler final : public HandlerOf<HashKeys> {
 class DefragmentHandler final : public Handler {
   using Handler::Handler;
 
-  static constexpr Duration kPoll = Duration::milliseconds(20);
+  static constexpr FixedWait kPoll{WaitKind::kPoll, Duration::milliseconds(20)};
 
   void run() override {
     if (!features_of(context_.replica.version()).has_revisions)
@@ -55,7 +55,7 @@ class DefragmentHandler final : public Handler {
   void await(Index wanted) {
     if (view().snapshot >= wanted || view().disk_full || context_.timers.now() >= until_)
       return reply(revision());
-    after(kPoll, [this, wanted] { await(wanted); });
+    after(context_.waits.of(kPoll), [this, wanted] { await(wanted); });
   }
 
   const Instant until_ = context_.timers.now() + context_.store_options.call_timeout / 2;

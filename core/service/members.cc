@@ -46,7 +46,7 @@ class ChangeMembersHandler final : public MembersHandler {
  private:
   // Together, long enough for another change or an election to end.
   static constexpr int kAttempts = 10;
-  static constexpr Duration kRetryPause = Duration::milliseconds(100);
+  static constexpr FixedWait kRetryPause{WaitKind::kPoll, Duration::milliseconds(100)};
 
   // Until then nobody hears this node, so it has no leader, and may not know the latest rules. They
   // will do for an address that its own operator has written.
@@ -164,7 +164,7 @@ class ChangeMembersHandler final : public MembersHandler {
       return refuse("re-configuration failed due to not enough started members");
     if (refusal && !refusal->is_for_now) return refuse(refusal->why);
     if (!is_any_of<node::Unknown>(answer) && ++attempts_ < kAttempts)
-      return after(kRetryPause, [this] { run(); });
+      return after(context_.waits.of(kRetryPause), [this] { run(); });
     refusal ? refuse_for_now(refusal->why) : fail(answer);
   }
 

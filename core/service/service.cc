@@ -6,20 +6,21 @@ namespace vesper::service {
 
 // A node counts as starting for at most the time to form a cluster, and so many election timeouts.
 constexpr int kStartElections = 3;
-constexpr Duration kShedInterval = Duration::milliseconds(10);
+constexpr FixedWait kShedInterval{WaitKind::kPressure, Duration::milliseconds(10)};
 
 Service::Service(const Config& config, const node::NodeConfig& node_config,
                  const Environment& environment)
     : start_time_(node_config.hello_interval * (node_config.listen_intervals + 1) +
                   node_config.raft.election_timeout_max * kStartElections),
       plan_(node_config.store.memory_limit),
-      results_(environment.clock, plan_),
+      results_(environment.clock, plan_, node_config.raft.waits),
       timers_(environment.clock),
       admission_(node_config.waiting_requests_max, config.stream_bytes),
       node_(environment.replica),
       authenticator_(environment, config),
       context_{config,
                node_config.store,
+               node_config.raft.waits,
                phase_,
                led_at_,
                environment.replica,
@@ -111,18 +112,18 @@ UnreadResults::Freed Service::freed() const {
 
 // The node's heartbeats cause enough runs.
 void Service::report_pressure() {
-  constexpr Duration kInterval = Duration::milliseconds(250);
+  constexpr FixedWait kInterval{WaitKind::kPressure, Duration::milliseconds(250)};
   constexpr std::uint64_t kPrecision = std::uint64_t{4} << 20;
   const auto measure = context_.config.measure_fragmentation;
   node::MemoryPressure current = results_.empty() ? node::MemoryPressure() : pressure_;
   if (!results_.empty() && timers_.now() >= shed_at_ && context_.replica.store()) {
-    shed_at_ = timers_.now() + kShedInterval;
+    shed_at_ = timers_.now() + context_.waits.of(kShedInterval);
     current = results_.limit(freed(), context_.replica.store()->keys(), context_.replica.memory());
   }
   current.has_unread_replies = results_.is_full();
   current.fragmentation = pressure_.fragmentation;
   if (measure != nullptr && timers_.now() >= measure_at_ && context_.replica.store()) {
-    measure_at_ = timers_.now() + kInterval;
+    measure_at_ = timers_.now() + context_.waits.of(kInterval);
     current.fragmentation = measure() / kPrecision * kPrecision;
   }
   if (std::exchange(pressure_, current) != current && !node_.has_stopped()) node_.report(current);
@@ -136,7 +137,7 @@ Instant Service::next_deadline() const {
 
 void Service::drain() {
   if (std::exchange(phase_, Phase::kDraining) == Phase::kDraining) return;
-  phase_ends_ = timers_.now() + context_.config.drain_time;
+  phase_ends_ = timers_.now() + context_.waits.of(WaitKind::kDrain, context_.config.drain_time);
   for (const auto& [id, handler] : std::map(calls_)) handler->on_drain();
   // Or the others would wait for an election timeout. The request counts until it is answered.
   if (context_.replica.view().role == node::Role::kLeader)

@@ -11,7 +11,7 @@ class SnapshotHandler final : public Handler {
   using Handler::Handler;
 
   static constexpr std::size_t kBuffers = 2 * limits::kSnapshotChunkBytes;
-  static constexpr Duration kPoll = Duration::milliseconds(20);
+  static constexpr FixedWait kPoll{WaitKind::kPoll, Duration::milliseconds(20)};
 
   bool has_lost_quorum() const {
     return !view().leader &&
@@ -37,7 +37,7 @@ class SnapshotHandler final : public Handler {
   // election must not cost it acknowledged writes.
   void await_leader() {
     if (has_lost_quorum()) return open({.is_local = true});
-    if (!view().leader) return after(kPoll, [this] { await_leader(); });
+    if (!view().leader) return after(context_.waits.of(kPoll), [this] { await_leader(); });
     if (!count_request(true)) return;
     ask_any(read_barrier(Wait::kThroughElection), [this](const node::Answer& answer) {
       count_request(false);

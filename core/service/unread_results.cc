@@ -10,7 +10,7 @@ namespace vesper::service {
 namespace {
 
 // In place of node::kStallTime while reads wait: each may be behind several stalled clients.
-constexpr Duration kStallTimeBeforeReads = Duration::seconds(1);
+constexpr FixedWait kStallTimeBeforeReads{WaitKind::kStall, Duration::seconds(1)};
 
 // Some may be empty.
 std::span<const kv::Record> records_in(const kv::Part& part) {
@@ -120,7 +120,8 @@ node::MemoryPressure UnreadResults::limit(const Freed& now, const kv::Table& tab
     drop_surplus(now, use);
   }
   if (use.reads == 0) had_room_at_ = clock_.now();
-  while (is_full() && clock_.now() - had_room_at_ >= node::kBlockingTime) drop(*results_.front());
+  while (is_full() && clock_.now() - had_room_at_ >= waits_.of(node::kBlockingTime))
+    drop(*results_.front());
   while (use.shortage == node::Shortage::kLasting && is_in_the_way()) drop(*results_.front());
 
   const std::uint64_t room = share_ - std::min(share_, own_);
@@ -133,7 +134,8 @@ node::MemoryPressure UnreadResults::limit(const Freed& now, const kv::Table& tab
 void UnreadResults::drop_stalled(bool do_reads_wait) {
   for (Result* const each : std::list(results_)) {
     const bool is_urgent = do_reads_wait && !each->is_of_write_;
-    if (clock_.now() - each->read_at_ >= (is_urgent ? kStallTimeBeforeReads : node::kStallTime))
+    if (clock_.now() - each->read_at_ >=
+        waits_.of(is_urgent ? kStallTimeBeforeReads : node::kStallTime))
       drop(*each);
   }
 }

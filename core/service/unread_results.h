@@ -7,6 +7,7 @@
 #include <list>
 
 #include "core/base/memory_plan.h"
+#include "core/base/waits.h"
 #include "core/node/api/environment.h"
 #include "core/node/api/memory_use.h"
 #include "core/store/table.h"
@@ -66,7 +67,8 @@ class UnreadResults {
     Instant read_at_;
   };
 
-  UnreadResults(const node::Clock& clock, const MemoryPlan& plan) : clock_(clock), plan_(plan) {}
+  UnreadResults(const node::Clock& clock, const MemoryPlan& plan, const WaitScales& waits = {})
+      : clock_(clock), plan_(plan), waits_(waits) {}
 
   bool empty() const { return results_.empty(); }
   // Long reads have to wait.
@@ -87,6 +89,7 @@ class UnreadResults {
 
   const node::Clock& clock_;
   const MemoryPlan plan_;
+  const WaitScales waits_;
   const std::uint64_t share_ = plan_.buffers() / 4 * 3;
   Instant had_room_at_;         // when it last delayed no read
   std::list<Result*> results_;  // oldest first

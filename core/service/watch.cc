@@ -13,9 +13,9 @@ namespace {
 
 constexpr std::size_t kWatcherBytes = 512;  // here and in the node, without its keys
 // A quiet watcher that wants notices gets one with the first poll that ends after this time.
-constexpr Duration kNoticeTime = Duration::seconds(5);
+constexpr FixedWait kNoticeTime{WaitKind::kNotice, Duration::seconds(5)};
 // How often a stream looks whether compaction is near its watchers, at least.
-constexpr Duration kHistoryCheckTime = Duration::seconds(2);
+constexpr FixedWait kHistoryCheckTime{WaitKind::kNotice, Duration::seconds(2)};
 
 struct MessageSize {
   std::size_t events = 0;
@@ -164,7 +164,7 @@ class WatchHandler final : public StreamHandler {
   }
 
   void check_client_later() {
-    client_check_.set(node::kStallTime / 6, [this] {
+    client_check_.set(context_.waits.of(node::kStallTime) / 6, [this] {
       if (is_over()) return;
       std::uint64_t within_messages = 0;
       for (const auto& each : unread_) within_messages += each->take_progress();
@@ -214,7 +214,7 @@ class WatchHandler final : public StreamHandler {
 
   Duration notice_time() const {
     const Duration given = context_.store_options.progress_interval;
-    return given == Duration() ? kNoticeTime : given;
+    return given == Duration() ? context_.waits.of(kNoticeTime) : given;
   }
 
   void on_progress(kv::Revision progress) {
@@ -232,7 +232,8 @@ class WatchHandler final : public StreamHandler {
 
   void plan_history_check() {
     const Duration time = context_.store_options.history_time / 5;
-    history_check_.set(time == Duration() ? kHistoryCheckTime : std::min(time, kHistoryCheckTime),
+    const Duration longest = context_.waits.of(kHistoryCheckTime);
+    history_check_.set(time == Duration() ? longest : std::min(time, longest),
                        [this] { check_history(); });
   }
 

@@ -263,12 +263,12 @@ Status Snapshots::on_disk_done(storage::DiskDone done, Instant now, raft::Raft& 
   return {};
 }
 
-bool Snapshots::read_part(RequestId request, Index last, std::uint64_t offset, Instant now) {
+bool Snapshots::read_part(RequestId request, Index last, std::uint64_t offset, Instant kept_until) {
   const auto is_it = [&](const File& file) { return file.id.last.index == last; };
   const auto file = std::find_if(files_.begin(), files_.end(), is_it);
   if (file == files_.end() || offset % storage::kSnapshotBlockBytes != 0) return false;
   if (offset >= file->id.bytes) return false;
-  file->kept_until = now + kPartKept;
+  file->kept_until = kept_until;
   // One read serves all requests for the same part: clients ask again while the disk hangs.
   for (auto& [ticket, read] : reads_) {
     if (read.snapshot != file->id || read.part != offset) continue;

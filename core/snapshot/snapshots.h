@@ -54,7 +54,7 @@ inline constexpr std::uint64_t kSnapshotTickets = std::uint64_t{1} << 62;
 inline constexpr std::uint64_t kIntakeTickets = std::uint64_t{1} << 63;
 
 // How long a snapshot stays after an operator has read a part of it, so that the next can be read.
-inline constexpr Duration kPartKept = Duration::seconds(10);
+inline constexpr FixedWait kPartKept{WaitKind::kSnapshotKept, Duration::seconds(10)};
 
 class Snapshots {
  public:
@@ -104,9 +104,9 @@ class Snapshots {
     wanted_ = last;
     next_cause_ = why;
   }
-  // Begins to read a part of the snapshot that ends at `last`, and keeps the snapshot for a while.
+  // Begins to read a part of the snapshot that ends at `last`, and keeps the snapshot so long.
   // False: there is no such snapshot or part.
-  bool read_part(RequestId request, Index last, std::uint64_t offset, Instant now);
+  bool read_part(RequestId request, Index last, std::uint64_t offset, Instant kept_until);
   struct Part {
     RequestId request;
     SharedBytes bytes;

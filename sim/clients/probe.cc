@@ -19,7 +19,9 @@ std::optional<std::string> Probe::try_member(NodeId member, bool is_full) {
       if (last_.error == service::error_of(kv::Failure::kNoSpace)) return std::nullopt;
       if (tries == kTries) return failure_;
       // A backup that is read by offset keeps its place for a while after its client has gone.
-      if (part == &Probe::try_maintenance) wait(node::kBackupStalled / 3, [] { return false; });
+      if (part == &Probe::try_maintenance)
+        wait(cluster_.world.config().node.raft.waits.of(node::kBackupStalled) / 3,
+             [] { return false; });
       wait(election_ * tries, [] { return false; });
     }
     if (!is_full) break;

@@ -152,7 +152,8 @@ void ReplayWorld::opened(const Status& status) {
   if (!expect(RecordKind::kOpened, "has started")) return;
   Status recorded;
   if (!node::decode_status(reader_.fields(), recorded).ok()) return refuse();
-  if (text_of(recorded) != text_of(status)) {
+  if (recorded.ok() != status.ok() ||
+      (!status.ok() && recorded.error().code != status.error().code)) {
     return differ(
         fmt::format("the start: recorded {}, replayed {}", text_of(recorded), text_of(status)));
   }

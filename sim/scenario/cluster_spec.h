@@ -36,6 +36,7 @@ struct ClusterSpec {
   Range<Duration> election_timeout_max = Duration::milliseconds(1000);
   Range<Duration> heartbeat_interval = Duration::milliseconds(50);
   Range<Duration> request_timeout = Duration::milliseconds(800);
+  Range<Duration> call_timeout;
   Range<std::uint64_t> append_entries_max = 1024;
   Range<std::uint64_t> append_bytes_max = 1024 * 1024;
   Range<std::uint64_t> inflight_appends_max = 64;
@@ -63,7 +64,7 @@ struct ClusterSpec {
   // Nodes are started by name, and find their ids (sim/world/named.h).
   bool named = false;
   Range<std::uint64_t> log_cache_bytes = limits::kLogCacheBytes;
-  // In the order of all_knobs(); 0: the real size.
+  // In the order of all_knobs(); 0: the real size or wait.
   std::vector<Range<std::uint64_t>> knobs = std::vector<Range<std::uint64_t>>(all_knobs().size());
 };
 
@@ -89,6 +90,9 @@ void visit_node_keys(auto& cluster, WorldConfig& world, auto visit) {
         node.raft.heartbeat_interval);
   visit({"request_timeout", "a node answers within this time", kAnyTimeout},
         cluster.request_timeout, node.request_timeout);
+  visit({"call_timeout", "the same for a call of etcd's API; 0s: as request_timeout",
+         Durations{Duration(), bounds::kTimeout}},
+        cluster.call_timeout, node.store.call_timeout);
   // A receiver rejects messages above these two limits.
   visit({"append_entries_max", "entries in one append", Numbers{1, limits::kAppendEntries}},
         cluster.append_entries_max, node.raft.append_entries_max);
@@ -199,6 +203,11 @@ std::optional<Range<T>> bounds_of(const std::array<bounds::Bound<T>, N>& listed,
   if (const auto* bound = bounds::find(listed, table, name))
     found.emplace(bound->least, bound->most);
   if (table != "[cluster]") return found;
+  if constexpr (std::is_same_v<T, std::uint64_t>) {
+    for (const Knob& knob : all_knobs()) {
+      if (knob.is_wait && knob.key.name == name) return Numbers{0, WaitScales::kPercentMax};
+    }
+  }
   const ClusterSpec cluster;
   visit_cluster_keys(cluster, [&](const ClusterKey& key, auto& /*value*/, auto& /*setting*/) {
     const auto* own = std::get_if<Range<T>>(&key.bounds);

@@ -1,5 +1,7 @@
 #include "sim/scenario/knobs.h"
 
+#include <algorithm>
+
 namespace vesper::sim {
 
 namespace {
@@ -20,6 +22,19 @@ template <auto kField>
 constexpr auto kInStore = shrink_field<&NodeConfig::store, kField>;
 template <auto kField>
 constexpr auto kInSnapshots = shrink_field<&NodeConfig::snapshots, kField>;
+
+template <WaitKind kKind>
+void scale_wait(NodeConfig& config, std::uint64_t percent) {
+  config.raft.waits.percents[static_cast<std::size_t>(kKind)] = static_cast<std::uint16_t>(percent);
+}
+template <WaitKind kKind>
+constexpr Knob wait_knob(KeyWord key, std::uint64_t least, std::uint64_t most) {
+  return {key, least, most, scale_wait<kKind>, true};
+}
+
+void scale_hello_interval(NodeConfig& config, std::uint64_t percent) {
+  config.hello_interval = config.hello_interval * static_cast<std::int64_t>(percent) / 100;
+}
 
 // clang-format off
 constexpr Knob kAllKnobs[] = {
@@ -51,8 +66,82 @@ constexpr Knob kAllKnobs[] = {
      512, 4096, kInSnapshots<&SnapshotOptions::sync_bytes>},
     {{"snapshot_slice", "knob: entries or keys that one turn frees after a snapshot"},
      1, 16, kInSnapshots<&SnapshotOptions::slice>},
+
+    {{"wait_hello", "knob: % of the time between two greetings of an empty node"},
+     50, 200, scale_hello_interval, true},
+    wait_knob<WaitKind::kTransfer>({"wait_transfer",
+     "knob: % of the time until a leader gives up a transfer of leadership"}, 30, 300),
+    wait_knob<WaitKind::kReadRepeat>({"wait_read_repeat",
+     "knob: % of the time until a follower asks again for a read index"}, 25, 200),
+    wait_knob<WaitKind::kSnapshotRepeat>({"wait_snapshot_repeat",
+     "knob: % of the time until a leader asks what has become of a snapshot"}, 25, 200),
+    wait_knob<WaitKind::kSnapshotKept>({"wait_snapshot_kept",
+     "knob: % of the time until a snapshot that an operator reads may be removed"}, 10, 200),
+    wait_knob<WaitKind::kBatching>({"wait_batching",
+     "knob: % of the time until a busy leader sends a batch"}, 25, 200),
+    wait_knob<WaitKind::kWriteRetry>({"wait_write_retry",
+     "knob: % of the time until a write without room is proposed again"}, 25, 300),
+    wait_knob<WaitKind::kWriteRepeat>({"wait_write_repeat",
+     "knob: % of the time until a write is forwarded again"}, 10, 200),
+    wait_knob<WaitKind::kKeepAliveRepeat>({"wait_keep_alive_repeat",
+     "knob: % of the time until a keep-alive is forwarded again"}, 10, 200),
+    wait_knob<WaitKind::kLeaseRetry>({"wait_lease_retry",
+     "knob: % of the time until a refused entry about leases is proposed again"}, 25, 300),
+    wait_knob<WaitKind::kLeaseClock>({"wait_lease_clock",
+     "knob: % of the time between two stored readings of the lease clock"}, 1, 200),
+    wait_knob<WaitKind::kMemberRepeat>({"wait_member_repeat",
+     "knob: % of the time until a profile or a question for versions is repeated"}, 25, 200),
+    wait_knob<WaitKind::kLimits>({"wait_limits",
+     "knob: % of the time between two announcements of a member's limits"}, 10, 300),
+    wait_knob<WaitKind::kMeasure>({"wait_measure",
+     "knob: % of the time between two measurements of the volume"}, 10, 300),
+    wait_knob<WaitKind::kDiskRetry>({"wait_disk_retry",
+     "knob: % of the time until a full disk is tried again"}, 10, 200),
+    wait_knob<WaitKind::kHungDisk>({"wait_hung_disk",
+     "knob: % of the time until a disk counts as hung"}, 25, 200),
+    wait_knob<WaitKind::kSlowWrite>({"wait_slow_write",
+     "knob: % of the time until a slow write of the WAL is forgotten"}, 25, 300),
+    wait_knob<WaitKind::kPatience>({"wait_patience",
+     "knob: % of the time until a slow leader looks for a successor"}, 15, 150),
+    wait_knob<WaitKind::kProbation>({"wait_probation",
+     "knob: % of the time until the successor of a slow leader counts as healthy"}, 25, 200),
+    wait_knob<WaitKind::kQuestion>({"wait_question",
+     "knob: % of the time between a slow leader's questions to the voters"}, 25, 150),
+    wait_knob<WaitKind::kTransferPause>({"wait_transfer_pause",
+     "knob: % of the time between two transfers of a sick leader"}, 25, 200),
+    wait_knob<WaitKind::kSickFollower>({"wait_sick_follower",
+     "knob: % of the time until a follower that lags counts as sick"}, 25, 200),
+    wait_knob<WaitKind::kFollowerProbe>({"wait_follower_probe",
+     "knob: % of the time between the probes that show whether a follower is sick"}, 25, 200),
+    wait_knob<WaitKind::kIdle>({"wait_idle",
+     "knob: % of the time until an idle node writes a fence"}, 5, 300),
+    wait_knob<WaitKind::kLeaderless>({"wait_leaderless",
+     "knob: % of the time until a node without a leader ends its streams"}, 25, 200),
+    wait_knob<WaitKind::kStall>({"wait_stall",
+     "knob: % of the time until a client that reads nothing counts as stalled"}, 25, 200),
+    wait_knob<WaitKind::kBlocking>({"wait_blocking",
+     "knob: % of the time until steady readers may no longer delay writes"}, 3, 100),
+    wait_knob<WaitKind::kBackup>({"wait_backup",
+     "knob: % of the time until a backup that nobody reads is dropped"}, 10, 100),
+    wait_knob<WaitKind::kScrub>({"wait_scrub",
+     "knob: % of the time between two slices of the memory scrub"}, 25, 400),
+    wait_knob<WaitKind::kFreeing>({"wait_freeing",
+     "knob: % of the time between two slices of freeing compacted history"}, 25, 400),
+    wait_knob<WaitKind::kPoll>({"wait_poll",
+     "knob: % of the time until a call looks again at a node that was not ready"}, 25, 300),
+    wait_knob<WaitKind::kPressure>({"wait_pressure",
+     "knob: % of the time between two reports of memory pressure"}, 25, 400),
+    wait_knob<WaitKind::kDeadlineGrace>({"wait_deadline_grace",
+     "knob: % of the time until a write ends after its deadline"}, 5, 200),
+    wait_knob<WaitKind::kDrain>({"wait_drain",
+     "knob: % of the time until a graceful stop gives up its open calls"}, 5, 400),
+    wait_knob<WaitKind::kNotice>({"wait_notice",
+     "knob: % of the time between a quiet watcher's progress notifications"}, 10, 100),
 };
 // clang-format on
+static_assert(std::ranges::count_if(kAllKnobs, &Knob::is_wait) ==
+                  static_cast<int>(WaitKind::kCount) + 1,
+              "each WaitKind needs a knob, beside wait_hello");
 
 }  // namespace
 

@@ -1,6 +1,7 @@
-// Internal sizes of a node that a scenario may shrink, as with FoundationDB's knobs. A run is far
-// too short to fill a queue or a slice of the real size. Each knob is a key of [cluster], and this
-// list is all that the parser, the hunt and the shrinker know about it.
+// Internal sizes of a node that a scenario may shrink, and waits that it may shorten or stretch, as
+// with FoundationDB's knobs. A run is far too short to fill a queue of the real size, or to see the
+// end of a long wait. Each knob is a key of [cluster], and this list is all that the parser, the
+// hunt and the shrinker know about the knobs.
 #pragma once
 
 #include <span>
@@ -15,8 +16,10 @@ struct Knob {
   // What a hunt draws from: small enough to be reached, and large enough for progress.
   std::uint64_t least;
   std::uint64_t most;
-  // Requires: the size is not 0. One above the real size changes nothing.
-  void (*shrink)(node::NodeConfig& config, std::uint64_t size);
+  // Requires: the value is not 0. A size above the real one changes nothing.
+  void (*apply)(node::NodeConfig& config, std::uint64_t value);
+  // The value is not a size, but a percentage of the real wait.
+  bool is_wait = false;
 };
 
 std::span<const Knob> all_knobs();

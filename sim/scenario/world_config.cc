@@ -23,9 +23,10 @@ struct ApplyKey {
 
 WorldConfig settings_of(const ClusterSpec& cluster) {
   WorldConfig config = visit_cluster_keys(cluster, ApplyKey());
-  config.node.store.call_timeout = config.node.request_timeout;
+  if (cluster.call_timeout.value() == Duration())
+    config.node.store.call_timeout = config.node.request_timeout;
   for (std::size_t i = 0; i < cluster.knobs.size(); ++i) {
-    if (cluster.knobs[i].value() != 0) all_knobs()[i].shrink(config.node, cluster.knobs[i].value());
+    if (cluster.knobs[i].value() != 0) all_knobs()[i].apply(config.node, cluster.knobs[i].value());
   }
   return config;
 }

@@ -38,7 +38,8 @@ Control control_of_tables(std::string what, std::function<void(Tables&)> change)
 
 void scale_timeouts(ClusterSpec& cluster, std::int64_t times, std::int64_t divisor) {
   for (const auto timeout : {&ClusterSpec::election_timeout_min, &ClusterSpec::election_timeout_max,
-                             &ClusterSpec::heartbeat_interval, &ClusterSpec::request_timeout})
+                             &ClusterSpec::heartbeat_interval, &ClusterSpec::request_timeout,
+                             &ClusterSpec::call_timeout})
     cluster.*timeout = (cluster.*timeout).value() * times / divisor;
 }
 

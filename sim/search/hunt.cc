@@ -10,7 +10,7 @@ namespace vesper::sim {
 namespace hunt {
 namespace {
 
-enum Concern : std::uint64_t { kMachines, kWorkload, kStart, kFaults };
+enum Concern : std::uint64_t { kMachines, kWorkload, kStart, kFaults, kWaits };
 
 RandomStream stream(std::uint64_t seed, Concern concern) {
   return {Random(seed), {.purpose = Purpose::kHunt, .a = concern, .b = 0}};
@@ -132,6 +132,7 @@ Scenario hunt_scenario(std::uint64_t seed) {
   draw_machines(machines, scenario);
   Dice workload(stream(seed, kWorkload));
   const Duration ready = draw_workload(workload, scenario);
+  draw_waits(Dice(stream(seed, kWaits)), scenario.cluster);
   draw_start(Dice(stream(seed, kStart)), scenario.cluster);
 
   StepChain chain(stream(seed, kFaults), scenario);

@@ -5,18 +5,43 @@ namespace vesper::sim::hunt {
 
 namespace {
 
+// In milliseconds.
+struct Timeouts {
+  std::uint64_t heartbeat;
+  std::uint64_t election_min;
+  std::uint64_t election_max;
+  std::uint64_t request;
+  std::uint64_t call;
+};
+// The defaults of vesperd with an ip list, and with etcd's flags.
+constexpr Timeouts kOwnDefaults{50, 300, 600, 800, 7000};
+constexpr Timeouts kEtcdDefaults{100, 1000, 2000, 2000, 7000};
+
+Timeouts any_timeouts(Dice& draws) {
+  const std::uint64_t heartbeat = draws.between(40, 150);
+  const std::uint64_t low = heartbeat * draws.between(3, 8);
+  // With a narrow range, several candidates often campaign at the same time.
+  const std::uint64_t width = draws.percent(30) ? draws.between(3, 10) : draws.between(40, 150);
+  // A request may time out before an election ends, or outlast several elections.
+  const auto of_request = [&] { return draws.between(low, low * draws.one_of({2, 3, 8})); };
+  return {heartbeat, low, low + low * width / 100 + 1, of_request(), of_request()};
+}
+
+void draw_timeouts(Dice& draws, ClusterSpec& cluster) {
+  Timeouts chosen = any_timeouts(draws);
+  if (draws.percent(15)) chosen = draws.percent(75) ? kOwnDefaults : kEtcdDefaults;
+  cluster.heartbeat_interval = ms(chosen.heartbeat);
+  cluster.election_timeout_min = ms(chosen.election_min);
+  cluster.election_timeout_max = ms(chosen.election_max);
+  cluster.request_timeout = ms(chosen.request);
+  cluster.call_timeout = ms(chosen.call);
+}
+
 ClusterSpec draw_cluster(Dice& draws) {
   ClusterSpec cluster;
   cluster.nodes = draws.percent(80) ? draws.one_of({3, 3, 3, 5, 5}) : draws.one_of({1, 2, 4, 7});
   if (draws.percent(45)) cluster.spares = draws.between(1, 4);
-  const Duration heartbeat = ms(draws.between(40, 150));
-  cluster.heartbeat_interval = heartbeat;
-  const Duration low = heartbeat * static_cast<std::int64_t>(draws.between(3, 8));
-  cluster.election_timeout_min = low;
-  // With a narrow range, several candidates often campaign at the same time.
-  const std::uint64_t width = draws.percent(30) ? draws.between(3, 10) : draws.between(40, 150);
-  cluster.election_timeout_max = low + low * static_cast<std::int64_t>(width) / 100 + ms(1);
-  cluster.request_timeout = low * 2;
+  draw_timeouts(draws, cluster);
   if (draws.percent(60)) {
     cluster.append_entries_max = draws.one_of({1, 2, 4, 16});
     cluster.append_bytes_max = draws.one_of({200, 1024, 1024 * 1024});
@@ -106,7 +131,7 @@ void draw_knobs(Dice& draws, ClusterSpec& cluster) {
   if (draws.percent(50)) return;
   for (std::size_t i = 0; i < cluster.knobs.size(); ++i) {
     const Knob& knob = all_knobs()[i];
-    if (draws.percent(35)) cluster.knobs[i] = draws.between(knob.least, knob.most);
+    if (!knob.is_wait && draws.percent(35)) cluster.knobs[i] = draws.between(knob.least, knob.most);
   }
 }
 
@@ -127,6 +152,16 @@ void draw_mild_limits(Dice& draws, Scenario& scenario) {
 }
 
 }  // namespace
+
+void draw_waits(Dice draws, ClusterSpec& cluster) {
+  const std::uint64_t share = draws.one_of({0, 0, 15, 60});
+  for (std::size_t i = 0; i < cluster.knobs.size(); ++i) {
+    const Knob& knob = all_knobs()[i];
+    if (!knob.is_wait || !draws.percent(share)) continue;
+    cluster.knobs[i] = draws.percent(60) ? draws.between(knob.least, 2 * knob.least)
+                                         : draws.between(knob.least, knob.most);
+  }
+}
 
 void draw_machines(Dice& draws, Scenario& scenario) {
   ClusterSpec& cluster = scenario.cluster = draw_cluster(draws);

@@ -20,6 +20,7 @@ void lift_other_limits(Dice& draws, Scenario& scenario) {
              .election_timeout_min = ms(draws.between(500, 700)),
              .heartbeat_interval = ms(100),
              .request_timeout = ms(draws.between(1500, 4000)),
+             .call_timeout = ms(draws.between(1500, 7000)),
              .segment_bytes = 256 * 1024,
              .lease_reads = cluster.lease_reads,
              .lease_drift_ppm = cluster.lease_drift_ppm,

@@ -7,6 +7,8 @@ namespace vesper::sim::hunt {
 
 // hunt_machines.cc: the cluster's size and options, its network, disks and clocks.
 void draw_machines(Dice& draws, Scenario& scenario);
+// In half of the seeds, some waits of the nodes get other lengths, mostly much shorter ones.
+void draw_waits(Dice draws, ClusterSpec& cluster);
 
 // hunt_workloads.cc. Sets Scenario::duration to the time that the workload needs, and returns when
 // faults may begin.

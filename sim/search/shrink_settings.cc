@@ -58,7 +58,7 @@ const std::vector<Simplification> kUsualSettings = {
     {"the cluster's times",
      defaults_in(&Scenario::cluster, &ClusterSpec::election_timeout_min,
                  &ClusterSpec::election_timeout_max, &ClusterSpec::heartbeat_interval,
-                 &ClusterSpec::request_timeout)},
+                 &ClusterSpec::request_timeout, &ClusterSpec::call_timeout)},
     {"the numbers of rounds", [](Scenario& s) { s.steps = without_rounds(s.steps); }},
     {"the guards of the quorum",
      [](Scenario& s) {

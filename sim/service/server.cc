@@ -70,7 +70,7 @@ void Server::on_start() {
                    service::Environment{world_.clock(id_), *this, crypto_, *this, *this, *this});
   if (const std::uint64_t limit = of_node.store.memory_limit)
     lists_.emplace(*service_, static_cast<const service::Replica&>(*this), MemoryPlan(limit),
-                   world_.clock(id_));
+                   world_.clock(id_), of_node.raft.waits);
   cluster_.observer().on_start(id_);
   service_->start();
 }

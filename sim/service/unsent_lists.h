@@ -15,8 +15,12 @@ class UnsentLists {
  public:
   // Requires: the service outlives this.
   UnsentLists(service::Service& service, const service::Replica& replica, const MemoryPlan& plan,
-              const node::Clock& clock)
-      : service_(service), replica_(replica), clock_(clock), share_(plan.buffers() / 4 * 3) {}
+              const node::Clock& clock, const WaitScales& waits)
+      : service_(service),
+        replica_(replica),
+        clock_(clock),
+        waits_(waits),
+        share_(plan.buffers() / 4 * 3) {}
 
   struct Sizes {
     std::uint64_t own = 0;
@@ -38,13 +42,14 @@ class UnsentLists {
   // Asserts that the node is told while unread results fill their share of the memory, and that no
   // list whose client has stalled is kept during that time.
   void check_after_run(node::MemoryPressure reported) {
-    constexpr Duration kDelay = Duration::milliseconds(10);
+    const Duration delay = waits_.of(WaitKind::kPressure, Duration::milliseconds(10));
     VESPER_CHECK(reported.has_unread_replies == service_.results().is_full());
     VESPER_CHECK(reported.pinned == 0 || !lists_.empty());
     if (!reported.has_unread_replies && reported.pinned == 0) had_room_at_ = clock_.now();
-    if (clock_.now() < had_room_at_ + kDelay) return;
+    if (clock_.now() < had_room_at_ + delay) return;
     for (const auto& [id, list] : lists_)
-      VESPER_CHECK(!list.outcome || clock_.now() < list.read_at + node::kStallTime + kDelay);
+      VESPER_CHECK(!list.outcome ||
+                   clock_.now() < list.read_at + waits_.of(node::kStallTime) + delay);
   }
 
  private:
@@ -63,7 +68,7 @@ class UnsentLists {
     void drop() override {
       const node::MemoryUse use = all.replica_.memory();
       const service::UnreadResults::Freed freed = all.service_.freed();
-      const bool has_stalled = all.clock_.now() - read_at >= node::kStallTime;
+      const bool has_stalled = all.clock_.now() - read_at >= all.waits_.of(node::kStallTime);
       const bool is_store_replaced =
           use.snapshots > all.share_ || freed.is_all || freed.restored != restored;
       VESPER_CHECK(all.held_.own + all.held_.shared > all.share_);
@@ -92,6 +97,7 @@ class UnsentLists {
   service::Service& service_;
   const service::Replica& replica_;
   const node::Clock& clock_;
+  const WaitScales waits_;
   const std::uint64_t share_;
   Sizes held_;  // at the last change
   Instant had_room_at_;

@@ -154,7 +154,7 @@ TEST_CASE("with little memory, a third backup can only replace one that has stal
   const RequestId stalled = member.open();
   member.open();
   CHECK(is_any_of<Overloaded>(member.answers.list.back().second));
-  member.time = member.time + kBackupStalled;
+  member.time = member.time + kBackupStalled.real;
   REQUIRE(member.read(steady));
 
   CHECK(member.read(member.open()));
@@ -188,7 +188,7 @@ TEST_CASE("two clients read by offset, and each may ask again for its last part"
     }
     CHECK(got == expected.text());
   }
-  member.backups.expire(member.time + kBackupAbandoned, false);
+  member.backups.expire(member.time + kBackupAbandoned.real, false);
   CHECK(member.backups.empty());
 }
 

@@ -172,7 +172,7 @@ TEST_CASE_FIXTURE(Results, "a result pins only its own records") {
 TEST_CASE_FIXTURE(Results, "a stalled result is dropped, and writes wait for a steady one") {
   List steady(all, outcome);
   List stalled(all, outcome);
-  time = time + node::kStallTime;
+  time = time + node::kStallTime.real;
   steady.read();
   limit();
   CHECK(!stalled.is_dropped);

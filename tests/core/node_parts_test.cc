@@ -58,7 +58,8 @@ std::vector<std::byte> encoded(const kv::Operation& operation) {
 
 TEST_CASE_FIXTURE(Ports, "a poll waits until a watched key changes") {
   kv::Store store;
-  Watches watches({options, kTimeout, *this, store, answers});
+  const raft::RaftConfig times{.election_timeout_max = kTimeout};
+  Watches watches({options, times, *this, store, answers});
   const RequestId stream(1);
   watches.take(stream, OpenStream());
   watches.take(RequestId(2), Watch{.stream = stream, .id = 7, .interest = {.keys = {"k", {}}}});
@@ -81,7 +82,8 @@ TEST_CASE_FIXTURE(Ports, "a poll waits until a watched key changes") {
 TEST_CASE_FIXTURE(Ports, "a quiet poll ends after the interval for progress notices") {
   options.progress_interval = Duration::seconds(2);
   const kv::Store store;
-  Watches watches({options, kTimeout, *this, store, answers});
+  const raft::RaftConfig times{.election_timeout_max = kTimeout};
+  Watches watches({options, times, *this, store, answers});
   watches.take(RequestId(1), OpenStream());
   watches.take(RequestId(2), Poll{RequestId(1)});
   answers.list.clear();

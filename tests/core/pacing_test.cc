@@ -14,7 +14,7 @@ constexpr Duration us(std::int64_t count) {
 }
 using Waits = std::vector<Duration>;
 constexpr Duration kAtOnce;
-constexpr auto kSpare = Pacing::kWhileSpare;
+constexpr auto kSpare = Pacing::kWhileSpare.real;
 
 // n0 leads five voters, which have acknowledged these indexes.
 struct PacedLeader {
@@ -90,7 +90,7 @@ TEST_CASE("entries wait as long as their follower took to acknowledge, up to a l
   leader.acknowledge_after(us(200) + us(700));
   CHECK(leader.append(1) == us(700));
   leader.acknowledge_after(us(10'000));
-  CHECK(leader.append(1) == Pacing::kWhileGathering);
+  CHECK(leader.append(1) == Pacing::kWhileGathering.real);
 }
 
 TEST_CASE("entries leave as soon as nearly all recent writers have written again") {
@@ -103,12 +103,12 @@ TEST_CASE("entries leave as soon as nearly all recent writers have written again
   CHECK(leader.append(1) == kAtOnce);
   leader.acknowledge_after(us(1'000));
   CHECK(leader.append(20) == us(1'000));
-  leader.acknowledge_after(Pacing::kBusyTime);
+  leader.acknowledge_after(Pacing::kBusyTime.real);
   CHECK(leader.append(20) == kAtOnce);  // the other 80 have stopped
 }
 
 TEST_CASE("rounds of heartbeats for many reads go at once only to the majority that is ahead") {
-  constexpr auto kLater = Pacing::kBetweenRounds;
+  constexpr auto kLater = Pacing::kBetweenRounds.real;
   PacedLeader leader({100, 100, 100, 100, 100});
   const auto round = [&](std::uint64_t number) {
     return leader.waits(raft::HeartbeatRequest{Index(100), Round(number)});
@@ -133,7 +133,7 @@ TEST_CASE("nothing waits once the load is light") {
   CHECK(leader.waits().back() == kSpare);
   leader.uncommitted = Pacing::kBusyEntries - 1;
   CHECK(leader.waits().back() == kSpare);
-  leader.now = leader.now + Pacing::kBusyTime;
+  leader.now = leader.now + Pacing::kBusyTime.real;
   CHECK(leader.waits() == Waits(4, kAtOnce));
 }
 

@@ -101,7 +101,7 @@ TEST_CASE("a piece that is requested again while the disk hangs is read once") {
   const std::uint64_t before = maker.disk().steps();
   for (std::uint64_t i = 0; i < 3; ++i) {
     maker.snapshots().read(wanted);
-    REQUIRE(maker.snapshots().read_part(RequestId(i), kLast, 0, Instant()));
+    REQUIRE(maker.snapshots().read_part(RequestId(i), kLast, 0, Instant() + node::kPartKept.real));
   }
 
   while (maker.step()) {

@@ -1,6 +1,5 @@
 // The numbers that decide when a node refuses a write, how it shares its disk and memory, and when
 // it takes a machine for sick. They affect how well a cluster serves, never whether it is correct.
-// "Elections" in a name are minimum election timeouts, and "long elections" are maximum ones.
 //
 // The sizes of queues are in core/base/limits.h, and the thresholds of failure detection in
 // core/raft/peer_view.h. Pacing, WriteWindow, Backups and steady.h publish their own times, because
@@ -10,7 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "core/base/time.h"
+#include "core/raft/raft.h"
 
 namespace vesper::node::policy {
 
@@ -23,6 +22,20 @@ constexpr Duration operator*(Duration whole, Share share) {
   return whole * share.parts / share.of;
 }
 
+// A wait that is a multiple of one of Raft's timeouts. The simulator may scale it.
+struct RelativeWait {
+  WaitKind kind;
+  Duration raft::RaftConfig::*unit;
+  Share share = {};
+
+  Duration in(const raft::RaftConfig& config) const {
+    return config.waits.of(kind, config.*unit * share);
+  }
+};
+inline constexpr auto kHeartbeats = &raft::RaftConfig::heartbeat_interval;
+inline constexpr auto kElections = &raft::RaftConfig::election_timeout_min;
+inline constexpr auto kLongElections = &raft::RaftConfig::election_timeout_max;
+
 // --- Admission (flow/admission.h) ---
 
 // Puts are refused once an entry has been uncommitted for this share of their timeout. A new
@@ -30,17 +43,26 @@ constexpr Duration operator*(Duration whole, Share share) {
 // and answer none in time, and the clients' retries would keep the queue full.
 inline constexpr Share kCommitWaitOfTimeout{3, 4};
 // A write that has found no room at the leader is proposed again after so much time.
-inline constexpr Share kRetryOfHeartbeat{1, 4};
+inline constexpr RelativeWait kWriteRetry{WaitKind::kWriteRetry, kHeartbeats, {1, 4}};
 // A write that was forwarded without effect is repeated after at least so much time, and later if
 // it is large: copies of writes that are merely slow would make their link slower.
-inline constexpr Share kRepeatOfElection{1, 2};
+inline constexpr RelativeWait kWriteRepeat{WaitKind::kWriteRepeat, kElections, {1, 2}};
+
+// --- Leases and members (driver/, members/) ---
+
+// A keep-alive or its reply may be lost, so a member forwards the keep-alive again.
+inline constexpr RelativeWait kKeepAliveRepeat{WaitKind::kKeepAliveRepeat, kHeartbeats, {2}};
+// A leader whose log has refused an entry about leases does not try again in every turn.
+inline constexpr RelativeWait kLeaseRetry{WaitKind::kLeaseRetry, kHeartbeats};
+// A member's profile, or a leader's question for versions, may be lost too.
+inline constexpr RelativeWait kMemberRepeat{WaitKind::kMemberRepeat, kHeartbeats};
 
 // --- The limits of disks and memory (flow/) ---
 
 // A member repeats its limit so often, because a frame may be lost, and its receiver may restart.
-inline constexpr Duration kLimitInterval = Duration::seconds(1);
+inline constexpr FixedWait kLimitInterval{WaitKind::kLimits, Duration::seconds(1)};
 // Only other programs change a volume's capacity. It is also measured with each new segment.
-inline constexpr Duration kMeasureInterval = Duration::seconds(1);
+inline constexpr FixedWait kMeasureInterval{WaitKind::kMeasure, Duration::seconds(1)};
 // A disk is crowded if other files leave less than one part in so many of its volume. That disk has
 // failed, and must not stop the other voters.
 inline constexpr std::uint64_t kCrowdedDivisor = 16;
@@ -63,11 +85,13 @@ inline constexpr std::uint64_t kUncountedDivisor = 32;
 
 // --- A sick disk (flow/disk_health.h) ---
 
+// Nothing tells a node that another program has freed space, so the node tries a full disk again.
+inline constexpr RelativeWait kDiskRetry{WaitKind::kDiskRetry, kLongElections};
 // How long a leader waits for a hanging disk. A disk that is only slow needs no new leader, and a
 // transfer delays the clients for a moment.
-inline constexpr std::int64_t kHungDiskLongElections = 4;
+inline constexpr RelativeWait kHungDisk{WaitKind::kHungDisk, kLongElections, {4}};
 // For so long, the slowest write counts when a voter judges whether its disk could take over.
-inline constexpr std::int64_t kSlowWriteLongElections = 2;
+inline constexpr RelativeWait kSlowWriteMemory{WaitKind::kSlowWrite, kLongElections, {2}};
 
 // --- A slow leader (health/pace.h) ---
 
@@ -75,17 +99,17 @@ inline constexpr std::int64_t kSlowWriteLongElections = 2;
 inline constexpr Duration kNoticeableDelay = Duration::milliseconds(100);
 // A mild fault must last for the longer of these two times, so that one hiccup means nothing. The
 // manual promises a transfer "usually within ten seconds".
-inline constexpr Duration kLeastPatience = Duration::milliseconds(7500);
-inline constexpr std::int64_t kPatienceElections = 7;
+inline constexpr FixedWait kLeastPatience{WaitKind::kPatience, Duration::milliseconds(7500)};
+inline constexpr RelativeWait kPatience{WaitKind::kPatience, kElections, {7}};
 // Time counts so many times while the work takes an election timeout or more.
 inline constexpr std::int64_t kSevereWeight = 4;
 // A node that leads so soon after its offer has replaced a slow leader. If it is slow too, the
 // transfer has not helped. So its patience is multiplied until it has been quick for a while.
-inline constexpr std::int64_t kHandoverElections = 16;
+inline constexpr RelativeWait kHandoverTime{WaitKind::kProbation, kElections, {16}};
 inline constexpr std::int64_t kProbationFactor = 8;
-inline constexpr std::int64_t kProbationElections = 4;
-// A complaint outlasts one election timeout, after which its follower repeats it.
-inline constexpr Share kComplaintOfElection{3, 2};
+inline constexpr RelativeWait kProbation{WaitKind::kProbation, kElections, {4}};
+// A complaint outlasts kTrialPause, after which its follower repeats it.
+inline constexpr RelativeWait kComplaintLifetime{WaitKind::kFollowerProbe, kElections, {3, 2}};
 // A leader whose turns are long because it serves many clients is not sick. So a successor has to
 // match that effort too, as bytes that cost about the same processor time.
 inline constexpr std::uint64_t kBytesOfAnswer = 1024;
@@ -104,33 +128,35 @@ inline constexpr unsigned kTrialPings = 5;
 // A ping of so many bytes shows whether a link loses long packets.
 inline constexpr std::uint64_t kSeveralPackets = 4096;
 // The pause between a slow leader's questions doubles from the first of these to the second.
-inline constexpr std::int64_t kFirstRestElections = 3;
-inline constexpr std::int64_t kLongestRestElections = 48;
+inline constexpr RelativeWait kFirstRest{WaitKind::kQuestion, kElections, {3}};
+inline constexpr RelativeWait kLongestRest{WaitKind::kQuestion, kElections, {48}};
 // The voters' offers for a question count for so long.
-inline constexpr std::int64_t kOfferElections = 16;
+inline constexpr RelativeWait kOfferLifetime{WaitKind::kQuestion, kElections, {16}};
 // An open question is repeated so often, because a sick link may lose it.
-inline constexpr Share kQuestionOfElection{1, 4};
+inline constexpr RelativeWait kQuestionRepeat{WaitKind::kQuestion, kElections, {1, 4}};
 // The time in which a voter must reach all others, to replace a leader that is cut off.
 inline constexpr Share kReachAllOfElection{1, 2};
 // The pause between attempts to transfer. Each holds up the writes that a log which is not full
-// still takes. A full log takes none, so it pauses for only one.
-inline constexpr std::int64_t kTransferPauseLongElections = 4;
+// still takes. A full log takes none, so its pause is shorter.
+inline constexpr RelativeWait kTransferPause{WaitKind::kTransferPause, kLongElections, {4}};
+inline constexpr RelativeWait kFullLogTransferPause{WaitKind::kTransferPause, kLongElections};
 
 // --- A sick follower (health/health.h, health/uplink.h) ---
 
 // A follower that needs longer to apply or forward a write refuses calls, so that its clients go to
 // another member.
-inline constexpr std::int64_t kTolerableDelayElections = 4;
+inline constexpr RelativeWait kTolerableDelay{WaitKind::kSickFollower, kElections, {4}};
 // So often a leader tells its lagging followers the commit index. A heartbeat tells a follower only
 // of the commits that it has acknowledged.
-inline constexpr Share kTellLaggardsOfElection{1, 2};
+inline constexpr RelativeWait kTellLaggards{WaitKind::kFollowerProbe, kElections, {1, 2}};
 // So often a follower pings its leader while forwarded writes take long. A quicker answer shows
 // that the link has room for longer pings.
-inline constexpr Share kPingOfElection{1, 4};
-// The pause after a follower has failed the trial of its own links.
-inline constexpr std::int64_t kFailedTrialElections = 8;
+inline constexpr RelativeWait kPingInterval{WaitKind::kFollowerProbe, kElections, {1, 4}};
+// The pause between two trials of a follower's own links, and the longer pause after a failed one.
+inline constexpr RelativeWait kTrialPause{WaitKind::kFollowerProbe, kElections};
+inline constexpr RelativeWait kFailedTrialPause{WaitKind::kFollowerProbe, kElections, {8}};
 // For so long after its complaint, a follower takes the leader's end of the link for the sick one.
-inline constexpr std::int64_t kBlameLeaderElections = 2;
+inline constexpr RelativeWait kBlameLeader{WaitKind::kFollowerProbe, kElections, {2}};
 // A long value on a narrow link is no fault, so each byte gets its time at 1 Mbit/s.
 inline constexpr Duration kTimeOfByte = Duration::microseconds(8);
 // A follower times at most so many commits, and so many pings.
@@ -141,8 +167,8 @@ inline constexpr std::size_t kTimedPings = 64;
 
 // After so many heartbeat intervals without a new entry, a node is idle and writes a fence
 // (log/freshness.h).
-inline constexpr std::int64_t kIdleHeartbeats = 6;
+inline constexpr RelativeWait kIdleTime{WaitKind::kIdle, kHeartbeats, {6}};
 // After so long without a leader, a node ends the watch streams that need one.
-inline constexpr std::int64_t kLeaderlessLongElections = 3;
+inline constexpr RelativeWait kLeaderless{WaitKind::kLeaderless, kLongElections, {3}};
 
 }  // namespace vesper::node::policy

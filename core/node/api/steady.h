@@ -2,14 +2,14 @@
 // wait if that uses up the memory (apps/manual/MEMORY.md).
 #pragma once
 
-#include "core/base/time.h"
+#include "core/base/waits.h"
 
 namespace vesper::node {
 
 // After so long without progress, a client has stalled. That is longer than the gaps which socket
 // buffers cause, and shorter than the usual timeout of the writes that wait for it.
-inline constexpr Duration kStallTime = Duration::seconds(3);
+inline constexpr FixedWait kStallTime{WaitKind::kStall, Duration::seconds(3)};
 // Steady clients may slow others down, but not stop them for longer than this.
-inline constexpr Duration kBlockingTime = Duration::seconds(60);
+inline constexpr FixedWait kBlockingTime{WaitKind::kBlocking, Duration::seconds(60)};
 
 }  // namespace vesper::node

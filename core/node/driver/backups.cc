@@ -38,7 +38,7 @@ bool Backups::make_room() {
   auto leaving = std::ranges::find_if(open_, &Open::is_done);
   if (leaving == open_.end()) {
     leaving = std::ranges::find_if(open_, [now = in_.clock.now()](const Open& each) {
-      return each.opened && now - each.read_at >= kBackupStalled;
+      return each.opened && now - each.read_at >= in_.waits.of(kBackupStalled);
     });
   }
   if (leaving == open_.end()) return false;
@@ -139,7 +139,7 @@ std::uint64_t Backups::excess_memory() const {
 void Backups::expire(Instant now, bool is_memory_tight) {
   open_.remove_if([&](const Open& each) {
     return each.form == OpenBackup::Form::kByOffset && each.opened &&
-           now - each.read_at >= kBackupAbandoned;
+           now - each.read_at >= in_.waits.of(kBackupAbandoned);
   });
   const bool have_excess = excess_memory() > 0;
   auto slowest = open_.end();
@@ -154,7 +154,7 @@ void Backups::expire(Instant now, bool is_memory_tight) {
   // The writes that have waited must still succeed.
   const bool is_late =
       delayed_since_ <= now && now - delayed_since_ >= in_.options.call_timeout / 3;
-  if (is_late || now - slowest->read_at >= kBackupStalled) open_.erase(slowest);
+  if (is_late || now - slowest->read_at >= in_.waits.of(kBackupStalled)) open_.erase(slowest);
 }
 
 void Backups::take(RequestId id, const CloseBackup& request) {

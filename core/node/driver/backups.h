@@ -6,6 +6,7 @@
 #include <functional>
 #include <list>
 
+#include "core/base/waits.h"
 #include "core/node/api/ports.h"
 #include "core/node/api/store_options.h"
 #include "core/snapshot/backup.h"
@@ -13,9 +14,9 @@
 namespace vesper::node {
 
 // A backup that nobody has read for so long makes way for a new one, and for memory.
-inline constexpr Duration kBackupStalled = Duration::seconds(10);
+inline constexpr FixedWait kBackupStalled{WaitKind::kBackup, Duration::seconds(10)};
 // One that is read by offset ends after so long, because its client does not say when it leaves.
-inline constexpr Duration kBackupAbandoned = Duration::seconds(60);
+inline constexpr FixedWait kBackupAbandoned{WaitKind::kBackup, Duration::seconds(60)};
 
 class Backups {
  public:
@@ -26,6 +27,7 @@ class Backups {
     const kv::StateMachine& machine;
     std::function<BackupImage(BackupImage::Form)> capture;  // the applied state
     Answers& answers;
+    WaitScales waits = {};
   };
   explicit Backups(Inputs inputs) : in_(std::move(inputs)) {}
 

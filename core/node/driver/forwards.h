@@ -62,9 +62,7 @@ class Forwards {
 
   bool settle(const kv::CallCommand& call, bool has_put, Instant now);
   void retry(Queue& queue, Instant now);
-  Duration retry_interval() const {
-    return in_.raft.config().heartbeat_interval * policy::kRetryOfHeartbeat;
-  }
+  Duration retry_interval() const { return policy::kWriteRetry.in(in_.raft.config()); }
 
   const Inputs in_;
   std::map<NodeId, Proposed> proposed_;

@@ -1,5 +1,7 @@
 #include "core/node/driver/keep_alives.h"
 
+#include "core/node/api/policy.h"
+
 namespace vesper::node {
 
 KeepAlives::KeepAlives(const Inputs& inputs, const Random& random)
@@ -18,7 +20,7 @@ void KeepAlives::send(Instant now) {
   if (waiting_.empty()) return;
   const std::pair leader(in_.raft.term(), in_.raft.leader());
   if (std::exchange(leader_, leader) == leader && now < send_at_) return;
-  send_at_ = now + in_.raft.config().heartbeat_interval * 2;
+  send_at_ = now + policy::kKeepAliveRepeat.in(in_.raft.config());
   if (!leader.second) return;
   // A repetition has the same questions, so the reply to any attempt will do.
   if (sent_ == 0) {

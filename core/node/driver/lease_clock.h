@@ -11,8 +11,12 @@ namespace vesper::node {
 // so it loses the time without a leader, and never gains on the leaders' own clocks.
 class LeaseClock {
  public:
-  LeaseClock(Duration stored, Instant now, Duration least_pause)
-      : zero_(now - stored), began_(now), least_pause_(least_pause), due_(now + least_pause) {}
+  LeaseClock(Duration stored, Instant now, const raft::RaftConfig& times)
+      : zero_(now - stored),
+        began_(now),
+        least_pause_(times.heartbeat_interval),
+        longest_pause_(times.waits.of(kLongestPause)),
+        due_(now + least_pause_) {}
 
   Duration reading(Instant at) const { return std::max(at, began_) - zero_; }
   Instant instant(Duration reading) const { return zero_ + reading; }
@@ -21,15 +25,16 @@ class LeaseClock {
   // and a short one loses at most a fifth of its time.
   bool is_due(Instant at) const { return at >= due_; }
   void on_stored(Instant at) {
-    due_ = at + std::max(least_pause_, std::min((at - began_) / 4, kLongestPause));
+    due_ = at + std::max(least_pause_, std::min((at - began_) / 4, longest_pause_));
   }
 
  private:
-  static constexpr Duration kLongestPause = Duration::seconds(60);
+  static constexpr FixedWait kLongestPause{WaitKind::kLeaseClock, Duration::seconds(60)};
 
   Instant zero_;
   Instant began_;
   Duration least_pause_;
+  Duration longest_pause_;
   Instant due_;
 };
 

@@ -1,6 +1,7 @@
 #include "core/node/driver/lease_timers.h"
 
 #include "core/base/features.h"
+#include "core/node/api/policy.h"
 
 namespace vesper::node {
 
@@ -152,7 +153,7 @@ bool LeaseTimers::propose(kv::LeaseCheckpoint checkpoint, Instant now) {
   std::vector<std::byte> command;
   kv::encode_lease_checkpoint(checkpoint, command);
   const bool is_taken = kv::decode_lease_checkpoint(command) && !in_.log.propose({command}, now);
-  if (!is_taken) own.rests_until = now + in_.raft.config().heartbeat_interval;
+  if (!is_taken) own.rests_until = now + policy::kLeaseRetry.in(in_.raft.config());
   for (const kv::LeaseDeadline& each : checkpoint.deadlines) {
     Timer& timer = own.timers.at(each.lease);
     VESPER_CHECK(timer.has_deadline() == (each.at == Duration()));
@@ -226,7 +227,7 @@ void LeaseTimers::propose_due(Instant by, Instant now) {
     }
     // With the serial: the log may already have another lease with this id.
     if (!in_.log.propose_own({kv::Revoke{timer->lease.id, timer->lease.serial}}, now)) {
-      own.rests_until = now + in_.raft.config().heartbeat_interval;
+      own.rests_until = now + policy::kLeaseRetry.in(in_.raft.config());
       break;
     }
     ++ends;
@@ -259,7 +260,7 @@ void LeaseTimers::lead(Instant now, kv::Work& work) {
   if (own.awaited <= in_.applied) own.awaited.reset();
   if (!own.clock) {
     if (own.awaited) return;
-    own.clock.emplace(in_.machine.store().lease_clock(), now, in_.raft.config().heartbeat_interval);
+    own.clock.emplace(in_.machine.store().lease_clock(), now, in_.raft.config());
     for (const auto& [from, request] : own.requests) renew_at_once(request, now);
   }
   if (!own.has_all) {

@@ -28,7 +28,7 @@ void Watches::take(RequestId id, const OpenStream& open) {
   }
   streams_.emplace(id, Stream{.id = id,
                               .needs_leader = open.needs_leader,
-                              .stalls_at = in_.clock.now() + kStallTime});
+                              .stalls_at = in_.clock.now() + in_.times.waits.of(kStallTime)});
   confirm(id);
 }
 
@@ -106,7 +106,7 @@ void Watches::take(RequestId id, const WantProgress& want) {
 void Watches::take(RequestId id, const StillReading& reading) {
   Stream* const stream = find(reading.stream, id);
   if (stream == nullptr) return;
-  stream->stalls_at = in_.clock.now() + kStallTime;
+  stream->stalls_at = in_.clock.now() + in_.times.waits.of(kStallTime);
   confirm(id);
 }
 
@@ -321,7 +321,7 @@ void Watches::release_history(Instant now) {
 void Watches::answer_poll(Stream& stream, Answer answer) {
   in_.answers.add(*stream.poll, std::move(answer));
   stream.poll.reset();
-  stream.stalls_at = in_.clock.now() + kStallTime;
+  stream.stalls_at = in_.clock.now() + in_.times.waits.of(kStallTime);
   polls_.erase(stream.in_polls);
 }
 
@@ -333,7 +333,7 @@ void Watches::expire(Instant now) {
 }
 
 void Watches::follow_leader(Instant now) {
-  const bool is_lost = now - led_at_ >= in_.election_timeout_max * policy::kLeaderlessLongElections;
+  const bool is_lost = now - led_at_ >= policy::kLeaderless.in(in_.times);
   if (std::exchange(has_lost_leader_, is_lost) || !is_lost) return;
   for (auto& [id, stream] : streams_) {
     if (stream.needs_leader && stream.poll) answer_poll(stream, Rejected());

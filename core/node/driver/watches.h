@@ -12,6 +12,7 @@
 #include "core/node/api/ports.h"
 #include "core/node/api/store_options.h"
 #include "core/node/driver/watch_index.h"
+#include "core/raft/raft.h"
 #include "core/store/store.h"
 
 namespace vesper::node {
@@ -20,7 +21,7 @@ class Watches {
  public:
   struct Inputs {
     const StoreOptions& options;
-    Duration election_timeout_max;
+    const raft::RaftConfig& times;
     const Clock& clock;
     const kv::Store& store;
     Answers& answers;

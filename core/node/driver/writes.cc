@@ -192,7 +192,7 @@ void Writes::send_queue(Instant now) {
   if (sent_ == 0) silent_since_.reset();
   send_at_ = std::max(send_at_, now);
   while (send_at_ == now && may_send()) {
-    if (!send_next()) send_at_ = now + times.heartbeat_interval * policy::kRetryOfHeartbeat;
+    if (!send_next()) send_at_ = now + policy::kWriteRetry.in(times);
   }
   if (sent_ > 0 && leader.second != self_ && !silent_since_) silent_since_ = now;
 }
@@ -200,8 +200,7 @@ void Writes::send_queue(Instant now) {
 // Copies of writes that are merely slow would make their link slower. A few bytes do no harm.
 Instant Writes::repeat_at() const {
   if (!silent_since_) return Instant::never();
-  const Instant earliest =
-      *silent_since_ + in_.raft.config().election_timeout_min * policy::kRepeatOfElection;
+  const Instant earliest = *silent_since_ + policy::kWriteRepeat.in(in_.raft.config());
   if (window_.used().bytes < WriteCost::kLight) return earliest;
   return earliest +
          std::min(window_.drain_time() * 2 * (1 + repeats_), in_.options.call_timeout / 2);

@@ -27,7 +27,7 @@ void DiskBudget::run_turn(Instant now) {
   if (!is_limited()) return;
   if (was_too_large && use_.next_snapshot <= use_.snapshot_max) in_.snapshots.try_again();
   if (now >= measure_at_ && !std::exchange(is_measuring_, true)) {
-    measure_at_ = now + policy::kMeasureInterval;
+    measure_at_ = now + in_.raft.config().waits.of(policy::kMeasureInterval);
     in_.disk.submit({storage::DiskLane::kBackground, kMeasureTicket, {storage::MeasureVolume()}});
   }
   if (!in_.intake.is_reloading()) {

@@ -36,8 +36,7 @@ void DiskHealth::run_turn(Instant now) {
 
 std::optional<Ailment> DiskHealth::ailment(Instant now) const {
   if (is_short_of_room()) return Ailment::kDiskFull;
-  if (log_wait(now) >= in_.raft.config().election_timeout_max * policy::kHungDiskLongElections ||
-      background_hangs(now))
+  if (log_wait(now) >= policy::kHungDisk.in(in_.raft.config()) || background_hangs(now))
     return Ailment::kDiskHangs;
   return std::nullopt;
 }
@@ -98,7 +97,7 @@ bool DiskHealth::takes(const raft::Entry& entry) {
 }
 
 void DiskHealth::keep_room(Instant now) {
-  const Duration pause = in_.raft.config().election_timeout_max;
+  const Duration pause = policy::kDiskRetry.in(in_.raft.config());
   const bool is_full = is_disk_full();
   if (is_full != try_at_.has_value()) {
     if (is_full) {
@@ -137,7 +136,7 @@ void DiskHealth::on_log_written(Instant now) {
 void DiskHealth::note_write(Duration took, Instant now) {
   if (took < slowest_write_ && now < slowest_until_) return;
   slowest_write_ = took;
-  slowest_until_ = now + in_.raft.config().election_timeout_max * policy::kSlowWriteLongElections;
+  slowest_until_ = now + policy::kSlowWriteMemory.in(in_.raft.config());
 }
 
 // Without a batch in flight, the log may still wait for its next segment. On a full disk, waiting
@@ -149,8 +148,7 @@ Duration DiskHealth::log_wait(Instant now) const {
 }
 
 bool DiskHealth::background_hangs(Instant now) const {
-  return waits_since_ && now - *waits_since_ >= in_.raft.config().election_timeout_max *
-                                                    policy::kHungDiskLongElections;
+  return waits_since_ && now - *waits_since_ >= policy::kHungDisk.in(in_.raft.config());
 }
 
 void DiskHealth::verify() const {

@@ -111,7 +111,8 @@ bool MemoryBudget::must_pause(ByteView command) const {
 
 void MemoryBudget::note_shortage(Instant now, Index applied) {
   if (shortage_ == Shortage::kNone) short_since_ = now;
-  shortage_ = now - short_since_ < kBlockingTime ? Shortage::kBrief : Shortage::kLasting;
+  shortage_ = now - short_since_ < in_.raft.config().waits.of(kBlockingTime) ? Shortage::kBrief
+                                                                             : Shortage::kLasting;
   // No lease is renewed until a new leader has applied its log, so it pauses for no reader.
   const auto* leader = std::get_if<raft::Leader>(&in_.raft.role());
   if (leader && applied < leader->first_of_term && excess() > MemoryPlan(usable()).buffers())

@@ -27,7 +27,7 @@ class PeerLimits {
     if (!raft_.leader()) return;
     const std::pair current(raft_.term(), raft_.configurations().latest_index());
     if (std::exchange(told_in_, current) == current && !is_news && now < tell_at_) return;
-    tell_at_ = now + policy::kLimitInterval;
+    tell_at_ = now + raft_.config().waits.of(policy::kLimitInterval);
     for (const raft::Member& each : raft_.configuration().members()) {
       const bool has_joined = each.incarnation != Incarnation();
       if (each.id != raft_.id() && has_joined) peers_.send_frame(each.id, own);

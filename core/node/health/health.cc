@@ -19,7 +19,7 @@ void Health::follow_role(Instant now) {
     following_.emplace(Following{raft.term(), Uplink(raft, in_.peers)});
   }
   if (!raft.is_leader() || !offered_at_) return;
-  if (now - *offered_at_ < election_ * policy::kHandoverElections) pace_.begin_probation();
+  if (now - *offered_at_ < policy::kHandoverTime.in(in_.raft.config())) pace_.begin_probation();
   offered_at_.reset();
 }
 
@@ -98,7 +98,7 @@ bool Health::can_store_within(Duration time, Instant now) const {
 void Health::tell_laggards(Instant now) {
   const raft::Raft& raft = in_.raft;
   if (now < next_telling_ || !in_.features().has_follower_probes) return;
-  next_telling_ = now + election_ * policy::kTellLaggardsOfElection;
+  next_telling_ = now + policy::kTellLaggards.in(in_.raft.config());
   const raft::PeerView peers(raft.config(), now);
   for (const raft::Progress& each : std::get<raft::Leader>(raft.role()).progress) {
     if (each.member() != raft.id() && each.match() < earlier_commit_ &&
@@ -110,7 +110,7 @@ void Health::tell_laggards(Instant now) {
 }
 
 std::optional<Ailment> Health::examine(Instant now) const {
-  const Duration tolerable = election_ * policy::kTolerableDelayElections;
+  const Duration tolerable = policy::kTolerableDelay.in(in_.raft.config());
   if (in_.applied < in_.raft.commit() && in_.disk_health.background_hangs(now))
     return Ailment::kDiskHangs;
   if (following_->commits.age(now) > tolerable) return Ailment::kBehind;

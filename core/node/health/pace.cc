@@ -31,11 +31,11 @@ void Pace::on_served(std::uint64_t answers, std::uint64_t work) {
 
 void Pace::on_complaint(Workload workload, Instant now) {
   complaint_ = {workload.time, std::max(workload.bytes, completed_.bytes)};
-  complaint_ends_ = now + election_ * policy::kComplaintOfElection;
+  complaint_ends_ = now + policy::kComplaintLifetime.in(in_.raft.config());
 }
 
 void Pace::begin_probation() {
-  probation_ = election_ * policy::kProbationElections;
+  probation_ = policy::kProbation.in(in_.raft.config());
 }
 
 void Pace::run_turn(Instant now) {
@@ -115,7 +115,8 @@ bool Pace::is_slow(Workload workload) const {
 }
 
 Duration Pace::patience() const {
-  return std::max(policy::kLeastPatience, election_ * policy::kPatienceElections) *
+  return std::max(in_.raft.config().waits.of(policy::kLeastPatience),
+                  policy::kPatience.in(in_.raft.config())) *
          (probation_ > Duration() ? policy::kProbationFactor : 1);
 }
 
@@ -125,7 +126,7 @@ std::optional<Workload> Pace::symptom() const {
 
 void Pace::verify() const {
   VESPER_CHECK(strain_ >= Duration());
-  VESPER_CHECK(probation_ >= Duration() && probation_ <= election_ * policy::kProbationElections);
+  VESPER_CHECK(probation_ >= Duration() && probation_ <= policy::kProbation.in(in_.raft.config()));
   for (const auto& [peer, sent] : sent_to_) VESPER_CHECK(sent.first <= sent.second);
   const raft::Raft& raft = in_.raft;
   if (!raft.is_leader() || sample_.term != raft.term()) return;

@@ -16,7 +16,7 @@ void Succession::run_turn(Instant now) {
     question_->ages_from = now;
   if (is_outdone(now)) {
     if (carries_bytes() || in_.pace.is_slow_without_load()) return give_way(Ailment::kSlow, now);
-    rests_until_ = now + election_ * policy::kLongestRestElections;
+    rests_until_ = now + policy::kLongestRest.in(in_.raft.config());
   } else if (const auto symptom = in_.pace.symptom()) {
     if (in_.features().has_trials && now >= rests_until_) ask(*symptom, now);
   }
@@ -40,7 +40,7 @@ bool Succession::is_cut_off(Instant now) const {
 // It waits before it acts on an offer, because the silent voters may have just returned.
 void Succession::seek_better_links(Instant now) {
   std::optional<Question>& question = question_for_all_;
-  if (!question || now - question->asked_at >= election_ * policy::kOfferElections) {
+  if (!question || now - question->asked_at >= policy::kOfferLifetime.in(in_.raft.config())) {
     question = Question{.probe = {LinkProbe::Step::kAskForAll, LinkProbe::id_at(now),
                                   election_ * policy::kReachAllOfElection},
                         .asked_at = now};
@@ -54,22 +54,22 @@ void Succession::ask(Workload symptom, Instant now) {
   const bool is_news = !question_ || (is_severe && !question_->is_severe);
   if (is_news || now >= question_->ages_from + question_->rest) {
     const Workload goal = far_better_than(symptom, in_.raft.config());
-    question_ = Question{
-        .probe = {LinkProbe::Step::kAsk, LinkProbe::id_at(now), goal.time,
-                  carries_bytes() ? goal.bytes : 0},
-        .took = symptom.time,
-        .is_severe = is_severe || (question_ && question_->is_severe),
-        .asked_at = now,
-        .round = std::get<raft::Leader>(in_.raft.role()).last_round,
-        .ages_from = now,
-        .repeat_at = now,
-        .rest = is_news ? election_ * policy::kFirstRestElections
-                        : std::min(question_->rest * 2, election_ * policy::kLongestRestElections)};
+    question_ = Question{.probe = {LinkProbe::Step::kAsk, LinkProbe::id_at(now), goal.time,
+                                   carries_bytes() ? goal.bytes : 0},
+                         .took = symptom.time,
+                         .is_severe = is_severe || (question_ && question_->is_severe),
+                         .asked_at = now,
+                         .round = std::get<raft::Leader>(in_.raft.role()).last_round,
+                         .ages_from = now,
+                         .repeat_at = now,
+                         .rest = is_news ? policy::kFirstRest.in(in_.raft.config())
+                                         : std::min(question_->rest * 2,
+                                                    policy::kLongestRest.in(in_.raft.config()))};
   }
   if (now < question_->repeat_at || !is_open(now)) return;
   // A member of 0.3.0 would begin its trial anew.
   question_->repeat_at =
-      carries_bytes() ? now + election_ * policy::kQuestionOfElection : Instant::never();
+      carries_bytes() ? now + policy::kQuestionRepeat.in(in_.raft.config()) : Instant::never();
   tell_other_voters(in_.raft, in_.peers, question_->probe);
 }
 
@@ -80,7 +80,7 @@ void Succession::on_offer(NodeId from, std::uint64_t question) {
 }
 
 bool Succession::is_open(Instant now) const {
-  return question_ && now - question_->ages_from < election_ * policy::kOfferElections;
+  return question_ && now - question_->ages_from < policy::kOfferLifetime.in(in_.raft.config());
 }
 
 // Not at once, and only while it is about as slow as it was: the trials may have passed because a
@@ -145,16 +145,16 @@ void Succession::give_way(Ailment ailment, Instant now) {
   const Status begun = in_.raft.transfer(now, successor);
   VESPER_CHECK(begun.ok());
   if (ailment == Ailment::kSlow) question_->has_tried_transfer = true;
-  next_try_ = now + in_.raft.config().election_timeout_max *
-                        (in_.wal.is_full() ? 1 : policy::kTransferPauseLongElections);
+  next_try_ = now + (in_.wal.is_full() ? policy::kFullLogTransferPause : policy::kTransferPause)
+                        .in(in_.raft.config());
 }
 
 void Succession::verify() const {
   VESPER_CHECK(!tried_.contains(in_.raft.id()));
   if (!question_) return;
   VESPER_CHECK(question_->asked_at <= question_->ages_from);
-  VESPER_CHECK(question_->rest >= election_ * policy::kFirstRestElections);
-  VESPER_CHECK(question_->rest <= election_ * policy::kLongestRestElections);
+  VESPER_CHECK(question_->rest >= policy::kFirstRest.in(in_.raft.config()));
+  VESPER_CHECK(question_->rest <= policy::kLongestRest.in(in_.raft.config()));
   VESPER_CHECK(question_->probe.bytes <= LinkProbe::kBytesMax);
   VESPER_CHECK(!question_->has_tried_transfer || !question_->offers.empty());
 }

@@ -8,7 +8,7 @@ void Uplink::run_turn(Workload forwarded, Instant now) {
   bytes_ = std::max(pings_.empty() ? 0 : bytes_, forwarded.bytes);
   if (std::max(forwarded.time, delay(now)) < election_) return;
   if (now >= next_ping_) {
-    next_ping_ = now + election_ * policy::kPingOfElection;
+    next_ping_ = now + policy::kPingInterval.in(raft_.config());
     if (pings_.size() < policy::kTimedPings) pings_.push_back(now);
     peers_.send_frame(*raft_.leader(),
                       LinkProbe{LinkProbe::Step::kBulkPing,
@@ -17,7 +17,8 @@ void Uplink::run_turn(Workload forwarded, Instant now) {
                                 was_quick_ ? std::min(bytes_, policy::kSeveralPackets) : 0});
   }
   const Duration rest =
-      election_ * (trial_ && !trial_->has_passed() ? policy::kFailedTrialElections : 1);
+      (trial_ && !trial_->has_passed() ? policy::kFailedTrialPause : policy::kTrialPause)
+          .in(raft_.config());
   if (delay(now) < election_ || now < tried_at_ + rest) return;
   tried_at_ = now;
   trial_.emplace(raft_, peers_, far_better_than({delay(now), bytes_}, raft_.config()), now);
@@ -30,10 +31,10 @@ bool Uplink::is_slower_than(Duration time, Instant now) const {
 
 void Uplink::on_pong(NodeId from, std::uint64_t id, Instant now) {
   if (from == raft_.leader()) {
-    was_quick_ = delay(now) < election_ * policy::kPingOfElection;
+    was_quick_ = delay(now) < policy::kPingInterval.in(raft_.config());
     while (!pings_.empty() && LinkProbe::id_at(pings_.front()) <= id) pings_.pop_front();
   } else if (trial_ && trial_->on_pong(from, id, now)) {
-    complains_until_ = now + election_ * policy::kBlameLeaderElections;
+    complains_until_ = now + policy::kBlameLeader.in(raft_.config());
     peers_.send_frame(*raft_.leader(),
                       LinkProbe{LinkProbe::Step::kComplaint, id, delay(now), bytes_});
   }

@@ -11,7 +11,7 @@ constexpr std::size_t kAhead = 2 * limits::kNodes;
 
 // One step of the memory check takes about 20 microseconds, so this uses about 0.2 % of a core. A
 // million small pairs take three minutes.
-constexpr Duration kScrubPause = Duration::milliseconds(10);
+constexpr FixedWait kScrubPause{WaitKind::kScrub, Duration::milliseconds(10)};
 
 }  // namespace
 
@@ -109,7 +109,7 @@ void StateCheck::run_turn(Instant now) {
         "replace this node (vesperctl member replace)");
   }
   if (now >= next_scrub_) {
-    next_scrub_ = now + kScrubPause;
+    next_scrub_ = now + in_.raft.config().waits.of(kScrubPause);
     if (!in_.machine.scrub(in_.scrub_pairs)) {
       return in_.reporter.stop(
           {ErrorCode::kDiverged, "its memory differs from what was applied; restart it"});

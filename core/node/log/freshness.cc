@@ -65,7 +65,7 @@ void Freshness::record(Instant now, bool has_entries) {
     fence_.reset();
     lifted_by_.reset();
   }
-  if (has_entries) idle_at_ = now + in_.raft.config().heartbeat_interval * policy::kIdleHeartbeats;
+  if (has_entries) idle_at_ = now + policy::kIdleTime.in(in_.raft.config());
   const bool stops = in_.waiters.has(Pending::kStop);
   const bool has_news = in_.raft.commit() > last_.index;
   if ((stops || now >= idle_at_) && !fence_ && may_fence()) {

@@ -40,12 +40,12 @@ bool Pacing::may_wait(const raft::HeartbeatRequest& heartbeat, const raft::Progr
 }
 
 Duration Pacing::delay(const raft::Message& message, const Leadership& leader, Instant now) {
-  if (leader.uncommitted >= kBusyEntries) busy_until_ = now + kBusyTime;
+  if (leader.uncommitted >= kBusyEntries) busy_until_ = now + waits_.of(kBusyTime);
   if (leader.uncommitted >= writers_ || now >= writers_until_) {
     writers_ = leader.uncommitted;
-    writers_until_ = now + kBusyTime;
+    writers_until_ = now + waits_.of(kBusyTime);
   }
-  if (leader.reads >= kBusyReads) reading_until_ = now + kBetweenRounds;
+  if (leader.reads >= kBusyReads) reading_until_ = now + waits_.of(kBetweenRounds);
   const auto follower = std::find_if(leader.progress.begin(), leader.progress.end(),
                                      [&](const auto& each) { return each.member() == message.to; });
   if (follower == leader.progress.end() || follower->is_probing()) return {};
@@ -55,7 +55,7 @@ Duration Pacing::delay(const raft::Message& message, const Leadership& leader, I
     };
     const bool waits =
         may_wait(*heartbeat, *follower, now) && is_spare(*follower, leader, by_round);
-    return waits ? kBetweenRounds : Duration();
+    return waits ? waits_.of(kBetweenRounds) : Duration();
   }
   const auto* const append = std::get_if<raft::AppendRequest>(&message.body);
   if (append == nullptr || now >= busy_until_) return {};
@@ -64,7 +64,7 @@ Duration Pacing::delay(const raft::Message& message, const Leadership& leader, I
   };
   // Its own clients may wait for these entries.
   if (follower->told >= follower->awaited && is_spare(*follower, leader, by_match)) {
-    return kWhileSpare;
+    return waits_.of(kWhileSpare);
   }
   return gather(*append, followers_[message.to], now);
 }
@@ -73,7 +73,7 @@ Duration Pacing::gather(const raft::AppendRequest& append, Follower& follower, I
   Batch& batch = follower.newest;
   if (now >= batch.leaves_at) {
     batch.after = append.previous.index;
-    batch.leaves_at = now + std::min(follower.took, kWhileGathering);
+    batch.leaves_at = now + std::min(follower.took, waits_.of(kWhileGathering));
   }
   const std::uint64_t last = append.previous.index.value() + append.entries.size();
   if (last >= batch.after.value() + writers_ * kGatheredPercent / 100) batch.leaves_at = now;
@@ -91,7 +91,7 @@ void Pacing::watch(const raft::Progress& progress, Instant now) {
 void Pacing::verify() const {
   for (const auto& [member, follower] : followers_) {
     VESPER_CHECK(follower.took >= Duration());
-    VESPER_CHECK(follower.newest.leaves_at <= busy_until_ + kWhileGathering);
+    VESPER_CHECK(follower.newest.leaves_at <= busy_until_ + waits_.of(kWhileGathering));
   }
 }
 

@@ -14,20 +14,23 @@ class Pacing {
  public:
   // A leader is busy for kBusyTime after it had this many uncommitted entries.
   static constexpr std::uint64_t kBusyEntries = 16;
-  static constexpr Duration kBusyTime = Duration::milliseconds(20);
+  static constexpr FixedWait kBusyTime{WaitKind::kBatching, Duration::milliseconds(20)};
   // Clients that were just answered write again soon. So a batch waits until this share of the
   // recent writers is in it. It waits no longer than its follower took to acknowledge an earlier
   // batch, and no longer than kWhileGathering.
   static constexpr std::uint64_t kGatheredPercent = 90;
-  static constexpr Duration kWhileGathering = Duration::milliseconds(2);
+  static constexpr FixedWait kWhileGathering{WaitKind::kBatching, Duration::milliseconds(2)};
   // For a follower that a majority is ahead of: commits do not need it. If one of the majority
   // slows down, this follower overtakes it, and the two change places.
-  static constexpr Duration kWhileSpare = Duration::milliseconds(20);
+  static constexpr FixedWait kWhileSpare{WaitKind::kBatching, Duration::milliseconds(20)};
   // Reads need rounds of heartbeats, but only from a majority. For this time after a round for
   // kBusyReads reads, the other followers get their rounds together. Fewer readers are served
   // sooner if the fastest of all followers may answer.
-  static constexpr Duration kBetweenRounds = Duration::milliseconds(10);
+  static constexpr FixedWait kBetweenRounds{WaitKind::kBatching, Duration::milliseconds(10)};
   static constexpr std::size_t kBusyReads = 3;
+
+  Pacing() = default;
+  explicit Pacing(const WaitScales& waits) : waits_(waits) {}
 
   struct Leadership {
     const raft::Configuration& configuration;
@@ -60,6 +63,7 @@ class Pacing {
   bool may_wait(const raft::HeartbeatRequest& heartbeat, const raft::Progress& follower,
                 Instant now);
 
+  WaitScales waits_;
   Instant busy_until_;
   Instant reading_until_;
   std::uint64_t writers_ = 0;  // the most uncommitted entries, within kBusyTime

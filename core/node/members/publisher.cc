@@ -1,5 +1,7 @@
 #include "core/node/members/publisher.h"
 
+#include "core/node/api/policy.h"
+
 namespace vesper::node {
 
 void Publisher::on_publish(NodeId from, Incarnation incarnation, const raft::Profile& profile) {
@@ -15,7 +17,7 @@ void Publisher::tell_leader(Instant now) {
   if (in_.raft.is_leader()) return;
   if (!waiting_.empty()) waiting_.clear();
   if (now < tell_at_ || !is_allowed() || !in_.raft.leader() || is_published()) return;
-  tell_at_ = now + in_.raft.config().heartbeat_interval;
+  tell_at_ = now + policy::kMemberRepeat.in(in_.raft.config());
   in_.peers.send_frame(*in_.raft.leader(), Publish{in_.profile});
 }
 

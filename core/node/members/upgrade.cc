@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "core/base/hash.h"
+#include "core/node/api/policy.h"
 
 namespace vesper::node {
 
@@ -47,7 +48,7 @@ void Upgrade::run_poll(Instant now) {
                                       "with this release, or remove it from the cluster",
                                       names, raise_to_.value())});
   } else if (now >= poll_->repeat_at) {
-    poll_->repeat_at = now + in_.raft.config().heartbeat_interval;
+    poll_->repeat_at = now + policy::kMemberRepeat.in(in_.raft.config());
     for (const NodeId id : missing) in_.peers.send_frame(id, VersionRequest{poll_->id});
   }
 }

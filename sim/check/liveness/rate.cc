@@ -63,15 +63,16 @@ void RateChecker::on_request_answered(Instant at, NodeId /*node*/, RequestId id,
       is_any_of<node::DiskFull>(answer)
           ? may_be_full
           : !is_any_of<node::Rejected, node::Elsewhere, node::Overloaded, node::Unknown>(answer);
+  Flow& flow = *asked.mapped().flow;
+  const Duration timeout = &flow == &puts_ || &flow == &gets_ ? config_.node.request_timeout
+                                                              : config_.node.store.call_timeout;
   const auto count = [&](Tally& tally) {
     ++tally.requests;
     if (succeeds) ++tally.successes;
-    const bool has_timed_out =
-        !succeeds && at - asked.mapped().at >= config_.node.request_timeout * 9 / 10;
+    const bool has_timed_out = !succeeds && at - asked.mapped().at >= timeout * 9 / 10;
     if (has_timed_out || is_any_of<node::Overloaded>(answer)) ++tally.shed;
     tally.waited = tally.waited + (at - asked.mapped().at);
   };
-  Flow& flow = *asked.mapped().flow;
   if (!has_baseline_ && asked.mapped().at > first_success_) count(flow.baseline);
   if (succeeds && terms_.leaders.any()) first_success_ = std::min(first_success_, at);
   if (!flow.window) flow.window = {at, load_};

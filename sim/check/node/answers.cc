@@ -147,7 +147,8 @@ class AnswerInvariants final : public NodeInvariants {
       return true;
     if (!asked.leader || asked.epoch != facts_.epoch) return true;
     if (!facts_.raft.is_leader()) return true;  // its leader may have refused the read index
-    return is_any_of<MoveLeader>(asked.request) && age >= facts_.config.raft.election_timeout_min;
+    return is_any_of<MoveLeader>(asked.request) &&
+           age >= facts_.wait(WaitKind::kTransfer, facts_.config.raft.election_timeout_min);
   }
 
   void on_sample(const node::NodeView& /*view*/) override {

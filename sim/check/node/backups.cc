@@ -45,8 +45,9 @@ class BackupInvariants final : public NodeInvariants {
 
   void on_request(OpenRequest& asked) override {
     if (is_any_of<node::OpenBackup>(asked.request)) {
-      std::erase_if(by_offset_,
-                    [&](Instant at) { return facts_.last_turn - at > node::kBackupAbandoned * 2; });
+      std::erase_if(by_offset_, [&](Instant at) {
+        return facts_.last_turn - at > facts_.config.raft.waits.of(node::kBackupAbandoned) * 2;
+      });
       asked.meet(node::Overload::kBackups, opening_++ + downloads_.size() + by_offset_.size() >= 2);
       asked.met_obstacle |= !facts_.node.view().is_current;
     }
@@ -82,7 +83,8 @@ class BackupInvariants final : public NodeInvariants {
     Download& own = found->second;
     const Duration idle = facts_.now() - std::exchange(own.read_at, facts_.now());
     if (part == nullptr) {
-      facts_.require(own.may_end || idle >= node::kBackupStalled, "backup-possible",
+      facts_.require(own.may_end || idle >= facts_.config.raft.waits.of(node::kBackupStalled),
+                     "backup-possible",
                      "ends a backup that is being read, although it has the memory");
     } else if (part->blocks.empty()) {
       own.digest = digest_of(*part, own.digest);
@@ -147,7 +149,7 @@ class BackupInvariants final : public NodeInvariants {
   Overdue opens_{facts_, "backup-possible", "open a backup",
                  Duration::seconds(2) + facts_.config.store.slice_pause * 500};
   Overdue yields_{facts_, "backup-blocks", "end a backup that nobody reads, and that stops writes",
-                  node::kBackupStalled};
+                  facts_.config.raft.waits.of(node::kBackupStalled)};
 };
 
 }  // namespace

@@ -163,7 +163,8 @@ class NodeDispatcher final : public NodeChecker {
     Index& highest = life.directory.highest_entry;
     highest = std::max(highest, life.raft.log().last_index());
     life.require(life.batched_messages == 0 ||
-                     node.next_deadline() <= life.last_turn + Duration::milliseconds(20),
+                     node.next_deadline() <= life.last_turn + life.wait(WaitKind::kBatching,
+                                                                        Duration::milliseconds(20)),
                  "wakeup", "holds a message back for more than 20 ms");
     for (const auto& each : life.invariants) each->on_turn_end();
     if (life.last_turn < life.next_sample) return;

@@ -31,7 +31,8 @@ class DiskInvariants final : public NodeInvariants {
                      !view.disk_full});
   }
 
-  Overdue measuring_{facts_, "disk-budget", "measure its volume", Duration::seconds(2)};
+  Overdue measuring_{facts_, "disk-budget", "measure its volume",
+                     facts_.wait(WaitKind::kMeasure, Duration::seconds(2))};
   Overdue counting_{facts_, "disk-budget", "count its files"};
 };
 

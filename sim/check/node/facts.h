@@ -60,6 +60,8 @@ struct NodeFacts {
   const ClusterId cluster = node.view().cluster;
   const Duration heartbeat = config.raft.heartbeat_interval;
   const Duration election = config.raft.election_timeout_max;
+  // The length of a wait in this run, which a knob may have scaled.
+  Duration wait(WaitKind kind, Duration real) const { return config.raft.waits.of(kind, real); }
 
   Instant last_turn = node.now();
   Index applied = node.view().applied;

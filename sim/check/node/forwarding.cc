@@ -58,7 +58,9 @@ class ForwardingInvariants final : public NodeInvariants {
   }
 
   void on_passed(Flow& flow, bool is_repeated) {
-    const Duration pause = std::min(facts_.heartbeat, facts_.config.raft.election_timeout_min / 2);
+    const Duration pause =
+        facts_.wait(&flow == &writes_ ? WaitKind::kWriteRepeat : WaitKind::kKeepAliveRepeat,
+                    std::min(facts_.heartbeat, facts_.config.raft.election_timeout_min / 2));
     const bool is_first = std::exchange(flow.epoch, facts_.epoch) != facts_.epoch;
     facts_.require(
         flow.waiting > 0 && (is_first || !is_repeated || facts_.now() - flow.round_at >= pause),
@@ -124,8 +126,12 @@ class ForwardingInvariants final : public NodeInvariants {
   Instant led_at_;
   std::map<NodeId, std::pair<Term, kv::Origin>> proposed_;
   Overdue lost_write_{facts_, "forwarding", "repeat a write",
-                      facts_.config.raft.election_timeout_min};
-  Overdue lost_keep_alive_{facts_, "forwarding", "repeat a keep-alive"};
+                      facts_.wait(WaitKind::kWriteRepeat, facts_.config.raft.election_timeout_min)};
+  // The spare samples of an Overdue cover the real pause of two heartbeats.
+  Overdue lost_keep_alive_{
+      facts_, "forwarding", "repeat a keep-alive",
+      std::max(Duration(), facts_.wait(WaitKind::kKeepAliveRepeat, facts_.heartbeat * 2) -
+                               facts_.heartbeat * 2)};
   Overdue own_write_{facts_, "forwarding", "append a write of its own client"};
 };
 

@@ -71,7 +71,7 @@ class HealthInvariants final : public NodeInvariants {
       case node::Ailment::kDiskFull:
         return view.disk_full || view.log_full;
       case node::Ailment::kDiskHangs:
-        return facts_.now() - rested_at_ >= facts_.election;
+        return facts_.now() - rested_at_ >= facts_.wait(WaitKind::kHungDisk, facts_.election);
       case node::Ailment::kSlow:
         return outdone_in_ == view.term;
       case node::Ailment::kCutOff:
@@ -85,7 +85,7 @@ class HealthInvariants final : public NodeInvariants {
   }
 
   void on_turn_end() override {
-    const Duration pause = std::max(facts_.config.store.slice_pause, kLeisure);
+    const Duration pause = std::max(facts_.config.store.slice_pause, freeing_pause_);
     // Each sample may meet the first of two turns, so a sleep between them counts.
     if (hurries_ && facts_.node.next_deadline() > facts_.last_turn + pause) ++sleeps_;
     if (std::exchange(restored_, facts_.restored) != facts_.restored) {
@@ -119,11 +119,12 @@ class HealthInvariants final : public NodeInvariants {
           "needs a quorum to serve entry {}, although it was idle or has stopped gracefully",
           fence_->value());
     }
-    if (facts_.now() - appended_at_ > facts_.heartbeat * 6) expect_fence(view);
+    if (facts_.now() - appended_at_ > facts_.wait(WaitKind::kIdle, facts_.heartbeat * 6))
+      expect_fence(view);
 
     const Duration sleep = facts_.node.next_deadline() - facts_.now();
     hurries_ = sleep < facts_.heartbeat / 2 &&
-               (sleep == kLeisure || sleep == facts_.config.store.slice_pause);
+               (sleep == freeing_pause_ || sleep == facts_.config.store.slice_pause);
     const kv::Table& table = facts_.table();
     spin_.check({hurries_,
                  hurries_ && view.applied == view.commit && !table.is_sweeping() &&
@@ -132,7 +133,7 @@ class HealthInvariants final : public NodeInvariants {
                  sleeps_});
   }
 
-  static constexpr Duration kLeisure = Duration::milliseconds(1);
+  const Duration freeing_pause_ = facts_.wait(WaitKind::kFreeing, Duration::milliseconds(1));
 
   const std::optional<Index> fence_ = std::exchange(facts_.directory.fence, std::nullopt);
   Instant appended_at_ = facts_.now();
@@ -146,7 +147,8 @@ class HealthInvariants final : public NodeInvariants {
   // A node with a budget may report a full disk in its first turn, which no checker sees.
   bool may_have_told_ = facts_.disk.size().has_value();
   bool is_told_full_ = may_have_told_ && facts_.node.view().disk_full;
-  Overdue recovery_{facts_, "disk-full", "notice that its disk has space", facts_.election * 3};
+  Overdue recovery_{facts_, "disk-full", "notice that its disk has space",
+                    facts_.wait(WaitKind::kDiskRetry, facts_.election * 3)};
   Overdue notice_{facts_, "disk-full", "report a change of its disk's space"};
   Overdue ailment_{facts_, "handover", "stop claiming an ailment that it does not have"};
   Overdue stop_{facts_, "fence", "get ready to stop"};

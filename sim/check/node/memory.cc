@@ -78,8 +78,9 @@ class MemoryInvariants final : public NodeInvariants {
 
   // Watchers between two polls, or replies and backups that may share the keys of a large delete.
   bool may_have_steady_readers(const node::MemoryUse& use) {
-    std::erase_if(reading_,
-                  [&](auto each) { return facts_.now() - each.second >= node::kStallTime; });
+    std::erase_if(reading_, [&](auto each) {
+      return facts_.now() - each.second >= facts_.config.raft.waits.of(node::kStallTime);
+    });
     const kv::Table& table = facts_.table();
     const auto has_long_key = [&](const kv::Change& each) {
       return each.deleted_at == table.compacted() && each.record.key().size() > kv::kRecordOverhead;

@@ -32,7 +32,7 @@ class SnapshotInvariants final : public NodeInvariants {
     const bool is_in_file =
         read.offset % storage::kSnapshotBlockBytes == 0 && read.offset < served_.bytes;
     facts_.require(part->block || !is_in_file || facts_.disk.size() ||
-                       asked.at - served_.at >= kKeptForOperator,
+                       asked.at - served_.at >= kept_for_operator_,
                    "retention", "has removed a snapshot that an operator is reading");
   }
 
@@ -104,7 +104,7 @@ class SnapshotInvariants final : public NodeInvariants {
                     view.base.value()});
     // Listing the files is expensive.
     if (rests && ++rests_ % 4 == 0)
-      check_files(view, sends || facts_.now() - read_at_ <= kKeptForOperator);
+      check_files(view, sends || facts_.now() - read_at_ <= kept_for_operator_);
   }
 
   void check_files(const node::NodeView& view, bool is_read) {
@@ -126,7 +126,7 @@ class SnapshotInvariants final : public NodeInvariants {
     segments_.check({view.base > oldest_segment_.second, true, segments.front()});
   }
 
-  static constexpr Duration kKeptForOperator = Duration::seconds(10);
+  const Duration kept_for_operator_ = facts_.wait(WaitKind::kSnapshotKept, Duration::seconds(10));
 
   const node::SnapshotOptions& options_ = facts_.config.snapshots;
   const Index first_applied_ = facts_.applied;

@@ -45,10 +45,10 @@ class VersionInvariants final : public NodeInvariants {
                      highest_.value());
       facts_.require(askers_.erase(frame.to) == 1, "needless-message", "tells its version unasked");
     } else if (const auto* request = std::get_if<node::VersionRequest>(&frame.body)) {
-      const bool is_needed =
-          raise_ && format_ < raise_->to &&
-          (!raise_->confirmed.contains(frame.to) || raise_->may_have_ignored) &&
-          facts_.now() - std::exchange(raise_->asked[frame.to], facts_.now()) >= facts_.heartbeat;
+      const bool is_needed = raise_ && format_ < raise_->to &&
+                             (!raise_->confirmed.contains(frame.to) || raise_->may_have_ignored) &&
+                             facts_.now() - std::exchange(raise_->asked[frame.to], facts_.now()) >=
+                                 facts_.wait(WaitKind::kMemberRepeat, facts_.heartbeat);
       if (!is_needed) return facts_.report("needless-message", "asks for a version without need");
       facts_.require(raise_->poll || polls_.insert(request->poll).second, "version",
                      "would take old confirmations for new ones");
@@ -130,7 +130,7 @@ class VersionInvariants final : public NodeInvariants {
     facts_.require(!must_raise(), "version",
                    "does not raise the version, although all members have confirmed it");
     const auto is_recent = [&](const auto& each) {
-      return facts_.now() - each.second <= facts_.heartbeat;
+      return facts_.now() - each.second <= facts_.wait(WaitKind::kMemberRepeat, facts_.heartbeat);
     };
     facts_.require(std::ranges::any_of(raise_->asked, is_recent), "version",
                    "does not ask the members for their versions");

@@ -21,7 +21,7 @@ namespace {
 
 // The most that one turn adds to a member's uptime, and how often its open calls are looked at.
 constexpr Duration kUptimeStep = Duration::milliseconds(100);
-constexpr Duration kDrainTime = Duration::milliseconds(500);
+constexpr FixedWait kDrainTime{WaitKind::kDrain, Duration::milliseconds(500)};
 
 class ServiceChecker final : public ServiceObserver, public ModelListener {
  public:
@@ -150,7 +150,9 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     const Instant now = facts_.now(member);
     life.uptime = life.uptime + std::min(now - std::exchange(life.last_turn, now), kUptimeStep);
     const Duration leaderless = now - life.led_at.value_or(life.started);
-    if (leaderless >= facts_.config.raft.election_timeout_max * 2) life.lost_uptime = life.uptime;
+    if (leaderless >=
+        facts_.wait(WaitKind::kLeaderless, facts_.config.raft.election_timeout_max * 2))
+      life.lost_uptime = life.uptime;
     if (leaderless >= facts_.config.store.call_timeout) life.alone_uptime = life.uptime;
     if (const raft::Raft* const raft = facts_.world.node(member).raft(); raft && raft->leader()) {
       life.led_at = now;
@@ -172,7 +174,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
         facts_.report("graceful-stop", member, "the node is idle, and does not prepare its stop");
       if (life.must_hand_over)
         facts_.report("graceful-stop", member, "the leader drains without handing over");
-      if (life.uptime - life.drained_uptime > kDrainTime * 2)
+      if (life.uptime - life.drained_uptime > facts_.config.raft.waits.of(kDrainTime) * 2)
         facts_.report("graceful-stop", member, "the process does not end");
     } else if (life.submitted + life.judges.size() == 0 ||
                life.uptime - life.checked_at < kUptimeStep) {
@@ -248,7 +250,9 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
   void on_stop(NodeId member, bool is_graceful) override {
     Life& life = life_of(member);
     life.is_stopping = true;
-    if (!is_graceful || facts_.now(member) - *life.drained_at >= kDrainTime) return;
+    if (!is_graceful ||
+        facts_.now(member) - *life.drained_at >= facts_.config.raft.waits.of(kDrainTime))
+      return;
     Witnesses work;
     for (const auto& [id, judge] : life.judges)
       work.push_back(witness_of(judge->attempt(), "is cut off"));

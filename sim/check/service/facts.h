@@ -98,11 +98,13 @@ struct Facts {
 
   // How long a member may wait for its first leader, and how long so many steps in a row may take.
   Duration start_time() const {
-    return config.raft.election_timeout_max * 3 + Duration::seconds(1);
+    return config.raft.election_timeout_max * 3 + config.hello_interval * 10;
   }
   Duration time_for(std::int64_t steps) const {
     return config.store.call_timeout * steps + Duration::seconds(1);
   }
+  // The length of a wait in this run, which a knob may have scaled.
+  Duration wait(WaitKind kind, Duration real) const { return config.raft.waits.of(kind, real); }
   // Whether one turn of a node is enough to serve all its watchers.
   bool is_prompt() const { return config.store.slice_keys >= limits::kSliceKeys; }
 

@@ -93,11 +93,11 @@ void Judge::check_time(Instant next_run) {
   const Duration age = member_.uptime - opened_.uptime;
   const std::optional<Duration> timeout = attempt_.options.timeout;
   // A write has 250 ms more.
-  if (timeout && age > *timeout + Duration::milliseconds(600))
+  const Duration grace = facts_.wait(WaitKind::kDeadlineGrace, Duration::milliseconds(250));
+  if (timeout && age > *timeout + grace + Duration::milliseconds(350))
     report("deadline",
            fmt::format("is open {} ms after its deadline", milliseconds_in(age - *timeout)));
-  if (timeout && next_run > std::max(opened_.at + *timeout, facts_.now(member_.id)) +
-                                Duration::milliseconds(250))
+  if (timeout && next_run > std::max(opened_.at + *timeout, facts_.now(member_.id)) + grace)
     report("deadline", "has a deadline for which the service would not wake up");
   if (must_fail_) report("has-leader", "goes on, although the member had no leader");
   if (!long_lived_at_) {
@@ -112,7 +112,9 @@ void Judge::check_time(Instant next_run) {
   if (member_.drained_at) report("graceful-stop", "stays open while the member drains");
   const Duration leaderless = waited(std::max(member_.led_uptime, *long_lived_at_));
   if (attempt_.options.needs_leader && !call_.as<service::SaveSnapshot>() &&
-      leaderless > std::max(facts_.start_time(), facts_.time_for(1)))
+      leaderless >
+          std::max({facts_.start_time(), facts_.wait(WaitKind::kLeaderless, facts_.start_time()),
+                    facts_.time_for(1)}))
     report("has-leader",
            fmt::format("stays open after {} ms without a leader", milliseconds_in(leaderless)));
   check_progress();

@@ -76,8 +76,9 @@ class WatchJudge final : public Judge {
   void note_lapse() {
     const node::Node& node = facts_.world.node(member_.id);
     if (node.machine() == nullptr) return;
-    has_stalled_ = unsent_ > 0 &&
-                   (has_stalled_ || facts_.now(member_.id) - progress_at_ > Duration::seconds(1));
+    has_stalled_ =
+        unsent_ > 0 && (has_stalled_ || facts_.now(member_.id) - progress_at_ >
+                                            facts_.wait(WaitKind::kStall, Duration::seconds(1)));
     const std::uint64_t restored = node.view().restored;
     const bool is_replaced = std::exchange(restored_, restored) != restored || is_store_freed();
     // It may have been a new leader, which waits for no reader if it is short of memory.

@@ -1,0 +1,75 @@
+// The waits in core that no option sets, and the scales by which the simulator shortens or stretches
+// each, as FoundationDB's "buggify" does. Races that need an unusual ratio of two waits then occur,
+// and so do waits that would outlast a simulated run. A real node scales nothing.
+//
+// Safety must not depend on the length of any wait here. The times behind a promise, such as that
+// of a read lease, follow Raft's timeouts directly and have no kind.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+
+#include "core/base/time.h"
+
+namespace vesper {
+
+// Waits that must keep their ratio share a kind. sim/scenario/knobs.cc describes each kind.
+enum class WaitKind : std::uint8_t {
+  kTransfer,
+  kReadRepeat,
+  kSnapshotRepeat,
+  kSnapshotKept,
+  kBatching,
+  kWriteRetry,
+  kWriteRepeat,
+  kKeepAliveRepeat,
+  kLeaseRetry,
+  kLeaseClock,
+  kMemberRepeat,
+  kLimits,
+  kMeasure,
+  kDiskRetry,
+  kHungDisk,
+  kSlowWrite,
+  kPatience,
+  kProbation,
+  kQuestion,
+  kTransferPause,
+  kSickFollower,
+  kFollowerProbe,
+  kIdle,
+  kLeaderless,
+  kStall,
+  kBlocking,
+  kBackup,
+  kScrub,
+  kFreeing,
+  kPoll,
+  kPressure,
+  kDeadlineGrace,
+  kDrain,
+  kNotice,
+  kCount,
+};
+
+// A wait whose length does not follow Raft's timeouts.
+struct FixedWait {
+  WaitKind kind;
+  Duration real;
+};
+
+struct WaitScales {
+  static constexpr std::uint16_t kPercentMax = 10'000;
+
+  // For each WaitKind; 0 stands for 100.
+  std::array<std::uint16_t, static_cast<std::size_t>(WaitKind::kCount)> percents{};
+
+  constexpr Duration of(WaitKind kind, Duration real) const {
+    const std::uint16_t percent = percents[static_cast<std::size_t>(kind)];
+    return percent == 0 ? real : real * percent / 100;
+  }
+  constexpr Duration of(FixedWait wait) const { return of(wait.kind, wait.real); }
+};
+
+}  // namespace vesper
