@@ -43,13 +43,15 @@ std::uint64_t least_segment_of(const Scenario& scenario) {
 
 }  // namespace
 
-Checks::Checks(const Scenario& scenario, bool is_live)
+Checks::Checks(const Scenario& scenario)
     : scenario_(scenario),
-      is_live_(is_live),
       safety_(scenario.cluster.nodes.value(), scenario.cluster.spares.value(),
               scenario.cluster.sessions_max.value()),
       calls_(safety_.applied().altered(), scenario.cluster.store.bytes_max.value(),
-             fastest_clock_of(scenario)),
+             fastest_clock_of(scenario)) {}
+
+FullChecks::FullChecks(const Scenario& scenario)
+    : Checks(scenario),
       reads_(scenario.cluster.machines(), scenario.cluster.lease_reads),
       promotions_(scenario.cluster.machines(), promotion_gap_of(scenario)),
       room_(scenario.cluster.machines(),
@@ -57,12 +59,9 @@ Checks::Checks(const Scenario& scenario, bool is_live)
       revisions_(scenario.cluster.machines(),
                  {.sessions = scenario.cluster.sessions_max.value(),
                   .numbers = scenario.cluster.session_numbers_max.value()}),
-      lineage_clients_(lineages_, fastest_clock_of(scenario), scenario.at_end.linearizable) {
-  if (is_live) safety_.allow_equal_puts();
-}
+      lineage_clients_(lineages_, fastest_clock_of(scenario), scenario.at_end.linearizable) {}
 
-Observers Checks::observers() {
-  if (is_live_) return {&safety_};
+Observers FullChecks::observers() {
   Observers all{&safety_, &reads_, &promotions_, &room_, &history_};
   all.add_all(nodes_->observers());
   all.add(revisions_);
@@ -73,20 +72,20 @@ Observers Checks::observers() {
   return all;
 }
 
-Observers Checks::of_one_history() {
+Observers FullChecks::of_one_history() {
   Observers all{&safety_, &reads_, &promotions_, &room_, &history_, nodes_.get(), &calls_};
   all.add_all(liveness_.of_one_history());
   return all;
 }
 
-Marks Checks::marks() const {
+Marks FullChecks::marks() const {
   Marks marks = lineages_.marks();
   marks.add(nodes_->marks());
   marks.add(liveness_.marks());
   return marks;
 }
 
-bool Checks::is_recovering(const World& world) const {
+bool FullChecks::is_recovering(const World& world) const {
   const Instant now = world.now();
   const Duration calm = now - liveness_.calm_since();
   const bool awaits_lease = calm > Duration() && calm < liveness_.deadline(now) &&
@@ -94,7 +93,7 @@ bool Checks::is_recovering(const World& world) const {
   return awaits_lease || liveness_.rate().is_recovering(now);
 }
 
-std::optional<Violation> Checks::at_end(const World& world) const {
+std::optional<Violation> FullChecks::at_end(const World& world) const {
   if (auto unnoticed = unnoticed_alteration(world)) return unnoticed;
   // An old keep-alive that is replayed renews its lease, and a swamped leader commits late.
   const Capacity capacity(config_);
@@ -119,7 +118,7 @@ std::optional<Violation> Checks::at_end(const World& world) const {
 // Without faults, nodes compare their states within one interval after an election and an applied
 // entry, and find a difference at the next comparison at the latest. This needs a majority with the
 // correct state: two nodes that differ cannot tell which of them is wrong.
-std::optional<Violation> Checks::unnoticed_alteration(const World& world) const {
+std::optional<Violation> FullChecks::unnoticed_alteration(const World& world) const {
   const Duration interval = scenario_.cluster.check_interval.value();
   if (interval == Duration() || world.had_disaster()) return std::nullopt;
   const Altered& altered = safety_.applied().altered();

@@ -1,7 +1,7 @@
-// All checks that are on in every run: the safety invariants, the clients' history and its
-// linearizability, and liveness. The runner calls this class after each event and
-// at the end. Most checkers know only one history. At the first disaster they are dismissed, and
-// those of lineages take over.
+// The invariants of a run. Checks has the part that every kind of run needs. FullChecks adds the
+// clients' history and its linearizability, the nodes' invariants, and liveness; live_run.cc has
+// the other kind. Most checkers know only one history. At the first disaster they are dismissed,
+// and those of lineages take over.
 #pragma once
 
 #include <array>
@@ -26,17 +26,32 @@ namespace vesper::sim {
 
 class Checks {
  public:
-  // Requires: the scenario is drawn and outlives this. `is_live`: as in RunOptions.
-  explicit Checks(const Scenario& scenario, bool is_live = false);
+  // Requires: the scenario is drawn and outlives this.
+  explicit Checks(const Scenario& scenario);
+  virtual ~Checks() = default;
 
-  Observers observers();
+  virtual Observers observers() = 0;
   // Those of them that know only one history.
-  Observers of_one_history();
-  // Call it after each event.
-  void observe(const World& world) { liveness_.observe(world, scenario_.at_end.progress); }
-  // The first invariant broken so far; nullptr if none is.
-  const Violation* violation() const {
-    if (is_live_) return safety_.violation() ? &*safety_.violation() : nullptr;
+  virtual Observers of_one_history() { return {&safety_, &calls_}; }
+  // Call it after each event. Returns the first invariant broken so far; nullptr if none is.
+  virtual const Violation* check(World& world) = 0;
+  virtual Marks marks() const { return {}; }
+  CallChecker& calls() { return calls_; }
+
+ protected:
+  const Scenario& scenario_;
+  SafetyChecker safety_;
+  CallChecker calls_;
+};
+
+class FullChecks final : public Checks {
+ public:
+  explicit FullChecks(const Scenario& scenario);
+
+  Observers observers() override;
+  Observers of_one_history() override;
+  const Violation* check(World& world) override {
+    liveness_.observe(world, scenario_.at_end.progress);
     const std::array<const Checker*, 9> checkers = {&safety_,    &reads_,    &promotions_,
                                                     &room_,      &calls_,    nodes_.get(),
                                                     &revisions_, &lineages_, &lineage_clients_};
@@ -46,15 +61,8 @@ class Checks {
     if (scenario_.at_end.linearizable && history_.violation()) return &*history_.violation();
     return liveness_.first_violation();
   }
-  // True once, in a live run: its observers must hear no more. While a member is gone, no entry is
-  // settled, and their memory would grow without end.
-  bool gives_up() {
-    constexpr std::uint64_t kKeptMost = 500'000;
-    return is_live_ && safety_.kept() > kKeptMost && !std::exchange(has_given_up_, true);
-  }
   const Liveness& liveness() const { return liveness_; }
-  Marks marks() const;
-  CallChecker& calls() { return calls_; }
+  Marks marks() const override;
   // Whether something is amiss whose deadline has not passed yet.
   bool is_recovering(const World& world) const;
   // Checks that need the whole run.
@@ -63,12 +71,7 @@ class Checks {
  private:
   std::optional<Violation> unnoticed_alteration(const World& world) const;
 
-  const Scenario& scenario_;
-  const bool is_live_;
-  bool has_given_up_ = false;
   const WorldConfig config_ = world_config_of(scenario_);
-  SafetyChecker safety_;
-  CallChecker calls_;
   ReadChecker reads_;
   PromotionChecker promotions_;
   RoomChecker room_;

@@ -29,9 +29,6 @@ struct RunOptions {
   bool strict = false;
   // The observers of a rehearsal (see run_scenario), such as a watchdog.
   Observers of_rehearsal;
-  // The driver brings the calls of any program, and ends the run at any time. So only Raft's
-  // invariants and the scenario's expectations are checked, and steps need not run.
-  bool is_live = false;
 };
 
 struct RunResult {
@@ -69,5 +66,10 @@ struct RunResult {
 // in that way keeps its run. So if `same_instant` is missing where it may matter, a rehearsal comes
 // first. The messages count only if the step would never happen without them.
 RunResult run_scenario(const Scenario& scenario, const RunOptions& options);
+
+// A live run, whose driver brings the calls of any program and ends the run at any time. So only
+// Raft's invariants and the scenario's expectations are checked, and steps need not run.
+// Requires: the options have a driver.
+RunResult run_live(const Scenario& scenario, const RunOptions& options);
 
 }  // namespace vesper::sim

@@ -23,6 +23,8 @@ void use_real_defaults(ClusterSpec& cluster, ServiceSpec& service) {
     cluster.election_timeout_min = Duration::milliseconds(300);
     cluster.election_timeout_max = Duration::milliseconds(600);
   }
+  replace_default(cluster, &ClusterSpec::call_timeout,
+                  std::max(cluster.request_timeout.high, node::StoreOptions().call_timeout));
   replace_default(cluster.store, &StoreSpec::slice_pause, node::StoreOptions().slice_pause);
   replace_default(service, &ServiceSpec::call_slots, 1024U);
   replace_default(service, &ServiceSpec::requests_max, 4096U);
@@ -35,14 +37,13 @@ void use_real_defaults(ClusterSpec& cluster, ServiceSpec& service) {
 
 }  // namespace
 
-RunResult run_for_remote_clients(Scenario scenario, RunOptions options) {
+RunResult run_for_remote_clients(Scenario scenario, const RunOptions& options) {
   use_real_defaults(scenario.cluster,
                     scenario.service ? *scenario.service : scenario.service.emplace());
   scenario.cluster.preformed = true;
   scenario.cluster.named = false;  // such members publish made-up URLs
   scenario.duration = Duration::seconds(std::int64_t{10} * 365 * 24 * 3600);
-  options.is_live = true;
-  return run_scenario(scenario, options);
+  return run_live(scenario, options);
 }
 
 RemoteClients::RemoteClients(Cluster& cluster, const Facade& facade) : cluster_(cluster) {

@@ -10,7 +10,7 @@
 namespace vesper::sim {
 
 // Runs a scenario for RemoteClients. Settings that have the simulator's default get vesperd's.
-RunResult run_for_remote_clients(Scenario scenario, RunOptions options);
+RunResult run_for_remote_clients(Scenario scenario, const RunOptions& options);
 
 class RemoteClients : public Driver {
  public:

@@ -1,0 +1,98 @@
+// The checks and the ending of a live run, whose clients are a user's program (see run_live).
+#include <fmt/format.h>
+
+#include "sim/run/named_keys.h"
+#include "sim/run/run.h"
+#include "sim/service/cluster.h"
+
+namespace vesper::sim {
+
+namespace {
+
+// Checks only Raft's invariants, because the other checkers rely on what simulated clients send.
+class LiveChecks final : public Checks {
+ public:
+  LiveChecks(const Scenario& scenario, const RunOptions& options)
+      : Checks(scenario),
+        needs_model_(has_step<actions::ByClient>(scenario) ||
+                     options.observers.is_heard<&WorldObserver::on_store_change>()) {
+    safety_.allow_equal_puts();
+  }
+
+  Observers observers() override {
+    Observers all{&safety_, &named_keys_};
+    if (needs_model_) all.add(calls_);
+    return all;
+  }
+
+  // While a member is gone, no entry is settled, and the safety checker's memory would grow without
+  // end. So that checker is dismissed at a limit.
+  const Violation* check(World& world) override {
+    constexpr std::uint64_t kKeptMost = 500'000;
+    if (safety_.kept() > kKeptMost && !std::exchange(has_given_up_, true))
+      world.dismiss(Observers{&safety_});
+    return safety_.violation() ? &*safety_.violation() : nullptr;
+  }
+
+  const NamedKeys& named_keys() const { return named_keys_; }
+
+ private:
+  // Only the model knows leases by name, and what a picture shows of the store.
+  const bool needs_model_;
+  NamedKeys named_keys_{scenario_};
+  bool has_given_up_ = false;
+};
+
+class LiveRun final : public Run, private OpenScenario {
+ public:
+  LiveRun(Scenario& scenario, LiveChecks& checks, const RunOptions& options)
+      : Run(scenario, checks, options), steps_(scenario.steps), named_keys_(checks.named_keys()) {
+    script_.read_keys_in(named_keys_);
+    service_.cluster()->has_rules = false;
+    start_driver(options);
+    driver_->on_live_start(*this);
+  }
+  // The driver refers to this class, so it must not outlive it.
+  ~LiveRun() override { driver_.reset(); }
+
+ private:
+  const Scenario& scenario() const override { return scenario_; }
+  bool has_timed_step() const override { return script_.next_at() != Instant::never(); }
+  void add_step(const Step& step) override {
+    VESPER_CHECK(steps_.size() < steps_.capacity());
+    steps_.push_back(step);
+    script_.arm_added();
+  }
+
+  void judge_end() override {
+    judge_expectations();
+    judge_final_condition();
+    for (const auto& [key, value] : scenario_.at_end.values) judge_newest_value(key, value);
+  }
+
+  // A live run may end while a member is behind.
+  void judge_newest_value(const std::string& key, const std::string& value) {
+    const std::vector<kv::KeyValue> held = named_keys_.find(key);
+    if (!held.empty() && (held[0].value == value || fmt::format("\"{}\"", held[0].value) == value))
+      return;
+    fail("final",
+         fmt::format("the cluster holds {} for \"{}\", not {}",
+                     held.empty() ? "nothing" : held[0].value, key, value),
+         {}, scenario_.at_end.line);
+  }
+
+  std::vector<Step>& steps_;
+  const NamedKeys& named_keys_;
+};
+
+}  // namespace
+
+RunResult run_live(const Scenario& scenario, const RunOptions& options) {
+  Scenario chosen = drawn(scenario, options.seed);
+  // Running actions refer to their steps. Each step of the file may also get a `calm`.
+  chosen.steps.reserve(2 * chosen.steps.size() + OpenScenario::kAddedStepsMax);
+  LiveChecks checks(chosen, options);
+  return LiveRun(chosen, checks, options).run();
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,297 @@
+#include "sim/run/run.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "sim/scenario/text.h"
+#include "sim/service/cluster.h"
+
+namespace vesper::sim {
+
+namespace {
+
+// A normal run has far fewer events in this time. With more, events create new ones without end.
+constexpr std::uint64_t kEventsMost = 1'000'000;
+constexpr Duration kEventsWithin = Duration::milliseconds(1);
+// How many election timeouts the run waits, after its last step or fault, for what has no deadline
+// of its own. The invariant `progress` allows as many for an election.
+constexpr std::int64_t kPatience = 10;
+// A run that is longer than its duration ends within this time once nothing is missing.
+constexpr Duration kExtension = Duration::milliseconds(100);
+
+}  // namespace
+
+Run::Run(const Scenario& scenario, Checks& checks, const RunOptions& options)
+    : scenario_(scenario),
+      checks_(checks),
+      marker_(scenario_.cluster.machines()),
+      effects_(scenario_),
+      recovery_(scenario_.cluster.election_timeout_max.value()),
+      world_(world_config_of(scenario_), all_observers(options)),
+      service_(scenario_, world_, checks_.calls()),
+      crowd_(world_, service_.cluster()),
+      script_(scenario_, world_, crowd_, named_, &checks_.calls().model(), this),
+      expectations_(scenario_, script_),
+      events_most_(options.events_most),
+      is_strict_(options.strict) {
+  result_.seed = scenario_.seed;
+  world_.dismiss_at_disaster(checks_.of_one_history());
+  marker_.watch(world_);
+  requests_.follow(script_.requests());
+  for (const ConditionValue& value : condition_values(scenario_, &Condition::stored_values)) {
+    if (value.stored == Stored::kValue) numeric_keys_.insert(value.name);
+  }
+}
+
+void Run::start_driver(const RunOptions& options) {
+  driver_ = options.make_driver(*service_.cluster(), checks_.calls().model());
+}
+
+RunResult Run::run() {
+  play([this] { return is_cut(); });
+  complete_remarks();
+  if (is_strict_ && !result_.remarks.empty())
+    fail(kStrict, result_.remarks.front().text, {}, {result_.remarks.front().line});
+  result_.passed = !failed();
+  if (result_.passed) {
+    result_.at = world_.now();
+    result_.event = world_.counts().events;
+  }
+  result_.counts = world_.counts();
+  result_.marks = marker_.marks(world_);
+  result_.marks.add(service_.marks());
+  result_.marks.add(checks_.marks());
+  result_.recovery = recovery_.recovery();
+  for (const auto& [step, how] : requests_.failures())
+    result_.failed_requests.push_back(describe_failure(scenario_.steps[step], how));
+  result_.hash = world_.hash();
+  return result_;
+}
+
+void Run::play(const std::function<bool()>& is_enough) {
+  world_.start();
+  service_.start_clients();
+  script_.start();
+  after_change();
+  for (std::optional end = Instant() + scenario_.duration; end; end = extended(*end)) {
+    while (!failed() && !is_enough() && !ends_early() && go_on(*end)) {
+    }
+    if (failed() || is_enough()) return;
+    if (world_.now() < *end && !ends_early()) world_.advance_to(*end);
+  }
+  if (!is_broken()) judge_end();  // a step at the very end may break an invariant
+}
+
+// The run has reached `end`. It goes on as long as a step, an answer or an expectation that is
+// still missing has time left. Returns the next moment to ask again; nothing: the run is over.
+std::optional<Instant> Run::extended(Instant end) {
+  if (driver_) return std::nullopt;  // the user's program decides
+  script_.drop_optional_times();
+  const Instant patience =
+      script_.last_change() + scenario_.cluster.election_timeout_max.value() * kPatience;
+  Instant needed = expectations_.missing_until(patience).value_or(end);
+  if (script_.first_not_run() != nullptr) needed = std::max(needed, patience);
+  if (const auto timeout = named_ ? named_->missing_until() : std::nullopt)
+    needed = std::max({needed, patience, *timeout});
+  // What follows a late step is a part of the scenario too, such as an `always` after it.
+  if (const auto due = script_.last_required_at()) {
+    needed = std::max(needed, *due);
+    has_late_step_ = true;
+  } else if (std::exchange(has_late_step_, false)) {
+    aftermath_ = patience;
+  }
+  needed = std::max(needed, aftermath_);
+  if (needed <= end) return std::nullopt;
+  return std::min(needed, end + kExtension);
+}
+
+void Run::before_step(const Stage& stage, const std::vector<NodeId>& nodes) {
+  expectations_.glance(world_.now());
+  effects_.before(stage, nodes);
+  const Condition& when = scenario_.steps[stage.step].when;
+  const Script::InRound values = script_.in_round(stage.round);
+  undefined_trigger_ = when.judge(values).is_certain ? "" : when.values(values);
+}
+
+void Run::after_step(const Stage& stage) {
+  effects_.after(stage);
+  if (driver_) driver_->on_step(stage.step);
+  if (undefined_trigger_.empty()) return;
+  remark(Remark::kUndefined, stage.step, world_.now(),
+         "was triggered only by undefined values: " + undefined_trigger_);
+}
+
+void Run::remark(const char* kind, std::size_t place, Instant at, std::string_view what) {
+  const Step& step = scenario_.steps[place];
+  const auto is_repeated = [&](const Remark& told) {
+    return step.round != 0 && told.line == step.line.value && told.kind == kind;
+  };
+  if (step.optional || std::ranges::any_of(result_.remarks, is_repeated)) return;
+  result_.remarks.push_back({kind, step.line.value,
+                             fmt::format("the step {} at {} {}", describe_step(step),
+                                         format_duration(at - Instant()), what)});
+}
+
+void Run::complete_remarks() {
+  for (const auto& [step, at] : effects_.idle())
+    remark(Remark::kNoEffect, step, at, "changed nothing");
+  for (std::size_t step = 0; step < scenario_.steps.size(); ++step) {
+    const std::optional<Instant> at = script_.ran_at(step);
+    if (!at) continue;
+    if (decides_on_messages(scenario_.steps[step].action) && !script_.has_decided(step))
+      remark(Remark::kNoEffect, step, *at, "changed nothing");
+    if (!script_.passed_over().contains(step)) continue;
+    remark(Remark::kSameInstant, step, *at,
+           "did not count a message sent during the previous step: set same_instant to true or "
+           "false in its on_message");
+  }
+  remark_on_skipped_steps();
+  const Cluster* const cluster = service_.cluster();
+  for (const CallFault& each : cluster ? cluster->faults.unfired() : scenario_.call_faults) {
+    if (!failed())
+      result_.remarks.push_back(
+          {Remark::kNoEffect, each.line, "the fault " + describe(each) + " never fired"});
+  }
+  std::erase_if(result_.remarks, [](const Remark& each) { return each.line == 0; });
+  std::ranges::stable_sort(result_.remarks, {}, &Remark::line);
+}
+
+// One skipped round is what `keep_quorum` is for, but a line whose faults all were skipped has
+// tested nothing. Rounds that are written out have a line each, and share their name.
+void Run::remark_on_skipped_steps() {
+  std::set<std::uint32_t> lines;
+  for (const std::size_t index : script_.skipped()) {
+    const Step& skipped = scenario_.steps[index];
+    const auto is_another_round = [&](std::size_t other) {
+      const Step& ran = scenario_.steps[other];
+      return ran.keep_quorum && (ran.line.value == skipped.line.value ||
+                                 (!ran.name.empty() && ran.name == skipped.name));
+    };
+    if (std::ranges::none_of(script_.history(), is_another_round)) lines.insert(skipped.line.value);
+  }
+  for (const std::uint32_t line : lines)
+    result_.remarks.push_back({Remark::kNoEffect, line, "keep_quorum has skipped every fault"});
+}
+
+Observers Run::all_observers(const RunOptions& options) {
+  checks_.calls().set_audience(options.observers);
+  Observers observers = checks_.observers();
+  observers.add(marker_);
+  observers.add(effects_);
+  observers.add_all(explainer_.observers());
+  if (has_step<actions::Put>(scenario_) || has_step<actions::Get>(scenario_))
+    observers.add(requests_);
+  observers.add_all(options.observers);
+  return observers;
+}
+
+void Run::fail(std::string id, std::string detail, std::string found, Line line) {
+  if (failed()) return;
+  detail = with_cause(id, std::move(detail));
+  result_.explanation = explainer_.explain(id, world_, checks_.calls().leases());
+  result_.found = std::move(found);
+  result_.line = line.value;
+  result_.violation = std::move(id);
+  result_.detail = std::move(detail);
+  result_.at = world_.now();
+  result_.event = world_.counts().events;
+}
+
+void Run::fail(const Violation& violation) {
+  if (failed()) return;
+  fail(violation.invariant, violation.detail);
+  result_.evidence = violation.evidence;
+}
+
+void Run::fail(Expectations::Failed expectation) {
+  fail("expectation", std::move(expectation.text), std::move(expectation.found), expectation.line);
+}
+
+void Run::check_answers() {
+  if (named_ == nullptr || !named_->wrong_answer() || failed()) return;
+  const WrongAnswer& wrong = *named_->wrong_answer();
+  const Step& step = scenario_.steps[wrong.step];
+  fail("answer", fmt::format("the step {} expects {}", describe_step(step), wrong.expected),
+       wrong.found, step.line);
+  result_.evidence.witnesses = {{CallRef{wrong.call}, "expected " + wrong.expected}};
+}
+
+// Each comparison with such a value would be false, so a `never` could not fail.
+void Run::check_numeric_keys() {
+  for (const std::string& key : numeric_keys_) {
+    if (script_.stored(Stored::kKey, key) && !script_.stored(Stored::kValue, key))
+      fail("expectation",
+           fmt::format("a condition uses value({}), which is not a whole number", key));
+  }
+}
+
+// Runs the next event or step, whichever is first. Returns false if neither comes before the end.
+bool Run::go_on(Instant end) {
+  const Instant step = script_.next_at();
+  const Instant event = world_.next_at();
+  if (step > end && event > end) return false;
+  if (driver_ && driver_->take_input(std::min(step, event))) {
+    paced_events_ = world_.counts().events;  // an input explains further events
+  } else if (step <= event) {
+    world_.advance_to(step);
+  } else {
+    world_.step();
+  }
+  if (!is_cut()) after_change();
+  return true;
+}
+
+void Run::check_pace() {
+  const std::uint64_t events = world_.counts().events;
+  if (world_.now() - paced_at_ >= kEventsWithin) {
+    paced_at_ = world_.now();
+    paced_events_ = events;
+  } else if (events - paced_events_ > kEventsMost) {
+    fail("hang", fmt::format("more than {} events within a simulated millisecond", kEventsMost));
+  }
+}
+
+// Fails the run if an invariant is broken. Returns whether the run has failed.
+bool Run::is_broken() {
+  check_pace();
+  if (const Violation* violation = checks_.check(world_)) fail(*violation);
+  if (service_.violation()) fail(*service_.violation());
+  check_answers();
+  check_numeric_keys();
+  return failed();
+}
+
+void Run::after_change() {
+  if (is_broken()) return;
+  recovery_.observe(world_, world_.leader().has_value());
+  if (const auto broken = driver_ ? driver_->after_event() : std::nullopt) return fail(*broken);
+  script_.run_due(world_.now());
+  if (!expectations_.is_any()) return;
+  if (auto failed = expectations_.check(world_.now())) fail(std::move(*failed));
+}
+
+void Run::judge_expectations() {
+  if (auto failed = expectations_.check_end(world_.now())) return fail(std::move(*failed));
+  for (Remark& each : expectations_.remarks()) result_.remarks.push_back(std::move(each));
+}
+
+void Run::judge_final_condition() {
+  const FinalSpec& wanted = scenario_.at_end;
+  if (wanted.that && !wanted.that->holds(script_))
+    fail("final", wanted.that->text(), wanted.that->values(script_), wanted.line);
+}
+
+std::string Run::describe_failure(const Step& step, const std::string& how) {
+  return fmt::format("the {}{} failed with {}", describe_step(step),
+                     step.line.value == 0 ? "" : fmt::format(" in line {}", step.line.value), how);
+}
+
+std::string Run::describe_step(const Step& step) {
+  const auto* named = std::get_if<actions::ByClient>(&step.action);
+  return fmt::format("{}{}{}", word_of(step.action).name, named ? " of " + named->client : "",
+                     step.name.empty() ? "" : fmt::format(" ({})", step.name));
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,88 @@
+// What all kinds of runs share: the world with its clients, the loop over events and steps, the
+// expectations, the remarks and the result. A subclass brings the checks and judges the end: see
+// runner.cc and live_run.cc.
+#pragma once
+
+#include "sim/check/coverage/marker.h"
+#include "sim/check/explain/explainer.h"
+#include "sim/faults/scripted.h"
+#include "sim/run/checks.h"
+#include "sim/run/effects.h"
+#include "sim/run/expectations.h"
+#include "sim/run/runner.h"
+#include "sim/run/script.h"
+#include "sim/run/service_run.h"
+#include "sim/run/single_requests.h"
+
+namespace vesper::sim {
+
+class Run : private StepWatcher {
+ public:
+  // Requires: the scenario is drawn. It and the checks must outlive this.
+  Run(const Scenario& scenario, Checks& checks, const RunOptions& options);
+
+  RunResult run();
+
+ protected:
+  // Called once, if no invariant was broken before the end.
+  virtual void judge_end() = 0;
+  // The detail of a violation, with what this kind of run knows about its cause.
+  virtual std::string with_cause(const std::string& /*id*/, std::string detail) const {
+    return detail;
+  }
+
+  void start_driver(const RunOptions& options);
+  void play(const std::function<bool()>& is_enough);
+  bool is_broken();
+  void check_answers();
+  void judge_expectations();
+  void judge_final_condition();
+  bool failed() const { return !result_.violation.empty(); }
+  void fail(std::string id, std::string detail, std::string found = {}, Line line = {});
+  void fail(const Violation& violation);
+  static std::string describe_failure(const Step& step, const std::string& how);
+  static std::string describe_step(const Step& step);
+
+  const Scenario& scenario_;
+  Checks& checks_;
+  Marker marker_;
+  Explainer explainer_{scenario_.cluster.machines()};
+  SingleRequests requests_;
+  StepEffects effects_;
+  RecoveryWatch recovery_;
+  World world_;
+  ServiceRun service_;
+  ScriptedClients* const named_ = service_.named_clients();
+  Crowd crowd_;
+  Script script_;
+  Expectations expectations_;
+  std::unique_ptr<Driver> driver_;
+  RunResult result_;
+
+ private:
+  void before_step(const Stage& stage, const std::vector<NodeId>& nodes) override;
+  void after_step(const Stage& stage) override;
+  Observers all_observers(const RunOptions& options);
+  std::optional<Instant> extended(Instant end);
+  bool go_on(Instant end);
+  void after_change();
+  void check_pace();
+  void check_numeric_keys();
+  void fail(Expectations::Failed expectation);
+  void remark(const char* kind, std::size_t place, Instant at, std::string_view what);
+  void complete_remarks();
+  void remark_on_skipped_steps();
+  bool is_cut() const { return world_.counts().events >= events_most_; }
+  bool ends_early() const { return driver_ && driver_->is_done(); }
+
+  const std::uint64_t events_most_;
+  const bool is_strict_;
+  bool has_late_step_ = false;  // one is due after the scenario's duration
+  Instant aftermath_;           // the run lasts until then because of such a step
+  Instant paced_at_;
+  std::uint64_t paced_events_ = 0;
+  std::string undefined_trigger_;  // the values in the `when` of the current step; empty: certain
+  std::set<std::string> numeric_keys_;
+};
+
+}  // namespace vesper::sim
