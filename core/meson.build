@@ -25,7 +25,7 @@ core_sources = files(
   'node/members/publisher.cc', 'node/members/roster.cc', 'node/log/stored_state.cc', 'node/members/upgrade.cc',
   # A node: the health of its disk, state and leader.
   'node/log/consistency.cc', 'node/flow/disk_budget.cc', 'node/flow/disk_health.cc', 'node/flow/disk_limits.cc',
-  'node/log/divergence_note.cc', 'node/health/health.cc', 'node/health/pace.cc', 'node/health/succession.cc',
+  'node/log/divergence_note.cc', 'node/health/health.cc', 'node/health/commit_latency.cc', 'node/health/succession.cc',
   'node/health/trial.cc', 'node/health/uplink.cc',
   # A node: the requests of clients.
   'node/log/freshness.cc', 'node/log/waiters.cc',

@@ -1,6 +1,6 @@
 // Limits what all clients use together: connections, requests in progress, or bytes. The less is
-// free, the less one client may use. So a single one can have nearly everything, but it can never
-// keep the others out.
+// free, the less one client may use. So a single client can have nearly everything, but it can
+// never keep the others out.
 #pragma once
 
 #include <cstddef>
@@ -24,7 +24,7 @@ class Budget {
     std::size_t used = 0;
   };
 
-  // Whether the client may use so much more.
+  // Whether the client may use `more` in addition to what its account has.
   bool admits(const Account& account, std::size_t more) const {
     constexpr std::size_t kTimes = 8;  // one client: at most 8/9 of the budget; two: 8/17 each
     return more <= free_ && account.used + more <= kTimes * (free_ - more + 1);
@@ -49,7 +49,7 @@ class Budget {
       return true;
     }
 
-    // The same, but the share may also shrink, which always succeeds.
+    // Like grow_to, but the share may also shrink, which always succeeds.
     bool resize(std::size_t amount) {
       if (amount > amount_) return grow_to(amount);
       VESPER_CHECK(amount_ <= budget_.used());
@@ -62,7 +62,7 @@ class Budget {
 
     std::size_t amount() const { return amount_; }
     void give_back() { resize(0); }
-    // From now on it counts for another client, even beyond that client's share.
+    // From now on this share counts for another client, even beyond that client's limit.
     void move_to(Account& account) {
       VESPER_CHECK(amount_ <= account_->used);
       account_->used -= amount_;

@@ -94,7 +94,7 @@ class JsonObject {
     open_.pop_back();
     return *this;
   }
-  // Ends all of them, and gives the text away.
+  // Ends all open objects and arrays, and moves the text out.
   std::string finish() {
     while (!open_.empty()) end();
     return std::move(out_.text);

@@ -12,20 +12,20 @@ class MemoryPlan {
   // In bytes; 0: no limit.
   explicit constexpr MemoryPlan(std::uint64_t limit)
       : fixed_(std::min(kFixed, limit / 4 * 3)), rest_(limit == 0 ? kVast : limit - fixed_) {}
-  // A limit that has room for these keys.
+  // A memory limit that has room for `live` bytes of keys.
   static constexpr std::uint64_t limit_for(std::uint64_t live) { return kFixed + 2 * live; }
 
   constexpr std::uint64_t keys() const { return rest_ / 2; }
-  // Beside so many bytes of keys. It also has half of the room that they do not use, and the other
-  // half for what was deleted from there.
+  // The history's share when the keys take `live` bytes. It includes half of the keys' unused
+  // share, and as much of the other half as the `deleted` bytes need.
   constexpr std::uint64_t history(std::uint64_t live, std::uint64_t deleted = 0) const {
     const std::uint64_t half = (keys() - std::min(keys(), live)) / 2;
     return rest_ / 12 + half + std::min(half, deleted);
   }
   // History that is compacted, but not freed yet.
   constexpr std::uint64_t compacted() const { return rest_ / 16; }
-  // These three together. Keys beyond their share, after the limit was lowered, take nothing from
-  // the other two.
+  // Keys, history and compacted history together. Keys beyond their share, after the limit was
+  // lowered, take nothing from the two shares of history.
   constexpr std::uint64_t store(std::uint64_t live) const {
     return std::max(keys(), live) + history(keys()) + compacted();
   }

@@ -1,4 +1,4 @@
-// How operators see one value of an enumeration of reasons.
+// The metric label and the log text for one reason, such as why a request was refused.
 #pragma once
 
 namespace vesper {

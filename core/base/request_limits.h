@@ -1,5 +1,6 @@
-// How large a request may be. Only the member that takes a request checks its own limits. All apply
-// whatever is in the log, up to widest(), so members with different limits reach the same state.
+// How large a request may be. Only the member that takes a request checks its own limits. All
+// members apply whatever is in the log, up to widest(), so members with different limits reach the
+// same state.
 #pragma once
 
 #include <algorithm>
@@ -23,7 +24,7 @@ struct RequestLimits {
   constexpr std::size_t parts() const {
     return std::max(limits::kTransactionParts, 3 * operations);
   }
-  // As an encoded operation, in which each part may be a little longer.
+  // The size limit of an encoded operation, in which each part may be a little longer.
   constexpr std::size_t operation_bytes() const {
     return std::min(bytes + 32 * parts(), limits::kOperationBytesMax);
   }

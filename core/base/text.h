@@ -1,5 +1,5 @@
-// Text as people and their editors save it. Every reader of a text file begins here, so that all
-// accept the same encodings, line ends and invisible characters. Pure.
+// Decodes and splits text files that people have edited. Every reader of a text file begins here,
+// so that all accept the same encodings, line ends and invisible characters. Pure.
 #pragma once
 
 #include <charconv>
@@ -31,10 +31,10 @@ constexpr bool is_letter_or_digit(char c) {
   return is_letter(c) || is_digit(c);
 }
 
-// Without white space at both ends, including no-break and zero-width spaces.
+// The text without white space at both ends, including no-break and zero-width spaces.
 std::string_view trim_blanks(std::string_view text);
 std::string ascii_lower_case(std::string_view text);
-// With blank elements, and not trimmed.
+// Keeps blank elements, and does not trim them.
 std::vector<std::string> split_exactly(std::string_view text, char separator = ',');
 // Trimmed, and without empty elements.
 std::vector<std::string> split(std::string_view text, char separator = ',');

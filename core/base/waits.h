@@ -1,6 +1,6 @@
-// The waits in core that no option sets, and the scales by which the simulator shortens or stretches
-// each, as FoundationDB's "buggify" does. Races that need an unusual ratio of two waits then occur,
-// and so do waits that would outlast a simulated run. A real node scales nothing.
+// Lets the simulator shorten or stretch each wait in core that no option sets, as FoundationDB's
+// "buggify" does. Scaling provokes races that need an unusual ratio of two waits, and lets waits
+// expire that would outlast a simulated run. A real node scales nothing.
 //
 // Safety must not depend on the length of any wait here. The times behind a promise, such as that
 // of a read lease, follow Raft's timeouts directly and have no kind.

@@ -87,7 +87,7 @@ void Bootstrap::begin_round() {
   step_ = Step::kAsking;
   to_ask_.assign(peers_.begin(), peers_.end());
   why_.clear();
-  // A named node that has once seen its cluster must not found another one.
+  // A named node that has once seen its cluster must not bootstrap another one.
   if (!options_.named) answer_.reset();
   ask_next();
 }
@@ -187,7 +187,7 @@ void Bootstrap::keep(Result<Place> result) {
   result_ = std::move(result);
   step_ = Step::kKeeping;
   std::vector<storage::DiskOp> ops;
-  // The node refuses the directory of another node, so that must stay as it is.
+  // The node refuses the directory of another node, so such a directory must stay as it is.
   const bool is_own = options_.named || !stored_ || stored_->node == options_.id;
   if (answer_ && is_own && (result_.ok() || (is_called_ && !kept_))) {
     kept_ = answer_;

@@ -1,5 +1,5 @@
-// Everything that a start decides before there is a Node: whether it restarts a member, founds a
-// cluster, joins one, or takes over a restore. It is a state machine without I/O of its own:
+// Decides, before there is a Node, whether a starting process restarts a member, bootstraps a new
+// cluster, joins one, or takes over a restore. Bootstrap is a state machine without I/O of its own:
 //
 //   kPreparing   the directory is completed, converted or forced (directory.h)
 //   kAsking      the peers are asked for their members, one after the other (place.h)
@@ -60,23 +60,23 @@ class Bootstrap {
   DirectoryPreparer preparer_{options_, environment_};
   Step step_ = Step::kPreparing;
   std::optional<storage::Identity> stored_;
-  std::optional<PeerAnswer> kept_;  // by an earlier start, or by this one
+  std::optional<PeerAnswer> kept_;  // the answer that an earlier start, or this one, has stored
 
   raft::Urls peers_;
-  bool is_called_ = false;  // they are a cluster that has called this lone initial member
+  bool is_called_ = false;  // `peers_` are a cluster that has contacted this lone initial member
   std::deque<std::string> to_ask_;
   std::string asked_;
   bool asks_leader_ = false;          // `asked_` comes from an answer
   std::optional<PeerAnswer> answer_;  // the leader's if it has answered, or else the latest
   bool has_leaders_answer_ = false;   // in this round
-  std::string why_;                   // no peer has given a usable answer
+  std::string why_;                   // why no peer has given a usable answer
   std::string said_;                  // the last warning
   Instant asks_at_;
   Instant gives_up_at_;
 
   std::uint64_t ticket_ = 0;
   Result<Place> result_ = Place();
-  bool is_final_ = false;  // although it is kUnavailable
+  bool is_final_ = false;  // do not retry, even if `result_` is kUnavailable
 };
 
 }  // namespace vesper::node

@@ -13,7 +13,8 @@ namespace {
 
 using DiskOps = std::vector<storage::DiskOp>;
 
-// It exists from a start with the flag until one without it. Only the first such start forces.
+// This file exists from a start that forces a new cluster until a start without that flag. Only the
+// first start with the flag forces a new cluster.
 constexpr const char* kForcedFile = "forced";
 
 bool is_part_of_restore(const storage::FileInfo& file) {
@@ -22,7 +23,7 @@ bool is_part_of_restore(const storage::FileInfo& file) {
          storage::snapshot_of(file.name);
 }
 
-// It keeps its id, and no other member's id is used again.
+// The surviving member keeps its id, and no other member's id is used again.
 raft::Configuration alone_in(const Survivor& survivor, const BootstrapOptions& options) {
   const raft::Configuration& before = survivor.configuration;
   const NodeId id = survivor.identity.node;
@@ -71,7 +72,7 @@ DirectoryPreparer::Batch DirectoryPreparer::next_batch() {
     VESPER_TRY(std::exchange(environment_.foreign, nullptr)->remove());
   }
   if (!has(storage::kIdentityFile) && std::ranges::any_of(files_, is_part_of_restore)) {
-    VESPER_TRY(storage::read_identity(environment_.disk));  // a log without it is damage
+    VESPER_TRY(storage::read_identity(environment_.disk));  // a log without an identity is damage
     return Error{ErrorCode::kMismatch,
                  "the data directory has a part of a restore that was interrupted. Run the "
                  "restore again, or empty the directory to start without the backup"};

@@ -18,7 +18,7 @@ namespace vesper::node {
 
 class DirectoryPreparer {
  public:
-  // Both must outlive it.
+  // Both arguments must outlive this object.
   DirectoryPreparer(const BootstrapOptions& options, BootstrapEnvironment& environment)
       : options_(options), environment_(environment) {}
 

@@ -1,5 +1,5 @@
-// What Bootstrap is told, and its interfaces to the outside. vesperd and the simulator implement
-// them. None of them may call Bootstrap back.
+// Bootstrap's options, and its interfaces to the outside. vesperd and the simulator implement the
+// interfaces. No implementation may call Bootstrap back.
 #pragma once
 
 #include <optional>
@@ -16,7 +16,7 @@ struct BootstrapOptions {
   std::optional<MemberIdentity> named;
   NodeId id;        // unless it is named
   raft::Urls join;  // addresses of members
-  // For so long it asks again, if it needs an answer.
+  // How long Bootstrap retries if it needs an answer from a peer.
   Duration timeout = Duration::seconds(60);
   bool forces_new_cluster = false;
   std::string caller;  // a peer URL, after Node::was_called

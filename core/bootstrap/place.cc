@@ -87,8 +87,8 @@ raft::Urls peers_in(const PeerAnswer& answer, const MemberIdentity& own) {
   return urls;
 }
 
-// Unless that cluster waits for this node, which lists just its members: `member add` prints that
-// list, but no token.
+// The token is ignored if the answering cluster waits for this node, and this node lists exactly
+// that cluster's members: `member add` prints that list, but no token.
 bool has_other_token(const PeerAnswer& answer, const MemberIdentity& own,
                      const std::optional<storage::Identity>& stored) {
   const std::vector<InitialMember>& listed = own.initial_cluster.members();

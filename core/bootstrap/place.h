@@ -1,9 +1,9 @@
-// How a node without an ip list finds its id and its peers. One that is started by name looks in
+// How a node without an ip list finds its id and its peers. A node that is started by name looks in
 // its data directory, among the members of a running cluster, and in the initial cluster, in this
-// order. So the same command founds a cluster, restarts a member, and brings it back after its
-// removal and addition. Pure: Bootstrap reads the directory and asks the peers. A wrong answer is
-// safe, because the id belongs to a directory only after the cluster has agreed (forming.h,
-// membership.h).
+// order. So the same command bootstraps a cluster, restarts a member, and brings a member back
+// after its removal and addition. Pure: Bootstrap reads the directory and asks the peers. A wrong
+// answer is safe, because the id belongs to a directory only after the cluster has agreed
+// (forming.h, membership.h).
 #pragma once
 
 #include <optional>
@@ -44,7 +44,7 @@ struct Place {
 raft::Urls peers_to_ask(const MemberIdentity& own);
 // The peer URLs of the other members in an answer.
 raft::Urls peers_in(const PeerAnswer& answer, const MemberIdentity& own);
-// Whether the node is to found a cluster of its own, although this one answers.
+// Whether the node must bootstrap its own cluster, because the answering cluster has another token.
 bool has_other_token(const PeerAnswer& answer, const MemberIdentity& own,
                      const std::optional<storage::Identity>& stored);
 

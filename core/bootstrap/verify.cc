@@ -1,4 +1,4 @@
-// What a start believes between two calls. Only the simulator and tests check it.
+// The invariants of Bootstrap between two calls. Only the simulator and tests check them.
 #include "core/bootstrap/bootstrap.h"
 
 namespace vesper::node {

@@ -197,7 +197,7 @@ void Replication::read_snapshot(RequestId id, const ReadSnapshot& request) {
   waiters_.add_part(id, now + config_.request_timeout);
 }
 
-// It waits until another node leads, or until the transfer has timed out.
+// The request waits until another node leads, or until the transfer has timed out.
 void Replication::take(RequestId id, const MoveLeader& request) {
   const Instant now = node_.now();
   // A request may still wait for an earlier transfer, if this node was elected again since.
@@ -265,7 +265,7 @@ void Replication::send(const NodeView& view, const raft::Message& message, Insta
   node_.environment().observer.on_send(view, message);
   scratch_.clear();
   encode_raft_frame({frame_cluster(), node_.identity().incarnation, format()}, message, scratch_);
-  if (extends_log(message)) health_.pace().on_sent(message, scratch_.size());
+  if (extends_log(message)) health_.commit_latency().on_sent(message, scratch_.size());
   const Duration delay = pacing_.delay(message, raft_, now);
   if (delay == Duration()) return node_.outbox().send(message.to, scratch_);
   node_.outbox().send_by(now + delay, message.to, scratch_);
@@ -299,7 +299,7 @@ Replication::StoreChange Replication::transfer_snapshots(Instant now) {
   for (const RequestId read : ready_.lost_reads) freshness_.on_lost(read);
   if (ready_.hard_state) freshness_.repeat_fence();
   freshness_.record(now, !ready_.entries.empty());
-  // Not earlier: replicate writes to the log that an installed snapshot replaced it.
+  // Compacts only now, after `replicate` has recorded in the WAL that a snapshot replaced the log.
   if (keeps_snapshots_) wal_.compact(raft_.log().base().index);
   StoreChange change = intake_.has_whole() ? restore() : StoreChange::kNone;
   if (const auto unloaded = intake_.unloaded()) change = std::max(change, reload(*unloaded));
@@ -452,8 +452,9 @@ void Replication::take_chunk(const raft::ChunkReceived& chunk) {
                std::to_string(chunk.snapshot.last.index.value()) + ": " + taken.error().message);
 }
 
-// Gives up the store, so Raft must accept the snapshot later. It will: the log lacks a committed
-// entry and takes no entries meanwhile, so this node can neither commit that far nor be elected.
+// Frees the store, so Raft must accept the snapshot later. Raft will accept it: the log lacks a
+// committed entry and takes no entries meanwhile, so this node can neither commit that far nor be
+// elected.
 Replication::StoreChange Replication::reload(const raft::SnapshotId& id) {
   if (raft_.log().contains(id.last) || id.last.index <= raft_.commit() || raft_.is_leader()) {
     raft_.chunk_refused(id);

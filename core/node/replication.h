@@ -17,8 +17,8 @@
 
 namespace vesper::node {
 
-// The store's driver advances it entry by entry. Replication saves it, and replaces it with a
-// leader's snapshot.
+// The state machine and its applied index. StoreDriver advances this state entry by entry.
+// Replication saves it, and replaces it with a leader's snapshot.
 struct AppliedState {
   kv::StateMachine machine;
   Index applied;
@@ -36,7 +36,8 @@ class Replication {
 
   // --- Inputs. Running has admitted the requests ---
 
-  // Handles the frames of strangers, and those about membership. True: it is none of them.
+  // Handles the frames of strangers, and those about membership. True: the frame is of neither
+  // kind.
   bool admits(const Frame& frame);
   void on_frame(Frame& frame);
   void on_disk_done(storage::DiskDone done);
@@ -51,8 +52,8 @@ class Replication {
   // --- The phases of a turn ---
 
   void decide(Instant now);
-  // Collects one Ready with about so many committed bytes, and writes and sends what it has.
-  // Null: Raft has no work.
+  // Collects one Ready with about `committed_bytes` of committed entries, and writes and sends what
+  // it has. Null: Raft has no work.
   raft::Ready* replicate(Instant now, std::size_t committed_bytes);
   enum class StoreChange : std::uint8_t { kNone, kFreed, kReplaced };
   StoreChange transfer_snapshots(Instant now);
@@ -79,7 +80,7 @@ class Replication {
   bool is_reloading() const { return intake_.is_reloading(); }
   bool is_snapshot_postponed() const { return snapshots_.is_postponed(); }
   void read_snapshot(RequestId id, const ReadSnapshot& request);
-  // Of all applied entries.
+  // The size of all applied entries.
   std::uint64_t log_bytes() const { return snapshots_.log_bytes(); }
   void on_lack_of_memory() { disk_health_.on_lack_of_room(); }
   void want_snapshot(Index at_least) { snapshots_.want(at_least, SnapshotCause::kRequested); }
@@ -90,7 +91,7 @@ class Replication {
 
   const raft::Raft& raft() const { return raft_; }
   ClusterId frame_cluster() const { return members_.frame_cluster(); }
-  // Tells this node in the next turn that the cluster is formed.
+  // Tells the node `to` in the next turn that the cluster is formed.
   void tell_formed(NodeId to) { members_.tell_formed(to); }
   ClusterVersion format() const { return upgrade_.format(); }
   std::size_t waiting_requests() const { return waiters_.size(); }

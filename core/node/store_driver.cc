@@ -6,7 +6,7 @@ namespace vesper::node {
 
 namespace {
 
-// An idle node frees compacted history at leisure, and so it sweeps if nobody waits for that.
+// An idle node pauses between slices of freeing history, and of a sweep that nobody waits for.
 constexpr FixedWait kFreeingPause{WaitKind::kFreeing, Duration::milliseconds(1)};
 
 // Requires: the operation is a range of one key.
@@ -52,7 +52,7 @@ void StoreDriver::on_pressure(MemoryPressure pressure) {
 
 bool StoreDriver::on_frame(NodeId from, FrameBody& body) {
   if (const auto* forward = std::get_if<Forward>(&body)) {
-    replication_.health().pace().on_traffic(forward->command.size());
+    replication_.health().commit_latency().on_traffic(forward->command.size());
     forwards_.on_forward(from, forward->command.view());
   } else if (auto* request = std::get_if<LeaseRequest>(&body)) {
     lease_timers_.on_request(from, std::move(*request));
@@ -89,7 +89,7 @@ void StoreDriver::take(RequestId id, const Call& call) {
   if (!features().has_json_values && kv::has_json_put(operation))
     return answers_.add(
         id, Impossible{"JSON values need cluster version 5: run vesperctl raise-version"});
-  // The leader would drop it without an answer.
+  // The leader would drop an oversized write without an answer.
   const std::uint64_t room = replication_.store_limits().put;
   if (bytes.size() > room && !raft_.is_leader() &&
       (kv::has_put(operation) || (room == 0 && std::holds_alternative<kv::Grant>(operation.what))))
@@ -225,7 +225,7 @@ void StoreDriver::decide(Instant now) {
   reads_.ask(now);
   if (budget_.is_tight() && replication_.raft().is_leader()) replication_.on_lack_of_memory();
   replication_.health().on_forwarded(writes_.on_their_way(now), now);
-  replication_.health().pace().on_served(answers_.total, all_work());
+  replication_.health().commit_latency().on_served(answers_.total, all_work());
 }
 
 std::optional<Answer> StoreDriver::propose(Proposal proposal, Instant now) {
@@ -271,7 +271,7 @@ void StoreDriver::apply_slice() {
   // Freeing must keep up with the writes. But it does not delay a large change: others wait for it.
   kv::Work freeing(entries == 0 ? 0 : 2 * std::max<std::uint64_t>(entries, slice - work.left()));
   free(freeing);
-  // The leader keeps the store within the memory of the voters, and this node may be none.
+  // The leader keeps the store within the memory of the voters, and this node may be a learner.
   const std::uint64_t limit = options_.memory_limit;
   const kv::Table& table = machine_.store().keys();
   const std::uint64_t held =
@@ -280,7 +280,8 @@ void StoreDriver::apply_slice() {
     replication_.stop_after_turn(does_not_fit("the store", {held, held}, limit));
 }
 
-// False: not done. The work is used up, it waits for a sweep or for memory, or it is unreadable.
+// False: the entry is not applied yet. The work is used up, the entry waits for a sweep or for
+// memory, or it is unreadable.
 bool StoreDriver::apply(const raft::Entry& entry, kv::Work& work) {
   VESPER_CHECK(entry.index() == applied_.next());
   const auto& [origin, lease, compacts, began_at] = machine_.last_call();

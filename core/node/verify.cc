@@ -1,5 +1,5 @@
-// What a node believes after a turn: each part verifies itself, and its owner checks that the parts
-// agree. Only the simulator and tests call this, so a wrong assertion cannot end a real node.
+// The invariants of a node after a turn: each part verifies itself, and its owner checks that the
+// parts agree. Only the simulator and tests call this, so a wrong assertion cannot end a real node.
 #include "core/node/node.h"
 #include "core/node/running.h"
 

@@ -1,4 +1,4 @@
-// Failure detection: whether a leader takes a member for alive. Every such decision, in Raft and in
+// Failure detection: whether a leader considers a member alive. Every such decision, in Raft and in
 // the rest of the node, asks a PeerView and names the silence after which the member is lost.
 #pragma once
 

@@ -21,15 +21,15 @@ struct Profile {
   bool operator==(const Profile&) const = default;
 };
 
-// With commas between them.
+// Joins the URLs with commas.
 std::string joined(const Urls& urls);
 // The reverse. An empty text has none.
 Urls split_urls(std::string_view text);
-// The core checks only their number and size. Errors: kInvalid, kLimit.
+// The core checks only the number and size of the URLs. Errors: kInvalid, kLimit.
 Status check_urls(const Urls& urls);
 Status check_profile(const Profile& profile);
 
-// u8 their number, then each after its u16 length. Requires: they pass the check.
+// A u8 count, then each URL after its u16 length. Requires: the URLs pass check_urls.
 void encode_urls(const Urls& urls, ByteWriter& out);
 // The name after its u16 length, then the URLs.
 void encode_profile(const Profile& profile, ByteWriter& out);

@@ -1,7 +1,7 @@
 // Decides which piece of a snapshot a leader sends to one member, and when. Pieces are read one at
 // a time, and sent as far as a window allows. None is sent again merely because its reply is late:
 // on a slow link the copies would crowd out the rest. Instead the leader **asks**, with a short
-// message behind the pieces. If that is answered first, they are lost.
+// message behind the pieces. If the member answers that message first, the pieces were lost.
 //
 // After a loss, pieces go singly for a while, and longer after each further loss. That also suits
 // a member of release 0.2.0, which drops the pieces that arrive while it stores one.

@@ -1,4 +1,4 @@
-// What Raft and its parts believe between two calls. Only the simulator and tests check it.
+// The invariants of Raft and its parts between two calls. Only the simulator and tests check them.
 #include <algorithm>
 
 #include "core/raft/quorum.h"

@@ -36,8 +36,9 @@ void Window::on_acknowledged(Instant now, std::uint64_t end) {
 }
 
 void Window::adapt(const Request& request, Duration took) {
-  // A long request also measures its own transmission, so it counts only for want of a short one. A
-  // longer route looks like a queue at first: the window shrinks until it is measured anew.
+  // A long request also measures its own transmission, so it counts only if there is no short one.
+  // A longer route looks like a queue at first: the window shrinks until the round trip is measured
+  // anew.
   const bool measures = request.ahead < kLeastWindowBytes &&
                         (request.bytes < kLeastWindowBytes || limit_ == kLeastWindowBytes);
   if (measures || took < round_trip_ || round_trip_ == Duration()) round_trip_ = took;

@@ -1,6 +1,6 @@
-// The entries or snapshot pieces that a member has not acknowledged yet, and how many bytes of them
-// there may be. The limit follows the link: what the member takes in three round trips plus 50 ms.
-// Less would leave the link idle while TCP repairs a loss. More would only wait in queues, and a
+// Flow control for one member: tracks the unacknowledged entries or snapshot pieces, and limits
+// their bytes. The limit is what the member receives in three round trips plus 50 ms. A lower limit
+// would leave the link idle while TCP repairs a loss. A higher limit would only fill queues, and a
 // router's queue delays the heartbeats too.
 #pragma once
 

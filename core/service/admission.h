@@ -47,7 +47,7 @@ class Admission {
   };
 
   std::size_t bytes() const { return bytes_.used(); }
-  // Those with a ticket.
+  // The number of clients with a ticket.
   std::size_t clients() const { return clients_.size(); }
 
   void verify() const;

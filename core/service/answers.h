@@ -1,4 +1,4 @@
-// What the node's answers mean for a call.
+// Translates the node's answers into a call's error and effect.
 #pragma once
 
 #include "core/node/api/requests.h"
@@ -11,7 +11,7 @@ RpcError why_not(const node::Answer& answer, bool has_leader);
 
 using node::is_any_of;
 
-// Of a write with this answer.
+// Whether a write with this answer may have taken effect.
 inline Effect effect_of(const node::Answer& answer) {
   const bool is_refused = is_any_of<node::Failed, node::Rejected, node::Elsewhere, node::Overloaded,
                                     node::DiskFull, node::Impossible>(answer);

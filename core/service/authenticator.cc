@@ -72,7 +72,8 @@ const Authenticator::KnownToken* Authenticator::use(const Token& token) {
   return &known;
 }
 
-// The quarter that was unused for the longest time. They fall back to the time of their login.
+// Evicts the least recently used quarter of the tokens. Each then expires at the time set at its
+// login.
 void Authenticator::forget_unused_tokens() {
   std::vector<decltype(tokens_)::iterator> all;
   for (auto each = tokens_.begin(); each != tokens_.end(); ++each) all.push_back(each);

@@ -34,7 +34,7 @@ class Authenticator {
   void stop() { hashes_.forget_waiters(); }
   void on_hashed(const std::optional<Key>& key) { hashes_.on_hashed(key); }
 
-  // This node's copy.
+  // This node's copy of the access rules.
   const kv::Users& users() const;
   std::optional<kv::Failure> refusal(kv::Caller caller, Need need) const;
 
@@ -87,7 +87,8 @@ class Authenticator {
   const int bcrypt_cost_;
   PasswordScheme scheme_;
   HashQueue hashes_;
-  // That were proved. By a hash first, so that the time of a search does not give a proof away.
+  // The verified tokens. They are sorted by a hash first, so that a lookup's timing does not leak a
+  // proof.
   std::map<std::pair<std::uint64_t, Token>, KnownToken> tokens_;
   std::map<std::string, Login, std::less<>> logins_;  // the last good one of each user
   std::map<std::uint64_t, int> misses_;               // wrong passwords in one second, by client

@@ -26,15 +26,16 @@ struct Config {
   std::uint64_t watch_message_bytes = std::uint64_t{1536} * 1024;
   // A stream with more unsent bytes reads no further events.
   std::size_t unsent_bytes = std::size_t{16} * 1024;
-  // So many keep-alives of one stream wait at the node.
+  // At most this many keep-alives of one stream wait at the node.
   std::size_t keep_alive_window = 256;
   // A stop needs a few round trips and syncs, to transfer the leadership and to finish calls.
   Duration drain_time = Duration::milliseconds(500);
-  // More events than this for one watcher come with their UnreadEvents.
+  // If one watcher's events exceed this size, the reply also has their UnreadEvents.
   std::uint64_t short_event_bytes = 2048;
   // New passwords also get a bcrypt hash of this cost (core/store/verifier.h); 0: none.
   int bcrypt_cost = 0;
-  // Of tokens, and of logins; at least 4. Those that are forgotten are proved again when they come.
+  // The most tokens, and the most logins, that are cached; at least 4. An evicted one is verified
+  // again at its next use.
   std::size_t remembered_max = std::size_t{16} * 1024;
   ChooseConverter choose_converter;                    // optional
   std::uint64_t (*measure_fragmentation)() = nullptr;  // optional, for node::MemoryPressure
@@ -54,7 +55,7 @@ class Replica {
   // Both are null until the cluster is formed.
   virtual const kv::Store* store() const = 0;
   virtual const raft::Raft* raft() const = 0;
-  // Of the cluster, as far as this node has applied its log.
+  // The cluster version, as far as this node has applied its log.
   virtual ClusterVersion version() const = 0;
   // As in node::Node. Most owners end the process of any stopped node.
   virtual bool is_stranded() const { return false; }
@@ -65,7 +66,8 @@ class Peers {
  public:
   virtual ~Peers() = default;
   virtual std::string address_of(const raft::Member& member) const = 0;
-  // As this cluster spells it. Errors: kInvalid; without a message if it is no list of URLs.
+  // The address as this cluster spells it. Errors: kInvalid; without a message if it is not a list
+  // of URLs.
   virtual Result<std::string> normalize(std::string_view address) const = 0;
   // Whether this node runs at one of these URLs, while the others look for it elsewhere.
   virtual bool has_moved_to(std::string_view /*address*/) const { return false; }

@@ -5,7 +5,7 @@
 namespace vesper::service {
 
 constexpr FixedWait kStartPause{WaitKind::kPoll, Duration::milliseconds(20)};
-// A write cannot end with DEADLINE_EXCEEDED (without_retry_signal). It ends so long after its
+// A write cannot end with DEADLINE_EXCEEDED (without_retry_signal). It ends this long after its
 // deadline, so that the client's own timer usually comes first and reports that.
 constexpr FixedWait kWriteDeadlineGrace{WaitKind::kDeadlineGrace, Duration::milliseconds(250)};
 

@@ -1,5 +1,5 @@
-// One call, from its request to its end. This class does what all calls share: admission, the
-// deadline, the login, and the account of whether the call may have taken effect. Each kind of
+// Handles one call, from its request to its end. This class does what all calls share: admission,
+// the deadline, the login, and the account of whether the call may have taken effect. Each kind of
 // request has a subclass, which asks the node and goes on when the answer comes.
 #pragma once
 
@@ -80,12 +80,12 @@ class Handler : public std::enable_shared_from_this<Handler> {
   void await_node(bool waits_for_start);
   // Goes on with run or on_refused.
   void authenticate();
-  // The same by this node's rules, however old they are.
+  // Like `authenticate`, but by this node's copy of the access rules, however old that is.
   void authenticate_locally();
 
   const node::NodeView& view() const { return context_.replica.view(); }
   const kv::Store* store() const { return context_.replica.store(); }
-  // The node's own; it may be old.
+  // This node's revision, which may be stale.
   kv::Revision revision() const { return store() == nullptr ? 0 : store()->keys().revision(); }
 
   // --- The caller ---
@@ -121,17 +121,17 @@ class Handler : public std::enable_shared_from_this<Handler> {
   }
   // Ignores the answer.
   void tell(const node::Request& request);
-  // One at a time. A failure ends the call. If the call ends first, the operation is cancelled;
-  // unless there is `if_over`, which then gets its outcome.
+  // Executes an operation; only one may be in progress. A failure ends the call. If the call ends
+  // first, the operation is cancelled; unless there is `if_over`, which then gets its outcome.
   using Then = std::function<void(const Outcome&)>;
   void execute(const Execute& operation, Then then, Then if_over = {});
   // Goes on when the node's state is not older than one that it has shown.
   void when_current(Step then);
   // Goes on when the node has all that was committed before.
   void after_read_index(Step then);
-  // The same, if the caller still has what the call needs.
+  // Like after_read_index, but goes on only if the caller still has the rights that the call needs.
   void after_rights_check(Step then);
-  // One at a time.
+  // Goes on after the pause. Only one pause may be pending.
   void after(Duration pause, Step then);
   // Goes on when the client has taken all replies.
   void when_written(Step then);
@@ -139,7 +139,7 @@ class Handler : public std::enable_shared_from_this<Handler> {
   RequestId stream();
 
   // --- Accounts ---
-  // Counts the memory that the call holds. False: there is no room for so much.
+  // Counts the memory that the call holds. False: there is no room for `bytes`.
   bool hold(std::size_t bytes) { return ticket_.bytes.resize(kOwnBytes + bytes); }
   // A long-lived call counts only while it waits for the store. False: the call is over.
   bool count_request(bool is_waiting);

@@ -49,7 +49,8 @@ class HashQueue {
   void verify() const;
 
  private:
-  // A few seconds of work. Beyond it, only a client with none waiting may add one.
+  // This many jobs take a few seconds. Beyond that, only a client without a waiting job may add
+  // one.
   static constexpr std::size_t kJobs = 64;
   static constexpr std::size_t kJobsMax = 1024;
 

@@ -96,7 +96,7 @@ class KeepAliveHandler final : public StreamHandler {
   }
 
   std::deque<kv::LeaseId> waiting_;
-  std::size_t confirmed_ = 0;  // so many of them can be judged by this node's state
+  std::size_t confirmed_ = 0;  // how many of `waiting_` this node's state can judge
   bool is_confirming_ = false;
   std::optional<kv::Failure> refusal_;  // ends the stream when its other leases are renewed
   std::size_t asked_ = 0;
@@ -139,7 +139,8 @@ class ListLeasesHandler final : public Handler {
     after({}, [this, found, first] { check_slice(found, first); });
   }
 
-  // By time to live, and then as granted. A heap sort has two steps for each, and can pause.
+  // Sorts leases by time to live, and then in the order of their grants. A heap sort has two steps
+  // for each lease, and can pause.
   void sort_slice(const Outcome& found, std::size_t step) {
     std::vector<kv::Record>& all = std::get<kv::Ranged>(found->parts.front()).records;
     const auto order = [](const kv::Record& each) {

@@ -7,7 +7,7 @@ namespace vesper::service {
 
 namespace {
 
-// Of the keys at one revision, as this member has them.
+// Hashes the keys at one revision, as this member has them.
 class HashKeysHandler final : public HandlerOf<HashKeys> {
   using HandlerOf::HandlerOf;
 

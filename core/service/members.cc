@@ -1,5 +1,5 @@
-// Lists and changes the members, at any of them. The node checks each change itself; the checks
-// here only choose the errors that clients know.
+// Lists and changes the members, at any member. The node checks each change itself; the checks here
+// only choose the errors that clients know.
 #include "core/service/handlers.h"
 
 namespace vesper::service {
@@ -48,8 +48,9 @@ class ChangeMembersHandler final : public MembersHandler {
   static constexpr int kAttempts = 10;
   static constexpr FixedWait kRetryPause{WaitKind::kPoll, Duration::milliseconds(100)};
 
-  // Until then nobody hears this node, so it has no leader, and may not know the latest rules. They
-  // will do for an address that its own operator has written.
+  // Until its address is updated, no member hears a node that has moved. So the node has no leader,
+  // and may not know the latest access rules. Old rules suffice for an address that the node's own
+  // operator has written.
   bool is_own_move() const {
     const auto* const update = std::get_if<UpdateMember>(&request_);
     return update != nullptr && update->id == view().id && !view().leader && view().members > 1 &&

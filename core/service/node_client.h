@@ -1,5 +1,5 @@
-// Sends requests to the node, and keeps what to do with their answers. That is done after the
-// node's turn, because it may ask the node again. Service owns it.
+// Sends requests to the node, and keeps the callbacks for their answers. The callbacks run after
+// the node's turn, because they may ask the node again. Service owns it.
 #pragma once
 
 #include <functional>

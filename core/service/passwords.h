@@ -5,10 +5,10 @@
 //   token     the user, its time of expiry, and the key masked by an HMAC of both with the verifier
 //             and the token epoch (core/store/users.h)
 //
-// So every node can check a token, and nodes share no secret for that. Who has only the verifier
-// cannot make a token. Who has only a token cannot change its time, and learns nothing about the
-// password. A bcrypt hash cannot give that, so it only admits the login that completes its verifier
-// (core/store/verifier.h).
+// So every node can check a token, and nodes share no secret for that. Somebody who has only the
+// verifier cannot make a token. Somebody who has only a token cannot change its time, and learns
+// nothing about the password. A bcrypt hash cannot give that, so it only admits the login that
+// completes its verifier (core/store/verifier.h).
 #pragma once
 
 #include <array>
@@ -44,7 +44,7 @@ struct Credentials {
   std::uint64_t client = 0;  // stands for its address or its user; each has a share of the limits
 };
 
-// The fast functions.
+// The fast cryptographic functions. PasswordHasher computes the slow hash.
 class Cryptography {
  public:
   virtual ~Cryptography() = default;

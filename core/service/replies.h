@@ -36,8 +36,8 @@ struct WatchEvents {
   std::span<const kv::Event> events;
   std::uint64_t memory = 0;
   bool is_fragment = false;  // the next message continues this one
-  // Null if they are short. A transport keeps this instead of the events. Messages that share it
-  // take their events from it in order.
+  // Null if the events are short. A transport keeps this instead of the events. Messages that share
+  // it take their events from it in order.
   std::shared_ptr<UnreadEvents> unread;
 };
 struct WatchProgress {
@@ -113,7 +113,7 @@ struct AlarmList {
 enum class Serving : std::uint8_t { kYes = 1, kNo = 2, kUnknownService = 3 };
 struct KeysHash {
   std::uint32_t hash = 0;
-  kv::Revision compacted = 0;  // -1: nothing is
+  kv::Revision compacted = 0;  // -1: nothing is compacted
   kv::Revision revision = 0;
 };
 struct SnapshotPart {

@@ -4,7 +4,8 @@
 
 namespace vesper::service {
 
-// A node counts as starting for at most the time to form a cluster, and so many election timeouts.
+// A node counts as starting for at most the time to form a cluster, plus this many election
+// timeouts.
 constexpr int kStartElections = 3;
 constexpr FixedWait kShedInterval{WaitKind::kPressure, Duration::milliseconds(10)};
 
@@ -139,7 +140,8 @@ void Service::drain() {
   if (std::exchange(phase_, Phase::kDraining) == Phase::kDraining) return;
   phase_ends_ = timers_.now() + context_.waits.of(WaitKind::kDrain, context_.config.drain_time);
   for (const auto& [id, handler] : std::map(calls_)) handler->on_drain();
-  // Or the others would wait for an election timeout. The request counts until it is answered.
+  // Without a transfer, the others would wait for an election timeout. The request counts until it
+  // is answered.
   if (context_.replica.view().role == node::Role::kLeader)
     node_.ask(node::MoveLeader(), [](const node::Answer&) {});
 }

@@ -41,7 +41,8 @@ class Service {
   void on_hashed(const std::optional<Key>& key) { authenticator_.on_hashed(key); }
   void run();
   Instant next_deadline() const;
-  // Whether the node knows a leader and has applied what that has committed, so a write would work.
+  // Whether the node knows a leader and has applied what the leader has committed, so a write would
+  // work.
   bool is_ready() const;
 
   // Begins a graceful stop: ends the long-lived calls, and transfers the leadership.
@@ -52,7 +53,7 @@ class Service {
   // The node answers no more: ends all calls, and later ones at once.
   void stop();
 
-  // What it holds for calls. All are 0 soon after the last call is over.
+  // What the service holds for calls. All are 0 soon after the last call is over.
   struct Usage {
     std::size_t calls = 0;
     std::size_t node_requests = 0;

@@ -42,7 +42,7 @@ class SnapshotHandler final : public Handler {
     ask_any(read_barrier(Wait::kThroughElection), [this](const node::Answer& answer) {
       count_request(false);
       if (is_read(answer)) return open({});
-      // It cannot store the entries that it lacks.
+      // A member with a full disk cannot store the entries that it lacks.
       if (is_any_of<node::Rejected>(answer) && view().disk_full) return open({.is_local = true});
       is_any_of<node::Rejected>(answer) && !view().leader ? await_leader() : fail(answer);
     });

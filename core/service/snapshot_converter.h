@@ -12,9 +12,10 @@ class SnapshotConverter {
  public:
   virtual ~SnapshotConverter() = default;
   virtual void feed(const node::BackupPart& part) = 0;
-  // The next bytes of the result. None: it needs the next part. Requires: it was fed.
+  // The next bytes of the result. Empty: the converter needs the next part. Requires: `feed` was
+  // called.
   virtual SharedBytes take() = 0;
-  // Bytes of the result that are not taken. Requires: some were.
+  // The bytes of the result that are not taken yet. Requires: `take` has returned some bytes.
   virtual std::uint64_t left() const = 0;
 };
 

@@ -62,8 +62,9 @@ inline RpcError not_enabled() {
   return {Code::kFailedPrecondition, "etcdserver: authentication is not enabled"};
 }
 
-// The error for a client library that repeats calls by itself: if the call may take effect, never
-// one that makes it do so. `is_retried_like_read`: it repeats this method after any UNAVAILABLE.
+// Adapts an error for a client library that retries by itself. If the call may take effect, the
+// result never causes a retry. `is_retried_like_read`: the library retries this method after any
+// UNAVAILABLE.
 RpcError without_retry_signal(const RpcError& error, Effect effect, bool is_retried_like_read);
 
 }  // namespace vesper::service

@@ -1,5 +1,5 @@
-// A call with any number of messages in both directions. It takes them in order, and queues those
-// that come while it waits. Its client logs in with the first one.
+// Handles a call with any number of messages in both directions. The handler takes messages in
+// order, and queues them while it waits. The client is authenticated at its first message.
 #pragma once
 
 #include <list>

@@ -49,7 +49,8 @@ class Timers {
     return pending_.empty() ? Instant::never() : pending_.begin()->first.first;
   }
 
-  // Only a few, and none that is set meanwhile: each timer may do a slice of work.
+  // Runs only a few due timers, and none that is set meanwhile, because each timer may do a slice
+  // of work.
   void run() {
     if (pending_.empty()) return;
     const Place last(now(), serials_);

@@ -1,6 +1,6 @@
-// The events that a watcher has been promised, and that its transport has not taken yet. They are a
-// position in the history, and are read from there again. Only a bounded cache keeps the newest in
-// memory, so a client that does not read keeps no value alive beyond it.
+// The events that a watcher has been promised, and that its transport has not taken yet. The events
+// are kept as a position in the history, and are read from there again. Only a bounded cache keeps
+// the newest in memory, so a client that does not read keeps no value alive outside that cache.
 #pragma once
 
 #include <functional>
@@ -37,7 +37,7 @@ class UnreadEvents {
   UnreadEvents(const UnreadEvents&) = delete;
   UnreadEvents& operator=(const UnreadEvents&) = delete;
 
-  // The first that is not sent. A copy of it can look ahead.
+  // The first event that is not sent. A copy of it can look ahead.
   Position& next() { return next_; }
   // The transport counts the bytes that it has measured or written. That shows a client's progress
   // within a long message.

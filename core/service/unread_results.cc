@@ -50,7 +50,7 @@ void UnreadResults::Result::audit(const kv::Table& table, kv::Work& work) {
   if (!audit_) audit_ = Audit{table.freed_memory()};
   for (Audit& at = *audit_; at.part < outcome_->parts.size(); ++at.part, at.record = 0) {
     const std::span<const kv::Record> records = records_in(outcome_->parts[at.part]);
-    // Those that are sent come first.
+    // The records that were sent come first.
     const auto unsent = std::ranges::partition_point(records, std::logical_not());
     at.record = std::max(at.record, static_cast<std::size_t>(unsent - records.begin()));
     for (; at.record < records.size(); ++at.record, work.spend()) {

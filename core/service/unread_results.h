@@ -36,7 +36,7 @@ class UnreadResults {
     // Call it at first, and whenever its client has read on. `own`: the memory that only this
     // result holds. `shared`: that of its records, or more.
     void on_progress(std::uint64_t own, std::uint64_t shared);
-    // It must let go of both. Its call fails.
+    // Must release the result's own and shared memory. The result's call fails.
     virtual void drop() = 0;
 
    private:
@@ -74,7 +74,8 @@ class UnreadResults {
   // Long reads have to wait.
   bool is_full() const { return own_ > share_; }
   std::uint64_t memory(const Freed& now) const { return own_ + pinned(now); }
-  // Drops what it has to. Returns what the node must know of the rest, without the fragmentation.
+  // Drops results as the limits require. Returns the memory pressure of the rest, without
+  // fragmentation.
   node::MemoryPressure limit(const Freed& now, const kv::Table& table, const node::MemoryUse& use);
 
   void verify() const;

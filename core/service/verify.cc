@@ -1,5 +1,5 @@
-// What the service and its parts believe after a run. Only the simulator and tests check it. The
-// handlers of streams have further assertions in their own files.
+// The invariants of the service and its parts after a run. Only the simulator and tests check them.
+// The handlers of streams have further assertions in their own files.
 #include <algorithm>
 
 #include "core/service/service.h"

@@ -139,7 +139,8 @@ class WatchHandler final : public StreamHandler {
 
   // --- From the node ---
 
-  // A poll lets the node free the history of the earlier events, so none may still be a position.
+  // A poll lets the node free the history of the earlier events, so no unsent event may still
+  // depend on that history.
   void poll() {
     if (unsent() > (unread_.empty() ? context_.config.unsent_bytes : 0)) return await_client();
     unread_.clear();

@@ -1,5 +1,6 @@
-// The latest campaigns that have won at this member, by the revision of their put. Such a call is
-// over, so it can no longer give up and delete its key. Service owns it.
+// Remembers the latest campaigns for a lock or an election that have won at this member, by the
+// revision of their put. Such a call is over, so it can no longer give up and delete its key.
+// Service owns it.
 #pragma once
 
 #include <set>

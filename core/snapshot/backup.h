@@ -1,5 +1,6 @@
-// The state at one entry, read from memory at a client's pace (core/store/table_image.h).
-// It comes as the blocks of a snapshot, or as records for a file format that only an API knows.
+// Streams a backup: the state at one log entry, read from memory as fast as the client takes it
+// (core/store/table_image.h). The backup comes as the blocks of a snapshot, or as records for a
+// file format that only an API knows.
 #pragma once
 
 #include <optional>
@@ -36,7 +37,8 @@ struct StateSize {
 
 struct BackupPart {
   SharedBytes blocks;
-  // Or these. Only the first part has a head, and the size of all parts.
+  // The form kRecords uses the following fields instead of `blocks`. Only the first part has a
+  // head, and the size of all parts.
   std::optional<StateHead> head;
   StateSize size;
   std::vector<kv::Record> records;  // by revision
@@ -54,8 +56,8 @@ class BackupImage {
               const kv::StateMachine& machine, Form form);
 
   const storage::SnapshotHeader& header() const { return header_; }
-  // At most so many bytes of blocks, or records until they have as many. Requires: is_collected(),
-  // the last part is not taken, and `bytes` are whole blocks.
+  // Returns at most `bytes` of blocks, or records until their size reaches `bytes`. Requires:
+  // is_collected(), the last part is not taken, and `bytes` are whole blocks.
   BackupPart take(std::size_t bytes);
 
   // --- As in TableImage ---
@@ -63,7 +65,8 @@ class BackupImage {
   bool is_collected() const { return keys_.is_collected() && leases_.is_collected(); }
   bool follow(kv::Work work) { return leases_.follow(work) || keys_.follow(work); }
   bool awaits_reader() const { return keys_.awaits_reader(); }
-  // For Store::free. Nullopt: it must not be called, because it keeps no history of leases.
+  // For Store::free. Nullopt: Store::free must not be called, because it keeps no history of
+  // leases.
   std::optional<kv::Revision> oldest_revision() const;
   std::uint64_t kept_memory() const { return keys_.kept_memory() + leases_.kept_memory(); }
 

@@ -10,7 +10,7 @@
 
 namespace vesper::node {
 
-// For the program and its buffers; at most a quarter of the limit.
+// Memory reserved for the program and its buffers; at most a quarter of the limit.
 inline constexpr std::uint64_t kBesideStoreBytes = std::uint64_t{64} << 20;
 
 // A limit of 0: none.

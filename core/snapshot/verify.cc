@@ -1,5 +1,5 @@
-// What the makers and the receiver of snapshots believe after a turn. Only the simulator and tests
-// check it.
+// The invariants of the makers and the receiver of snapshots after a turn. Only the simulator and
+// tests check them.
 #include <algorithm>
 
 #include "core/snapshot/backup.h"

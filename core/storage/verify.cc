@@ -1,5 +1,5 @@
-// What the write-ahead log and its reader believe between two calls. Only the simulator and tests
-// check it.
+// The invariants of the write-ahead log and its reader between two calls. Only the simulator and
+// tests check them.
 #include "core/storage/wal.h"
 #include "core/storage/wal_format.h"
 #include "core/storage/wal_reader.h"

@@ -1,5 +1,5 @@
-// Where the log's entries are on disk. It has one extent for many groups, so that its size does not
-// depend on the number of entries. Wal owns it, and adds a group when that is durable.
+// Finds the WAL's entries on disk. The index has one extent for many groups, so that its size does
+// not depend on the number of entries. Wal owns it, and adds a group when the group is durable.
 #pragma once
 
 #include <deque>
@@ -16,7 +16,7 @@ class WalIndex {
   struct Extent {
     std::uint64_t segment = 0;
     FileRange range;
-    Index first;                    // the lowest in it; 0: it has no entry
+    Index first;                    // the extent's lowest entry; 0: it has none
     std::uint64_t entry_bytes = 0;  // of their records
 
     void note(Index entry, std::size_t bytes) {

@@ -15,7 +15,8 @@ bool add_entries(ByteView body, std::vector<raft::Entry>& run) {
     if (!record.ok()) return false;
     auto* const entry = std::get_if<raft::Entry>(&record.value());
     if (entry == nullptr) continue;
-    // After a truncation or a restart, it does not follow the entry that was written before it.
+    // After a truncation or a restart, an entry does not follow the entry that was written before
+    // it.
     while (!run.empty() && run.back().index().next() != entry->index()) run.pop_back();
     run.push_back(std::move(*entry));
   }

@@ -22,7 +22,7 @@ class WalReader {
   // Errors: the disk's; kCorruption, with file and offset.
   Result<std::vector<raft::Entry>> on_disk_done(const DiskDone& done);
   bool is_reading() const { return !reads_.empty(); }
-  // Of the reads in progress.
+  // The memory of the reads in progress.
   std::uint64_t memory() const;
 
   // Visits the entries of `log` after `after`, evicted or not, until `visit` returns false.

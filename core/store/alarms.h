@@ -17,8 +17,8 @@ class Alarms {
   std::optional<Failure> check(const SetAlarm& set) const;
   void apply(const SetAlarm& set);
 
-  // For a snapshot: nothing if none is raised. Otherwise a u32 of all ones, with which the users
-  // never begin, u8 count, and for each u64 member and u8 kind.
+  // For a snapshot: nothing if none is raised. Otherwise a u32 of all ones, with which the encoded
+  // users never begin, u8 count, and for each alarm u64 member and u8 kind.
   std::vector<std::byte> encode() const;
   static bool is_at_start_of(ByteView bytes);
   // If that encoding is complete, loads and removes it. Errors: kInvalid.

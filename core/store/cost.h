@@ -10,13 +10,13 @@ namespace vesper::kv {
 // limits::kTransactionScan more.
 std::uint64_t scan_allowance(const Table& keys);
 
-// The Work of its compares and ranges over the current keys, in the dearer of its branches. Deletes
-// are free: no key is deleted twice.
+// The Work of a transaction's compares and ranges over the current keys, in its more expensive
+// branch. Deletes are free: no key is deleted twice.
 std::uint64_t scan_cost(const Transaction& transaction, const Table& keys);
-// The same for a write of any kind; 0 if it fails for that cost.
+// The scan cost for a write of any kind; 0 if it fails for that cost.
 std::uint64_t scan_cost(const Operation& write, const Table& keys);
 
-// The bytes that its puts copy to keep their values, in the dearer branch.
+// The bytes that the operation's puts copy to keep their values, in the more expensive branch.
 std::uint64_t copy_cost(const Operation& operation, const Table& keys);
 // A few bytes in the log can copy long values, faster than the leader's compactions follow.
 std::optional<Failure> copy_refusal(std::uint64_t copied, const Table& keys,

@@ -1,4 +1,5 @@
-// What an encoded operation is about, without the cost of decoding it (operation_bytes.cc).
+// Finds the first key of an encoded operation, without the cost of decoding it
+// (operation_bytes.cc).
 #pragma once
 
 #include "core/store/operation.h"

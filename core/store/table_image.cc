@@ -96,7 +96,7 @@ Record TableImage::take_from_base() {
 
 // --- Following the table's compactions ---
 
-// Nullptr: the image has passed all of them, or needs none.
+// Nullptr: the image has passed all compacted changes, or needs none.
 const Change* TableImage::next_compacted() const {
   if (is_read() || followed_ == table_.freed_changes() + table_.changes().size()) return nullptr;
   const Change& change = change_at(followed_);
@@ -140,7 +140,7 @@ void TableImage::keep_if_unread(const Record& replaced) {
     kept_base_.push_back(replaced);
     std::push_heap(kept_base_.begin(), kept_base_.end(), is_later());
   } else {
-    // It counts until the last change of its revision is read.
+    // The replaced record counts until the last change of its revision is read.
     auto own =
         std::ranges::upper_bound(own_changes_, replaced.revision(), {},
                                  [](const OwnChange& each) { return each.change.revision(); });

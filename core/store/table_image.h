@@ -2,8 +2,8 @@
 // changing, compacting and freeing. An image shares its records, and lets go of each when it is
 // read. So it keeps alive only unread records of that moment, however much is written meanwhile.
 //
-// It first collects references to the **base**: the keys from before the compacted revision. It
-// reads the changes from the table, and takes over those that the table is about to free.
+// The image first collects references to the **base**: the keys from before the compacted revision.
+// It reads the changes from the table, and takes over the changes that the table is about to free.
 #pragma once
 
 #include <deque>
@@ -34,11 +34,11 @@ class TableImage {
 
   // Passes the compacted changes, so that the table can free them. True: there is more.
   bool follow(Work& work);
-  // It passes no further change until its reader goes on.
+  // Whether `follow` can pass no further change until the image's reader goes on.
   bool awaits_reader() const;
   // The table must keep what reads at this revision need; INT64_MAX: it may free all.
   Revision oldest_revision() const;
-  // Of the unread records that the table has freed, or may free.
+  // The memory of the unread records that the table has freed, or may free.
   std::uint64_t kept_memory() const { return kept_memory_; }
 
   void verify() const;
@@ -86,7 +86,7 @@ class TableImage {
   Record passed_;
   bool has_base_ = compacted_ == 0;
   std::vector<Run> runs_;          // a heap
-  std::vector<Record> kept_base_;  // a heap of those that count in kept_memory_
+  std::vector<Record> kept_base_;  // a heap of the base records that count in kept_memory_
   std::uint64_t kept_memory_ = 0;
   std::uint64_t records_ = 0;
   std::uint64_t json_records_ = 0;

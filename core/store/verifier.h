@@ -17,7 +17,8 @@ inline constexpr std::size_t kBcryptSettingBytes = 7 + 22;
 inline constexpr std::size_t kBcryptBytes = kBcryptSettingBytes + 31;
 inline constexpr std::string_view kBcryptAlphabet =
     "./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
-// The highest that a node checks. It takes some seconds, and all other logins wait meanwhile.
+// The highest cost that a node checks. Such a check takes some seconds, and all other logins wait
+// meanwhile.
 inline constexpr int kBcryptCostMax = 16;
 
 // The verifier of a user added with etcd's option no_password. No password matches it. Unlike

@@ -1,5 +1,5 @@
-// What the state machine believes between two calls, apart from its tables (verify_table.cc). Only
-// the simulator and tests check it.
+// The invariants of the state machine between two calls, apart from its tables (verify_table.cc).
+// Only the simulator and tests check them.
 #include <algorithm>
 
 #include "core/base/hash.h"

@@ -1,5 +1,5 @@
-// What a table, its tree and its readers believe between two calls. Only the simulator and tests
-// check it. No assertion reads a value: Table::scrub finds damaged bytes.
+// The invariants of a table, its tree and its readers between two calls. Only the simulator and
+// tests check them. No assertion reads a value: Table::scrub finds damaged bytes.
 #include <algorithm>
 #include <functional>
 

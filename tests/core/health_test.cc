@@ -49,12 +49,12 @@ struct Leading : NodeBench {
     elapse(kTurn);
     answer_heartbeats();
     if (commits) accept_entries();
-    pace.run_turn(time);
-    pace.verify();
+    commit_latency.run_turn(time);
+    commit_latency.verify();
   }
 
   bool commits;
-  Pace pace{{raft, features(), freshness}};
+  CommitLatency commit_latency{{raft, features(), freshness}};
 };
 
 TEST_CASE("a leader has a symptom if it commits nothing for long") {
@@ -74,9 +74,9 @@ TEST_CASE("a leader has a symptom if it commits nothing for long") {
                  {"but not for ever", kVersion5, false, true, ms(17'000), true}},
                 [](const Row& row) {
                   Leading node(row.version, row.commits);
-                  if (row.is_on_probation) node.pace.begin_probation();
+                  if (row.is_on_probation) node.commit_latency.begin_probation();
                   for (const Instant end = node.time + row.time; node.time < end;) node.run_turn();
-                  CHECK(node.pace.symptom().has_value() == row.has_symptom);
+                  CHECK(node.commit_latency.symptom().has_value() == row.has_symptom);
                 });
 }
 
@@ -96,7 +96,7 @@ TEST_CASE("a leader gives way to a quorum of faster voters, or if its disk hangs
                 [](const Row& row) {
                   Leading node(kNewestVersion, row.commits);
                   Succession succession({node.raft, node.features(), node.wal, node.disk_health,
-                                         node.pace, node, node});
+                                         node.commit_latency, node, node});
                   if (row.hangs) node.disk_health.on_background_wait(node.time);
                   for (int turn = 0; turn < 200 && node.events.empty(); ++turn) {
                     node.run_turn();

@@ -1,4 +1,4 @@
-// Where a node's disk space is, and its limits. All are bytes.
+// Reports what uses a node's disk space, and the limits on that use. Sizes are in bytes.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,7 @@ struct DiskUse {
   std::uint64_t log = 0;
   std::uint64_t snapshots = 0;
   std::uint64_t next_snapshot = 0;   // an upper bound, if one began now
-  std::uint64_t least_snapshot = 0;  // the same without history
+  std::uint64_t least_snapshot = 0;  // `next_snapshot` without history
   std::uint64_t metadata = 0;        // the part of both that is neither keys nor leases
 
   std::uint64_t early_snapshots = 0;  // a count, since the start

@@ -1,4 +1,4 @@
-// The limit for which a node refuses a request, which then has no effect.
+// Names the limits that make an overloaded node refuse a request. A refused request has no effect.
 #pragma once
 
 #include <array>

@@ -1,5 +1,6 @@
 // The numbers that decide when a node refuses a write, how it shares its disk and memory, and when
-// it takes a machine for sick. They affect how well a cluster serves, never whether it is correct.
+// it considers a machine unhealthy. They affect how well a cluster serves, never whether it is
+// correct.
 //
 // The sizes of queues are in core/base/limits.h, and the thresholds of failure detection in
 // core/raft/peer_view.h. Pacing, WriteWindow, Backups and steady.h publish their own times, because
@@ -42,10 +43,10 @@ inline constexpr auto kLongElections = &raft::RaftConfig::election_timeout_max;
 // proposal would wait at least as long. With a longer queue, the leader would commit all proposals
 // and answer none in time, and the clients' retries would keep the queue full.
 inline constexpr Share kCommitWaitOfTimeout{3, 4};
-// A write that has found no room at the leader is proposed again after so much time.
+// A write that has found no room at the leader is proposed again after this time.
 inline constexpr RelativeWait kWriteRetry{WaitKind::kWriteRetry, kHeartbeats, {1, 4}};
-// A write that was forwarded without effect is repeated after at least so much time, and later if
-// it is large: copies of writes that are merely slow would make their link slower.
+// A write that was forwarded without effect is repeated after at least this time, and later if it
+// is large: copies of writes that are merely slow would make their link slower.
 inline constexpr RelativeWait kWriteRepeat{WaitKind::kWriteRepeat, kElections, {1, 2}};
 
 // --- Leases and members (driver/, members/) ---
@@ -59,11 +60,12 @@ inline constexpr RelativeWait kMemberRepeat{WaitKind::kMemberRepeat, kHeartbeats
 
 // --- The limits of disks and memory (flow/) ---
 
-// A member repeats its limit so often, because a frame may be lost, and its receiver may restart.
+// A member repeats its limit at this interval, because a frame may be lost, and its receiver may
+// restart.
 inline constexpr FixedWait kLimitInterval{WaitKind::kLimits, Duration::seconds(1)};
 // Only other programs change a volume's capacity. It is also measured with each new segment.
 inline constexpr FixedWait kMeasureInterval{WaitKind::kMeasure, Duration::seconds(1)};
-// A disk is crowded if other files leave less than one part in so many of its volume. That disk has
+// A disk is crowded if other files leave less than 1/kCrowdedDivisor of its volume. That disk has
 // failed, and must not stop the other voters.
 inline constexpr std::uint64_t kCrowdedDivisor = 16;
 
@@ -78,8 +80,8 @@ inline constexpr std::uint64_t kLargestPutDivisor = 4;
 // Few puts are uncommitted, because no follower can free them, and no leader can compact them.
 inline constexpr std::uint64_t kUncommittedDivisor = 32;
 
-// The memory plan has room for what no account covers, such as fragmentation: so many bytes, and
-// one part in so many of the limit. More than that lowers the limit (apps/manual/MEMORY.md).
+// The memory plan has room for what no account covers, such as fragmentation: kUncountedBytes plus
+// 1/kUncountedDivisor of the limit. More than that lowers the limit (apps/manual/MEMORY.md).
 inline constexpr std::uint64_t kUncountedBytes = std::uint64_t{16} << 20;
 inline constexpr std::uint64_t kUncountedDivisor = 32;
 
@@ -90,10 +92,10 @@ inline constexpr RelativeWait kDiskRetry{WaitKind::kDiskRetry, kLongElections};
 // How long a leader waits for a hanging disk. A disk that is only slow needs no new leader, and a
 // transfer delays the clients for a moment.
 inline constexpr RelativeWait kHungDisk{WaitKind::kHungDisk, kLongElections, {4}};
-// For so long, the slowest write counts when a voter judges whether its disk could take over.
+// For this time, the slowest write counts when a voter judges whether its disk could take over.
 inline constexpr RelativeWait kSlowWriteMemory{WaitKind::kSlowWrite, kLongElections, {2}};
 
-// --- A slow leader (health/pace.h) ---
+// --- A slow leader (health/commit_latency.h) ---
 
 // A leader is not slow if its work takes at most this time, or one heartbeat interval.
 inline constexpr Duration kNoticeableDelay = Duration::milliseconds(100);
@@ -101,17 +103,19 @@ inline constexpr Duration kNoticeableDelay = Duration::milliseconds(100);
 // manual promises a transfer "usually within ten seconds".
 inline constexpr FixedWait kLeastPatience{WaitKind::kPatience, Duration::milliseconds(7500)};
 inline constexpr RelativeWait kPatience{WaitKind::kPatience, kElections, {7}};
-// Time counts so many times while the work takes an election timeout or more.
+// Slow time accumulates this many times as fast while a commit takes an election timeout or more.
 inline constexpr std::int64_t kSevereWeight = 4;
-// A node that leads so soon after its offer has replaced a slow leader. If it is slow too, the
-// transfer has not helped. So its patience is multiplied until it has been quick for a while.
+// A node that becomes leader within kHandoverTime of its offer has replaced a slow leader. If the
+// new leader is slow too, the transfer has not helped. So its patience is multiplied by
+// kProbationFactor until its commits have been fast for kProbation.
 inline constexpr RelativeWait kHandoverTime{WaitKind::kProbation, kElections, {16}};
 inline constexpr std::int64_t kProbationFactor = 8;
 inline constexpr RelativeWait kProbation{WaitKind::kProbation, kElections, {4}};
 // A complaint outlasts kTrialPause, after which its follower repeats it.
 inline constexpr RelativeWait kComplaintLifetime{WaitKind::kFollowerProbe, kElections, {3, 2}};
-// A leader whose turns are long because it serves many clients is not sick. So a successor has to
-// match that effort too, as bytes that cost about the same processor time.
+// A leader whose turns are long because it serves many clients is not sick. So a successor must
+// match that effort too. These constants convert the effort to bytes that cost about as much
+// processor time to send.
 inline constexpr std::uint64_t kBytesOfAnswer = 1024;
 inline constexpr std::uint64_t kBytesOfWork = 64;
 inline constexpr std::uint64_t kTurnsOfCommit = 4;
@@ -120,24 +124,24 @@ inline constexpr std::uint64_t kLightTrafficBytes = std::uint64_t{64} * 1024;
 
 // --- Giving way (health/succession.h, health/trial.h) ---
 
-// A voter must move the leader's bytes so many times as fast. If all members are equally slow, or
-// the load is too high, none can.
+// A voter must move the leader's bytes this many times as fast. If all members are equally slow, or
+// the load is too high, no voter can.
 inline constexpr std::int64_t kFarBetterFactor = 4;
 // The pings of a trial begin small and double, so a trial fails before it fills a narrow link.
 inline constexpr unsigned kTrialPings = 5;
-// A ping of so many bytes shows whether a link loses long packets.
+// A ping of this many bytes shows whether a link loses long packets.
 inline constexpr std::uint64_t kSeveralPackets = 4096;
 // The pause between a slow leader's questions doubles from the first of these to the second.
 inline constexpr RelativeWait kFirstRest{WaitKind::kQuestion, kElections, {3}};
 inline constexpr RelativeWait kLongestRest{WaitKind::kQuestion, kElections, {48}};
-// The voters' offers for a question count for so long.
+// The voters' offers for a question count for this time.
 inline constexpr RelativeWait kOfferLifetime{WaitKind::kQuestion, kElections, {16}};
-// An open question is repeated so often, because a sick link may lose it.
+// An open question is repeated at this interval, because a sick link may lose it.
 inline constexpr RelativeWait kQuestionRepeat{WaitKind::kQuestion, kElections, {1, 4}};
 // The time in which a voter must reach all others, to replace a leader that is cut off.
 inline constexpr Share kReachAllOfElection{1, 2};
-// The pause between attempts to transfer. Each holds up the writes that a log which is not full
-// still takes. A full log takes none, so its pause is shorter.
+// The pause between attempts to transfer leadership. Each attempt delays writes. A full WAL accepts
+// no writes anyway, so the pause is shorter then.
 inline constexpr RelativeWait kTransferPause{WaitKind::kTransferPause, kLongElections, {4}};
 inline constexpr RelativeWait kFullLogTransferPause{WaitKind::kTransferPause, kLongElections};
 
@@ -146,29 +150,30 @@ inline constexpr RelativeWait kFullLogTransferPause{WaitKind::kTransferPause, kL
 // A follower that needs longer to apply or forward a write refuses calls, so that its clients go to
 // another member.
 inline constexpr RelativeWait kTolerableDelay{WaitKind::kSickFollower, kElections, {4}};
-// So often a leader tells its lagging followers the commit index. A heartbeat tells a follower only
-// of the commits that it has acknowledged.
+// At this interval a leader tells its lagging followers the commit index. A heartbeat tells a
+// follower only of the commits that it has acknowledged.
 inline constexpr RelativeWait kTellLaggards{WaitKind::kFollowerProbe, kElections, {1, 2}};
-// So often a follower pings its leader while forwarded writes take long. A quicker answer shows
-// that the link has room for longer pings.
+// At this interval a follower pings its leader while forwarded writes take long. A quicker answer
+// shows that the link has room for longer pings.
 inline constexpr RelativeWait kPingInterval{WaitKind::kFollowerProbe, kElections, {1, 4}};
 // The pause between two trials of a follower's own links, and the longer pause after a failed one.
 inline constexpr RelativeWait kTrialPause{WaitKind::kFollowerProbe, kElections};
 inline constexpr RelativeWait kFailedTrialPause{WaitKind::kFollowerProbe, kElections, {8}};
-// For so long after its complaint, a follower takes the leader's end of the link for the sick one.
+// For this time after its complaint, a follower assumes that the leader's end of the link is
+// faulty.
 inline constexpr RelativeWait kBlameLeader{WaitKind::kFollowerProbe, kElections, {2}};
 // A long value on a narrow link is no fault, so each byte gets its time at 1 Mbit/s.
 inline constexpr Duration kTimeOfByte = Duration::microseconds(8);
-// A follower times at most so many commits, and so many pings.
+// The most commits, and the most pings, that a follower times at once.
 inline constexpr std::size_t kTimedCommits = 64;
 inline constexpr std::size_t kTimedPings = 64;
 
 // --- Idle and leaderless nodes ---
 
-// After so many heartbeat intervals without a new entry, a node is idle and writes a fence
+// After this many heartbeat intervals without a new entry, a node is idle and writes a fence
 // (log/freshness.h).
 inline constexpr RelativeWait kIdleTime{WaitKind::kIdle, kHeartbeats, {6}};
-// After so long without a leader, a node ends the watch streams that need one.
+// After this time without a leader, a node ends the watch streams that require a leader.
 inline constexpr RelativeWait kLeaderless{WaitKind::kLeaderless, kLongElections, {3}};
 
 }  // namespace vesper::node::policy

@@ -1,5 +1,6 @@
-// How the parts of a node act on the rest of it. Each part lists in its Inputs the ports and
-// the state that it needs, and knows neither Node nor Running. All Inputs must outlive their part.
+// The interfaces (ports) through which one part of a node calls the others. Each part lists in its
+// Inputs the ports and the state that it needs, and knows neither Node nor Running. All Inputs must
+// outlive their part.
 #pragma once
 
 #include "core/node/api/environment.h"
@@ -28,7 +29,7 @@ class Proposer {
   // Appends the command to the log, or returns why not. Requires: the command is valid. Once
   // committed, an invalid one would stop every member.
   virtual std::optional<Answer> propose(Proposal proposal, Instant now) = 0;
-  // True: it will be committed, or this node's term as the leader ends.
+  // True: the operation will be committed, or this node's term as the leader ends.
   bool propose_own(const kv::Operation& operation, Instant now);
 };
 

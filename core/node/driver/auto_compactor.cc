@@ -6,7 +6,7 @@ namespace vesper::node {
 constexpr Duration kCompactionIntervalMax = Duration::seconds(25 * 3600);
 constexpr Duration kCompactionReportInterval = Duration::seconds(1);
 
-// On every node, like note_revision. The client may miss one of its turns.
+// Runs on every node, like note_revision. The pause allows the client to miss one compaction.
 void AutoCompactor::on_client_compaction(Instant now) {
   Duration pause = in_.options.history_time * 2;
   const Duration interval = now - client_compacted_at_.value_or(now);
@@ -46,8 +46,8 @@ void AutoCompactor::compact(Instant now) {
     if (keys.revision() > kept) to = std::max(to, keys.revision() - kept);
   }
   const kv::Revision outdated = to;
-  // More than necessary, so that the next write does not need another compaction. But not so much
-  // that it takes a large delete which fits.
+  // Compacts more than necessary, so that the next write does not need another compaction. But the
+  // history of a large delete stays if it fits.
   const std::uint64_t left = std::clamp(keys.deleted_memory(), most / 4 * 3, most - most / 64);
   if (keys.history_memory() > most) to = std::max(to, keys.compaction_for(left));
   to = std::min(to, keys.listed());  // or it would wait for a sweep, and all writes behind it
@@ -77,7 +77,7 @@ kv::Revision AutoCompactor::horizon() const {
 
 void AutoCompactor::verify() const {
   VESPER_CHECK(std::ranges::is_sorted(revisions_, {}, [](const auto& each) { return each.first; }));
-  // Or the leader would wait for that entry, and not compact again.
+  // Otherwise the leader would wait for that entry, and not compact again.
   if (leading_ && in_.raft.is_leader() && leading_->term == in_.raft.term())
     VESPER_CHECK(leading_->compaction <= in_.raft.log().last_index());
 }

@@ -28,8 +28,8 @@ class AutoCompactor {
 
   // Call it before Raft's work is collected. A leader's heartbeats cause enough turns.
   void run_turn(Instant now);
-  // A client's compaction was applied, or came too late. While they come regularly, the client
-  // decides how old the history gets.
+  // A client's compaction was applied, or came too late. While such compactions come regularly, the
+  // client decides how old the history gets.
   void on_client_compaction(Instant now);
   // Earlier revisions may soon be compacted, by any leader with the same options.
   kv::Revision horizon() const;
@@ -39,7 +39,7 @@ class AutoCompactor {
   // What a node knows only while it leads.
   struct Leading {
     Term term;
-    Index compaction;    // the entry of the last one that it proposed
+    Index compaction;    // the entry of the last compaction that this leader proposed
     Instant counted_at;  // for StoreOptions::history_revisions
   };
 
@@ -48,9 +48,9 @@ class AutoCompactor {
 
   const Inputs in_;
   std::deque<std::pair<Instant, kv::Revision>> revisions_;  // samples, oldest first
-  kv::Revision old_revision_ = 0;                           // what it replaced is too old
+  kv::Revision old_revision_ = 0;  // versions replaced up to this revision are too old
   std::optional<Instant> client_compacted_at_;
-  Instant suspended_until_;  // the limit by time
+  Instant suspended_until_;  // until then, history is not compacted by age
   std::optional<Leading> leading_;
   std::uint64_t compactions_for_room_ = 0;
   Instant report_at_;

@@ -13,9 +13,10 @@
 
 namespace vesper::node {
 
-// A backup that nobody has read for so long makes way for a new one, and for memory.
+// A backup that nobody has read for this time may be closed, to admit a new one or to free memory.
 inline constexpr FixedWait kBackupStalled{WaitKind::kBackup, Duration::seconds(10)};
-// One that is read by offset ends after so long, because its client does not say when it leaves.
+// A backup that is read by offset ends after this time without a read, because its client does not
+// say when it leaves.
 inline constexpr FixedWait kBackupAbandoned{WaitKind::kBackup, Duration::seconds(60)};
 
 class Backups {
@@ -31,7 +32,7 @@ class Backups {
   };
   explicit Backups(Inputs inputs) : in_(std::move(inputs)) {}
 
-  // It is answered when its backup can be read. Reads are answered at once.
+  // OpenBackup is answered when its backup can be read. Reads are answered at once.
   void take(RequestId id, const OpenBackup& request);
   void take(RequestId id, const ReadBackup& request);
   void take(RequestId id, const CloseBackup& request);
@@ -50,19 +51,21 @@ class Backups {
   bool follow(const kv::Work& work);
   // As in BackupImage.
   std::optional<kv::Revision> oldest_revision() const;
-  // A snapshot replaces the store, or the node stops. Those that are being read end.
+  // A snapshot replaces the store, or the node stops. Backups that are being read end.
   void release_store();
-  // Rejects those that have waited for the state as long as a Call may.
+  // Rejects the requests that have waited for the state as long as a Call may.
   void expire_requests(Instant now);
   Instant next_deadline() const;
 
-  // Of the records that only backups keep alive.
+  // The memory of the records that only backups keep alive.
   std::uint64_t kept_memory() const;
-  // The part of it that exceeds their own share, and so takes room from the store.
+  // The part of kept_memory() that exceeds the backups' own share, and so takes room from the
+  // store.
   std::uint64_t excess_memory() const;
   void on_write_delayed(Instant now) { delayed_since_ = std::min(delayed_since_, now); }
   void on_write_admitted() { delayed_since_ = Instant::never(); }
-  // Ends backups that are abandoned or in the way. Heartbeats cause enough turns.
+  // Ends backups that are abandoned or in the way. Needs no timer, because heartbeats cause enough
+  // turns.
   void expire(Instant now, bool is_memory_tight);
   void verify() const;
 

@@ -40,7 +40,7 @@ bool Forwards::settle(const kv::CallCommand& call, bool has_put, Instant now) {
   raft::Raft& raft = in_.raft;
   const kv::Origin& origin = *call.origin;
   Proposed& last = proposed_[origin.node];
-  // It would have no effect. A slow cluster must not fill its log with repetitions.
+  // A repeated write would have no effect. A slow cluster must not fill its log with repetitions.
   if (last.term == raft.term() && last.life == origin.life && origin.number <= last.number)
     return true;
   command_.clear();

@@ -1,6 +1,6 @@
-// The leader's side of the writes that other members forward. It appends each once. One that finds
-// no room for now waits here, because its member would notice a loss only after a long silence.
-// StoreDriver owns it.
+// The leader's side of the writes that other members forward. The leader appends each write once. A
+// write that finds no room for now waits here, because its member would notice a loss only after a
+// long silence. StoreDriver owns it.
 #pragma once
 
 #include <map>

@@ -1,4 +1,4 @@
-// Time that outlasts a leader. LeaseTimers owns both classes.
+// Measures the age of leases across changes of leader. LeaseTimers owns both classes.
 #pragma once
 
 #include <algorithm>
@@ -21,8 +21,8 @@ class LeaseClock {
   Duration reading(Instant at) const { return std::max(at, began_) - zero_; }
   Instant instant(Duration reading) const { return zero_ + reading; }
 
-  // Whether a reading should be stored. The pauses grow with the term: a long one writes little,
-  // and a short one loses at most a fifth of its time.
+  // Whether a reading should be stored. The pauses grow with the term: a long term writes little,
+  // and a short term loses at most a fifth of its time.
   bool is_due(Instant at) const { return at >= due_; }
   void on_stored(Instant at) {
     due_ = at + std::max(least_pause_, std::min((at - began_) / 4, longest_pause_));
@@ -46,7 +46,8 @@ class Tenures {
     if (current_.term != raft.term()) previous_ = std::exchange(current_, {raft.term(), now, now});
     current_.until = now;
   }
-  // Zero: it has missed that leader. Requires: this node is the leader.
+  // How long this node knew the previous leader; zero if it never did. Requires: this node is the
+  // leader.
   Duration of_predecessor(const raft::Raft& raft) const {
     const Index last = std::get<raft::Leader>(raft.role()).first_of_term.previous();
     return raft.log().contains({previous_.term, last}) ? previous_.until - previous_.from

@@ -13,7 +13,7 @@
 #include "core/node/flow/fair_queue.h"
 #include "core/node/flow/memory_budget.h"
 #include "core/node/flow/write_window.h"
-#include "core/node/health/pace.h"
+#include "core/node/health/commit_latency.h"
 #include "core/raft/raft.h"
 #include "core/store/state_machine.h"
 

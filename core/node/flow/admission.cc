@@ -6,7 +6,8 @@ namespace vesper::node {
 
 namespace {
 
-// Clients repeat these with each refused put, and would use up the room of deletes.
+// Clients ask for a new lease or session with each refused put, and would use up the room of
+// deletes.
 bool adds_lease_or_session(ByteView bytes) {
   const Result<kv::Command> command = kv::decode_command(bytes);
   if (const auto* call = std::get_if<kv::DecodedCall>(&command.value()))

@@ -38,7 +38,7 @@ class Admission {
   // Appends the command, or returns why not. Requires: this node is the leader.
   std::optional<Answer> admit(Proposal proposal, const Load& load, Instant now);
   // The last steps of `admit`, which concern only the Raft log. A command that raises the cluster
-  // version takes only these. Requires: this node is the leader.
+  // version takes only these steps. Requires: this node is the leader.
   std::optional<Answer> append(Proposal proposal, Instant now);
 
   void verify() const;

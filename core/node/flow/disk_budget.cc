@@ -135,14 +135,14 @@ void DiskBudget::share_room(const Footprint& log, std::uint64_t taken, Relief re
   if (relief != Relief::kNone) return overdraft_from_.reset();
   if (!overdraft_from_ && !has_waiters_) return;
   overdraft_from_ = std::min(log.filled, overdraft_from_.value_or(log.filled));
-  // Committed entries may shrink the store, so it lends nothing before they are applied.
+  // Committed entries may shrink the store, so the WAL gets no overdraft before they are applied.
   if (in_.applied < in_.raft.commit()) return;
   const std::uint64_t overdraft = left_of(use_.capacity, use_.snapshots + *overdraft_from_) / 2;
   room_ = left_of(*overdraft_from_ + overdraft, log.filled);
   reserve_ = overdraft / 2;
 }
 
-// After a delete, a member with less room than this node may need the smaller one.
+// After a delete, a member with less room than this node may need the smaller snapshot.
 void DiskBudget::replace_large_snapshot() {
   const raft::SnapshotId& newest = in_.snapshots.newest();
   if (newest.bytes <= 2 * use_.next_snapshot + DiskPlan(volume_).segment()) return;
@@ -153,8 +153,8 @@ void DiskBudget::replace_large_snapshot() {
   in_.snapshots.abandon_readers(later);
 }
 
-// A member that receives a snapshot must begin again if it loses that, or the entries after it. So
-// it keeps both until writes have to wait.
+// A member that receives a snapshot must begin again if the leader drops that snapshot or the
+// entries after it. So the leader keeps both until writes have to wait.
 void DiskBudget::relieve(Relief relief) {
   Snapshots& snapshots = in_.snapshots;
   const Index covered = snapshots.newest().last.index;

@@ -1,9 +1,10 @@
 // Keeps room on a node's volume for its next snapshot, because only a snapshot frees the WAL.
 // Replication owns it. DiskLimits keeps the store small enough for that room.
 //
-// The WAL may take what the newest snapshot and the largest next one leave. From three quarters of
-// that on, the budget frees the oldest segment: it drops trailing entries, or asks for a snapshot.
-// Entries that arrive faster wait, and puts wait first.
+// The WAL may use the space that is left beside the newest snapshot and the largest possible next
+// snapshot. Once the WAL fills three quarters of that space, the budget frees the oldest segment:
+// it drops trailing entries, or asks for a snapshot. Entries wait if they arrive faster than space
+// is freed, and puts wait first.
 //
 // Nothing can be freed if the next snapshot does not fit, for example because another program took
 // the space. Then only a delete or a compaction helps, and these need the WAL. So the WAL gets an
@@ -40,7 +41,8 @@ class DiskBudget {
 
   // The completion of kMeasureTicket.
   void on_measured(const storage::DiskDone& done);
-  // Call it after the turn's entries were appended to the WAL. Heartbeats cause enough turns.
+  // Call it after the turn's entries were appended to the WAL. Needs no timer, because heartbeats
+  // cause enough turns.
   void run_turn(Instant now);
 
   enum class Need : std::uint8_t { kPut, kOther };
@@ -53,7 +55,7 @@ class DiskBudget {
   bool lacks_room_for_keys() const { return use_.least_snapshot > use_.snapshot_max; }
   bool is_full() const { return lacks_room_for_keys() || is_overdrawn_; }
   DiskLimit limit() const;
-  // Without `store`.
+  // DiskUse::store is not filled in.
   const DiskUse& use() const { return use_; }
   void verify() const;
 
@@ -77,8 +79,8 @@ class DiskBudget {
   Instant measure_at_;
   bool is_measuring_ = false;
   DiskUse use_;
-  Index early_snapshot_;                         // the last one that it asked for
-  std::optional<std::uint64_t> overdraft_from_;  // Footprint::filled at its beginning
+  Index early_snapshot_;                         // the last snapshot that the budget asked for
+  std::optional<std::uint64_t> overdraft_from_;  // Footprint::filled when the overdraft began
   bool is_overdrawn_ = false;                    // the overdraft had no room for a command
 
   // From one call of run_turn to the next.

@@ -10,7 +10,7 @@ namespace vesper::node {
 
 namespace {
 
-// Whether it takes no entries now. Only a leader can tell.
+// Whether the member takes no entries now. Only a leader can tell.
 bool is_silent(const raft::Raft& raft, NodeId member) {
   const auto* leader = std::get_if<raft::Leader>(&raft.role());
   if (leader == nullptr || member == raft.id()) return false;

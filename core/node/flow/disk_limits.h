@@ -1,6 +1,6 @@
 // Keeps the store so small that every voter's disk has room for its snapshot. From cluster version
-// 4 on, members tell each other that room; a voter that has not told is taken to be like this node.
-// Replication owns it, and MemoryBudget enforces the limits of keys and history.
+// 4 on, members tell each other that room; a voter that has not reported is assumed to have as much
+// room as this node. Replication owns it, and MemoryBudget enforces the limits of keys and history.
 //
 // A voter whose disk is crowded, or too small for the present keys, has failed, and must not stop
 // the others. Its room counts only if a quorum needs it.
@@ -28,7 +28,7 @@ class DiskLimits {
   explicit DiskLimits(const Inputs& inputs) : in_(inputs) { derive(); }
 
   void on_limit(NodeId from, DiskLimit limit);
-  // Call it after the budget's.
+  // Call it after DiskBudget::run_turn.
   void run_turn(Instant now);
   // Only run_turn changes them.
   const StoreLimits& of_store() const { return store_; }
@@ -39,10 +39,10 @@ class DiskLimits {
 
   const Inputs in_;
   PeerLimits<DiskLimit> peers_{in_.raft, in_.peers};
-  DiskLimit told_;                           // this node's last
+  DiskLimit told_;                           // the last limit that this node sent
   std::map<NodeId, std::uint64_t> offered_;  // the size of the snapshot made for a stuck member
   StoreLimits store_;
-  std::vector<std::uint64_t> rooms_;  // kept for its memory
+  std::vector<std::uint64_t> rooms_;  // reused to avoid allocations
 };
 
 }  // namespace vesper::node

@@ -23,7 +23,7 @@ class FairQueue {
   RequestId front() const;
   enum class Exit : std::uint8_t { kServed, kDropped };  // only the first uses up the flow's turn
   void erase(FlowId id, RequestId request, Exit exit);
-  // About so much is served before a new request of this flow.
+  // The approximate weight that is served before a new request of this flow.
   std::uint64_t weight_before(FlowId id) const;
   // `requests`: how many the owner has queued.
   void verify(std::size_t requests) const;

@@ -1,5 +1,5 @@
-// Times how long indexes of the Raft log wait for a step of their way: to be durable, committed or
-// applied. The owner notes an index when its wait begins, and tells how far the step has come.
+// Measures how long entries of the Raft log wait to become durable, committed or applied. The owner
+// calls `note` when an index begins to wait, and `reach` when the wait is over.
 #pragma once
 
 #include <algorithm>
@@ -27,7 +27,7 @@ class IndexLag {
   void clear() { waiting_.clear(); }
 
   bool empty() const { return waiting_.empty(); }
-  // Of the oldest wait. Zero: no index waits.
+  // The age of the oldest wait. Zero: no index waits.
   Duration age(Instant now) const { return empty() ? Duration() : now - waiting_.front().since; }
 
   // `highest`: the step can never pass this index, so a wait for a later one would never end.

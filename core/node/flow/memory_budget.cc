@@ -47,7 +47,7 @@ std::uint64_t MemoryBudget::keys_max() const {
                    keys_within(std::min(quota_, disk_.keys))});
 }
 
-// A delete needs no room: its values stay where they were, until new writes need that.
+// A delete needs no room: its values stay where they were, until new writes need the space.
 std::uint64_t MemoryBudget::history_max() const {
   const std::uint64_t deleted = table().deleted_memory();
   const std::uint64_t quota = quota_ + std::min(deleted, quota_ / 16);  // for the tombstones

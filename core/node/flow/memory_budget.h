@@ -1,7 +1,7 @@
 // Keeps the store within the memory of every voter, the quota and the disks. Members tell each
-// other their limits. A leader compacts by the smallest, and writes what follows from it into each
-// call. A node's own memory decides only when it takes or applies a write, never the result.
-// StoreDriver owns it.
+// other their limits. A leader compacts by the smallest limit, and writes the resulting limits of
+// the store into each call. A node's own memory decides only when it takes or applies a write,
+// never the result. StoreDriver owns it.
 #pragma once
 
 #include <functional>
@@ -31,7 +31,7 @@ class MemoryBudget {
   void on_limit(NodeId from, MemoryLimit limit) { limits_.on_limit(from, limit); }
   void on_pressure(MemoryPressure pressure) { pressure_ = pressure; }
   void on_disk_room(SizeLimit room) { disk_ = room; }
-  // Heartbeats cause enough turns.
+  // Needs no timer, because heartbeats cause enough turns.
   void run_turn(Instant now);
 
   std::uint64_t keys_max() const;
@@ -40,15 +40,16 @@ class MemoryBudget {
   kv::CallCommand with_limits(kv::CallCommand call) const;
 
   // Before cluster version 3, applying an entry has no limits on work. So the member that takes a
-  // write checks them, and a leader counts the copies of the entries that it has not applied yet.
+  // write checks those limits, and a leader counts the values copied by the entries that it has not
+  // applied yet.
   std::optional<kv::Failure> early_refusal(const kv::Operation& operation) const;
   bool reserve_copies(ByteView command, Index applied);
 
   // Old versions have used up the store's share, and some of them will be freed. Until then a
   // leader takes only the writes that make room.
   bool is_tight() const;
-  // They have also used up the margin for writes in flight. A command with a put is not applied
-  // until the snapshot or the reader that keeps them has moved on.
+  // Old versions have also used up the margin for writes in flight. A command with a put is not
+  // applied until the snapshot or the reader that keeps them has moved on.
   bool must_pause(ByteView command) const;
   // Call it in each turn, after freeing.
   void note_shortage(Instant now, Index applied);
@@ -78,7 +79,7 @@ class MemoryBudget {
   Instant short_since_;
   PeerLimits<MemoryLimit> limits_{in_.raft, in_.peers};
   std::uint64_t copies_ = 0;  // reserved bytes
-  Index copies_until_;        // the last of their entries
+  Index copies_until_;        // the last entry that reserved such bytes
 };
 
 }  // namespace vesper::node

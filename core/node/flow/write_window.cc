@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::size_t kOverloadRounds = 3;
 
-// So much is done in `time`, if `amount` took `took`.
+// The amount that is done in `time`, if `amount` took `took`.
 std::uint64_t amount_in(Duration time, std::uint64_t amount, Duration took) {
   const auto ticks = [](Duration span) {
     span = std::clamp(span, Duration::microseconds(10), Duration::seconds(3600));
@@ -105,7 +105,7 @@ std::optional<Duration> WriteWindow::overload_latency() const {
 bool WriteWindow::takes_longer(std::uint64_t waiting, Duration time) const {
   const std::optional<Round> round = usual_round();
   if (!round) return false;
-  // So little is no queue: refusals would not make it faster.
+  // Such a small load is not a queue: refusals would not make writes faster.
   if (waiting == 0 && used_.bytes < least_.bytes && used_.scans < least_.scans) return false;
   return used_.weight() + waiting > amount_in(time, round->applied, round->length);
 }

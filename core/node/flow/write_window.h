@@ -1,7 +1,7 @@
-// Limits the writes of one member that are on their way: admitted, and not yet applied here. What
-// is in the log can be neither reordered nor dropped, so the window holds only what the cluster
-// completes in a short time. It measures the whole way, and so follows the slowest of links, disks
-// and processors. Writes owns it.
+// Limits the writes of one member that are in flight: admitted, and not yet applied here. What is
+// in the log can be neither reordered nor dropped, so the window holds only what the cluster
+// completes in a short time. The window measures the time from admission to applying, and so
+// follows the slowest of links, disks and processors. The class Writes owns it.
 #pragma once
 
 #include <algorithm>
@@ -25,16 +25,17 @@ struct WriteCost {
 
 class WriteWindow {
  public:
-  // It holds the bytes of so much time: more than the two round trips of a write between regions.
+  // The window holds the bytes that the cluster completes in this time, which exceeds the two round
+  // trips of a write between regions.
   static constexpr Duration kBytesTime = Duration::milliseconds(300);
-  // And fewer scans, because reads and keep-alives wait for those too.
+  // The time for scans is shorter, because reads and keep-alives also wait for scans.
   static constexpr Duration kScansTime = Duration::milliseconds(100);
 
   explicit WriteWindow(const StoreOptions& options);
 
   struct Slot {
     Instant since;
-    WriteCost used;  // of the window then, with this write
+    WriteCost used;  // the window's use at admission, including this write
   };
   // The oldest write does not count, so that the next is always on its way behind a large one.
   bool has_room(WriteCost next, WriteCost oldest) const;
@@ -56,14 +57,14 @@ class WriteWindow {
   void end_overload(Instant now);
   // From the admission of a write to its answer. Nullopt: there is no overload.
   std::optional<Duration> overload_latency() const;
-  // Whether, in an overload, the window and so much weight behind it need more than this time.
+  // Whether, in an overload, the window and the weight `waiting` behind it need more than `time`.
   bool takes_longer(std::uint64_t waiting, Duration time) const;
 
   // `admitted`: the costs of the writes that the owner has on their way.
   void verify(const std::vector<WriteCost>& admitted) const;
 
  private:
-  // It lasts until a write that was admitted in it is applied.
+  // A round lasts until a write that was admitted in it is applied.
   struct Round {
     Instant since;
     Duration length;
@@ -78,8 +79,8 @@ class WriteWindow {
   const WriteCost least_;
   const WriteCost most_;
   WriteCost used_;
-  std::uint64_t light_ = 0;  // the weight of such writes in it
-  // The last write that was applied: so much, with those before it, took so long.
+  std::uint64_t light_ = 0;  // the weight of the light writes in the window
+  // The last applied write: its cost together with the writes ahead of it, and its latency.
   WriteCost passed_;
   Duration latency_;
   Round round_;

@@ -7,9 +7,9 @@ namespace vesper::node {
 Health::Health(const Inputs& inputs)
     : in_(inputs),
       election_(in_.raft.config().election_timeout_min),
-      pace_({in_.raft, in_.features, in_.freshness}),
-      succession_(
-          {in_.raft, in_.features, in_.wal, in_.disk_health, pace_, in_.peers, in_.reporter}) {}
+      commit_latency_({in_.raft, in_.features, in_.freshness}),
+      succession_({in_.raft, in_.features, in_.wal, in_.disk_health, commit_latency_, in_.peers,
+                   in_.reporter}) {}
 
 void Health::follow_role(Instant now) {
   const raft::Raft& raft = in_.raft;
@@ -19,13 +19,14 @@ void Health::follow_role(Instant now) {
     following_.emplace(Following{raft.term(), Uplink(raft, in_.peers)});
   }
   if (!raft.is_leader() || !offered_at_) return;
-  if (now - *offered_at_ < policy::kHandoverTime.in(in_.raft.config())) pace_.begin_probation();
+  if (now - *offered_at_ < policy::kHandoverTime.in(in_.raft.config()))
+    commit_latency_.begin_probation();
   offered_at_.reset();
 }
 
 void Health::run_turn(Instant now) {
   follow_role(now);
-  pace_.run_turn(now);
+  commit_latency_.run_turn(now);
   succession_.run_turn(now);
   if (in_.raft.is_leader()) tell_laggards(now);
   if (!following_) return;
@@ -60,7 +61,7 @@ void Health::on_probe(NodeId from, const LinkProbe& probe, Instant now) {
     case kOffer:
       return succession_.on_offer(from, probe.id);
     case kComplaint:
-      return pace_.on_complaint({probe.within, probe.bytes}, now);
+      return commit_latency_.on_complaint({probe.within, probe.bytes}, now);
     case kCommitted:
       if (is_of_leader) following_->commits.note(Index(probe.id), now);
       return;
@@ -119,7 +120,7 @@ std::optional<Ailment> Health::examine(Instant now) const {
 }
 
 void Health::verify() const {
-  pace_.verify();
+  commit_latency_.verify();
   succession_.verify();
   // Followers are told that this index is committed.
   VESPER_CHECK(earlier_commit_ <= in_.raft.commit());

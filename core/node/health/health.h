@@ -1,4 +1,4 @@
-// Keeps one sick machine from stopping its cluster's clients. A sick leader gives way
+// Keeps one sick machine from stopping its cluster's clients. A sick leader transfers leadership
 // (succession.h). A sick follower reports its ailment, so that the service sends its clients to
 // another member. A healthy cluster sends nothing for either.
 #pragma once
@@ -22,12 +22,12 @@ class Health {
   };
   explicit Health(const Inputs& inputs);
 
-  Pace& pace() { return pace_; }
+  CommitLatency& commit_latency() { return commit_latency_; }
   const Succession& succession() const { return succession_; }
   void on_probe(NodeId from, const LinkProbe& probe, Instant now);
   // As Uplink::run_turn.
   void on_forwarded(Workload forwarded, Instant now);
-  // Heartbeats cause enough turns.
+  // Needs no timer, because heartbeats cause enough turns.
   void run_turn(Instant now);
 
   // Why this follower cannot serve in time, as of the last turn.
@@ -38,9 +38,9 @@ class Health {
   struct Following {
     Term term;
     Uplink uplink;
-    std::uint64_t question = 0;  // the leader's last
-    std::optional<Trial> trial;  // for it
-    // What the leader had committed when, as far as this node has not applied it.
+    std::uint64_t question = 0;  // the id of the leader's last question
+    std::optional<Trial> trial;  // answers that question
+    // The leader's commit indexes that this node has not applied yet, and how long each has waited.
     IndexLag commits{policy::kTimedCommits};
     std::optional<Ailment> ailment;
   };
@@ -53,12 +53,12 @@ class Health {
 
   const Inputs in_;
   const Duration election_;
-  Pace pace_;
+  CommitLatency commit_latency_;
   Succession succession_;
   std::optional<Following> following_;
   std::optional<Instant> offered_at_;
   Instant next_telling_;
-  Index earlier_commit_;  // at the last one
+  Index earlier_commit_;  // the commit index when lagging followers were last told
 };
 
 }  // namespace vesper::node

@@ -11,13 +11,14 @@ void Succession::run_turn(Instant now) {
   if (!raft.is_leader() || raft.transfer_target()) return;
   const bool is_new_term = std::exchange(term_, raft.term()) != raft.term();
   if (is_new_term) tried_.clear();
-  if (is_new_term || in_.pace.is_relaxed()) question_.reset();
+  if (is_new_term || in_.commit_latency.has_no_slow_time()) question_.reset();
   if (question_ && !raft.is_confirmed_by(raft.configuration(), question_->round))
     question_->ages_from = now;
   if (is_outdone(now)) {
-    if (carries_bytes() || in_.pace.is_slow_without_load()) return give_way(Ailment::kSlow, now);
+    if (carries_bytes() || in_.commit_latency.is_slow_without_load())
+      return give_way(Ailment::kSlow, now);
     rests_until_ = now + policy::kLongestRest.in(in_.raft.config());
-  } else if (const auto symptom = in_.pace.symptom()) {
+  } else if (const auto symptom = in_.commit_latency.symptom()) {
     if (in_.features().has_trials && now >= rests_until_) ask(*symptom, now);
   }
   if (const auto ailment = in_.disk_health.ailment(now); ailment && now >= next_try_)
@@ -28,7 +29,7 @@ void Succession::run_turn(Instant now) {
 }
 
 bool Succession::is_cut_off(Instant now) const {
-  const Duration patience = in_.pace.patience();
+  const Duration patience = in_.commit_latency.patience();
   const raft::PeerView peers(in_.raft.config(), now);
   const auto is_silent = [&](const raft::Progress& each) {
     return !peers.is_heard_within(each, patience) && each.member() != in_.raft.id() &&
@@ -37,7 +38,7 @@ bool Succession::is_cut_off(Instant now) const {
   return std::ranges::count_if(std::get<raft::Leader>(in_.raft.role()).progress, is_silent) > 1;
 }
 
-// It waits before it acts on an offer, because the silent voters may have just returned.
+// The leader waits before it acts on an offer, because the silent voters may have just returned.
 void Succession::seek_better_links(Instant now) {
   std::optional<Question>& question = question_for_all_;
   if (!question || now - question->asked_at >= policy::kOfferLifetime.in(in_.raft.config())) {
@@ -50,7 +51,7 @@ void Succession::seek_better_links(Instant now) {
 }
 
 void Succession::ask(Workload symptom, Instant now) {
-  const bool is_severe = in_.pace.is_severe(symptom);
+  const bool is_severe = in_.commit_latency.is_severe(symptom);
   const bool is_news = !question_ || (is_severe && !question_->is_severe);
   if (is_news || now >= question_->ages_from + question_->rest) {
     const Workload goal = far_better_than(symptom, in_.raft.config());
@@ -83,11 +84,11 @@ bool Succession::is_open(Instant now) const {
   return question_ && now - question_->ages_from < policy::kOfferLifetime.in(in_.raft.config());
 }
 
-// Not at once, and only while it is about as slow as it was: the trials may have passed because a
-// fault of all has just ended.
+// Offers count only after an election timeout, and only while the leader's latency is at least half
+// of what it was: the trials may have passed because a fault of all members has just ended.
 bool Succession::is_outdone(Instant now) const {
   if (!is_open(now) || now - question_->asked_at < election_) return false;
-  const std::optional<Workload> symptom = in_.pace.symptom();
+  const std::optional<Workload> symptom = in_.commit_latency.symptom();
   if (!symptom || symptom->time < question_->took / 2 || question_->offers.empty()) return false;
   // A voter that was cut off before cannot answer, nor can one that does not know the members.
   // Each offer shows that a quorum is alive.
@@ -101,14 +102,14 @@ bool Succession::is_outdone(Instant now) const {
   return is_quorum(in_.raft, against);
 }
 
-// Keep-alives wait for a checkpoint that only removes deadlines.
+// A checkpoint that only removes deadlines is never held back, because keep-alives wait for it.
 bool Succession::holds_back(ByteView command, Instant now) const {
   if (carries_bytes() || !is_outdone(now)) return false;
   const auto checkpoint = kv::decode_lease_checkpoint(command);
   return !checkpoint || checkpoint->clock != Duration();
 }
 
-// The one with the longest log, of those that were not tried yet.
+// Chooses the eligible voter with the longest log, and prefers voters that were not tried yet.
 std::optional<NodeId> Succession::next_successor(Ailment ailment, Instant now) {
   const auto rank = [this](const raft::Progress& each) {
     return std::pair(!tried_.contains(each.member()), each.match());

@@ -1,15 +1,17 @@
-// The one rule for a sick leader: it gives way if it completes far less than another voter could.
-// Its heartbeats still arrive, so nobody else would replace it.
+// Makes a sick leader transfer leadership if it completes far less than another voter could. Such a
+// leader's heartbeats still arrive, so no election would replace it.
 //
-// - If it is slow (pace.h), it asks the voters to prove that they are faster (trial.h), and gives
-//   way once those that have, and those that it does not hear, are a quorum. If all are equally
-//   slow, or the load is too high, none can.
-// - If it has long been cut off from several voters, their clients get nothing. It gives way to a
-//   voter that reaches all. With one cut link, nobody can tell which end is sick.
-// - If its disk takes nothing (disk_health.h), any voter is better, and needs no proof.
+// - A slow leader (commit_latency.h) asks the voters to prove that they are faster (trial.h). It
+//   transfers leadership once the faster voters and the voters that cannot answer are together a
+//   quorum. If all voters are equally slow, or the load is too high, no voter passes the trial.
+// - If the leader has long been cut off from several voters, their clients get nothing. The leader
+//   hands over to a voter that reaches all voters. With one cut link, nobody can tell which end is
+//   sick.
+// - If the leader's disk is full or hangs (disk_health.h), any voter is better, and needs no proof.
 //
-// It tries its successors in turn. A transfer needs the whole log at the successor, which a bad
-// link prevents. So if one fails although a quorum has proved itself, the leader resigns.
+// The leader tries its successors in turn. A transfer needs the whole log at the successor, which a
+// bad link prevents. So if a transfer fails although a quorum has proved faster, the leader
+// resigns.
 //
 // At cluster version 4 a trial carries no bytes. For a fair comparison, the leader then holds
 // writes back after the offers, and gives way only if it stays slow on empty links.
@@ -27,7 +29,7 @@ class Succession {
     std::function<Features()> features;
     const storage::Wal& wal;
     const DiskHealth& disk_health;
-    const Pace& pace;
+    const CommitLatency& commit_latency;
     FrameSink& peers;
     Reporter& reporter;
   };
@@ -35,19 +37,20 @@ class Succession {
       : in_(inputs), election_(in_.raft.config().election_timeout_min) {}
 
   void on_offer(NodeId from, std::uint64_t question);
-  // A leader's heartbeats cause enough turns.
+  // Needs no timer, because a leader's heartbeats cause enough turns.
   void run_turn(Instant now);
-  // The leader must not append it now.
+  // Whether the leader must not append this command now.
   bool holds_back(ByteView command, Instant now) const;
   void verify() const;
 
  private:
   struct Question {
     LinkProbe probe;
-    Duration took;  // by the symptom
+    Duration took;  // the commit latency that caused the question
     bool is_severe = false;
     Instant asked_at;
-    // Offers may wait in a sick link. So it ages only once a heartbeat of its time is answered.
+    // Offers may wait in a sick link. So the question ages only after a quorum has answered this
+    // round of heartbeats.
     Round round;
     Instant ages_from;
     Instant repeat_at;  // a sick link may lose it
@@ -71,7 +74,7 @@ class Succession {
   std::optional<Question> question_for_all_;
   std::set<NodeId> tried_;
   Instant next_try_;
-  Instant rests_until_;  // after it has held writes back
+  Instant rests_until_;  // no question before then, because writes were held back
   Term term_;
 };
 

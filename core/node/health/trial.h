@@ -1,12 +1,13 @@
 // A voter finds out whether it could do a leader's work much faster. It sends pings to the other
-// voters, in the lane of entries and with as many bytes. A quorum without the leader must answer
-// each in time. The pings begin small and double, so a trial fails before it fills a narrow link.
+// voters, in the bulk lane and sized to match the leader's traffic. A quorum without the leader
+// must answer each ping in time. The pings begin small and double, so a trial fails before it fills
+// a narrow link.
 #pragma once
 
 #include <set>
 
 #include "core/node/api/ports.h"
-#include "core/node/health/pace.h"
+#include "core/node/health/commit_latency.h"
 
 namespace vesper::node {
 

@@ -1,6 +1,7 @@
-// A follower's link to its leader, which carries its clients' writes. While those take long, it
-// sends pings behind them, to learn whether they wait in the link or at the leader. If they wait in
-// the link, a trial shows which end is sick: a follower that passes it complains to the leader.
+// Detects a slow link from a follower to its leader. While forwarded writes take long, the follower
+// sends pings behind them, to learn whether the writes wait in the link or at the leader. If they
+// wait in the link, a trial (trial.h) shows which end is faulty: a follower that passes the trial
+// complains to the leader.
 #pragma once
 
 #include "core/node/health/trial.h"
@@ -22,7 +23,7 @@ class Uplink {
   void verify() const;
 
  private:
-  // Of the oldest ping without an answer.
+  // The age of the oldest ping without an answer.
   Duration delay(Instant now) const { return pings_.empty() ? Duration() : now - pings_.front(); }
 
   const raft::Raft& raft_;
@@ -30,8 +31,8 @@ class Uplink {
   const Duration election_;
   std::deque<Instant> pings_;  // without an answer
   Instant next_ping_;
-  bool was_quick_ = false;   // the last answer; then the link has room for longer pings
-  std::uint64_t bytes_ = 0;  // the most that were open while pings were
+  bool was_quick_ = false;   // the last answer was fast, so the link has room for longer pings
+  std::uint64_t bytes_ = 0;  // the most bytes of open writes while pings were unanswered
   std::optional<Trial> trial_;
   Instant tried_at_;
   Instant complains_until_;

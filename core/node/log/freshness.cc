@@ -10,7 +10,7 @@ namespace vesper::node {
 Freshness::Freshness(const Inputs& inputs, storage::LogRecord::Commit found)
     : in_(inputs), last_(found) {
   if (found.is_fence) fence_ = found.index;
-  // The record that lifted it may be in the lost part of the log.
+  // The record that lifted the fence may be in the lost part of the log.
   if (!in_.raft.doubt()) shown_ = fence_;
 }
 

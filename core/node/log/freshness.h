@@ -55,7 +55,7 @@ class Freshness {
   const Inputs in_;
   std::optional<Index> shown_;  // no earlier run has applied more; not set: unknown
   std::optional<RequestId> asked_;
-  storage::LogRecord::Commit last_;  // that was appended
+  storage::LogRecord::Commit last_;  // the last commit record that was appended
   std::uint64_t last_number_ = 0;
   // The lowest fence that a crash may leave as the last commit record, until the record with the
   // number `lifted_by_` is durable.

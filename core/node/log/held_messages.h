@@ -8,7 +8,7 @@
 
 namespace vesper::node {
 
-// Lets `held` stand for `next` too, if both accept entries of the same leader and term.
+// Merges `next` into `held`, if both accept entries of the same leader and term.
 inline bool merge_replies(raft::Message& held, const raft::Message& next) {
   if (held.to != next.to || held.term != next.term) return false;
   auto* before = std::get_if<raft::AppendReply>(&held.body);

@@ -62,7 +62,7 @@ Duration Pacing::delay(const raft::Message& message, const Leadership& leader, I
   const auto by_match = [&](const raft::Progress& each) {
     return std::tuple(each.match(), each.member() == message.from, each.member());
   };
-  // Its own clients may wait for these entries.
+  // The follower's own clients may wait for these entries.
   if (follower->told >= follower->awaited && is_spare(*follower, leader, by_match)) {
     return waits_.of(kWhileSpare);
   }

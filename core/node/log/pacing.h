@@ -20,8 +20,8 @@ class Pacing {
   // batch, and no longer than kWhileGathering.
   static constexpr std::uint64_t kGatheredPercent = 90;
   static constexpr FixedWait kWhileGathering{WaitKind::kBatching, Duration::milliseconds(2)};
-  // For a follower that a majority is ahead of: commits do not need it. If one of the majority
-  // slows down, this follower overtakes it, and the two change places.
+  // The delay for a follower that commits do not need, because a quorum is ahead of it. If a member
+  // of the quorum slows down, this follower overtakes it, and the two change places.
   static constexpr FixedWait kWhileSpare{WaitKind::kBatching, Duration::milliseconds(20)};
   // Reads need rounds of heartbeats, but only from a majority. For this time after a round for
   // kBusyReads reads, the other followers get their rounds together. Fewer readers are served
@@ -42,7 +42,7 @@ class Pacing {
   // How long this message may wait in the outbox.
   Duration delay(const raft::Message& message, const raft::Raft& raft, Instant now);
   void end_turn(const raft::Raft& raft, Instant now);
-  // The same two, for the state of a leader.
+  // The work of `delay` and `end_turn` above, given a leader's state instead of Raft.
   Duration delay(const raft::Message& message, const Leadership& leader, Instant now);
   void watch(const raft::Progress& follower, Instant now);
   void verify() const;

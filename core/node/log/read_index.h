@@ -26,7 +26,7 @@ class ReadIndex {
     ++follower_reads_;
     return true;
   }
-  // The same without a client: it is not counted.
+  // Like `ask`, for the node's own use: it does not use the lease, and is not counted.
   bool ask_for_node(Instant now) {
     last_ = next_id();
     return (raft_.is_leader() ? raft_.read_index(last_) : raft_.ask_read_index(now, last_)).ok();

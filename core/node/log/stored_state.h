@@ -21,8 +21,8 @@ struct StoredState {
 enum class IfDamaged : std::uint8_t {
   kRefuse,
   kTakeIntactPrefix,
-  // The same, unless no other node can have a copy of the lost data. Then the directory is refused
-  // and left unchanged, so that somebody may still recover the data.
+  // Like kTakeIntactPrefix, unless no other node can have a copy of the lost data. Then the
+  // directory is refused and left unchanged, so that somebody may still recover the data.
   kGoOnWithOthers,
 };
 

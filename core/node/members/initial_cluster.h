@@ -1,6 +1,6 @@
 // The members that a cluster begins with, for nodes that are started by name and not by id. Each
-// initial member, and each restore of one member, derives the same ids from it without asking the
-// others. The order of the members and of their URLs does not matter. Pure.
+// initial member, and each restore of one member, derives the same ids from this list without
+// asking the others. The order of the members and of their URLs does not matter. Pure.
 #pragma once
 
 #include <string>
@@ -30,17 +30,17 @@ class InitialCluster {
   // By node id: sorted by their peer URLs.
   const std::vector<InitialMember>& members() const { return members_; }
   const std::string& token() const { return token_; }
-  // Of the peer URLs and the token. All initial members must agree on it. 0: no members.
+  // A hash of the peer URLs and the token. All initial members must agree on it. 0: no members.
   std::uint64_t digest() const;
-  // Of the token alone. 0: no members.
+  // A hash of the token alone. 0: no members.
   std::uint64_t token_hash() const;
   // Errors: kMismatch (no member has this name, or it has other URLs).
   Result<NodeId> id_of(const InitialMember& own) const;
 
   // All as voters, with names and peer URLs. Each tells its incarnation when it first starts.
   raft::Configuration configuration() const;
-  // Of a member that is restored without the others. The cluster id depends only on digest() and
-  // `backup`, a hash of all that is restored. Draw `incarnation` at random.
+  // The identity of a member that is restored without the others. The cluster id depends only on
+  // digest() and `backup`, a hash of all that is restored. Draw `incarnation` at random.
   storage::Identity restored_identity(NodeId id, Incarnation incarnation,
                                       std::uint64_t backup) const;
 

@@ -59,7 +59,8 @@ Lineage::Kinship Lineage::on_form(const Frame& frame, const Form& form) {
   if (!trusts(frame.from, theirs)) return Kinship::kSame;
   for (std::size_t id = 0; id < theirs.size(); ++id)
     merged_[id] = std::max(merged_[id], theirs[id]);
-  // Until the sender's list is durable here, it would find the answer behind too, and answer again.
+  // Until the sender's list is durable here, the sender would find the answer behind too, and
+  // answer again.
   return is_behind && !is_being_stored ? Kinship::kBehind : Kinship::kSame;
 }
 

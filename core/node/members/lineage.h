@@ -20,7 +20,7 @@
 
 namespace vesper::node {
 
-// The reader of the log counts from the next one.
+// WalReader's tickets begin after this ticket.
 inline constexpr std::uint64_t kLineageTicket = storage::kReaderTickets;
 
 class Lineage {
@@ -29,9 +29,10 @@ class Lineage {
   Lineage(const storage::Identity& identity, storage::Founders stored);
 
   const storage::Founders& founders() const { return durable_; }
-  // Of all frames except Form.
+  // The cluster id in all frames except Form.
   ClusterId frame_cluster() const { return frame_cluster_; }
-  // It does not know a quorum of the initial members yet, and has to announce itself.
+  // Whether this node does not know a quorum of the initial members yet, and has to announce
+  // itself.
   bool is_open() const;
   void on_announced() { ++announcements_; }
 
@@ -54,7 +55,7 @@ class Lineage {
 
   const ClusterId cluster_;
   storage::Founders durable_;
-  storage::Founders merged_;  // includes the other two
+  storage::Founders merged_;  // includes `durable_` and `in_flight_`
   std::optional<storage::Founders> in_flight_;
   ClusterId frame_cluster_;
   std::int64_t announcements_ = 0;

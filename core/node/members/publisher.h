@@ -33,12 +33,14 @@ class Publisher {
   void on_publish(NodeId from, Incarnation incarnation, const raft::Profile& profile);
   bool is_waiting(NodeId member) const { return waiting_.contains(member); }
 
-  // Heartbeats cause enough turns.
+  // Needs no timer, because heartbeats cause enough turns.
   void tell_leader(Instant now);
-  // Appends one configuration with all that waits, if Raft takes it. Requires: this node leads.
+  // Appends one configuration with all waiting profiles, if Raft takes it. Requires: this node
+  // leads.
   void append(Instant now);
 
-  // With what this node knows before it is in the log: its own profile, and the initial cluster.
+  // Adds to `members` what this node knows before it is in the log: its own profile, and the
+  // initial cluster.
   raft::Configuration completed(raft::Configuration members) const;
 
  private:

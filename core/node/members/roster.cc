@@ -31,7 +31,7 @@ raft::Urls urls_in(const AddressRecord& record, NodeId id) {
 
 void Roster::meet(AddressRecord own) {
   own_ = std::move(own);
-  // Once the cluster has a line, any other address that it records is newer.
+  // Once the cluster has recorded a listed address, any other address that it records is newer.
   for (auto& [id, listed] : list_) {
     if (has_place(recorded_urls(id), listed.url)) listed = {listed.url};
   }
@@ -52,7 +52,7 @@ void Roster::date_list(NodeId own, const AddressList& before) {
   };
   for (auto& [id, listed] : list_) {
     const auto known = before.find(id);
-    // A node that runs at a new line itself knows that its list is new.
+    // A node whose own listed address is new knows that its list is new.
     listed.is_undated = known == before.end() && differs(id) && !differs(own);
     if (has_place(recorded_urls(id), listed.url)) continue;
     if (known != before.end()) {

@@ -1,6 +1,7 @@
 // Decides which process counts as a member. A copy of a member's machine has its id, its
-// incarnation and its secret, so only its address tells them apart, and two voices for one id make
-// two quorums. The node's Network owns a Roster, in the runtime and in the simulator.
+// incarnation and its secret, so only its address tells them apart, and two processes that vote
+// under one id can form two quorums. The node's Network owns a Roster, in the runtime and in the
+// simulator.
 //
 // Frames go only to an address that the cluster has recorded, or that this node's operator has
 // written. They count only from the process that answers there. A node that has missed a change of
@@ -20,9 +21,9 @@ using ProcessId = StrongId<struct ProcessIdTag, std::uint64_t>;
 // An address that this node was started with. It counts while the cluster records no other.
 struct ListedAddress {
   std::string url;
-  // It also takes the place of these: the operator has written it after they were in use.
+  // Older URLs that `url` overrides, because the operator wrote `url` after they were in use.
   std::set<std::string> replaces = {};
-  // Nobody knows if it is newer than the recorded one. The first of them that answers counts.
+  // It is unknown whether `url` is newer than the recorded address. The first to answer counts.
   bool is_undated = false;
   bool operator==(const ListedAddress&) const = default;
 };
@@ -40,7 +41,7 @@ class Roster {
  public:
   explicit Roster(AddressList list = {}) : list_(std::move(list)) {}
 
-  // From this node's log, and from a caller's.
+  // `meet` takes the addresses in this node's log, and `learn` the addresses in a caller's log.
   void meet(AddressRecord own);
   void learn(AddressRecord told);
   // Finds the lines of an ip list that the operator has changed, by list() of the last start. Call
@@ -53,9 +54,9 @@ class Roster {
   void on_call(const PeerClaim& caller);
   // Whether a frame of this caller counts. If not, dial its id: the member may have restarted.
   bool admits(const PeerClaim& caller, Instant now);
-  // Those that keep calling in vain: copies, or members that have moved without an update.
+  // Callers that are ignored again and again: copies, or members that have moved without an update.
   std::vector<PeerClaim> ignored_callers(Instant now) const;
-  // However briefly.
+  // Whether this caller was ignored recently, even if too briefly for ignored_callers.
   bool has_ignored(NodeId id, const std::string& url, Instant now) const;
 
   const AddressList& list() const { return list_; }
@@ -74,7 +75,8 @@ class Roster {
   };
 
   raft::Urls recorded_urls(NodeId id) const;
-  // Whether most of its members are where the list has them, so that it is of the listed cluster.
+  // Whether most members of `record` have their listed addresses, so that it describes the listed
+  // cluster.
   bool has_listed_majority(const AddressRecord& record) const;
   void forget_moved();
   void date_by_answer(NodeId id, const std::string& url);

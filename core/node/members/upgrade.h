@@ -36,7 +36,8 @@ class Upgrade {
   std::optional<Answer> append_raise(Instant now);
   void answer_raise();
 
-  // Of the data directory, or on its way there: the log stores it before any later entry.
+  // The data directory's format, including a raise that is not durable yet. The WAL stores the
+  // raise before any later entry.
   ClusterVersion format() const { return format_; }
   void raise_format(ClusterVersion to);
   void raise_format_for(const std::vector<raft::Entry>& entries);

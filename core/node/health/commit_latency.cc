@@ -1,4 +1,4 @@
-#include "core/node/health/pace.h"
+#include "core/node/health/commit_latency.h"
 
 #include <algorithm>
 
@@ -6,14 +6,15 @@
 
 namespace vesper::node {
 
-Pace::Pace(const Inputs& inputs) : in_(inputs), election_(in_.raft.config().election_timeout_min) {}
+CommitLatency::CommitLatency(const Inputs& inputs)
+    : in_(inputs), election_(in_.raft.config().election_timeout_min) {}
 
-// What a sick link makes it send again is no work that a successor would have.
-void Pace::on_sent(const raft::Message& message, std::size_t bytes) {
+// Retransmitted entries do not count: a successor with a healthy link would not have that work.
+void CommitLatency::on_sent(const raft::Message& message, std::size_t bytes) {
   if (const auto* append = std::get_if<raft::AppendRequest>(&message.body)) {
     if (append->entries.empty()) return;
     auto& [after, last] = sent_to_[message.to];
-    // After a rejected probe, it goes back to entries that it has not sent.
+    // After a rejected probe, the leader goes back to entries that it has not sent.
     if (last == Index() || append->previous.index < after) after = last = append->previous.index;
     if (append->entries.back().index() <= last) return;
     const auto fresh = std::min<std::uint64_t>(
@@ -24,21 +25,21 @@ void Pace::on_sent(const raft::Message& message, std::size_t bytes) {
   sample_.bytes += bytes;
 }
 
-void Pace::on_served(std::uint64_t answers, std::uint64_t work) {
+void CommitLatency::on_served(std::uint64_t answers, std::uint64_t work) {
   const std::uint64_t effort = answers * policy::kBytesOfAnswer + work * policy::kBytesOfWork;
   sample_.turn_effort = std::max(sample_.turn_effort, effort - std::exchange(effort_, effort));
 }
 
-void Pace::on_complaint(Workload workload, Instant now) {
+void CommitLatency::on_complaint(Workload workload, Instant now) {
   complaint_ = {workload.time, std::max(workload.bytes, completed_.bytes)};
   complaint_ends_ = now + policy::kComplaintLifetime.in(in_.raft.config());
 }
 
-void Pace::begin_probation() {
+void CommitLatency::begin_probation() {
   probation_ = policy::kProbation.in(in_.raft.config());
 }
 
-void Pace::run_turn(Instant now) {
+void CommitLatency::run_turn(Instant now) {
   // After a longer pause, either another node leads, or all have paused.
   const Duration step = std::min(now - std::exchange(last_turn_, now), election_);
   worst_ = {};
@@ -59,18 +60,18 @@ void Pace::run_turn(Instant now) {
     worst_ = std::max({completed_, measured(), complaint_},
                       [](Workload a, Workload b) { return a.time < b.time; });
   }
-  // The strain outlasts a term, because a sick node may be elected again and again.
+  // The slow time outlasts a term, because a sick node may be elected again and again.
   if (is_slow(worst_)) {
     const Duration more = step * (is_severe(worst_) ? policy::kSevereWeight : 1);
-    strain_ = std::min(strain_ + more, patience() + election_ / 2);
+    slow_time_ = std::min(slow_time_ + more, patience() + election_ / 2);
   } else {
-    strain_ = std::clamp(strain_ - step, Duration(), patience());
+    slow_time_ = std::clamp(slow_time_ - step, Duration(), patience());
     probation_ = std::max(probation_ - step, Duration());
   }
 }
 
 // Below version 5 a trial carries no bytes. It can then be compared only with heartbeats.
-void Pace::begin_sample() {
+void CommitLatency::begin_sample() {
   const auto& leader = std::get<raft::Leader>(in_.raft.role());
   sample_ = {
       .term = in_.raft.term(), .round = leader.last_round.next(), .commit = in_.raft.commit()};
@@ -85,21 +86,21 @@ void Pace::begin_sample() {
     const raft::Progress& each = leader.progress[i];
     return each.member() == in_.raft.id() || (is_heard(i) && each.match() >= in_.raft.commit());
   };
-  // What is on its way to a member that lags counts only if the quorum needs one.
+  // Bytes in flight to a lagging member count only if the quorum needs a lagging member.
   const bool needs_all = !raft::has_quorum(in_.raft.configuration(), keeps_up);
   for (std::size_t i = 0; i < leader.progress.size(); ++i) {
     if (needs_all ? is_heard(i) : keeps_up(i)) sample_.bytes += leader.progress[i].window().bytes();
   }
 }
 
-bool Pace::is_complete() const {
+bool CommitLatency::is_complete() const {
   const raft::Raft& raft = in_.raft;
   return std::get<raft::Leader>(raft.role()).last_round >= sample_.round &&
          raft.commit() >= sample_.last && in_.freshness.may_apply(sample_.last) &&
          raft.is_confirmed_by(raft.configuration(), sample_.round);
 }
 
-Workload Pace::measured() const {
+Workload CommitLatency::measured() const {
   // A voter on trial sends neither to itself nor to this node.
   const std::size_t peers = std::max<std::size_t>(in_.raft.configuration().members().size(), 3) - 2;
   const auto windows =
@@ -109,23 +110,23 @@ Workload Pace::measured() const {
           std::max(windows, 1U)};
 }
 
-bool Pace::is_slow(Workload workload) const {
+bool CommitLatency::is_slow(Workload workload) const {
   if (!in_.features().has_loaded_trials) return is_severe(workload);
   return workload.time > std::max(policy::kNoticeableDelay, in_.raft.config().heartbeat_interval);
 }
 
-Duration Pace::patience() const {
+Duration CommitLatency::patience() const {
   return std::max(in_.raft.config().waits.of(policy::kLeastPatience),
                   policy::kPatience.in(in_.raft.config())) *
          (probation_ > Duration() ? policy::kProbationFactor : 1);
 }
 
-std::optional<Workload> Pace::symptom() const {
-  return is_slow(worst_) && strain_ >= patience() ? std::optional(worst_) : std::nullopt;
+std::optional<Workload> CommitLatency::symptom() const {
+  return is_slow(worst_) && slow_time_ >= patience() ? std::optional(worst_) : std::nullopt;
 }
 
-void Pace::verify() const {
-  VESPER_CHECK(strain_ >= Duration());
+void CommitLatency::verify() const {
+  VESPER_CHECK(slow_time_ >= Duration());
   VESPER_CHECK(probation_ >= Duration() && probation_ <= policy::kProbation.in(in_.raft.config()));
   for (const auto& [peer, sent] : sent_to_) VESPER_CHECK(sent.first <= sent.second);
   const raft::Raft& raft = in_.raft;

@@ -1,10 +1,11 @@
-// Measures how long a leader takes for its work, whatever delays it: links, disks or processors.
+// Detects a slow leader by measuring its commit latency, whether links, disks or processors cause
+// it.
 //
-// It takes one sample after another. A sample ends when the entries that the log had at its start
-// can be applied, and a quorum has answered the next heartbeat. Time with slow samples adds to the
-// leader's strain, and time with quick ones takes from it. So one hiccup means nothing, and a link
-// that works now and then does not hide its fault. Whether another voter would do better is not
-// decided here (succession.h).
+// The leader takes one sample after another. A sample ends when the entries that the log had at the
+// sample's start can be applied, and a quorum has answered the next heartbeat. The leader's **slow
+// time** grows while samples are slow, and shrinks while they are fast. So a single delay has no
+// effect, and a link that works now and then does not hide its fault. Succession (succession.h)
+// decides whether another voter would do better.
 #pragma once
 
 #include <functional>
@@ -17,38 +18,38 @@
 
 namespace vesper::node {
 
-// So many bytes to each peer in so much time.
+// Work and its duration: sending `bytes` to each peer takes `time`.
 struct Workload {
   Duration time;
   std::uint64_t bytes = 0;
   std::uint32_t round_trips = 1;  // that any leader would need, because its window is limited
 };
 
-class Pace {
+class CommitLatency {
  public:
   struct Inputs {
     const raft::Raft& raft;
     std::function<Features()> features;
     const Freshness& freshness;
   };
-  explicit Pace(const Inputs& inputs);
+  explicit CommitLatency(const Inputs& inputs);
 
-  // Entries or a part of a snapshot.
+  // Counts a message with entries or a part of a snapshot.
   void on_sent(const raft::Message& message, std::size_t bytes);
-  // Writes that were forwarded to it.
+  // Counts the bytes of a write that was forwarded to this leader.
   void on_traffic(std::size_t bytes) { sample_.bytes += bytes; }
-  // Both count since the start. The second is in units of kv::Work.
+  // Both arguments are totals since the node started. `work` is in units of kv::Work.
   void on_served(std::uint64_t answers, std::uint64_t work);
-  // Work that waits in a follower's link, where no sample sees it.
+  // A follower reports writes that wait in its link, where no sample sees them.
   void on_complaint(Workload workload, Instant now);
-  // This node has replaced a slow leader. If it is slow too, that has not helped, so it is far more
-  // patient until it has been quick for a while.
+  // Call it when this node has replaced a slow leader. If this node is slow too, the transfer has
+  // not helped, so patience() is much longer until commits have been fast for a while.
   void begin_probation();
   void run_turn(Instant now);
 
   // How long a mild fault must last.
   Duration patience() const;
-  bool is_relaxed() const { return strain_ == Duration(); }
+  bool has_no_slow_time() const { return slow_time_ == Duration(); }
   // Set while this node leads, is slow, and has been so for too long.
   std::optional<Workload> symptom() const;
   // Whether the last sample was slow although the links were as good as empty.
@@ -66,7 +67,7 @@ class Pace {
     std::uint64_t bytes = 0;        // to all peers: in flight at its start, or sent since
     std::uint64_t turn_effort = 0;  // of its busiest turn
     Index commit;
-    std::uint32_t commits = 0;  // how often that has risen
+    std::uint32_t commits = 0;  // how often `commit` has risen
   };
   void begin_sample();
   bool is_complete() const;
@@ -81,9 +82,9 @@ class Pace {
   bool is_slow_without_load_ = false;
   Workload complaint_;
   Instant complaint_ends_;
-  Workload worst_;  // of these three
-  Duration strain_;
-  Duration probation_;                                 // the quick time that is left of it
+  Workload worst_;  // the slowest of the current sample, `completed_` and `complaint_`
+  Duration slow_time_;
+  Duration probation_;  // the time with fast commits that is still needed to end the probation
   std::map<NodeId, std::pair<Index, Index>> sent_to_;  // in this sample: (first, second]
   std::uint64_t effort_ = 0;
 };
