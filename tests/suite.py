@@ -100,12 +100,13 @@ class Build:
     def program(self, name):
         return self.folder / "apps" / name
 
-    def test(self, suites, jobs, report, only=()):
+    def test(self, suites, jobs, report, only=(), without=()):
         """Runs suites, or the tests in `only`, and counts the test programs."""
         command = ["meson", "test", "-C", self.folder, "--no-rebuild", "--print-errorlogs", f"--num-processes={jobs}",
                    f"--timeout-multiplier={self.patience}"]
         for suite in suites:
             command += ["--suite", suite]
+        command += [f"--no-suite={suite}" for suite in without]
         began = time.monotonic()
         done = watch([*command, *only], self.environment, progress=r" *\d+/\d+ ")
         tally = {name: int(number) for name, number in
@@ -264,9 +265,10 @@ def deployment(build, report):
 
 
 def usual(build, arguments, report):
-    suites = ["house", *UNIT_SUITES, "cluster" if arguments.quick else "api", *["engines"] * arguments.engines]
+    clusters = ["cluster"] if arguments.quick else ["api", "failover"]
+    suites = ["house", *UNIT_SUITES, *clusters, *["engines"] * arguments.engines]
     # The tests of the first level mostly wait. The other cluster tests include heavy loads.
-    build.test(suites, arguments.jobs * (1 if arguments.quick else 2), report)
+    build.test(suites, arguments.jobs * (1 if arguments.quick else 2), report, without=[] if arguments.ci else ["repeats"])
     report_counts(build.counts(), report, [*LABELS, "hunt engines"] if arguments.engines else LABELS)
     scenarios(build, report)
     hunt(build, COMPARED_SEEDS, arguments.jobs, report)
@@ -325,6 +327,7 @@ def left_out(arguments):
     parts = [(arguments.quick, "--ci or --cluster: the other cluster tests"),
              (arguments.engines, "--ci or --engines: hunts with GNU parallel and Slurm, and import from etcd"),
              (arguments.ci, "--ci: warnings as errors, linters, a second compiler, real clusters under ASan and UBSan"),
+             (arguments.ci, "--ci: each scenario again with another seed, and with wrong expectations"),
              (arguments.full, "--full: every bit flip and variant of a scenario, unit tests under ASan, TSan, other "
                               "optimisation levels, planted bugs, tests/deployment/run"),
              (arguments.each_file, "--each-file: the search for missing includes"),

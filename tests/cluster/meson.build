@@ -14,6 +14,7 @@ foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessio
                 'etcd_start', 'hosts', 'input_files', 'interfaces', 'memory', 'admission', 'lost_quorum', 'placement',
                 'watchdog', 'command_line', 'names', 'clones', 'lost_files', 'sick_member']
   suites = ['cluster'] + (name in over_each_api ? ['api'] : []) + (name in with_threads ? ['threads'] : [])
+  suites += name == 'failover' ? ['failover'] : []  # `tests/run` runs this one too
   test('cluster_' + name, python,
     args: [files(name + '_test.py'),
            '--vesperd', vesperd, '--vesperctl', vesperctl, '--vesper-sim', vesper_sim],

@@ -20,7 +20,8 @@ cases = static_library('sim_cases', sources, dependencies: [sim, test_main, rapi
 sim_test = executable('sim_test', link_whole: [core_lib, service_lib, sim_libs, cases], dependencies: [sim, test_main, rapidjson])
 foreach name : names
   test('sim_' + name, sim_test, args: '--source-file=*/' + name + '_test.cc',
-    suite: 'sim', timeout: 300, env: sim_env, priority: name == 'scenario_files' ? 2 : 0)
+    suite: name == 'scenario_files' ? ['sim', 'repeats'] : ['sim'],
+    timeout: 300, env: sim_env, priority: name == 'scenario_files' ? 2 : 0)
 endforeach
 
 # The command line of vesper-sim.
