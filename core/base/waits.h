@@ -3,7 +3,8 @@
 // expire that would outlast a simulated run. A real node scales nothing.
 //
 // Safety must not depend on the length of any wait here. The times behind a promise, such as that
-// of a read lease, follow Raft's timeouts directly and have no kind.
+// of a read lease, follow Raft's timeouts directly and have no kind. Nor do the times that only
+// size a window or limit the rate of log lines.
 #pragma once
 
 #include <array>
@@ -18,7 +19,7 @@ namespace vesper {
 enum class WaitKind : std::uint8_t {
   kTransfer,
   kReadRepeat,
-  kSnapshotRepeat,
+  kLossCheck,
   kSnapshotKept,
   kBatching,
   kWriteRetry,
@@ -60,8 +61,6 @@ struct FixedWait {
 };
 
 struct WaitScales {
-  static constexpr std::uint16_t kPercentMax = 10'000;
-
   // For each WaitKind; 0 stands for 100.
   std::array<std::uint16_t, static_cast<std::size_t>(WaitKind::kCount)> percents{};
 

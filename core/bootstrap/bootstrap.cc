@@ -8,7 +8,7 @@ namespace vesper::node {
 
 namespace {
 
-constexpr Duration kAskingPause = Duration::milliseconds(200);
+constexpr FixedWait kAskingPause{WaitKind::kMemberRepeat, Duration::milliseconds(200)};
 // The last answer that counted. With it, a node that has joined starts when no member answers: a
 // new member's log is empty, and with --join it needs its own address before it can get one.
 constexpr const char* kMembersFile = "members";
@@ -228,7 +228,7 @@ void Bootstrap::pause(const std::string& why) {
         (options_.named ? "has not found its id yet: " : "no list of members yet: ") + why);
   }
   step_ = Step::kPausing;
-  asks_at_ = environment_.clock.now() + kAskingPause;
+  asks_at_ = environment_.clock.now() + options_.waits.of(kAskingPause);
   if (asks_at_ < gives_up_at_) return;
   const char* const what =
       options_.named ? "join the cluster" : "get a list of members with this node";

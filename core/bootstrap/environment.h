@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "core/base/waits.h"
 #include "core/bootstrap/place.h"
 #include "core/node/api/environment.h"
 #include "core/offline/restoration.h"
@@ -22,6 +23,7 @@ struct BootstrapOptions {
   std::string caller;  // a peer URL, after Node::was_called
   storage::WalOptions wal;
   kv::SessionBounds sessions;  // those of the node
+  WaitScales waits = {};
 };
 
 class BootstrapPeers {

@@ -68,6 +68,9 @@ struct NodeConfig {
   // answers a raise as an older release does.
   ClusterVersion highest_version = kNewestVersion;
 
+  // The time within which a node answers depends on the kind of the request.
+  Duration shorter_timeout() const { return std::min(request_timeout, store.call_timeout); }
+  Duration longer_timeout() const { return std::max(request_timeout, store.call_timeout); }
   bool is_joining() const { return cluster_size == 0; }
   // While it is empty, such a node has nobody to ask whether its cluster exists.
   bool is_lone_founder() const { return cluster_size == 1 && profile.is_named(); }

@@ -33,7 +33,7 @@ StoreDriver::StoreDriver(Node& node, AppliedState& state, Replication& replicati
       writes_({options_, clock_, raft_, machine_, applied_, *this, node, answers_, budget_},
               node.environment().random),
       forwards_({options_, clock_, raft_, machine_, applied_, *this, node, budget_}),
-      reads_({options_, raft_.config().heartbeat_interval, clock_, machine_, applied_,
+      reads_({options_, policy::kReadRetry.in(raft_.config()), clock_, machine_, applied_,
               replication.freshness(), replication.read_index(), answers_}),
       compactor_({options_, raft_, machine_.store(), applied_, *this, budget_, node}),
       keep_alives_({options_, clock_, raft_, *this, answers_}, node.environment().random),

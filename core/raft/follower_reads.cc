@@ -22,7 +22,8 @@ void Raft::ask_leader_for_reads() {
   if (is_leader() || !leader() || asked_reads_.term() != term()) {
     return asked_reads_.lose_all(read_results_);
   }
-  asked_reads_.expire(now_ - config_.election_timeout_max, read_results_);
+  asked_reads_.expire(now_ - config_.waits.of(WaitKind::kReadRepeat, config_.election_timeout_max),
+                      read_results_);
   const auto batch =
       asked_reads_.ask(now_, config_.waits.of(WaitKind::kReadRepeat, config_.heartbeat_interval));
   if (batch) send_now(*leader(), term(), ReadIndexRequest{.batch = *batch});

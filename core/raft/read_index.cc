@@ -100,7 +100,7 @@ void Raft::on_heartbeat_reply(const Message& message, const HeartbeatReply& repl
 // most once per heartbeat interval, however many rounds the reads need.
 void Raft::ask_for_lost_appends(Progress& progress) {
   if (!progress.counts() || now_ < progress.next_ask) return;
-  progress.next_ask = now_ + config_.heartbeat_interval;
+  progress.next_ask = now_ + config_.waits.of(WaitKind::kLossCheck, config_.heartbeat_interval);
   if (progress.needs_snapshot()) return ask_for_lost_chunk(progress);
   if (lacks_compacted(progress)) return;
   if (progress.must_ask(log_.last_index())) send_append(progress, progress.next().previous());

@@ -84,7 +84,7 @@ void Raft::on_snapshot_reply(const Message& message, const SnapshotReply& reply)
 // installed the snapshot, ignores it while it stores a piece, and rejects it otherwise.
 void Raft::ask_for_lost_chunk(Progress& progress) {
   ask_for_chunk(progress);
-  const Duration pause = config_.waits.of(WaitKind::kSnapshotRepeat, config_.election_timeout_min);
+  const Duration pause = config_.waits.of(WaitKind::kLossCheck, config_.election_timeout_min);
   if (!progress.sending->begin_asking(now_, pause)) return;
   const LogPosition last = progress.sending->snapshot().last;
   send_now(progress.member(), term(), AppendRequest{last, commit_, {}});

@@ -71,7 +71,8 @@ void Raft::continue_transfer() {
   const NodeId target = leader.transfer->target;
   const Progress* progress = progress_of(leader, target);
   if (progress == nullptr || progress->match() < log_.last_index()) return;
-  leader.transfer->next_tell = now_ + config_.heartbeat_interval;
+  leader.transfer->next_tell =
+      now_ + config_.waits.of(WaitKind::kTransfer, config_.heartbeat_interval);
   send_now(target, term(), TimeoutNow{});
 }
 

@@ -252,7 +252,8 @@ void Raft::verify_leader(const Leader& leader) const {
 
   if (leader.transfer) {
     VESPER_CHECK(leader.has_begun_transfer && leader.transfer->target != config_.id);
-    VESPER_CHECK(leader.transfer->ends_at <= now_ + config_.election_timeout_min);
+    VESPER_CHECK(leader.transfer->ends_at <=
+                 now_ + config_.waits.of(WaitKind::kTransfer, config_.election_timeout_min));
   }
   verify_reads(leader);
 }

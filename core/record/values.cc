@@ -337,10 +337,7 @@ struct HashFields {
   }
   void operator()(const storage::RenameFile& op) const { fields(hash, op.from, op.to); }
   void operator()(const storage::MeasureVolume& /*op*/) const {}
-  void operator()(const Impossible& answer) const {
-    const auto& [why, is_for_now] = answer;
-    fields(hash, why, is_for_now);
-  }
+  void operator()(const Impossible& answer) const { hash.field(answer.is_for_now); }
   void operator()(const Got& answer) const { fields(hash, answer.value, answer.is_json); }
   // Recordings of 0.3.0 lack its reason.
   void operator()(const Overloaded& /*answer*/) const {}

@@ -104,7 +104,7 @@ class Snapshots {
     wanted_ = last;
     next_cause_ = why;
   }
-  // Begins to read a part of the snapshot that ends at `last`, and keeps the snapshot so long.
+  // Begins to read a part of the snapshot that ends at `last`, which stays until `kept_until`.
   // False: there is no such snapshot or part.
   bool read_part(RequestId request, Index last, std::uint64_t offset, Instant kept_until);
   struct Part {

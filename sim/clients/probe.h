@@ -53,7 +53,7 @@ class Probe {
   const std::function<bool()> step_;
   const Duration election_ = cluster_.world.config().node.raft.election_timeout_max;
   const Duration patience_ =
-      Duration::seconds(5) + election_ * 4 + cluster_.world.config().node.store.call_timeout * 4;
+      Duration::seconds(5) + election_ * 4 + cluster_.world.config().node.longer_timeout() * 4;
   Client client_{cluster_, kId, {}};
   NodeId member_;
   std::uint64_t last_call_ = 0;

@@ -1,4 +1,4 @@
-// The checks and the ending of a live run, whose clients are a user's program (see run_live).
+// The checks and the ending of a live run, whose clients are a user's program (see run_live_scenario).
 #include <fmt/format.h>
 
 #include "sim/run/named_keys.h"
@@ -87,7 +87,7 @@ class LiveRun final : public Run, private OpenScenario {
 
 }  // namespace
 
-RunResult run_live(const Scenario& scenario, const RunOptions& options) {
+RunResult run_live_scenario(const Scenario& scenario, const RunOptions& options) {
   Scenario chosen = drawn(scenario, options.seed);
   // Running actions refer to their steps. Each step of the file may also get a `calm`.
   chosen.steps.reserve(2 * chosen.steps.size() + OpenScenario::kAddedStepsMax);

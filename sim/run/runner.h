@@ -70,6 +70,6 @@ RunResult run_scenario(const Scenario& scenario, const RunOptions& options);
 // A live run, whose driver brings the calls of any program and ends the run at any time. So only
 // Raft's invariants and the scenario's expectations are checked, and steps need not run.
 // Requires: the options have a driver.
-RunResult run_live(const Scenario& scenario, const RunOptions& options);
+RunResult run_live_scenario(const Scenario& scenario, const RunOptions& options);
 
 }  // namespace vesper::sim

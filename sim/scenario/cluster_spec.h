@@ -205,7 +205,7 @@ std::optional<Range<T>> bounds_of(const std::array<bounds::Bound<T>, N>& listed,
   if (table != "[cluster]") return found;
   if constexpr (std::is_same_v<T, std::uint64_t>) {
     for (const Knob& knob : all_knobs()) {
-      if (knob.is_wait && knob.key.name == name) return Numbers{0, WaitScales::kPercentMax};
+      if (knob.is_wait && knob.key.name == name) return Numbers{0, knob.most};
     }
   }
   const ClusterSpec cluster;

@@ -72,9 +72,9 @@ constexpr Knob kAllKnobs[] = {
     wait_knob<WaitKind::kTransfer>({"wait_transfer",
      "knob: % of the time until a leader gives up a transfer of leadership"}, 30, 300),
     wait_knob<WaitKind::kReadRepeat>({"wait_read_repeat",
-     "knob: % of the time until a follower asks again for a read index"}, 25, 200),
-    wait_knob<WaitKind::kSnapshotRepeat>({"wait_snapshot_repeat",
-     "knob: % of the time until a leader asks what has become of a snapshot"}, 25, 200),
+     "knob: % of the time until a read index is asked for again, or given up"}, 25, 200),
+    wait_knob<WaitKind::kLossCheck>({"wait_loss_check",
+     "knob: % of the time until a leader asks whether its data was lost"}, 25, 200),
     wait_knob<WaitKind::kSnapshotKept>({"wait_snapshot_kept",
      "knob: % of the time until a snapshot that an operator reads may be removed"}, 10, 200),
     wait_knob<WaitKind::kBatching>({"wait_batching",
@@ -88,9 +88,9 @@ constexpr Knob kAllKnobs[] = {
     wait_knob<WaitKind::kLeaseRetry>({"wait_lease_retry",
      "knob: % of the time until a refused entry about leases is proposed again"}, 25, 300),
     wait_knob<WaitKind::kLeaseClock>({"wait_lease_clock",
-     "knob: % of the time between two stored readings of the lease clock"}, 1, 200),
+     "knob: % of the longest time between two stored readings of the lease clock"}, 1, 200),
     wait_knob<WaitKind::kMemberRepeat>({"wait_member_repeat",
-     "knob: % of the time until a profile or a question for versions is repeated"}, 25, 200),
+     "knob: % of the time until a joining or upgrading member asks again"}, 25, 200),
     wait_knob<WaitKind::kLimits>({"wait_limits",
      "knob: % of the time between two announcements of a member's limits"}, 10, 300),
     wait_knob<WaitKind::kMeasure>({"wait_measure",
@@ -136,7 +136,7 @@ constexpr Knob kAllKnobs[] = {
     wait_knob<WaitKind::kDrain>({"wait_drain",
      "knob: % of the time until a graceful stop gives up its open calls"}, 5, 400),
     wait_knob<WaitKind::kNotice>({"wait_notice",
-     "knob: % of the time between a quiet watcher's progress notifications"}, 10, 100),
+     "knob: % of the time between two checks whether a watcher needs a notification"}, 10, 100),
 };
 // clang-format on
 static_assert(std::ranges::count_if(kAllKnobs, &Knob::is_wait) ==

@@ -18,7 +18,8 @@ struct Knob {
   std::uint64_t most;
   // Requires: the value is not 0. A size above the real one changes nothing.
   void (*apply)(node::NodeConfig& config, std::uint64_t value);
-  // The value is not a size, but a percentage of the real wait.
+  // The value is not a size, but a percentage of the real wait. A scenario may not exceed `most`,
+  // because the deadlines of liveness leave no room for longer waits.
   bool is_wait = false;
 };
 

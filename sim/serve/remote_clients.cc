@@ -43,7 +43,7 @@ RunResult run_for_remote_clients(Scenario scenario, const RunOptions& options) {
   scenario.cluster.preformed = true;
   scenario.cluster.named = false;  // such members publish made-up URLs
   scenario.duration = Duration::seconds(std::int64_t{10} * 365 * 24 * 3600);
-  return run_live(scenario, options);
+  return run_live_scenario(scenario, options);
 }
 
 RemoteClients::RemoteClients(Cluster& cluster, const Facade& facade) : cluster_(cluster) {

@@ -28,7 +28,8 @@ Starter::Starter(WorldImpl& world, Member& member, node::NodeConfig config, Rand
       options_{.id = member.id,
                .forces_new_cluster = std::exchange(member.forces_new_cluster, false),
                .wal = config_.wal,
-               .sessions = config_.sessions} {
+               .sessions = config_.sessions,
+               .waits = config_.raft.waits} {
   StartHistory& history = member.starts;
   history.peer_urls = urls_of(member.id);
   if (const auto caller = std::exchange(history.caller, std::nullopt))

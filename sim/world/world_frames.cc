@@ -52,7 +52,7 @@ void WorldImpl::send_frame(NodeId from, NodeId to, ByteView bytes) {
   const Fate fate = interceptor->on_frame(decoded);
   const bool withholds = fate.kind == Fate::Kind::kDrop || fate.kind == Fate::Kind::kHold ||
                          fate.delay * 2 >= std::min(config.node.raft.election_timeout_min,
-                                                    config.node.request_timeout);
+                                                    config.node.shorter_timeout());
   Links::Intercepted& last = links.intercepted(from, to);
   (withholds ? last.withheld : last.passed) = now;
   if (fate.ends_turn) {

@@ -49,8 +49,10 @@ inline constexpr RelativeWait kWriteRetry{WaitKind::kWriteRetry, kHeartbeats, {1
 // is large: copies of writes that are merely slow would make their link slower.
 inline constexpr RelativeWait kWriteRepeat{WaitKind::kWriteRepeat, kElections, {1, 2}};
 
-// --- Leases and members (driver/, members/) ---
+// --- Reads, leases and members (driver/, members/) ---
 
+// A read that Raft has refused or lost is not tried again in every turn.
+inline constexpr RelativeWait kReadRetry{WaitKind::kReadRepeat, kHeartbeats};
 // A keep-alive or its reply may be lost, so a member forwards the keep-alive again.
 inline constexpr RelativeWait kKeepAliveRepeat{WaitKind::kKeepAliveRepeat, kHeartbeats, {2}};
 // A leader whose log has refused an entry about leases does not try again in every turn.

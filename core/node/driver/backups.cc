@@ -37,7 +37,7 @@ bool Backups::make_room() {
   if (open_.size() < std::min(2 + further, kBackupsMax)) return true;
   auto leaving = std::ranges::find_if(open_, &Open::is_done);
   if (leaving == open_.end()) {
-    leaving = std::ranges::find_if(open_, [now = in_.clock.now()](const Open& each) {
+    leaving = std::ranges::find_if(open_, [this, now = in_.clock.now()](const Open& each) {
       return each.opened && now - each.read_at >= in_.waits.of(kBackupStalled);
     });
   }

@@ -78,7 +78,7 @@ bool DiskHealth::takes(raft::Message& message, Instant now) {
     ++taken;
   }
   if (taken < request->entries.size())
-    refuses_until_ = now + in_.raft.config().election_timeout_max;
+    refuses_until_ = now + policy::kDiskRetry.in(in_.raft.config());
   request->entries.resize(taken);
   return taken > 0;
 }

@@ -6,7 +6,6 @@ namespace vesper::node {
 
 Health::Health(const Inputs& inputs)
     : in_(inputs),
-      election_(in_.raft.config().election_timeout_min),
       commit_latency_({in_.raft, in_.features, in_.freshness}),
       succession_({in_.raft, in_.features, in_.wal, in_.disk_health, commit_latency_, in_.peers,
                    in_.reporter}) {}

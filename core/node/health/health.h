@@ -52,7 +52,6 @@ class Health {
   std::optional<Ailment> examine(Instant now) const;
 
   const Inputs in_;
-  const Duration election_;
   CommitLatency commit_latency_;
   Succession succession_;
   std::optional<Following> following_;

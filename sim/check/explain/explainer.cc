@@ -35,7 +35,7 @@ Clauses last_faults(const Scene& scene) {
 Clauses refused(const Scene& scene) {
   const World& world = scene.world;
   const node::NodeConfig& config = world.config().node;
-  const Duration recently = std::max(config.request_timeout, config.raft.election_timeout_max) * 2;
+  const Duration recently = std::max(config.longer_timeout(), config.raft.election_timeout_max) * 2;
   Instant since = world.now() - std::min(recently, world.now() - Instant());
   if (!world.leader()) since = std::min(since, scene.chronicle.leader_lost().value_or(Instant()));
   return scene.refusals.describe_last(since);

@@ -176,7 +176,7 @@ bool Capacity::carries_puts() const {
                           (raft.append_entries_max > 1 && raft.append_bytes_max >= two_puts);
   return has_window && window_bytes_ >= two_puts &&
          mean_round_trip() + time_to_pass(longest_value_) + per_input_ * 8 <
-             config_.node.request_timeout / 2;
+             config_.node.shorter_timeout() / 2;
 }
 
 bool Capacity::is_overloaded() const {

@@ -51,8 +51,7 @@ class Capacity {
   // Whether the timeouts leave room for the several round trips of a keep-alive, or of a handover.
   bool is_prompt() const {
     return mean_round_trip() * 8 <=
-           std::min({config_.node.request_timeout, config_.node.store.call_timeout,
-                     config_.node.raft.election_timeout_min * 2});
+           std::min(config_.node.shorter_timeout(), config_.node.raft.election_timeout_min * 2);
   }
   // Whether the clients may write more than half of what the machines carry.
   bool is_overloaded() const;

@@ -18,7 +18,7 @@ constexpr Duration kTimeForHandovers = Duration::seconds(90);
 Duration longest_request(const World& world, NodeId node) {
   constexpr std::int64_t kMillion = 1'000'000;
   const std::int64_t speed = kMillion + std::min<std::int64_t>(world.drift_ppm(node), 0);
-  return world.config().node.request_timeout / speed * kMillion + world.turn_delay_max(node) * 2 +
+  return world.config().node.longer_timeout() / speed * kMillion + world.turn_delay_max(node) * 2 +
          Duration::milliseconds(100);
 }
 
@@ -69,7 +69,7 @@ Duration Liveness::election_deadline() const {
 }
 
 Duration Liveness::deadline(Instant fault_at) const {
-  return election_deadline() * 2 + config_.node.request_timeout * 4 +
+  return election_deadline() * 2 + config_.node.longer_timeout() * 4 +
          capacity_.time_to_refill(fault_at);
 }
 

@@ -57,7 +57,7 @@ class ProgressChecker final : public Checker {
   void on_turn_end(Instant at, const node::Node& node, const SimDisk& disk) override;
 
  private:
-  // The open requests of one node. All have the same timeout, so only the oldest is checked.
+  // The open requests of one node. All have the same bound, so only the oldest is checked.
   struct Waiting {
     std::deque<std::pair<RequestId, Instant>> in_turn;  // the first is open; others may be answered
     std::set<RequestId> open;

@@ -27,7 +27,7 @@ constexpr std::int64_t kExchangeInputs = 8;
 
 Duration shortest_timeout(const World& world) {
   const node::NodeConfig& node = world.config().node;
-  return std::min({node.raft.election_timeout_min, node.request_timeout, node.store.call_timeout});
+  return std::min(node.raft.election_timeout_min, node.shorter_timeout());
 }
 
 // One direction of a link.

@@ -165,7 +165,7 @@ class NodeDispatcher final : public NodeChecker {
     life.require(life.batched_messages == 0 ||
                      node.next_deadline() <= life.last_turn + life.wait(WaitKind::kBatching,
                                                                         Duration::milliseconds(20)),
-                 "wakeup", "holds a message back for more than 20 ms");
+                 "wakeup", "holds a message back for longer than batching allows");
     for (const auto& each : life.invariants) each->on_turn_end();
     if (life.last_turn < life.next_sample) return;
     life.next_sample = life.last_turn + life.heartbeat;

@@ -75,7 +75,8 @@ class MembersJudge final : public Judge {
       // A temporary obstacle gets time to pass.
       const auto* refusal = std::get_if<node::Impossible>(&each.answer);
       return refusal && (!refusal->is_for_now ||
-                         facts_.now(member_.id) - opened_.at >= Duration::milliseconds(900));
+                         facts_.now(member_.id) - opened_.at >=
+                             facts_.wait(WaitKind::kPoll, Duration::milliseconds(900)));
     });
   }
 
