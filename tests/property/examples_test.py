@@ -39,16 +39,23 @@ def build_lock(arguments):
          *shlex.split(flags), "-o", "lock"])
 
 
-def follow_readme(arguments):
-    """Runs the manual's commands, which use the library in the build folder. Meson has built it already."""
-    block = re.search(r"```sh\napps/build property\n(.*?)```", (ROOT / "sim/PROPERTIES.md").read_text(), re.DOTALL)[1]
-    block += re.search(r"```sh\n(\./lock .*?)```", (ROOT / "README.md").read_text(), re.DOTALL)[1]
+def follow_tutorial(arguments):
+    """Runs the tutorial's commands, which use the library in the build folder. Meson has built it already."""
+    page = (ROOT / "apps/manual/FIRST_PROPERTY.md").read_text()
+    source, block, shown = ("".join(re.findall(f"```{kind}\n(.*?)```", page, re.DOTALL))
+                            for kind in ("cpp", "sh", "text"))
+    assert source == (ROOT / "tests/property/examples/lock.cc").read_text(), "copy lock.cc into the tutorial"
+    pathlib.Path("lock.cc").write_text(source)
+    block = block.removeprefix("apps/build property\n")
+    for command in re.findall(r"^(\./lock.*?) +#", (ROOT / "README.md").read_text(), re.MULTILINE):
+        assert command + "\n" in block, f"the tutorial does not run the README's {command}"
     if any(word.startswith(("-fsanitize", "--coverage")) for word in arguments.compiler):
         block = block.replace("\nc++ ", f"\n{shlex.join(arguments.compiler)} ")
     pathlib.Path("build-quickstart").symlink_to(arguments.build)
-    pathlib.Path("tests").symlink_to(ROOT / "tests")
     output = run(block, RC_PARAMS="seed=1")
-    assert "violation=always" in line_of(output, "FAIL") and "cases=100" in line_of(output, "PASS"), output
+    for line in shown.splitlines():
+        assert line.removesuffix("...") in output, f"the tutorial shows {line}, but the output is:\n{output}"
+    assert "cases=100" in line_of(output, "PASS"), output
 
 
 def check_example(program, fix, violation, seeds=(1,)):
@@ -104,7 +111,7 @@ def main():
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
-        follow_readme(arguments)
+        follow_tutorial(arguments)
         build_lock(arguments)
         check_example("./lock", "--fenced", "always", seeds=(2, 3))
         check_example(arguments.queue, "--idempotent", "assertion")
