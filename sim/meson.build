@@ -30,7 +30,7 @@ sim_check_sources = files(
   'check/safety/safety.cc', 'check/safety/terms.cc',
   # What a run has reached.
   'check/coverage/coverage.cc', 'check/clients/evidence.cc', 'check/coverage/marker.cc', 'check/clients/witness.cc',
-  'check/explain/chronicle.cc', 'check/explain/refusals.cc',
+  'check/explain/chronicle.cc', 'check/explain/refusals.cc', 'check/coverage/inputs.cc',
   'picture/client_words.cc', 'picture/operation_log.cc', 'picture/pack.cc', 'picture/picture.cc',
   'picture/summaries.cc', 'picture/watch_gaps.cc',
   # What clients see.

@@ -22,6 +22,7 @@ void add_result(const sim::RunResult& result, JsonObject& json) {
   json.add("operations", counts.operations).add("deliveries", counts.deliveries);
   json.add("hash", hash_digits(result.hash));
   json.add("marks", result.marks.times()).add("recovery", result.recovery.after);
+  json.add("inputs", result.marks.inputs());
   if (!result.stuck.empty()) json.add("stuck", result.stuck);
   if (!result.remarks.empty()) add_remarks(result, json);
   if (result.passed) return;
@@ -45,6 +46,11 @@ sim::RunResult read_result(JsonMembers& in) {
   std::size_t mark = 0;
   for (const auto& times : in.list("marks", "a number for each mark", sim::kCounts)) {
     result.marks.times()[mark++] = in.number_of(&times, "marks");
+  }
+  std::size_t word = 0;
+  for (const auto& bits :
+       in.list("inputs", "the words of a bit set", result.marks.inputs().size())) {
+    result.marks.inputs()[word++] = in.number_of(&bits, "inputs");
   }
   std::size_t step = 0;
   for (const auto& after :

@@ -7,7 +7,7 @@
 //    "marks":["cluster formed",...],"crc":"<8 digits>"}
 //   {"run":0,"seed":2,"passed":true,"at":19958334000,"event":5120,"events":5120,"faults":9,
 //    "operations":120,"deliveries":2400,"hash":"<16 digits>","marks":[1,0,...],
-//    "recovery":[0,53,61],"wall":0.131,"crc":"..."}
+//    "recovery":[0,53,61],"inputs":[4095,...],"wall":0.131,"crc":"..."}
 //   ...
 //   {"end":true,"runs":150,"failures":0,"hash":"<16 digits>","crc":"..."}
 //
@@ -19,6 +19,7 @@
 //   runs              number of runs in this shard
 //   at, event         time in ns and event number of the run's end, or of its violation
 //   marks             sim/world/marks.h: their names; in a run, how often each was reached
+//   inputs            sim/check/coverage/inputs.h: the bit set of the inputs that a run has used
 //   recovery          sim/check/liveness/recovery.h: hundredths of election timeouts for each
 //                     step, or null
 //   wall              seconds that the shard has taken so far, in all processes that ran it

@@ -163,6 +163,9 @@ inline constexpr const char* kMarkNames[] = {
     "node missed its files",
     "machine cloned",
     "machine moved",
+    "near miss: denied",
+    "near miss: invalid",
+    "near miss: out of range",
 };
 inline constexpr std::size_t kMarks = std::size(kMarkNames);
 
@@ -203,6 +206,9 @@ inline constexpr std::string_view kRuleNames[] = {"safety", "progress", "service
 
 inline constexpr std::size_t kCounts = kMarks + kPairs + std::size(kRuleNames);
 
+// Room for the bits of sim/check/coverage/inputs.h.
+inline constexpr std::size_t kInputsMax = 512;
+
 class Marks {
  public:
   void hit(Mark mark, std::uint64_t times = 1) { times_[mark.place()] += times; }
@@ -214,15 +220,27 @@ class Marks {
   void add_time(Rule rule, std::uint64_t milliseconds) {
     times_[kMarks + kPairs + static_cast<std::size_t>(rule)] += milliseconds;
   }
+  void use_input(std::size_t bit) {
+    inputs_[bit / kWordBits] |= std::uint64_t{1} << bit % kWordBits;
+  }
+  bool has_input(std::size_t bit) const {
+    return (inputs_[bit / kWordBits] >> bit % kWordBits & 1) != 0;
+  }
   void add(const Marks& other) {
+    for (std::size_t i = 0; i < inputs_.size(); ++i) inputs_[i] |= other.inputs_[i];
     for (std::size_t i = 0; i < kCounts; ++i) times_[i] += other.times_[i];
   }
   // All counters, in the order of their names: marks, pairs, rules.
   std::array<std::uint64_t, kCounts>& times() { return times_; }
   const std::array<std::uint64_t, kCounts>& times() const { return times_; }
+  auto& inputs() { return inputs_; }
+  const auto& inputs() const { return inputs_; }
 
  private:
+  static constexpr std::size_t kWordBits = 32;  // so that every JSON parser reads a word exactly
+
   std::array<std::uint64_t, kCounts> times_{};
+  std::array<std::uint64_t, kInputsMax / kWordBits> inputs_{};
 };
 
 }  // namespace vesper::sim

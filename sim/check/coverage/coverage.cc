@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/base/json_object.h"
+#include "sim/check/coverage/inputs.h"
 
 namespace vesper::sim {
 
@@ -57,6 +58,7 @@ std::string Coverage::report(Unreached unreached) const {
                         share % 10, total_.times()[i]);
   }
   for (std::string& each : untried_pairs()) never.push_back(std::move(each));
+  for (std::string& each : unused_inputs(total_)) never.push_back(std::move(each));
   text += "share of the time in force: " + times_in_force("{} {} %") + '\n';
   if (unreached == Unreached::kCounted)
     return text + fmt::format("never happened: {} others, which --json lists\n", never.size());
@@ -76,6 +78,7 @@ std::string Coverage::json() const {
     }
   }
   json.end().add("never_reached", never).add("untried_pairs", untried_pairs());
+  json.add("unused_inputs", unused_inputs(total_));
   return json.add("percent_in_force", RawJson{'{' + times_in_force(R"("{}": {})") + '}'}).finish();
 }
 

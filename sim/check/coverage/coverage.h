@@ -19,7 +19,8 @@ class Coverage {
   // runs, total count. The last line lists or counts the marks that no run reached.
   std::string report(Unreached unreached = Unreached::kListed) const;
   // {"runs": N, "reached": {name: {"runs": N, "times": N}, ...}, "never_reached": [name, ...],
-  //  "untried_pairs": [text, ...], "percent_in_force": {rule: N, ...}}
+  //  "untried_pairs": [text, ...], "unused_inputs": [name, ...],
+  //  "percent_in_force": {rule: N, ...}}
   std::string json() const;
 
  private:

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <variant>
 
+#include "sim/check/coverage/inputs.h"
 #include "sim/check/liveness/reach.h"
 #include "sim/world/world.h"
 
@@ -305,6 +306,10 @@ void Marker::see_role(const node::NodeView& view) {
 }
 
 // --- Clients ---
+
+void Marker::on_submitted(Instant, NodeId, RequestId, const node::Request& request, OperationId) {
+  mark_inputs(request, marks_);
+}
 
 void Marker::on_answer(Instant, OperationId, const node::Answer& answer) {
   --open_operations_;

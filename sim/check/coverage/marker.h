@@ -39,6 +39,8 @@ class Marker final : public WorldObserver {
   void on_configuration(Instant at, const node::NodeView& view, Index index,
                         const raft::Configuration& configuration) override;
   void on_node_event(Instant at, const node::NodeEvent& event) override;
+  void on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
+                    OperationId operation) override;
   void on_invoke(Instant, const Operation&) override { ++open_operations_; }
   void on_answer(Instant at, OperationId id, const node::Answer& answer) override;
   void on_give_up(Instant, OperationId) override { --open_operations_; }

@@ -10,6 +10,7 @@
 //   watch-resume   across all its streams, a program gets each change once and in order
 #include "sim/check/service/checker.h"
 
+#include "sim/check/coverage/inputs.h"
 #include "sim/check/service/effects.h"
 #include "sim/check/service/judge.h"
 #include "sim/check/service/locks.h"
@@ -87,6 +88,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     const auto* call = std::get_if<node::Call>(&request);
     life.waiting.emplace(
         id, Exchange{++life.submitted, request, call ? facts_.calls.submitted() : nullptr});
+    if (call && facts_.calls.submitted())
+      mark_inputs(facts_.calls.submitted()->operation, facts_.marks);
     if (is_any_of<node::OpenStream>(request)) life.streams.insert(id);
     if (const auto* close = std::get_if<node::CloseStream>(&request))
       life.streams.erase(close->stream);
@@ -264,6 +267,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
 
   void on_open(const Attempt& attempt) override {
     Life& life = life_of(attempt.member);
+    mark_inputs(attempt.call->request, facts_.marks);
+    mark_inputs(attempt.options, facts_.marks);
     const Case of{facts_, life, tokens_, attempt};
     std::unique_ptr<Judge> judge = election_judge(of, locks_);
     for (const auto make : {key_judge, watch_judge, lease_judge, user_judge, operator_judge}) {
@@ -276,6 +281,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
   }
 
   void on_message(const Attempt& attempt, const service::Message& message) override {
+    mark_inputs(message, facts_.marks);
     if (Judge* const judge = judge_of(attempt)) judge->on_message(message);
   }
   void on_account(const Attempt& attempt, std::uint64_t bytes) override {
