@@ -9,7 +9,7 @@ sim_world_sources = files(
   'clients/calls.cc', 'clients/client.cc', 'clients/crowd.cc', 'clients/crowd_traffic.cc', 'clients/key_workloads.cc',
   'clients/lease_workloads.cc', 'clients/operator.cc', 'clients/operator_workloads.cc', 'clients/probe.cc',
   'clients/session_client.cc', 'clients/store_clients.cc', 'clients/turns.cc', 'clients/watch_stream.cc',
-  'clients/workloads.cc',
+  'clients/workloads.cc', 'clients/boundary_workload.cc',
   'serve/recording.cc', 'serve/remote_clients.cc',
   'service/backups.cc',
   'service/call.cc', 'service/call_fault.cc', 'service/connection.cc', 'service/connection_faults.cc',
@@ -38,6 +38,7 @@ sim_check_sources = files(
   'check/clients/json_members.cc', 'check/clients/leases.cc', 'check/clients/lineage_clients.cc',
   'check/clients/linearizability.cc', 'check/clients/reads.cc', 'check/clients/revisions.cc',
   'check/clients/rules_model.cc', 'check/clients/sessions.cc', 'check/clients/store_model.cc',
+  'check/clients/validity_model.cc',
   'check/service/checker.cc', 'check/service/effects.cc', 'check/service/election_judges.cc',
   'check/service/identity.cc', 'check/service/judge.cc', 'check/service/key_judges.cc', 'check/service/lease_judges.cc',
   'check/service/locks.cc', 'check/service/operator_judges.cc', 'check/service/user_judges.cc',
@@ -64,7 +65,7 @@ sim_cold_sources = files(
   'search/hunt_pressure.cc', 'search/hunt_workloads.cc', 'search/same_failure.cc', 'search/shrink.cc',
   'search/shrink_own_rule.cc', 'search/shrink_settings.cc', 'search/shrink_steps.cc', 'search/shrink_turns.cc',
   'search/explore/to_scenario.cc', 'search/planner.cc', 'serve/call_log.cc', 'serve/control.cc', 'serve/moves.cc',
-  'serve/plan.cc', 'service/fault_model.cc', 'service/invalid_operations.cc',
+  'serve/plan.cc', 'service/fault_model.cc', 'service/invalid_operations.cc', 'clients/near_misses.cc',
 )
 # The judge of the calls of a user's program.
 sim_remarks_sources = files(

@@ -1,7 +1,7 @@
 // The base class of the random programs that simulated clients (client.h) run. Their keys begin
-// with "s/" or "t/"; only some users may use the keys under "t/". C++ does not define the order in
-// which a function's arguments are evaluated, so a program makes its random draws in separate
-// statements or within braces.
+// with "n/", "s/" or "t/"; only some users may use the keys under "t/". C++ does not define the
+// order in which a function's arguments are evaluated, so a program makes its random draws in
+// separate statements or within braces.
 #pragma once
 
 #include "sim/clients/turns.h"
@@ -15,6 +15,7 @@ struct Noticeboard {
   kv::LeaseId lease = 1;      // the last that was granted
   std::map<std::string, std::string> passwords;
   std::uint32_t spares = 0;  // machines that may still be added
+  std::size_t set_up = 0;    // so many of near_miss::set_up_requests are done
 };
 
 // The last one has the role root.
@@ -106,6 +107,8 @@ std::unique_ptr<Workload> make_writer(Client& client, Noticeboard& board);
 std::unique_ptr<Workload> make_watcher(Client& client, Noticeboard& board);
 std::unique_ptr<Workload> make_slow_reader(Client& client, Noticeboard& board);
 std::unique_ptr<Workload> make_compactor(Client& client, Noticeboard& board);
+// boundary_workload.cc
+std::unique_ptr<Workload> make_boundary_tester(Client& client, Noticeboard& board);
 // lease_workloads.cc
 std::unique_ptr<Workload> make_lease_holder(Client& client, Noticeboard& board);
 std::unique_ptr<Workload> make_candidate(Client& client, Noticeboard& board);

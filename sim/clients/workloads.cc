@@ -14,6 +14,7 @@ Workloads::Workloads(Cluster& cluster, std::uint32_t spares)
   add("operator", make_operator, 500, spec.operators.value(), 60);
   add("compactor", make_compactor, 600, spec.compact_every.value() > Duration() ? 1 : 0, 100);
   add("slow reader", make_slow_reader, 900, spec.slow_readers.value(), 100);
+  add("boundary tester", make_boundary_tester, 1100, spec.boundary_testers.value(), {});
   if (!spec.users) return;
   // It has no faults, and a certificate: nobody could repair its password.
   processes_.push_back(
@@ -24,7 +25,7 @@ Workloads::Workloads(Cluster& cluster, std::uint32_t spares)
 }
 
 void Workloads::add(const std::string& name, Maker make, std::uint64_t first_id,
-                    std::uint64_t count, std::uint64_t root_percent) {
+                    std::uint64_t count, std::optional<std::uint64_t> root_percent) {
   using Login = ClientOptions::Login;
   constexpr Login kLogins[] = {Login::kToken,    Login::kToken,    Login::kToken,
                                Login::kOneToken, Login::kPassword, Login::kCertificate};
@@ -32,10 +33,10 @@ void Workloads::add(const std::string& name, Maker make, std::uint64_t first_id,
     RandomStream draws = cluster_.draws(Cluster::Draws::kClientFaults, id);
     ClientOptions options{.spreads_calls = draws.below(3) == 0,
                           .timer_lag = Duration::milliseconds(draws.below(2) == 0 ? 0 : 1200)};
-    if (cluster_.spec.users) {
+    if (cluster_.spec.users && root_percent) {
       const auto other = static_cast<std::size_t>(draws.below(kWorkloadUsers.size() - 1));
       options.user =
-          draws.below(100) < root_percent ? kWorkloadUsers.back() : kWorkloadUsers[other];
+          draws.below(100) < *root_percent ? kWorkloadUsers.back() : kWorkloadUsers[other];
       options.login = kLogins[draws.below(std::size(kLogins))];
       options.password = [this, user = options.user] { return board_.passwords[user]; };
     }

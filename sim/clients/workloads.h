@@ -27,8 +27,9 @@ class Workloads {
     std::unique_ptr<Workload> program;
   };
 
+  // Without `root_percent`, the program chooses a certificate for each call.
   void add(const std::string& name, Maker make, std::uint64_t first_id, std::uint64_t count,
-           std::uint64_t root_percent);
+           std::optional<std::uint64_t> root_percent);
   void start(Process& process);
   void plan_fault(Process& process);
 

@@ -117,6 +117,9 @@ void visit_fields(Visitor& visitor, ServiceSpec& spec) {
   visitor.field(KeyWord{"lease_holders", "clients that use leases"}, spec.lease_holders);
   visitor.field(KeyWord{"slow_readers", "clients that slowly watch their own bursts of writes"},
                 spec.slow_readers);
+  visitor.field(KeyWord{"boundary_testers",
+                        "clients whose requests are just valid, or invalid in one detail"},
+                spec.boundary_testers);
   visitor.field(
       KeyWord{"candidates", "clients that lock, campaign, observe and make guarded writes"},
       spec.candidates);

@@ -187,6 +187,19 @@ Duration use_service(Dice& draws, Scenario& scenario) {
   return ready;
 }
 
+// Few other clients write, so that a boundary seldom moves while a request is on its way.
+Duration test_boundaries(Dice& draws, Scenario& scenario) {
+  const Duration ready = put_and_get(draws, scenario);
+  scenario.clients.front().rate = Rate{draws.between(5'000, 12'000)};
+  ServiceSpec& spec = *scenario.service;
+  spec.boundary_testers = draws.between(1, 2);
+  spec.users = draws.percent(85);
+  spec.think_time = ms(draws.between(30, 120));
+  scenario.cluster.store.history_bytes_max = 1024 * draws.between(2, 12);
+  scenario.duration = ms(draws.between(4'000, 8'000));
+  return ready;
+}
+
 struct WorkloadKind {
   // A share of the CPU time, and the measured cost of a run. Both are relative to the other rows.
   constexpr WorkloadKind(Duration (*how)(Dice&, Scenario&), const char* called, std::uint64_t share,
@@ -204,6 +217,7 @@ constexpr WorkloadKind kWorkloads[] = {
     {use_store, "all operations of the store", 21, 24},
     {keep_leases, "many keep-alives", 8, 30},
     {use_service, "all calls of the service", 27, 95},
+    {test_boundaries, "near misses", 6, 40},
     {fill_links, "large values on narrow links", 2, 18},
     {feed_far_member, "a far member that needs a snapshot", 3, 40},
     {fill_cpus, "costly transactions", 4, 280},

@@ -106,8 +106,9 @@ void add_service_parts(std::vector<Simplification>& all) {
                    }});
   };
   using Spec = ServiceSpec;
-  for (const auto count : {&Spec::writers, &Spec::watchers, &Spec::slow_readers,
-                           &Spec::lease_holders, &Spec::candidates, &Spec::operators}) {
+  for (const auto count :
+       {&Spec::writers, &Spec::watchers, &Spec::slow_readers, &Spec::boundary_testers,
+        &Spec::lease_holders, &Spec::candidates, &Spec::operators}) {
     add("a workload", [count](Spec& spec) { spec.*count = 0; });
     add("half of a workload",
         [count](Spec& spec) { spec.*count = ((spec.*count).value() + 1) / 2; });

@@ -1,5 +1,5 @@
-// Operations that fail in every state, each with its failure. Clients send them, and a checker
-// expects these failures, without asking the store's own validation.
+// Operations that fail in every state, each with its failure. Clients send them, and a unit test
+// compares the failures with sim/check/clients/validity_model.h.
 #pragma once
 
 #include "core/service/requests.h"

@@ -13,6 +13,7 @@ struct ServiceSpec {
   Range<std::uint64_t> candidates;
   Range<std::uint64_t> operators;
   Range<std::uint64_t> slow_readers;
+  Range<std::uint64_t> boundary_testers;
   // Not 0: a client compacts the history so often.
   Range<Duration> compact_every;
   // Clients log in, and an administrator keeps changing their passwords and rights.
@@ -42,11 +43,11 @@ struct ServiceSpec {
   bool has_clients() const {
     return users || compact_every.high > Duration() ||
            writers.high + watchers.high + lease_holders.high + candidates.high + operators.high +
-                   slow_readers.high >
+                   slow_readers.high + boundary_testers.high >
                0;
   }
   // Workload n has the ids from 100 * n on, so a client keeps its draws when others are removed.
-  std::array<std::uint64_t, 10> client_counts() const {
+  std::array<std::uint64_t, 12> client_counts() const {
     return {0,
             writers.low,
             watchers.low,
@@ -56,7 +57,9 @@ struct ServiceSpec {
             compact_every.low > Duration(),
             users,
             0,
-            slow_readers.low};
+            slow_readers.low,
+            0,  // the processes of property tests
+            boundary_testers.low};
   }
   bool has_client(std::uint64_t id) const {
     return id / 100 < client_counts().size() && id % 100 < client_counts()[id / 100];

@@ -184,7 +184,8 @@ bool StoreModel::succeeds(const kv::Transaction& transaction, kv::Revision at) c
     const bool is_value = compare.target == kv::Target::kValue;
     if (found.empty() && is_value) return false;
     if (found.empty()) found.emplace_back();
-    const std::pair wanted(is_value ? 0 : compare.number, is_value ? compare.value : "");
+    const bool is_text = is_value || compare.target == kv::Target::kKey;
+    const std::pair wanted(is_text ? 0 : compare.number, is_text ? compare.value : "");
     for (const kv::KeyValue& each : found) {
       const auto has = part_of(each, compare.target);
       const bool relations[] = {has == wanted, has > wanted, has < wanted, has != wanted};
@@ -285,6 +286,7 @@ void StoreModel::carry_out(const kv::Range& range, Run& run) {
 
 void StoreModel::carry_out(const kv::Put& put, Run& run) {
   kv::KeyValue fields{.key = put.key, .value = put.value, .lease = put.lease};
+  if (put.is_json) fields.form = kv::Form::kJson;
   const bool keeps = put.keeps_value || put.keeps_lease;
   if (const auto old = keeps ? get(put.key, run.began.revision) : std::nullopt) {
     if (put.keeps_value) std::tie(fields.value, fields.form) = std::tie(old->value, old->form);

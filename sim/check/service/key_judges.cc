@@ -1,8 +1,9 @@
 // Calls that are one request to the node: the reply is the node's answer to that request.
 //   needless-work  a member that knows the caller asks its node at once, without a read before it
 #include "core/store/verifier.h"
+#include "sim/check/clients/validity_model.h"
+#include "sim/check/coverage/inputs.h"
 #include "sim/check/service/judge.h"
-#include "sim/service/invalid_operations.h"
 #include "sim/world/answers.h"
 
 namespace vesper::sim {
@@ -49,26 +50,40 @@ class ExecuteJudge final : public Judge {
     };
     expect(!begins_at_once_ || has_answer(is_first), reply,
            "but has waited for its login without a cause", "needless-work");
-    expect(!flaw(), reply, "although the operation is invalid");
+    expect(flaws_.empty(), reply, "although the operation is invalid");
+    expect(!needs_newer_version(), reply, "although the cluster version has no JSON values");
   }
 
-  // A member looks at the login first.
   bool explains(const service::RpcError& error) const override {
-    const bool is_flaw =
-        error.code == service::Code::kInvalidArgument || error.code == service::Code::kOutOfRange;
-    if (is_flaw && flaw() && error != service::error_of(*flaw()) &&
-        error != service::wrong_password() && error != service::error_of(kv::Failure::kNoUser))
-      report("call-error", "is refused for the wrong flaw: " + error.message);
+    if (error.message.starts_with("JSON values need")) return needed_newer_version_;
+    if (error.code != service::Code::kInvalidArgument && error.code != service::Code::kOutOfRange)
+      return false;
+    // A member looks at the login first. An empty name in SetUser has the error of a missing login.
+    if (error == service::error_of(kv::Failure::kNoUser))
+      return flaws_.contains(kv::Failure::kNoUser);
+    if (error == service::wrong_password()) return false;
+    if (flaws_.empty() && call_.decoded) return false;  // CallChecker has judged the failure
+    if (std::ranges::none_of(flaws_,
+                             [&](kv::Failure each) { return error == service::error_of(each); }))
+      report("call-error", "is refused for a flaw that it does not have: " + error.message);
     return false;
   }
 
-  std::optional<kv::Failure> flaw() const {
-    for (const auto& [request, why] : invalid_operations()) {
-      if (request.operation == call_.as<service::Execute>()->operation) return why;
-    }
-    return std::nullopt;
+  bool needs_newer_version() const {
+    return call_.decoded && kv::has_json_put(call_.decoded->operation) &&
+           facts_.world.node(member_.id).versions().cluster < kVersion5;
   }
 
+  Flaws find_flaws() const {
+    if (call_.decoded) return flaws_of(call_.decoded->operation);
+    kv::Operation invalid;
+    Flaws flaws = flaws_of(call_.as<service::Execute>()->operation, invalid);
+    mark_inputs(invalid, facts_.marks);  // a valid operation is marked when the node gets it
+    return flaws;
+  }
+
+  const Flaws flaws_ = find_flaws();
+  const bool needed_newer_version_ = needs_newer_version();
   const bool begins_at_once_ = must_begin_at_once();
 };
 

@@ -85,12 +85,16 @@ class PasswordJudge final : public Judge {
                                : nullptr;
       const auto* set = change ? std::get_if<kv::SetUser>(&change->what) : nullptr;
       return set && set->user == asked_.user && set->is_new == asked_.is_new &&
-             is_due(set->verifier);
+             is_due(set->verifier, std::get<node::Called>(each.answer).applied);
     };
     expect(has_answer(fits), reply, "but the password is not set");
   }
 
-  bool is_due(std::string_view verifier) const {
+  bool is_due(std::string_view verifier, Index entry) const {
+    const RulesModel& before = facts_.model.rules(facts_.calls.state_after(entry.previous()));
+    if (asked_.is_certificate_only ||
+        own_or(before.verifiers(), asked_.user, {}) == kv::kCertificateOnly)
+      return verifier == kv::kCertificateOnly;
     const bool has_bcrypt = !kv::bcrypt_part(verifier).empty();
     if (!asked_.password) return verifier.empty();
     if (has_bcrypt && !knows_bcrypt()) return false;

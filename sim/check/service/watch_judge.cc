@@ -33,6 +33,9 @@ class WatchJudge final : public Judge {
     // While it is steady, it is owed all after this revision, which was compacted when it began.
     std::optional<kv::Revision> kept;
 
+    bool has_empty_range() const {
+      return !wanted.end.empty() && wanted.end != kv::kNoEnd && wanted.end <= wanted.key;
+    }
     kv::Operation read() const { return {kv::Range{{wanted.key, wanted.end}}}; }
   };
 
@@ -195,6 +198,7 @@ class WatchJudge final : public Judge {
     const auto* created = body_of<service::WatchCreated>(reply);
     if (created == nullptr) return;
     judged_.part = created->id;
+    require(!watcher.has_empty_range(), reply, "although its range is empty");
     require(watcher.wanted.id == 0 || watcher.wanted.id == created->id, reply,
             "but has asked for another id");
     require(reply.revision >= facts_.calls.state_after(watcher.asked.own).revision, reply,
@@ -216,7 +220,7 @@ class WatchJudge final : public Judge {
 
   bool may_refuse(const Watcher& watcher, std::string_view reason) const {
     const service::CreateWatch& wanted = watcher.wanted;
-    if (reason.ends_with("range is empty")) return !wanted.end.empty() && wanted.end <= wanted.key;
+    if (reason.ends_with("range is empty")) return watcher.has_empty_range();
     if (reason.ends_with("on the WatchStream"))
       return wanted.id != 0 && watchers_.contains(wanted.id);
     if (reason.ends_with("too many watchers")) return true;  // see the rule "limit"

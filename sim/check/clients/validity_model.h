@@ -1,0 +1,17 @@
+// The model of request validation: which operations must fail in every state, under the default
+// RequestLimits. The model shares only the types, their encoding and the limits with core/store.
+#pragma once
+
+#include <set>
+
+#include "core/store/operation.h"
+
+namespace vesper::sim {
+
+// The store may report any of these failures. Empty: the operation is valid.
+using Flaws = std::set<kv::Failure>;
+Flaws flaws_of(const kv::Operation& operation);
+// Also checks the size, and fills `decoded` with views into `encoded` as far as decoding gets.
+Flaws flaws_of(ByteView encoded, kv::Operation& decoded);
+
+}  // namespace vesper::sim
