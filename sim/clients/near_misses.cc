@@ -216,7 +216,8 @@ class Generator {
   }
 
   service::Request lease_request() {
-    if (one_in(8)) return service::GrantLease{kLongestLease, at_most(limits::kLeaseSeconds)};
+    if (one_in(8))
+      return service::Execute({kv::Grant{kLongestLease, at_most(limits::kLeaseSeconds)}});
     if (one_in(4))
       return service::Execute(
           {kv::Revoke{writable_lease(), one_in(2) ? at_most(state_.lease_serial) : 0}});
@@ -306,6 +307,8 @@ kv::Transaction fixture() {
   for (const std::string_view key : kPutKeys) put(key, 0);
   for (const std::string_view key : kWriteOnlyKeys) put(key, 0);
   for (const std::string_view key : {kHole, "n/g1"sv, "n/w4"sv}) put(key, 0);
+  // Each election that GetLeader asks for has a leader.
+  for (const std::string_view key : {"n/r/1"sv, "n/s/1"sv, "n/w/1"sv}) put(key, 0);
   // In each lease, a key with both rights precedes the key that lacks one.
   for (const std::string_view key : {"n/e"sv, kReadOnly.key}) put(key, kReadableLease);
   for (const std::string_view key : {kLeaderKey, "n/w0"sv}) put(key, kWritableLease);

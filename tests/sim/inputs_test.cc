@@ -81,13 +81,15 @@ TEST_CASE("an input is listed until some run uses it") {
 TEST_CASE("the model of validation finds the flaw of each invalid operation") {
   for (const InvalidOperation& each : invalid_operations()) {
     kv::Operation operation;
-    CHECK(flaws_of(each.request.operation, operation).contains(each.why));
+    CHECK(flaws_of(each.request.operation, operation) == Flaws{each.why});
   }
 }
 
 TEST_CASE("a drawn operation is valid until any one of its details is spoiled") {
   const StoreModel model = prepared_model();
   const near_miss::State state{.revision = 5, .compacted = 3, .lease_serial = 2, .value = "1"};
+  std::size_t misses = 0;
+  std::size_t refused = 0;
   for (std::uint64_t seed = 1; seed <= 500; ++seed) {
     CAPTURE(seed);
     const auto draw = [&](std::optional<std::size_t> spoiled) {
@@ -101,9 +103,14 @@ TEST_CASE("a drawn operation is valid until any one of its details is spoiled") 
     for (std::size_t spoiled = 0; spoiled < valid.details; ++spoiled) {
       const near_miss::Drawn miss = draw(spoiled);
       CHECK(miss.details == valid.details);
-      CHECK(fate_of(miss, model) != Fate::kDone);
+      const Fate fate = fate_of(miss, model);
+      CHECK(fate != Fate::kDone);
+      ++misses;
+      if (fate == Fate::kRefused) ++refused;
     }
   }
+  // Most misses are in transactions, for which the check above cannot fail.
+  CHECK(refused * 4 > misses * 3);
 }
 
 }  // namespace vesper::sim::inputs_test

@@ -135,8 +135,8 @@ std::optional<Violation> LeaseChecker::late(Instant calm_since, std::optional<In
     const Life& life = lives.back();
     const Duration age =
         now.value_or(last_write_) - std::max({life.touched, term_began_, calm_since});
-    // With time for a slow clock, and for the end to be committed.
     const Duration time = Duration::seconds(life.seconds);  // may be near the largest Duration
+    // With time for a slow clock, and for the end to be committed.
     if (age - time <= time / 4 + Duration::seconds(4)) continue;
     return Violation{
         .invariant = "lease-late",

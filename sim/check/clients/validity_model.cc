@@ -36,7 +36,7 @@ class ValidityModel {
   void check(const kv::Range& range) { check(range.keys); }
   void check(const kv::Delete& erase) {
     check(erase.keys);
-    // As in etcd, a delete without an end conflicts with no put.
+    // As in etcd, a delete up to kNoEnd conflicts with no put.
     if (erase.keys.end != kv::kNoEnd) writes_.push_back({erase.keys, false});
   }
   void check(const kv::Put& put) {

@@ -202,9 +202,14 @@ struct Bits<Enum> {
 };
 
 template <class Type>
-struct Bits<std::optional<Type>> : Bits<Type> {
+struct Bits<std::optional<Type>> {
+  static constexpr std::size_t kCount = 1 + Bits<Type>::kCount;
   static void mark(const std::optional<Type>& value, std::size_t at, Marks& marks) {
-    if (value) Bits<Type>::mark(*value, at, marks);
+    value ? Bits<Type>::mark(*value, at + 1, marks) : marks.use_input(at);
+  }
+  static void list(const std::string& path, Names& names) {
+    names.push_back(path + "=none");
+    Bits<Type>::list(path, names);
   }
 };
 

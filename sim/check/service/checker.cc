@@ -152,6 +152,9 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     Life& life = life_of(member);
     const Instant now = facts_.now(member);
     life.uptime = life.uptime + std::min(now - std::exchange(life.last_turn, now), kUptimeStep);
+    if (facts_.config.store.memory_limit != 0 &&
+        facts_.world.node(member).memory().shortage == node::Shortage::kLasting)
+      ++life.lasting_shortages;
     const Duration leaderless = now - life.led_at.value_or(life.started);
     if (leaderless >=
         facts_.wait(WaitKind::kLeaderless, facts_.config.raft.election_timeout_max * 2))
@@ -177,7 +180,9 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
         facts_.report("graceful-stop", member, "the node is idle, and does not prepare its stop");
       if (life.must_hand_over)
         facts_.report("graceful-stop", member, "the leader drains without handing over");
-      if (life.uptime - life.drained_uptime > facts_.config.raft.waits.of(kDrainTime) * 2)
+      // The uptime may be off by one step at the beginning, and by another at the end.
+      if (life.uptime - life.drained_uptime >
+          facts_.config.raft.waits.of(kDrainTime) + kUptimeStep * 2)
         facts_.report("graceful-stop", member, "the process does not end");
     } else if (life.submitted + life.judges.size() == 0 ||
                life.uptime - life.checked_at < kUptimeStep) {

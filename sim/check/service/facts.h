@@ -43,7 +43,8 @@ struct MemberFacts {
   std::optional<Duration> alone_uptime;  // the same, for the time of a call
   std::optional<Instant> drained_at;
   bool is_stopping = false;
-  Index enforced;  // it has this entry, and has applied it in an earlier life
+  std::uint64_t lasting_shortages = 0;  // turns after which the node waited for no reader
+  Index enforced;                       // it has this entry, and has applied it in an earlier life
 
   std::uint64_t submitted = 0;
   std::map<RequestId, Exchange> waiting;

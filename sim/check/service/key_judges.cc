@@ -2,7 +2,6 @@
 //   needless-work  a member that knows the caller asks its node at once, without a read before it
 #include "core/store/verifier.h"
 #include "sim/check/clients/validity_model.h"
-#include "sim/check/coverage/inputs.h"
 #include "sim/check/service/judge.h"
 #include "sim/world/answers.h"
 
@@ -55,7 +54,7 @@ class ExecuteJudge final : public Judge {
   }
 
   bool explains(const service::RpcError& error) const override {
-    if (error.message.starts_with("JSON values need")) return needed_newer_version_;
+    if (error.message.starts_with("JSON values need")) return was_version_too_old_;
     if (error.code != service::Code::kInvalidArgument && error.code != service::Code::kOutOfRange)
       return false;
     // A member looks at the login first. An empty name in SetUser has the error of a missing login.
@@ -77,13 +76,11 @@ class ExecuteJudge final : public Judge {
   Flaws find_flaws() const {
     if (call_.decoded) return flaws_of(call_.decoded->operation);
     kv::Operation invalid;
-    Flaws flaws = flaws_of(call_.as<service::Execute>()->operation, invalid);
-    mark_inputs(invalid, facts_.marks);  // a valid operation is marked when the node gets it
-    return flaws;
+    return flaws_of(call_.as<service::Execute>()->operation, invalid);
   }
 
   const Flaws flaws_ = find_flaws();
-  const bool needed_newer_version_ = needs_newer_version();
+  const bool was_version_too_old_ = needs_newer_version();  // when the call was opened
   const bool begins_at_once_ = must_begin_at_once();
 };
 

@@ -89,7 +89,9 @@ class WatchJudge final : public Judge {
         node.raft()->log().term_at(std::max(node.view().applied, node.view().base));
     const bool takes_over =
         std::exchange(term_, applied) != node.raft()->term() && node.memory().limit != 0;
-    if (!has_stalled_ && !is_replaced && !takes_over &&
+    const bool was_short =
+        std::exchange(shortages_, member_.lasting_shortages) != member_.lasting_shortages;
+    if (!has_stalled_ && !is_replaced && !takes_over && !was_short &&
         node.memory().shortage != node::Shortage::kLasting)
       return;
     for (auto& [id, watcher] : watchers_) watcher.kept.reset();
@@ -362,6 +364,7 @@ class WatchJudge final : public Judge {
   std::optional<kv::Revision> unsent_from_;  // of the last reply, if that is a position
   Term term_;                                // of the last entry that its member had applied
   std::uint64_t restored_ = 0;
+  std::uint64_t shortages_ = member_.lasting_shortages;
   node::Polled last_read_;
   int blind_reads_ = 0;  // in a row
 };
