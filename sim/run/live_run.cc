@@ -1,4 +1,4 @@
-// The checks and the ending of a live run, whose clients are a user's program (see run_live_scenario).
+// The checks and the ending of a live run, whose clients are a user's program.
 #include <fmt/format.h>
 
 #include "sim/run/named_keys.h"

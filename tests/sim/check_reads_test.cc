@@ -125,6 +125,18 @@ TEST_CASE("a follower may answer a read only if it asked a leader that was then 
   }
 }
 
+TEST_CASE("a request for a read index that repeats its number confirms no newer get") {
+  for (const std::uint64_t batch : {1U, 2U}) {
+    Fed fed;
+    fed.send(at(10), 2, 0, 1, raft::ReadIndexRequest{.batch = raft::ReadBatch(1)});
+    fed.ask(at(20), 2);
+    fed.send(at(21), 2, 0, 1, raft::ReadIndexRequest{.batch = raft::ReadBatch(batch)});
+    fed.round(at(30), 1);
+    fed.acknowledge(at(32), 1, 1);
+    CHECK(fed.answer(at(33)) == (batch == 2 ? "none" : "read-confirmed"));
+  }
+}
+
 TEST_CASE("a read by lease is valid only if no later leader was elected before it arrived") {
   for (const bool is_deposed : {true, false}) {
     Fed fed(true);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 #include <variant>
 
 #include "core/raft/quorum.h"
@@ -25,8 +26,11 @@ void ReadChecker::on_send(Instant at, const node::NodeView& view, const raft::Me
     note_round(at, nodes_[view.id.value()], message, request->round);
   } else if (const auto* reply = std::get_if<raft::HeartbeatReply>(&message.body)) {
     note_acknowledgement(at, message, reply->round);
-  } else if (std::holds_alternative<raft::ReadIndexRequest>(message.body)) {
-    nodes_[view.id.value()].asked_at[message.to.value()] = at;
+  } else if (const auto* asked = std::get_if<raft::ReadIndexRequest>(&message.body)) {
+    // A request that repeats a number confirms no newer get: the reply may be to the first copy.
+    Node& follower = nodes_[view.id.value()];
+    const auto earlier = std::exchange(follower.last_request, *asked);
+    if (!earlier || earlier->batch != asked->batch) follower.asked_at[message.to.value()] = at;
   }
 }
 

@@ -48,6 +48,7 @@ class ReadChecker final : public Checker {
     Instant confirmed;           // the highest such time for a quorum, in any term
     // When it last asked each other node for its read index.
     std::vector<Instant> asked_at;
+    std::optional<raft::ReadIndexRequest> last_request;
   };
   struct Elected {
     NodeId leader;
