@@ -85,6 +85,7 @@ class Runtime final : public service::Replica,
   const node::NodeConfig& config() const { return options_.node; }
   const Histogram& log_syncs() const { return disk_->syncs(storage::DiskLane::kLog); }
   const Histogram& file_syncs() const { return disk_->syncs(storage::DiskLane::kBackground); }
+  std::optional<Room> disk_room() const { return disk_->last_room(); }
   const PeerLinks& links() const { return peers_; }
   PeerLinks& links() { return peers_; }
   node::NodeCounts counts() const { return node_->counts(); }
@@ -92,7 +93,6 @@ class Runtime final : public service::Replica,
   const Vitals& vitals() const { return vitals_; }
   Vitals& vitals() { return vitals_; }
   Logger& logger() const { return logger_; }
-  const std::string& data_directory() const { return options_.disk.directory; }
   // Null until the cluster is formed.
   const raft::Raft* raft() const override { return node_->raft(); }
   ClusterVersion version() const override { return versions().cluster.value_or(kVersion2); }

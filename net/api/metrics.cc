@@ -114,7 +114,7 @@ void add_node_metrics(const Runtime& runtime, MetricsText& to) {
             "Whether it refuses requests that it could not serve in time.");
   to.number("vesper_refused_connections_total", runtime.vitals().refused_connections,
             "Connections beyond the limit.");
-  const Room room = room_at(runtime.data_directory()).value_or(Room());
+  const Room room = runtime.disk_room().value_or(Room());
   to.number("vesper_disk_free_inodes", room.free_inodes.value_or(UINT32_MAX),
             "On the volume of its data; vast if they are not limited.");
   to.number("vesper_files_lost", runtime.is_stranded(),
@@ -185,7 +185,7 @@ void add_machine_metrics(const Runtime& runtime, MetricsText& to) {
   to.number("process_max_fds", descriptors_max(), "Their limit.");
   to.begin("process_cpu_seconds_total", "counter", "User and system time.");
   to.sample("", "", static_cast<double>(std::clock()) / CLOCKS_PER_SEC);
-  to.number("vesper_disk_free_bytes", free_bytes(runtime.data_directory()),
+  to.number("vesper_disk_free_bytes", free_bytes(runtime.disk_room()),
             "Free space for the data directory.");
   const auto ends = runtime.certificate_ends();
   if (!ends) return;

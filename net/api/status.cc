@@ -46,8 +46,8 @@ void add_machine(const Runtime& runtime, JsonObject& json) {
   const Vitals& vitals = runtime.vitals();
   const Vitals::Period minute = vitals.period(std::min<std::size_t>(60, vitals.seconds()));
   json.add("time_ms", duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count());
-  json.add("disk_free", free_bytes(runtime.data_directory()));
-  if (const auto room = room_at(runtime.data_directory()); room && room->free_inodes)
+  json.add("disk_free", free_bytes(runtime.disk_room()));
+  if (const auto room = runtime.disk_room(); room && room->free_inodes)
     json.add("free_inodes", *room->free_inodes);
   json.add("commit_wait_ms", vitals.commit_wait().count());
   json.add("disk_wait_ms", vitals.disk_wait().count());
@@ -92,7 +92,10 @@ void add_recent(const Vitals& vitals, JsonObject& json) {
 }  // namespace
 
 std::uint64_t free_bytes(const std::string& directory) {
-  const std::optional<Room> room = room_at(directory);
+  return free_bytes(room_at(directory));
+}
+
+std::uint64_t free_bytes(const std::optional<Room>& room) {
   if (!room) return 0;
   // For a file system without a size. Every reader of JSON holds this number exactly.
   constexpr std::uint64_t kUnlimited = std::uint64_t{1} << 53;

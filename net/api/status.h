@@ -2,6 +2,7 @@
 #pragma once
 
 #include "net/api/memory.h"
+#include "net/disk/room.h"
 #include "net/http/message.h"
 
 namespace vesper::net {
@@ -21,5 +22,7 @@ HttpReply status_reply(const StatusFacts& facts);
 
 // What the node may still write to the file system of this directory; 0 if that is not known.
 std::uint64_t free_bytes(const std::string& directory);
+// The same from an earlier measurement, for the event loop, which must not wait for a volume.
+std::uint64_t free_bytes(const std::optional<Room>& room);
 
 }  // namespace vesper::net::api

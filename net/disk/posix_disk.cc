@@ -112,6 +112,10 @@ storage::Volume measure_volume(int directory, std::uint64_t bytes_max) {
           .data = data};
 }
 
+bool is_measurement(const DiskOp& op) {
+  return std::holds_alternative<storage::MeasureVolume>(op);
+}
+
 // Executes the operations of one lane. Keeps the last file open: nearly every batch writes and
 // syncs the same segment.
 class Executor {
@@ -314,6 +318,7 @@ PosixDisk::~PosixDisk() {
 void PosixDisk::start(OnDone on_done) {
   VESPER_CHECK(on_done_ == nullptr);
   on_done_ = std::move(on_done);
+  refresh_room();
   if (const auto files = list_files(directory_.get(), "."); files.ok()) {
     for (const storage::FileInfo& each : files.value()) inventory_.add(each.name);
   }
@@ -350,9 +355,21 @@ void PosixDisk::run_lane(Lane& lane) {
     if (!done.status.ok()) {  // missing files may be the cause
       if (Status files = inventory_.check({}); !files.ok()) done.status = std::move(files);
     }
+    if (std::ranges::any_of(done.batch.ops, is_measurement)) refresh_room();
     on_done_(std::move(done));
     lock.lock();
   }
+}
+
+void PosixDisk::refresh_room() {
+  const std::optional<Room> room = room_at(options_.directory);  // may hang, so before the lock
+  const std::lock_guard guard(room_mutex_);
+  room_ = room;
+}
+
+std::optional<Room> PosixDisk::last_room() const {
+  const std::lock_guard guard(room_mutex_);
+  return room_;
 }
 
 Result<std::vector<storage::FileInfo>> PosixDisk::list() {

@@ -14,6 +14,7 @@
 
 #include "core/storage/disk.h"
 #include "net/disk/inventory.h"
+#include "net/disk/room.h"
 #include "net/histogram.h"
 #include "net/loop/file_descriptor.h"
 
@@ -56,6 +57,11 @@ class PosixDisk : public storage::Disk {
   const Histogram& syncs(storage::DiskLane lane) const {
     return lanes_[static_cast<std::size_t>(lane)].syncs;
   }
+  // From the creation of a snapshot's temporary file until it has its final name.
+  const Histogram& snapshot_saves() const { return snapshot_saves_; }
+  // The volume's free space at start(), or at the last MeasureVolume. It never waits for the
+  // volume, and any thread may call it. Nullopt: the measurement has failed.
+  std::optional<Room> last_room() const;
 
  private:
   struct Lane {
@@ -69,12 +75,15 @@ class PosixDisk : public storage::Disk {
   PosixDisk(Options options, FileDescriptor directory, FileDescriptor lock)
       : options_(std::move(options)), directory_(std::move(directory)), lock_(std::move(lock)) {}
   void run_lane(Lane& lane);
+  void refresh_room();
 
   Options options_;
   FileDescriptor directory_;
   FileDescriptor lock_;
   Inventory inventory_{directory_.get(), options_.directory};
   OnDone on_done_;
+  mutable std::mutex room_mutex_;
+  std::optional<Room> room_;   // guarded by room_mutex_
   std::array<Lane, 2> lanes_;  // by DiskLane
 };
 

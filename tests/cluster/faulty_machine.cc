@@ -35,6 +35,7 @@ extern "C" int epoll_wait(int epoll, epoll_event* events, int count, int time) {
 }
 
 extern "C" int statvfs(const char* path, struct statvfs* space) noexcept {
+  while (has("stuck-volume")) ::usleep(10'000);
   const int result = real(statvfs, "statvfs64")(path, space);
   if (result == 0 && has("little-room"))
     space->f_bavail = space->f_bfree = (40 << 20) / space->f_frsize;

@@ -12,7 +12,8 @@ foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessio
                 'members_refused', 'record', 'recover', 'large_values', 'documents', 'etcd', 'grpc', 'streams',
                 'maintenance', 'tls', 'protocol', 'users', 'monitoring', 'doctor', 'page', 'top', 'release_data',
                 'etcd_start', 'hosts', 'input_files', 'interfaces', 'memory', 'admission', 'lost_quorum', 'placement',
-                'watchdog', 'command_line', 'names', 'clones', 'lost_files', 'sick_member', 'reference']
+                'watchdog', 'command_line', 'names', 'clones', 'lost_files', 'sick_member', 'reference',
+                'volume']
   suites = ['cluster'] + (name in over_each_api ? ['api'] : []) + (name in with_threads ? ['threads'] : [])
   suites += name == 'failover' ? ['failover'] : []  # `tests/run` runs this one too
   test('cluster_' + name, python,
