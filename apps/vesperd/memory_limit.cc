@@ -18,6 +18,8 @@ namespace {
 
 // The code of the program and its libraries counts against the limit of the address space.
 constexpr std::uint64_t kMappedCodeBytes = std::uint64_t{32} << 20;
+// The smallest share of memory for a data directory on tmpfs.
+constexpr std::uint64_t kLeastFileBytes = std::uint64_t{4} << 20;
 
 bool lists_memory(const std::string& controllers) {
   return ("," + controllers + ",").find(",memory,") != std::string::npos;
@@ -99,8 +101,9 @@ ProcessLimit system_memory_limit(const std::string& data_directory, std::uint64_
   if (const auto bytes = cgroup_memory_limit(); bytes && *bytes < least.bytes)
     least = {*bytes, "the cgroup"};
   if (const auto room = room_for(data_directory); room && room->is_memory) {
-    const std::uint64_t kept =
-        std::min(least.bytes, wanted > 0 ? wanted : std::max(least.bytes / 2, kLeastMemory));
+    const std::uint64_t most = least.bytes - std::min(least.bytes, kLeastFileBytes);
+    const std::uint64_t usual = std::min(most, std::max(least.bytes / 2, kLeastMemory));
+    const std::uint64_t kept = wanted > 0 && wanted <= most ? wanted : usual;
     least.files = std::min(room->size == 0 ? least.bytes : room->size, least.bytes - kept);
     least.bytes -= least.files;
   }

@@ -466,10 +466,16 @@ Status complete_memory(const Settings& settings, VesperdOptions& options) {
              " MiB from the node's memory; --memory-limit changes that share"});
   }
   const bool is_given = node.store.memory_limit != 0 && node.store.memory_limit <= limit.bytes;
+  if (limit.files > 0 && node.store.memory_limit > limit.bytes) {
+    options.warn("--memory-limit is lowered to " + std::to_string(limit.bytes >> 20) +
+                 " MiB, so that the process and its files together fit into what " + limit.source +
+                 " allows");
+  }
   if (is_given) limit = {node.store.memory_limit, "--memory-limit"};
   if (limit.bytes >> 20 < kLeastMib) {
-    const std::string why = "allows " + std::to_string(limit.bytes >> 20) +
-                            " MiB of memory; a node needs at least " + std::to_string(kLeastMib);
+    const std::string why = "allows " + std::to_string(limit.bytes >> 20) + " MiB of memory" +
+                            (limit.files > 0 ? " beside the files on tmpfs" : "") +
+                            "; a node needs at least " + std::to_string(kLeastMib);
     if (is_given) return settings.error("memory-limit", why);
     return Error{ErrorCode::kInvalid, limit.source + " " + why};
   }

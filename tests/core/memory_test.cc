@@ -21,7 +21,7 @@ TEST_CASE("a data directory on tmpfs shares the memory with its process") {
   CHECK(shared.files > 0);
   CHECK(shared.bytes + shared.files == whole.bytes);
   CHECK(shared.bytes >= whole.bytes / 2);
-  CHECK(system_memory_limit("/dev/shm", whole.bytes).bytes == whole.bytes);
+  CHECK(system_memory_limit("/dev/shm", whole.bytes).bytes == shared.bytes);
 }
 
 TEST_CASE("the shares fit into the limit, and the rule for sizing is their inverse") {
