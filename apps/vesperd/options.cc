@@ -556,6 +556,7 @@ etcd_start::Invocation invocation_of(const CLI::App& app, int argc, const char* 
 Status complete_as_etcd(CLI::App& app, const etcd_start::Input& input, const RawOptions& raw,
                         VesperdOptions& options) {
   VESPER_TRY(etcd_start::adapt(input.values, options));
+  VESPER_TRY(etcd_start::check_token_keys(input.values));
   VESPER_TRY(locate_data(raw.directories, options.data_directory));
   if (!has_files_of_a_node(options.data_directory))
     VESPER_TRY(etcd_start::check_first_start(input.values, options));

@@ -6,6 +6,7 @@
 
 #include "core/base/text.h"
 #include "core/store/verifier.h"
+#include "net/disk/input_file.h"
 #include "net/tls/crl_file.h"
 
 namespace vesper::etcd_start {
@@ -161,7 +162,7 @@ Status adapt_logins(const Values& values, VesperdOptions& options) {
       if (!option.starts_with("ttl=")) continue;
       const std::optional<Duration> time = parse_duration(option.substr(4));
       if (!time) return values.error("auth-token", "its ttl must be a duration, such as 10m");
-      seconds = (time->nanoseconds() + 999'999'999) / 1'000'000'000;
+      seconds = std::max<std::int64_t>(1, (time->nanoseconds() + 999'999'999) / 1'000'000'000);
     }
     options.service.renews_tokens = false;
     options.warn(values.about("auth-token", "its keys are not used: vesper signs its own tokens"));
@@ -183,6 +184,27 @@ Status adapt_security(const Values& values, VesperdOptions& options) {
   for (const std::string& url : options.identity->profile.client_urls)
     service.names.push_back(net::parse_listen_urls(url).value().front().host);
   return adapt_logins(values, options);
+}
+
+Status check_token_keys(const Values& values) {
+  const std::vector<std::string> token = split(values.text("auth-token"));
+  const auto file_after = [&](std::string_view prefix) {
+    for (const std::string& option : token) {
+      if (option.starts_with(prefix)) return option.substr(prefix.size());
+    }
+    return std::string();
+  };
+  if (file_after("pub-key=").empty() || token.front() != "jwt") return {};
+  if (const std::string file = file_after("priv-key="); !file.empty()) {
+    // etcd takes an empty file for no key. vesper does not use the key, so it may be unreadable.
+    constexpr std::size_t kKeyFileBytes = std::size_t{64} * 1024;
+    const auto key = net::read_input_file(file, kKeyFileBytes);
+    if (!key.ok() || !key.value().empty()) return {};
+  }
+  return values.error("auth-token",
+                      "with pub-key and no private key, etcd accepts only tokens of an outside "
+                      "issuer, and no passwords. vesper cannot verify such tokens. To allow logins "
+                      "by password instead, add priv-key or remove the flag");
 }
 
 Status check_peer_protection(const Values& values, const VesperdOptions& options) {

@@ -1,5 +1,5 @@
 // Turns etcd's flags for TLS, tokens and allowed hosts into vesperd's options, as a part of
-// adapter.h. A setting that vesperd cannot enforce at least as strictly as etcd is an error. Pure.
+// adapter.h. A setting that vesperd cannot enforce at least as strictly as etcd is an error.
 #pragma once
 
 #include "apps/vesperd/etcd/values.h"
@@ -13,5 +13,7 @@ Status adapt_security(const Values& values, VesperdOptions& options);
 // Requires: the options have their secret. Errors: kInvalid (a flag asks to verify peers, and
 // nothing does).
 Status check_peer_protection(const Values& values, const VesperdOptions& options);
+// Refuses JWT keys with which etcd would accept no password. Reads the file of the private key.
+Status check_token_keys(const Values& values);
 
 }  // namespace vesper::etcd_start

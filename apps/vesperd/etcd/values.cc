@@ -74,6 +74,10 @@ Status Values::set(const Flag& flag, std::string_view text, const std::string& p
   };
   if (value.empty() && !text.empty() && flag.treatment == Treatment::kProtects)
     return wrong("is blank; give it a value, or remove it");
+  if (value.empty() && flag.name == "auth-token")
+    return wrong(
+        "is empty, with which etcd accepts no passwords. vesper cannot switch them off. To allow "
+        "them, remove this setting");
   // A list may have several lines, but a single value may not.
   for (const std::string& element : split(value)) {
     if (has_control_character(element) && flag.treatment != Treatment::kIgnored)

@@ -27,8 +27,8 @@ class Values {
     bool is_off() const { return text == "false" || text == "off"; }
   };
 
-  // Replaces an earlier value. An empty text only removes that, but is an error for names.
-  // Errors: kInvalid.
+  // Replaces an earlier value. An empty text only removes that, but is an error for names and for
+  // auth-token. Errors: kInvalid.
   Status set(const Flag& flag, std::string_view text, const std::string& place);
   // For Type::kNames. They are compared exactly, so none is trimmed. Errors: kInvalid.
   Status set_names(const Flag& flag, const std::vector<std::string>& names,

@@ -84,7 +84,8 @@ bool is_unset(const yaml_node_t& value, const Flag* flag) {
   if (!is_empty(value)) return false;
   const std::optional<std::string> text = exact_text_of(value);
   if (!text || flag == nullptr || flag->treatment != Treatment::kProtects) return true;
-  return text->empty() && flag->type != Type::kNames && flag->type != Type::kBool;
+  return text->empty() && flag->type != Type::kNames && flag->type != Type::kBool &&
+         flag->name != "auth-token";
 }
 
 class DocumentReader {
