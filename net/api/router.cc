@@ -64,6 +64,7 @@ Router::Router(Runtime& runtime, RouterOptions options)
       runtime_(runtime),
       request_log_(runtime, options.request_log),
       names_(std::move(options.names)),
+      cors_origins_(std::move(options.cors_origins)),
       has_http_api_(options.has_http_api),
       has_http_beside_grpc_(options.has_http_beside_grpc),
       peer_client_(runtime.loop(), runtime.own().tls),
@@ -125,7 +126,25 @@ std::optional<HttpReply> Router::refusal_at(const HttpHead& head, Arrival arriva
       (is_only_for_members(path) || arrival.audience == Audience::kPeers) && !head.origin;
   const bool takes_any_host =
       arrival.is_tls || is_of_peer || is_probe(path) || arrival.audience == Audience::kMonitors;
+  if (!allowed_origin(head, arrival).empty()) {
+    HttpHead without_origin = head;
+    without_origin.origin.reset();
+    return takes_any_host ? std::nullopt : names_.refusal(without_origin);
+  }
   return takes_any_host ? OwnNames::refusal_of_origin(head) : names_.refusal(head);
+}
+
+// vesper's own routes stay closed to other origins. Unlike etcd's, they take the user from a client
+// certificate, which a browser sends for any page.
+std::string_view Router::allowed_origin(const HttpHead& head, Arrival arrival) const {
+  if (!head.origin || !has_clients(arrival.audience)) return {};
+  const std::string_view path = path_of(head.target);
+  if (!path.starts_with("/v3") && !is_probe(path) && path != "/version" && path != "/metrics")
+    return {};
+  for (const std::string& origin : cors_origins_) {
+    if (origin == "*" || origin == *head.origin) return origin;
+  }
+  return {};
 }
 
 std::string Router::user_of(const Credentials& credentials) {

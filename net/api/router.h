@@ -31,6 +31,7 @@ class Router : public ClientApi, private service::WallClock {
   bool is_from_peer(std::string_view path) const override;
   std::size_t body_bytes_max(std::string_view target) const override;
   std::optional<HttpReply> refusal_at(const HttpHead& head, Arrival arrival) override;
+  std::string_view allowed_origin(const HttpHead& head, Arrival arrival) const override;
   std::string user_of(const Credentials& credentials) override;
   void on_refusal(std::string_view why, const ClientAddress& client) override {
     request_log_.on_refusal(why, client);
@@ -65,6 +66,7 @@ class Router : public ClientApi, private service::WallClock {
   Runtime& runtime_;
   RequestLog request_log_;
   OwnNames names_;
+  const std::vector<std::string> cors_origins_;
   const bool has_http_api_;
   const bool has_http_beside_grpc_;
   PeerClient peer_client_;

@@ -33,6 +33,8 @@ struct RouterOptions {
   int bcrypt_cost = 10;                                // with kEtcd; from 4 to kv::kBcryptCostMax
   std::uint64_t (*measure_fragmentation)() = nullptr;  // as in service::Config
   RequestLogOptions request_log = {};
+  // Web pages of these origins may use etcd's routes. "*" stands for all origins.
+  std::vector<std::string> cors_origins = {};
 };
 
 }  // namespace vesper::net

@@ -55,6 +55,7 @@ struct HttpStreams::Exchange {
   LoopTime deadline = kNever;
   std::size_t body_bytes_max = 0;
   std::uint64_t content_length = 0;  // as in HttpHead
+  std::string_view allowed_origin;   // as in HttpHandler
   HttpRequest request;
   HttpReply reply;       // its body is the next part
   std::size_t sent = 0;  // of that
@@ -134,6 +135,7 @@ std::optional<HttpReply> HttpStreams::read_head(Exchange& exchange) {
   exchange.request.upgrade.clear();
   exchange.body_bytes_max = server_.handler.body_bytes_max(head.target);
   exchange.content_length = head.content_length;
+  exchange.allowed_origin = server_.handler.allowed_origin(head, transport_.arrival());
   if (auto refusal = server_.handler.refusal_at(head, transport_.arrival())) return refusal;
   if (head.content_length > exchange.body_bytes_max) return std::nullopt;  // 413 follows
   return server_.handler.reply_without_body(head.method, head.target, head.content_length);
@@ -301,6 +303,9 @@ void HttpStreams::send_headers(Exchange& exchange) {
       reply.long_body ? reply.long_body->left()
                       : reply.body.size() + exchange.value_left.size() + reply.rest.size();
   if (!exchange.stream) headers.emplace_back("content-length", std::to_string(length));
+  if (!exchange.allowed_origin.empty()) {
+    for (auto& each : cors_headers(exchange.allowed_origin)) headers.push_back(std::move(each));
+  }
   std::vector<nghttp2_nv> fields;
   for (auto& [name, value] : headers) {
     name = ascii_lower_case(name);

@@ -41,6 +41,12 @@ HttpReply overloaded_reply(std::string_view why) {
   return reply;
 }
 
+std::vector<std::pair<std::string, std::string>> cors_headers(std::string_view origin) {
+  return {{"Access-Control-Allow-Origin", std::string(origin)},
+          {"Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE"},
+          {"Access-Control-Allow-Headers", "accept, content-type, authorization"}};
+}
+
 std::string_view path_of(std::string_view target) {
   return target.substr(0, target.find('?'));
 }

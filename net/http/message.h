@@ -92,6 +92,8 @@ HttpReply error_reply(int status, std::string_view why);
 inline constexpr std::string_view kTooManyConnections = "too many connections";
 // 503: nothing was done; the client may retry after a second.
 HttpReply overloaded_reply(std::string_view why);
+// The headers with which a browser lets a page of `origin` read a reply. They are those of etcd.
+std::vector<std::pair<std::string, std::string>> cors_headers(std::string_view origin);
 // The words after a status.
 const char* reason_of(int status);
 // The target without its query.
@@ -112,6 +114,11 @@ class HttpHandler {
   // The same, for a handler that tells its listeners apart.
   virtual std::optional<HttpReply> refusal_at(const HttpHead& head, Arrival /*arrival*/) {
     return refusal(head);
+  }
+  // The value of Access-Control-Allow-Origin in the reply; empty: no such header. The text must
+  // live as long as the handler.
+  virtual std::string_view allowed_origin(const HttpHead& /*head*/, Arrival /*arrival*/) const {
+    return {};
   }
   // The user that these prove without waiting; empty: none. It gets a client's share of the limits.
   virtual std::string user_of(const Credentials& /*credentials*/) { return {}; }

@@ -78,6 +78,7 @@ bool Http1Connection::is_idle() const {
 // --- Requests ---
 
 void Http1Connection::await_head() {
+  form_.allowed_origin = {};
   state_ = State::kHead;
   has_begun_ = false;
   set_read_timeout();
@@ -136,6 +137,7 @@ bool Http1Connection::read_head() {
   }
   form_ = {
       .close = !head.keep_alive, .is_http10 = head.is_http10, .is_head = head.method == "HEAD"};
+  form_.allowed_origin = server_.handler.allowed_origin(head, transport_.arrival());
   if (is_client) transport_.identify(head.authorization);
   body_.emplace(is_peer ? server_.budgets.peer_bodies : server_.budgets.client_bodies,
                 is_peer ? transport_.client()->peer_bodies : transport_.client()->bodies);
@@ -230,7 +232,7 @@ void Http1Connection::end_request() {
 void Http1Connection::refuse(const HttpReply& reply) {
   transport_.report_refusal(reply);
   end_request();
-  append_reply(reply, {.close = true}, transport_.output());
+  append_reply(reply, {.close = true, .allowed_origin = form_.allowed_origin}, transport_.output());
   transport_.switch_to(Successor::kLingering);
   transport_.schedule_flush();
 }

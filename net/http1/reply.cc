@@ -11,12 +11,18 @@ void append_header(std::string_view name, std::string_view value, std::string& o
   out.append(name).append(": ").append(value).append("\r\n");
 }
 
+void append_cors_headers(std::string_view origin, std::string& out) {
+  if (origin.empty()) return;
+  for (const auto& [name, value] : cors_headers(origin)) append_header(name, value, out);
+}
+
 }  // namespace
 
 void append_reply(const HttpReply& reply, ReplyForm form, std::string& out) {
   out.append("HTTP/1.1 ").append(std::to_string(reply.status)).append(" ");
   out.append(reason_of(reply.status)).append("\r\n");
   for (const auto& [name, value] : reply.headers) append_header(name, value, out);
+  append_cors_headers(form.allowed_origin, out);
   if (form.close) {
     append_header("Connection", "close", out);
   } else if (form.is_http10) {
@@ -37,6 +43,7 @@ void append_reply(const HttpReply& reply, ReplyForm form, std::string& out) {
 void append_stream_head(ReplyForm form, std::string& out) {
   out += "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n";
   append_header("X-Accel-Buffering", "no", out);  // or nginx holds the messages back
+  append_cors_headers(form.allowed_origin, out);
   if (form.close) append_header("Connection", "close", out);
   if (!form.is_http10) append_header("Transfer-Encoding", "chunked", out);
   out += "\r\n";

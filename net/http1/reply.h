@@ -10,8 +10,9 @@ namespace vesper::net {
 // How the request determines the form of its reply.
 struct ReplyForm {
   bool close = false;
-  bool is_http10 = false;  // keep-alive must be stated
-  bool is_head = false;    // no body
+  bool is_http10 = false;                // keep-alive must be stated
+  bool is_head = false;                  // no body
+  std::string_view allowed_origin = {};  // as in HttpHandler
 };
 
 // Appends everything except `value` and `rest`.

@@ -1,7 +1,19 @@
 """With etcd's flags, a node gives clients and operators the behaviour that they know from etcd."""
 
+import http.client
+import json
+
+from certificates import must
 from etcd_start_test import Deployment, yaml
-from harness import main
+from harness import PATIENCE, ask, check, check_equal, main
+
+KEY = {"key": "YQ=="}
+ORIGIN = "http://admin.example:8080"
+ALLOW = "Access-Control-Allow-Origin"
+
+
+def connect(cluster):
+    return http.client.HTTPConnection(cluster.addresses[0].removeprefix("http://"), timeout=PATIENCE)
 
 
 def tokens_without_passwords_are_refused(programs):
@@ -14,7 +26,42 @@ def tokens_without_passwords_are_refused(programs):
         cluster.serve(f"--auth-token={public},priv-key={cluster.ip_list}")
 
 
+def only_the_origins_in_cors_are_served(programs):
+    with Deployment(programs) as cluster:
+        cluster.serve(f"--cors=https://other.example,{ORIGIN}", "--host-whitelist=db.example")
+        link = connect(cluster)
+
+        def outcome(method, path, body=None, **headers):
+            link.request(method, path, body and json.dumps(body), headers)
+            reply = link.getresponse()
+            if path != "/v3/watch":
+                reply.read()
+            return reply.status, reply.headers[ALLOW]
+        preflight = ask(cluster.addresses[0], "OPTIONS", "/v3/kv/put", headers={"Origin": ORIGIN})
+        check(preflight.status == 200 and "authorization" in preflight.headers["Access-Control-Allow-Headers"],
+              preflight)
+        for path, body, status in ("put", KEY | {"value": "eHh4" * 50_000}, 200), ("range", KEY, 200), ("put", 1, 400):
+            check_equal(outcome("POST", "/v3/kv/" + path, body, Origin=ORIGIN), (status, ORIGIN), path)
+        check_equal(outcome("GET", "/version"), (200, None), "no origin")
+        for other in ORIGIN + "0", ORIGIN.replace("http", "https"), "null", "*":
+            check_equal(outcome("POST", "/v3/kv/put", KEY, Origin=other), (403, None), other)
+        check_equal(outcome("GET", "/members", Origin=ORIGIN), (403, None), "a route that etcd lacks")
+        check_equal(outcome("GET", "/version", Origin=ORIGIN, Host="x.example")[0], 421, "another host")
+        check_equal(ask(cluster.peers[0], "GET", "/version", headers={"Origin": ORIGIN}).status, 403, "the peer port")
+        check_equal(outcome("POST", "/v3/watch", {"create_request": KEY}, Origin=ORIGIN), (200, ORIGIN), "a stream")
+
+
+def cors_for_all_origins_works_over_http2(programs):
+    with Deployment(programs, clients="https") as cluster:
+        cluster.serve("--cors=*")
+        reply = must(["curl", "-si", "--http2", "--noproxy", "*", *cluster.client, "-H", "Origin: " + ORIGIN,
+                      "-d", json.dumps(KEY), cluster.addresses[0] + "/v3/kv/range"], cwd=cluster.dir)
+        check(reply.startswith("HTTP/2 200") and ALLOW.lower() + ": *" in reply, reply)
+
+
 if __name__ == "__main__":
     main([
         tokens_without_passwords_are_refused,
+        only_the_origins_in_cors_are_served,
+        cors_for_all_origins_works_over_http2,
     ])

@@ -21,7 +21,7 @@ Status report_unused(const Values& values, VesperdOptions& options) {
     if (value.flag->treatment == Treatment::kRefused && !value.is_off())
       return values.error(name, "is not supported; " + reason);
     if (value.flag->treatment != Treatment::kIgnored) continue;
-    const bool fails_clients = (name.starts_with("enable-v2") || name == "cors") && !value.is_off();
+    const bool fails_clients = name.starts_with("enable-v2") && !value.is_off();
     options.notes.push_back({fails_clients ? net::LogLevel::kWarning : net::LogLevel::kInfo,
                              values.about(name, "ignored, because " + reason)});
   }

@@ -22,7 +22,7 @@ constexpr Group kGroups[] = {
      "quota-backend-bytes=N max-request-bytes=N max-txn-ops=N auto-compaction-mode "
      "auto-compaction-retention watch-progress-notify-interval=D unsafe-no-fsync=B log-level "
      "force-new-cluster=B enable-lease-checkpoint=B enable-lease-checkpoint-persist=B "
-     "feature-gates wal-dir "
+     "feature-gates wal-dir cors "
      "log-format log-outputs log-output logger debug=B enable-log-rotation=B audit-log "
      "warning-apply-duration=D warning-unary-request-duration=D"},
     {Treatment::kProtects, "",
@@ -51,7 +51,6 @@ constexpr Group kGroups[] = {
      "grpc-keepalive-timeout=D raft-read-timeout=D raft-write-timeout=D"},
     {Treatment::kIgnored, "a port is never shared, and is free again at once",
      "socket-reuse-port=B socket-reuse-address=B"},
-    {Treatment::kIgnored, "pages of other sites are always refused", "cors"},
     {Treatment::kIgnored,
      "a member's certificate is compared with its peer URL, not with its source address",
      "peer-skip-client-san-verification=B"},

@@ -145,6 +145,23 @@ Status adapt_side(const Values& values, const Side& side, VesperdOptions& option
   return side.is_peer() ? adapt_calling_side(values, options.tls) : Status();
 }
 
+void adapt_cors(const Values& values, VesperdOptions& options) {
+  for (const std::string& origin : split(values.text("cors"))) {
+    if (origin == "*") {
+      options.warn(values.about("cors",
+                                "* lets any web page use this node through its visitor's browser; "
+                                "list the origins instead"));
+    } else if (origin.find("://") == std::string::npos || std::ranges::count(origin, '/') != 2) {
+      options.warn(values.about(
+          "cors",
+          origin +
+              " is ignored; write an origin without a path, such as https://example.com:8443"));
+      continue;
+    }
+    options.service.cors_origins.push_back(origin);
+  }
+}
+
 Status adapt_logins(const Values& values, VesperdOptions& options) {
   constexpr std::int64_t kUsualSeconds = 300;
   const std::int64_t cost = values.number("bcrypt-cost");
@@ -183,6 +200,7 @@ Status adapt_security(const Values& values, VesperdOptions& options) {
   service.names = split(values.text("host-whitelist"));
   for (const std::string& url : options.identity->profile.client_urls)
     service.names.push_back(net::parse_listen_urls(url).value().front().host);
+  adapt_cors(values, options);
   return adapt_logins(values, options);
 }
 
