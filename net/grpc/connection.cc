@@ -22,10 +22,11 @@ void GrpcConnection::on_readable() {
 void GrpcConnection::feed() {
   if (!session_.receive(input_)) return transport_.close();
   empty(input_, kIdleBufferBytes);
+  restart_keep_alive();
   // Most requests only wait for the node now, and their reply will schedule a flush.
   const bool only_waits =
       session_.is_busy() && !session_.has_more() && !session_.is_over() && session_.wants_input();
-  if (!only_waits || session_.next_deadline() < transport_.deadline()) transport_.schedule_flush();
+  if (!only_waits || next_deadline() < transport_.deadline()) transport_.schedule_flush();
 }
 
 // Each send wakes the client, so large pieces are much cheaper. But what the socket does not take
@@ -49,6 +50,7 @@ bool GrpcConnection::send_next_piece() {
 }
 
 void GrpcConnection::flush() {
+  if (!transport_.is_reading()) restart_keep_alive();
   if (!(transport_.has_output() ? transport_.send_piece() : send_next_piece())) return;
   const bool is_blocked = transport_.has_output();
   if (!is_blocked && session_.is_over()) {
@@ -56,16 +58,36 @@ void GrpcConnection::flush() {
     return transport_.schedule_flush();
   }
   const auto timeout = is_blocked ? server_.limits.write_time : server_.limits.idle_time;
-  transport_.set_deadline(std::min(transport_.active_at() + timeout, session_.next_deadline()));
+  transport_.set_deadline(std::min(transport_.active_at() + timeout, next_deadline()));
   // A client that does not read cannot ask for more.
   if (is_blocked) return transport_.watch(EPOLLOUT);
   const std::uint32_t reads = session_.wants_input() ? std::uint32_t{EPOLLIN} : 0;
   transport_.watch(session_.has_more() ? reads | EPOLLOUT : reads);
 }
 
+void GrpcConnection::restart_keep_alive() {
+  has_pinged_ = false;
+  if (const auto interval = server_.limits.ping_interval)
+    keep_alive_at_ = server_.loop.now() + *interval;
+}
+
+bool GrpcConnection::keep_alive() {
+  if (server_.loop.now() < keep_alive_at_) return true;
+  // A client does not count as silent while the server is the one that does not read.
+  if (!transport_.is_reading() || transport_.channel().has_input()) {
+    restart_keep_alive();
+    return true;
+  }
+  if (std::exchange(has_pinged_, true)) return false;
+  session_.ping();
+  keep_alive_at_ = server_.loop.read_clock() + server_.limits.ping_timeout;
+  return true;
+}
+
 void GrpcConnection::on_deadline() {
   const auto silence = server_.loop.now() - transport_.active_at();
   if (transport_.has_output() && silence >= server_.limits.write_time) return transport_.close();
+  if (!keep_alive()) return transport_.close();
   if (silence >= server_.limits.idle_time && !session_.is_busy()) go_away();
   session_.expire();
   transport_.schedule_flush();

@@ -28,11 +28,17 @@ class GrpcConnection {
  private:
   // False: the connection has closed.
   bool send_next_piece();
+  void restart_keep_alive();
+  // Sends a PING if one is due. False: the client has not answered the last one in time.
+  bool keep_alive();
+  LoopTime next_deadline() const { return std::min(keep_alive_at_, session_.next_deadline()); }
 
   ServerContext& server_;
   Transport& transport_;
   std::string input_;
-  std::size_t piece_bytes_ = 0;  // how much the socket is likely to accept in one send
+  std::size_t piece_bytes_ = 0;      // how much the socket is likely to accept in one send
+  LoopTime keep_alive_at_ = kNever;  // when the next PING, or the answer to the last, is due
+  bool has_pinged_ = false;
   GrpcSession session_;
 };
 

@@ -216,6 +216,10 @@ void GrpcFramer::go_away() {
   send_goaway(NGHTTP2_NO_ERROR);
 }
 
+void GrpcFramer::ping() {
+  nghttp2_submit_ping(session_, 0, nullptr);
+}
+
 // --- Streams ---
 
 bool GrpcFramer::has_window(Id id) const {

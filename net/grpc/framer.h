@@ -46,6 +46,7 @@ class GrpcFramer {
   bool wants_input() const;
   bool has_output() const;
   void go_away();
+  void ping();
   nghttp2_session& session() { return *session_; }
 
   // As in RetryGuard.

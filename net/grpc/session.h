@@ -41,6 +41,7 @@ class GrpcSession : private GrpcFramer::Listener {
 
   // Tells the client to begin no more calls here. Those in progress continue.
   void go_away();
+  void ping() { context_.framer.ping(); }
   // Ends the calls whose time is over. No time ends before next_deadline().
   void expire();
   LoopTime next_deadline() const {

@@ -186,6 +186,10 @@ struct HttpLimits {
   std::chrono::milliseconds idle_time{300'000};
   // While half of reply_bytes is in use, a client that has read nothing for so long loses its call.
   std::optional<std::chrono::milliseconds> stall_time;
+  // An HTTP/2 client that has sent nothing for ping_interval gets a PING. If it then stays silent
+  // for ping_timeout: closed. Nullopt: no pings.
+  std::optional<std::chrono::nanoseconds> ping_interval = {};
+  std::chrono::nanoseconds ping_timeout = std::chrono::seconds(20);
 };
 
 }  // namespace vesper::net

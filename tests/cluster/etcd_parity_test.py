@@ -3,9 +3,13 @@
 import http.client
 import json
 
+import h2.events
+from etcd3.etcdrpc import rpc_pb2 as pb
+
 from certificates import must
 from etcd_start_test import Deployment, yaml
-from harness import PATIENCE, ask, check, check_equal, main
+from grpc_test import Connection, framed
+from harness import PATIENCE, ask, check, check_equal, main, wait_until, with_lifetime
 
 KEY = {"key": "YQ=="}
 ORIGIN = "http://admin.example:8080"
@@ -59,9 +63,24 @@ def cors_for_all_origins_works_over_http2(programs):
         check(reply.startswith("HTTP/2 200") and ALLOW.lower() + ": *" in reply, reply)
 
 
+@with_lifetime(1)
+def a_quiet_watcher_is_pinged_and_a_silent_one_is_closed(programs, seconds):
+    with Deployment(programs) as cluster:
+        cluster.serve("--grpc-keepalive-interval=1s", f"--grpc-keepalive-timeout={seconds}s")
+        quiet, silent = Connection(cluster.addresses[0]), Connection(cluster.addresses[0])
+        for client in quiet, silent:
+            client.call(framed(pb.WatchRequest(create_request={"key": b"k"}).SerializeToString()), "Watch/Watch")
+            client.until(h2.events.DataReceived)
+        for _ in range(2):
+            quiet.until(h2.events.PingReceived)
+        quiet.ping()
+        wait_until(lambda: not silent.socket.recv(1 << 16), "the node closes the silent connection")
+
+
 if __name__ == "__main__":
     main([
         tokens_without_passwords_are_refused,
         only_the_origins_in_cors_are_served,
         cors_for_all_origins_works_over_http2,
+        a_quiet_watcher_is_pinged_and_a_silent_one_is_closed,
     ])

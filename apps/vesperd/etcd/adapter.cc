@@ -164,6 +164,20 @@ Status adapt_timing(const Values& values, node::NodeConfig& node) {
   return {};
 }
 
+// As in etcd, a time of 0 leaves both at gRPC's defaults, and the interval is at least a second.
+void adapt_keep_alive(const Values& values, net::HttpLimits& http) {
+  using std::chrono::nanoseconds;
+  const auto time_of = [&](const char* name, nanoseconds usual) {
+    return values.has(name) ? nanoseconds(values.duration(name).nanoseconds()) : usual;
+  };
+  http.ping_interval = std::chrono::hours(2);
+  const nanoseconds interval = time_of("grpc-keepalive-interval", *http.ping_interval);
+  const nanoseconds timeout = time_of("grpc-keepalive-timeout", http.ping_timeout);
+  if (interval.count() == 0 || timeout.count() == 0) return;
+  http.ping_interval = std::max<nanoseconds>(interval, std::chrono::seconds(1));
+  http.ping_timeout = timeout;
+}
+
 // Checkpoints are always durable, so the options that persist them have nothing to add.
 void adapt_lease_checkpoints(const Values& values, VesperdOptions& options) {
   bool is_on = values.is_on("enable-lease-checkpoint");
@@ -293,6 +307,7 @@ Status adapt(const Values& values, VesperdOptions& options) {
   VESPER_TRY(adapt_identity(values, options));
   VESPER_TRY(adapt_security(values, options));
   VESPER_TRY(adapt_timing(values, options.node));
+  adapt_keep_alive(values, options.http);
   adapt_lease_checkpoints(values, options);
   VESPER_TRY(adapt_history(values, options));
   VESPER_TRY(adapt_limits(values, options));

@@ -22,7 +22,7 @@ constexpr Group kGroups[] = {
      "quota-backend-bytes=N max-request-bytes=N max-txn-ops=N auto-compaction-mode "
      "auto-compaction-retention watch-progress-notify-interval=D unsafe-no-fsync=B log-level "
      "force-new-cluster=B enable-lease-checkpoint=B enable-lease-checkpoint-persist=B "
-     "feature-gates wal-dir cors "
+     "feature-gates wal-dir cors grpc-keepalive-interval=D grpc-keepalive-timeout=D "
      "log-format log-outputs log-output logger debug=B enable-log-rotation=B audit-log "
      "warning-apply-duration=D warning-unary-request-duration=D"},
     {Treatment::kProtects, "",
@@ -47,8 +47,8 @@ constexpr Group kGroups[] = {
      "pre-vote=B initial-election-tick-advance=B strict-reconfig-check=B max-learners=N"},
     {Treatment::kIgnored,
      "vesper limits each client's connections, requests and memory, and ends dead connections",
-     "max-concurrent-streams=N grpc-keepalive-min-time=D grpc-keepalive-interval=D "
-     "grpc-keepalive-timeout=D raft-read-timeout=D raft-write-timeout=D"},
+     "max-concurrent-streams=N raft-read-timeout=D raft-write-timeout=D"},
+    {Treatment::kIgnored, "vesper answers all pings of a client", "grpc-keepalive-min-time=D"},
     {Treatment::kIgnored, "a port is never shared, and is free again at once",
      "socket-reuse-port=B socket-reuse-address=B"},
     {Treatment::kIgnored,
