@@ -77,10 +77,24 @@ def a_quiet_watcher_is_pinged_and_a_silent_one_is_closed(programs, seconds):
         wait_until(lambda: not silent.socket.recv(1 << 16), "the node closes the silent connection")
 
 
+def the_default_quota_bounds_the_history_but_not_the_keys(programs):
+    """The machine's memory or disk may set lower limits, and the free disk space varies."""
+    with Deployment(programs) as cluster:
+        cluster.serve()
+        usual = cluster.status(0)
+        cluster.kill(0)
+        cluster.serve("--quota-backend-bytes=-1")
+        unlimited = cluster.status(0)
+        check(usual["history_limit"] <= 2 << 30, usual)
+        check(usual["history_limit"] == 2 << 30 or unlimited["history_limit"] < 3 << 30, usual)
+        check(usual["store_limit"] > 2100 << 20 or unlimited["store_limit"] < 3 << 30, usual)
+
+
 if __name__ == "__main__":
     main([
         tokens_without_passwords_are_refused,
         only_the_origins_in_cors_are_served,
         cors_for_all_origins_works_over_http2,
         a_quiet_watcher_is_pinged_and_a_silent_one_is_closed,
+        the_default_quota_bounds_the_history_but_not_the_keys,
     ])

@@ -209,7 +209,9 @@ Status adapt_history(const Values& values, VesperdOptions& options) {
   const std::string name = "auto-compaction-retention";
   const std::string mode = values.text("auto-compaction-mode", "periodic");
   const std::string kept = values.text(name, "0");
-  store.history_memory_max = UINT64_MAX;
+  // etcd's default quota bounds only the history, so that a store with more keys stays writable.
+  constexpr std::uint64_t kUsualQuota = std::uint64_t{2} << 30;
+  store.history_memory_max = values.number("quota-backend-bytes") == 0 ? kUsualQuota : UINT64_MAX;
   store.history_time = Duration();
   // In the mode revision, etcd keeps one revision for each nanosecond.
   if (kept != "0" && is_signed_duration(kept) && (mode == "revision" || kept.starts_with('-'))) {
