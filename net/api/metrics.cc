@@ -71,14 +71,18 @@ void add_node_metrics(const Runtime& runtime, MetricsText& to) {
   const node::NodeView& view = runtime.view();
   const node::NodeCounts counts = runtime.counts();
   to.number("etcd_server_has_leader", view.leader.has_value(), "Whether this node knows a leader.");
-  to.number("etcd_server_is_leader", view.role == node::Role::kLeader, "Whether it is the leader.");
-  to.number("etcd_server_is_learner", !view.is_voter, "Whether it has no vote.");
+  to.number("etcd_server_is_leader", view.role == node::Role::kLeader,
+            "Whether this node is the leader.");
+  to.number("etcd_server_is_learner", !view.is_voter,
+            "Whether this node is a learner, which has no vote.");
   to.number("etcd_server_leader_changes_seen_total", runtime.vitals().leaders(),
-            "Terms in which it has known a leader.");
-  to.gauge("etcd_server_proposals_committed_total", view.commit.value(), "Committed entries.");
-  to.gauge("etcd_server_proposals_applied_total", view.applied.value(), "Applied entries.");
+            "Terms in which this node has known a leader.");
+  to.gauge("etcd_server_proposals_committed_total", view.commit.value(),
+           "The index of the last committed Raft entry.");
+  to.gauge("etcd_server_proposals_applied_total", view.applied.value(),
+           "The index of the last applied Raft entry.");
   to.number("etcd_server_proposals_pending", view.last.value() - view.applied.value(),
-            "Entries that are not applied yet.");
+            "Raft entries that are not applied yet.");
   to.number("etcd_server_proposals_failed_total", counts.failed_writes,
             "Writes that timed out, were cancelled, or were lost with their leader.");
   const node::ReasonCounts& reasons = runtime.reasons();
@@ -86,55 +90,58 @@ void add_node_metrics(const Runtime& runtime, MetricsText& to) {
             std::reduce(reasons.refusals.begin(), reasons.refusals.end()),
             "Requests that the store refused without effect, because of overload.");
   to.by_reason("vesper_refusals_total", node::kOverloads, reasons.refusals,
-               "Those requests, by the limit that was reached.");
+               "Requests refused because of overload, by the limit that was reached.");
   to.by_reason("vesper_handovers_total", node::kAilments, reasons.handovers,
                "Attempts to give up the leadership that no operator asked for.");
   to.by_reason("vesper_snapshots_total", node::kSnapshotCauses, reasons.snapshots,
-               "Snapshots that it has made, received or loaded.");
-  to.number("vesper_write_backlog", counts.backlog, "Writes that wait to be admitted to the log.");
+               "Snapshots that this node has made, received or loaded.");
+  to.number("vesper_write_backlog", counts.backlog,
+            "Writes that wait to be admitted to the Raft log.");
   to.number("etcd_server_slow_apply_total", runtime.vitals().slow_applies(),
-            "Batches of entries whose round took more than 100 ms.");
+            "Event loop iterations that applied entries and took more than 100 ms.");
   to.number("etcd_server_heartbeat_send_failures_total", runtime.vitals().peers.late_heartbeats(),
-            "Heartbeats that left more than an interval late.");
+            "Heartbeats sent more than one heartbeat interval late.");
   to.number("etcd_network_client_grpc_received_bytes_total", runtime.vitals().grpc_bytes_received,
-            "In messages from gRPC clients.");
+            "Bytes of messages received from gRPC clients.");
   to.number("etcd_network_client_grpc_sent_bytes_total", runtime.vitals().grpc_bytes_sent,
-            "In messages to gRPC clients.");
-  to.gauge("etcd_debugging_mvcc_watch_stream_total", counts.watches.streams, "Open streams.");
-  to.gauge("etcd_debugging_mvcc_watcher_total", counts.watches.watchers, "Their watchers.");
-  to.gauge("etcd_debugging_mvcc_slow_watcher_total", counts.watches.behind, "Those that lag.");
-  to.number("vesper_disk_full", view.disk_full, "Whether its disk has refused space.");
+            "Bytes of messages sent to gRPC clients.");
+  to.gauge("etcd_debugging_mvcc_watch_stream_total", counts.watches.streams, "Open watch streams.");
+  to.gauge("etcd_debugging_mvcc_watcher_total", counts.watches.watchers, "Open watchers.");
+  to.gauge("etcd_debugging_mvcc_slow_watcher_total", counts.watches.behind,
+           "Watchers that lag behind the store.");
+  to.number("vesper_disk_full", view.disk_full, "Whether the data volume is full.");
   to.number("vesper_commit_wait_seconds",
             std::chrono::duration<double>(runtime.vitals().commit_wait()).count(),
             "The age of this leader's oldest uncommitted entry.");
   to.number("vesper_disk_wait_seconds",
             std::chrono::duration<double>(runtime.vitals().disk_wait()).count(),
-            "For how long no entry that it has to write has become durable.");
+            "How long pending WAL writes have made no progress.");
   to.number("vesper_follower_sick", view.ailment.has_value(),
-            "Whether it refuses requests that it could not serve in time.");
+            "Whether this follower refuses requests because it cannot serve them in time.");
   to.number("vesper_refused_connections_total", runtime.vitals().refused_connections,
-            "Connections beyond the limit.");
+            "Connections refused at the connection limit.");
   const Room room = runtime.disk_room().value_or(Room());
   to.number("vesper_disk_free_inodes", room.free_inodes.value_or(UINT32_MAX),
-            "On the volume of its data; vast if they are not limited.");
+            "Free inodes on the data volume; 4294967295 if they are not limited.");
   to.number("vesper_files_lost", runtime.is_stranded(),
-            "Whether its files were deleted, renamed or replaced while it ran.");
+            "Whether data files were deleted, renamed or replaced while this node ran.");
   to.number("vesper_ignored_callers", runtime.links().ignored_callers().size(),
-            "Processes that call as a member, but do not answer at its address.");
+            "Processes that connect as a member, but do not answer at that member's address.");
   to.number("vesper_log_in_doubt", view.doubt.has_value(),
-            "Whether its disk has lost entries that are not repaired yet.");
+            "Whether the WAL has lost entries that are not repaired yet.");
   to.number("vesper_state_differences_total", view.differences,
-            "How often another node had a different state.");
-  to.begin("etcd_disk_wal_fsync_duration_seconds", "histogram", "The time of a sync of the log.");
+            "Consistency checks in which another member's state differed from this node's.");
+  to.begin("etcd_disk_wal_fsync_duration_seconds", "histogram",
+           "The latency of an fsync of the WAL.");
   to.buckets("", runtime.log_syncs());
   to.begin("etcd_disk_backend_commit_duration_seconds", "histogram",
-           "The time of a sync of a snapshot, or of a new segment of the log.");
+           "The latency of an fsync of a snapshot, or of a new WAL segment.");
   to.buckets("", runtime.file_syncs());
   to.begin("vesper_commit_duration_seconds", "histogram",
-           "From a leader's append of entries to their commit.");
+           "The time from a leader's append of entries to their commit.");
   to.buckets("", runtime.vitals().commits());
   to.begin("vesper_request_duration_seconds", "histogram",
-           "From a client's request to its reply, on all APIs; without streams.");
+           "The latency of client requests on all APIs, excluding streams.");
   to.buckets("", runtime.vitals().requests());
 }
 
@@ -147,21 +154,24 @@ void add_peer_metrics(const Runtime& runtime, MetricsText& to) {
   const auto label = [](std::string_view name, NodeId id) {
     return fmt::format(R"({}="{}")", name, hex_member_id(id));
   };
-  to.begin("etcd_network_peer_sent_bytes_total", "counter", "To another member.");
+  to.begin("etcd_network_peer_sent_bytes_total", "counter", "Bytes sent to each peer.");
   for (const auto& [id, peer] : peers) to.sample("", label("To", id), peer.bytes_sent);
   if (peers.empty()) to.sample("", "", runtime.vitals().bytes_sent);
-  to.begin("etcd_network_peer_received_bytes_total", "counter", "From another member.");
+  to.begin("etcd_network_peer_received_bytes_total", "counter", "Bytes received from each peer.");
   for (const auto& [id, peer] : peers) to.sample("", label("From", id), peer.bytes_received);
   if (peers.empty()) to.sample("", "", runtime.vitals().bytes_received);
   to.begin("etcd_network_peer_round_trip_time_seconds", "histogram",
-           "From a leader's heartbeat to its reply.");
+           "The time from this leader's heartbeat to each peer's reply.");
   for (const auto& [id, peer] : peers) to.buckets(label("To", id), peer.round_trips);
-  to.begin("etcd_network_peer_sent_failures_total", "counter", "How often messages were dropped.");
+  to.begin("etcd_network_peer_sent_failures_total", "counter",
+           "How often messages to each peer were dropped.");
   for (const auto& [id, peer] : peers) {
     const PeerLanes* const link = runtime.links().link_to(id);
     to.sample("", label("To", id), link == nullptr ? 0 : link->failures());
   }
-  to.begin("etcd_network_active_peers", "gauge", "Whether it is connected to another member.");
+  to.begin("etcd_network_active_peers", "gauge",
+           "Whether this member (Local) is connected to another (Remote). A follower that knows a "
+           "leader omits unconnected followers.");
   const node::NodeView& view = runtime.view();
   for (const auto& [id, peer] : peers) {
     const PeerLanes* const link = runtime.links().link_to(id);
@@ -174,16 +184,20 @@ void add_peer_metrics(const Runtime& runtime, MetricsText& to) {
 
 void add_machine_metrics(const Runtime& runtime, MetricsText& to) {
   to.info("vesper_build_info", "version", kVesperVersion, "The version of vesperd.");
-  to.info("etcd_server_version", "server_version", etcd::kEtcdVersion, "What it tells clients.");
+  to.info("etcd_server_version", "server_version", etcd::kEtcdVersion,
+          "The version of etcd that this node reports.");
   to.info("etcd_cluster_version", "cluster_version",
-          etcd::kEtcdVersion.substr(0, etcd::kEtcdVersion.rfind('.')), "The same for the cluster.");
-  to.info("etcd_server_id", "server_id", hex_member_id(runtime.view().id), "Its member id.");
+          etcd::kEtcdVersion.substr(0, etcd::kEtcdVersion.rfind('.')),
+          "The major and minor version of etcd that this node reports.");
+  to.info("etcd_server_id", "server_id", hex_member_id(runtime.view().id),
+          "This node's member id.");
   to.number("process_start_time_seconds",
-            std::chrono::system_clock::to_time_t(runtime.vitals().started), "Since 1970.");
+            std::chrono::system_clock::to_time_t(runtime.vitals().started),
+            "The start time of the process, in seconds since 1970.");
   if (const auto count = open_descriptors())
     to.number("process_open_fds", *count, "Open file descriptors.");
-  to.number("process_max_fds", descriptors_max(), "Their limit.");
-  to.begin("process_cpu_seconds_total", "counter", "User and system time.");
+  to.number("process_max_fds", descriptors_max(), "The limit on open file descriptors.");
+  to.begin("process_cpu_seconds_total", "counter", "User and system CPU time of the process.");
   to.sample("", "", static_cast<double>(std::clock()) / CLOCKS_PER_SEC);
   to.number("vesper_disk_free_bytes", free_bytes(runtime.disk_room()),
             "Free space for the data directory.");
@@ -194,40 +208,52 @@ void add_machine_metrics(const Runtime& runtime, MetricsText& to) {
 }
 
 void add_memory_metrics(const MemoryReport& memory, MetricsText& to) {
-  to.number("process_resident_memory_bytes", memory.resident, "The memory in use.");
+  to.number("process_resident_memory_bytes", memory.resident,
+            "The resident memory of the process.");
   to.number("vesper_memory_limit_bytes", memory.node.limit, "The memory that this node may use.");
-  to.begin("vesper_memory_bytes", "gauge", "What counts against that limit.");
+  to.begin("vesper_memory_bytes", "gauge",
+           "The memory that counts against the memory limit, by account.");
   for (const auto& [name, bytes] : memory.accounts)
     to.sample("", fmt::format(R"(account="{}")", name), bytes);
 }
 
 void add_disk_metrics(const node::DiskUse& disk, MetricsText& to) {
   if (disk.capacity == 0) return;
-  to.number("vesper_disk_capacity_bytes", disk.capacity, "The free space, and this node's files.");
-  to.begin("vesper_disk_bytes", "gauge", "What counts against that capacity.");
+  to.number("vesper_disk_capacity_bytes", disk.capacity,
+            "The free space of the data volume, plus the size of this node's files.");
+  to.begin("vesper_disk_bytes", "gauge",
+           "The disk space that this node uses or reserves, by account.");
   to.sample("", R"(account="log")", disk.log);
   to.sample("", R"(account="snapshots")", disk.snapshots);
   to.sample("", R"(account="next_snapshot")", disk.next_snapshot);
-  to.number("vesper_early_snapshots_total", disk.early_snapshots, "Made for lack of disk space.");
+  to.number("vesper_early_snapshots_total", disk.early_snapshots,
+            "Snapshots made early for lack of disk space.");
 }
 
 void add_store_metrics(const kv::Store& store, service::StoreSizes sizes, MetricsText& to) {
   to.number("etcd_server_quota_backend_bytes", sizes.database_max(),
-            "The limit of the store's size.");
+            "The size limit for keys, plus the present size of the history (dbSizeQuota). Subtract "
+            "dbSize for the free room.");
   const std::uint64_t size = sizes.database;
-  to.number("etcd_mvcc_db_total_size_in_bytes", size, "The keys and their history.");
+  to.number("etcd_mvcc_db_total_size_in_bytes", size,
+            "The size of the keys and their history (dbSize).");
   to.number("etcd_mvcc_db_total_size_in_use_in_bytes", size,
-            "The same: nothing needs defragmenting.");
-  to.number("etcd_mvcc_range_total", store.counts().ranges, "Ranges on this member.");
-  to.number("etcd_mvcc_put_total", store.counts().puts, "Puts on this member.");
-  to.number("etcd_mvcc_delete_total", store.counts().deletes, "Deletes on this member.");
-  to.number("etcd_mvcc_txn_total", store.counts().transactions, "Transactions on this member.");
+            "Equal to dbSize, because nothing needs defragmenting.");
+  to.number("etcd_mvcc_range_total", store.counts().ranges,
+            "Range reads that this node has executed.");
+  to.number("etcd_mvcc_put_total", store.counts().puts, "Puts that this node has applied.");
+  to.number("etcd_mvcc_delete_total", store.counts().deletes,
+            "Deletes that this node has applied.");
+  to.number("etcd_mvcc_txn_total", store.counts().transactions,
+            "Transactions that this node has executed.");
   to.gauge("etcd_debugging_mvcc_keys_total", store.size(), "The number of keys.");
-  to.number("etcd_debugging_mvcc_current_revision", store.keys().revision(), "The revision.");
+  to.number("etcd_debugging_mvcc_current_revision", store.keys().revision(),
+            "The current revision of the store.");
   to.number("etcd_debugging_mvcc_compact_revision", store.keys().compacted(),
             "The oldest revision that can be read.");
   to.number("vesper_keys", store.size(), "The number of keys.");
-  to.number("vesper_history_bytes", store.keys().history_memory(), "The size of old versions.");
+  to.number("vesper_history_bytes", store.keys().history_memory(),
+            "The memory that old versions of keys take.");
 }
 
 std::string labels_of(const etcd::Method& method) {
@@ -250,7 +276,7 @@ void add_call_metrics(const etcd::Calls::Totals& calls, MetricsText& to) {
                 ended.by_code[code]);
     }
   }
-  to.begin("grpc_server_handling_seconds", "histogram", "From a call's start to its end.");
+  to.begin("grpc_server_handling_seconds", "histogram", "The duration of gRPC calls.");
   for (const auto& [method, ended] : calls) {
     // These wait by design, as for a lock, and would raise the alert etcdGRPCRequestsSlow.
     if (method->shape == etcd::Shape::kLongUnary) continue;
