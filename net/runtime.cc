@@ -83,6 +83,7 @@ Status Runtime::open_node(Random random) {
     return opened.error();
   }
   replayed_ = node_->view().commit;
+  leases_ = lease_count();
   service_->start();
   deadline_ = node_->next_deadline();
   if (recorder_) recorder_->seen(node_->view(), deadline_);
@@ -285,10 +286,14 @@ void Runtime::on_event(const node::NodeEvent& event) {
 void Runtime::on_applied(const node::NodeView& /*view*/, const raft::Entry& entry,
                          const node::Applied& applied) {
   vitals_.on_applied();
-  if (!on_lease_end_ || applied.verdict != kv::Verdict::kApplied || entry.index() <= replayed_)
-    return;
+  const std::uint64_t leases_before = std::exchange(leases_, lease_count());
+  if (applied.verdict != kv::Verdict::kApplied || entry.index() <= replayed_) return;
   const kv::StateMachine::LastCall& call = node_->machine()->last_call();
-  if (call.lease != 0 && store()->keys().revision() > call.began_at)
+  if (call.lease == 0) return;
+  if (leases_ > leases_before) ++vitals_.leases_granted;
+  if (leases_ < leases_before) ++vitals_.leases_revoked;
+  if (leases_ < leases_before && !call.origin && raft()->is_leader()) ++vitals_.leases_expired;
+  if (on_lease_end_ && store()->keys().revision() > call.began_at)
     on_lease_end_(call.lease, !call.origin);
 }
 

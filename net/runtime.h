@@ -85,6 +85,7 @@ class Runtime final : public service::Replica,
   const node::NodeConfig& config() const { return options_.node; }
   const Histogram& log_syncs() const { return disk_->syncs(storage::DiskLane::kLog); }
   const Histogram& file_syncs() const { return disk_->syncs(storage::DiskLane::kBackground); }
+  const Histogram& snapshot_saves() const { return disk_->snapshot_saves(); }
   std::optional<Room> disk_room() const { return disk_->last_room(); }
   const PeerLinks& links() const { return peers_; }
   PeerLinks& links() { return peers_; }
@@ -143,6 +144,7 @@ class Runtime final : public service::Replica,
   void take_turn();
   void end();
   void watch_recording();
+  std::uint64_t lease_count() const { return store() ? store()->lease_count() : 0; }
 
   void end_round() override;
   LoopTime next_deadline() const override;
@@ -154,6 +156,12 @@ class Runtime final : public service::Replica,
   void on_event(const node::NodeEvent& event) override;
   void on_send(const node::NodeView&, const raft::Message& message) override {
     vitals_.peers.on_message(message, options_.node.raft.heartbeat_interval);
+  }
+  void on_ready(const node::NodeView&, const raft::Ready& ready) override {
+    vitals_.failed_read_indexes += ready.lost_reads.size();
+  }
+  void on_restored(const node::NodeView&, LogPosition, std::uint64_t) override {
+    leases_ = lease_count();
   }
   void on_applied(const node::NodeView& view, const raft::Entry& entry,
                   const node::Applied& applied) override;
@@ -179,7 +187,8 @@ class Runtime final : public service::Replica,
   service::Service* service_ = nullptr;
   std::function<bool()> is_sending_;
   OnLeaseEnd on_lease_end_;
-  Index replayed_;  // an earlier process has applied the entries up to this one
+  Index replayed_;            // an earlier process has applied the entries up to this one
+  std::uint64_t leases_ = 0;  // in the store, after the last applied entry
   Vitals vitals_;
   PeerLinks peers_;  // its end_round() runs after Runtime's
 

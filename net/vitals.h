@@ -54,6 +54,17 @@ class Vitals {
   std::uint64_t grpc_bytes_received = 0;
   std::uint64_t refused_connections = 0;
   std::uint64_t audit_lines_dropped = 0;
+  // The HELP texts in net/api/metrics.cc define these.
+  std::uint64_t health_successes = 0;
+  std::uint64_t health_failures = 0;
+  std::uint64_t timed_out_reads = 0;
+  std::uint64_t failed_read_indexes = 0;
+  std::uint64_t watch_events = 0;
+  std::uint64_t pending_watch_events = 0;
+  std::uint64_t leases_granted = 0;
+  std::uint64_t leases_renewed = 0;
+  std::uint64_t leases_revoked = 0;
+  std::uint64_t leases_expired = 0;
 
  private:
   void time_commits(LoopTime now, const raft::Raft& raft);

@@ -11,8 +11,9 @@ namespace vesper::net::api {
 
 MemoryReport report_memory(const node::MemoryUse& node, const service::Service& service,
                            const HttpBudgets& budgets) {
+  std::uint64_t mapped_pages = 0;
   std::uint64_t pages = 0;
-  std::ifstream("/proc/self/statm") >> pages >> pages;  // the second number
+  std::ifstream("/proc/self/statm") >> mapped_pages >> pages;
   return {node,
           pages * static_cast<std::uint64_t>(::getpagesize()),
           {{"keys", node.keys},
@@ -21,7 +22,8 @@ MemoryReport report_memory(const node::MemoryUse& node, const service::Service& 
            {"snapshots", node.snapshots + node.backups},
            {"requests", budgets.client_bodies.used() + budgets.peer_bodies.used()},
            {"replies", node.reads + service.result_memory() + budgets.replies.used()},
-           {"watchers", service.stream_memory()}}};
+           {"watchers", service.stream_memory()}},
+          mapped_pages * static_cast<std::uint64_t>(::getpagesize())};
 }
 
 }  // namespace vesper::net::api

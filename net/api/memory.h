@@ -20,6 +20,7 @@ struct MemoryReport {
   node::MemoryUse node;
   std::uint64_t resident = 0;  // as the system counts it
   std::vector<std::pair<std::string_view, std::uint64_t>> accounts;
+  std::uint64_t address_space = 0;
 };
 MemoryReport report_memory(const node::MemoryUse& node, const service::Service& service,
                            const HttpBudgets& budgets);

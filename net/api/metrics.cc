@@ -42,6 +42,10 @@ struct MetricsText {
     begin(name, "gauge", help);
     sample("", "", value);
   }
+  void counter(std::string_view name, std::uint64_t value, std::string_view help) {
+    begin(name, "counter", help);
+    sample("", "", value);
+  }
   void info(std::string_view name, std::string_view label, std::string_view value,
             std::string_view help) {
     begin(name, "gauge", help);
@@ -131,6 +135,9 @@ void add_node_metrics(const Runtime& runtime, MetricsText& to) {
             "Whether the WAL has lost entries that are not repaired yet.");
   to.number("vesper_state_differences_total", view.differences,
             "Consistency checks in which another member's state differed from this node's.");
+}
+
+void add_latency_metrics(const Runtime& runtime, MetricsText& to) {
   to.begin("etcd_disk_wal_fsync_duration_seconds", "histogram",
            "The latency of an fsync of the WAL.");
   to.buckets("", runtime.log_syncs());
@@ -143,6 +150,32 @@ void add_node_metrics(const Runtime& runtime, MetricsText& to) {
   to.begin("vesper_request_duration_seconds", "histogram",
            "The latency of client requests on all APIs, excluding streams.");
   to.buckets("", runtime.vitals().requests());
+}
+
+void add_activity_metrics(const Runtime& runtime, MetricsText& to) {
+  const Vitals& vitals = runtime.vitals();
+  to.counter("etcd_server_health_success", vitals.health_successes,
+             "Requests for /health that found this node healthy.");
+  to.counter("etcd_server_health_failures", vitals.health_failures,
+             "Requests for /health that found this node unhealthy.");
+  to.number("etcd_server_slow_read_indexes_total", vitals.timed_out_reads,
+            "Reads of etcd's API that timed out at this node, or found no leader.");
+  to.number("etcd_server_read_indexes_failed_total", vitals.failed_read_indexes,
+            "Requests for a read index that Raft gave up, as after the loss of a leader.");
+  to.number("etcd_debugging_mvcc_events_total", vitals.watch_events, "Events sent to watchers.");
+  to.gauge("etcd_debugging_mvcc_pending_events_total", vitals.pending_watch_events,
+           "Events queued on watch streams whose output is not completely sent yet.");
+  to.number("etcd_debugging_lease_granted_total", vitals.leases_granted,
+            "Lease grants that this node has applied.");
+  to.number("etcd_debugging_lease_renewed_total", vitals.leases_renewed,
+            "Lease renewals by clients of this node.");
+  to.number("etcd_debugging_lease_revoked_total", vitals.leases_revoked,
+            "Lease revocations that this node has applied, including expiries.");
+  to.number("etcd_debugging_server_lease_expired_total", vitals.leases_expired,
+            "Leases that expired while this node was the leader.");
+  to.begin("etcd_debugging_snap_save_total_duration_seconds", "histogram",
+           "The time to write a snapshot of this node's state to disk.");
+  to.buckets("", runtime.snapshot_saves());
 }
 
 std::string hex_member_id(NodeId node) {
@@ -210,6 +243,8 @@ void add_machine_metrics(const Runtime& runtime, MetricsText& to) {
 void add_memory_metrics(const MemoryReport& memory, MetricsText& to) {
   to.number("process_resident_memory_bytes", memory.resident,
             "The resident memory of the process.");
+  to.number("process_virtual_memory_bytes", memory.address_space,
+            "The virtual memory of the process.");
   to.number("vesper_memory_limit_bytes", memory.node.limit, "The memory that this node may use.");
   to.begin("vesper_memory_bytes", "gauge",
            "The memory that counts against the memory limit, by account.");
@@ -251,6 +286,9 @@ void add_store_metrics(const kv::Store& store, service::StoreSizes sizes, Metric
             "The current revision of the store.");
   to.number("etcd_debugging_mvcc_compact_revision", store.keys().compacted(),
             "The oldest revision that can be read.");
+  to.number("etcd_debugging_mvcc_db_compaction_keys_total", store.keys().freed_changes(),
+            "Changes of keys that compaction has removed from the history.");
+  to.number("vesper_leases", store.lease_count(), "The number of leases.");
   to.number("vesper_keys", store.size(), "The number of keys.");
   to.number("vesper_history_bytes", store.keys().history_memory(),
             "The memory that old versions of keys take.");
@@ -267,6 +305,11 @@ std::string labels_of(const etcd::Method& method) {
 void add_call_metrics(const etcd::Calls::Totals& calls, MetricsText& to) {
   to.begin("grpc_server_started_total", "counter", "gRPC calls that have begun.");
   for (const auto& [method, total] : calls) to.sample("", labels_of(*method), total.started);
+  to.begin("grpc_server_msg_received_total", "counter", "Messages received from gRPC clients.");
+  for (const auto& [method, total] : calls)
+    to.sample("", labels_of(*method), total.messages_received);
+  to.begin("grpc_server_msg_sent_total", "counter", "Messages sent to gRPC clients.");
+  for (const auto& [method, total] : calls) to.sample("", labels_of(*method), total.messages_sent);
   to.begin("grpc_server_handled_total", "counter", "gRPC calls that have ended.");
   for (const auto& [method, ended] : calls) {
     const std::string labels = labels_of(*method);
@@ -290,6 +333,8 @@ HttpReply metrics_reply(const Runtime& runtime, const etcd::Calls::Totals& calls
                         std::size_t connections, const MemoryReport& memory) {
   MetricsText to;
   add_node_metrics(runtime, to);
+  add_latency_metrics(runtime, to);
+  add_activity_metrics(runtime, to);
   add_peer_metrics(runtime, to);
   add_machine_metrics(runtime, to);
   if (runtime.store()) add_store_metrics(*runtime.store(), service::store_sizes(runtime), to);

@@ -84,6 +84,7 @@ Router::Router(Runtime& runtime, RouterOptions options)
   add_observer(request_log_);
   if (options.takes_internal_names) names_.add_internal_names();
   add_observer(top_);
+  add_observer(*this);
   names_.add(runtime.own_address().host);
 }
 
@@ -178,7 +179,18 @@ const node::NodeView& Router::view() const {
 
 HttpReply Router::health(const api::CheckHealth& check,
                          const std::optional<service::RpcError>& read_error) const {
-  return check.reply(runtime_, read_error);
+  HttpReply reply = check.reply(runtime_, read_error);
+  Vitals& vitals = runtime_.vitals();
+  if (check.is_json) ++(reply.status == 200 ? vitals.health_successes : vitals.health_failures);
+  return reply;
+}
+
+void Router::on_finished(const FinishedCall& call) {
+  if (call.error == nullptr || call.is_write) return;
+  if (call.method != "Range" && call.method != "Txn") return;
+  if (*call.error == service::timed_out() || *call.error == service::deadline_exceeded() ||
+      *call.error == service::no_leader())
+    ++runtime_.vitals().timed_out_reads;
 }
 
 std::unique_ptr<LongReply> Router::count(std::unique_ptr<LongReply> reply,

@@ -16,7 +16,7 @@
 
 namespace vesper::net {
 
-class Router : public ClientApi, private service::WallClock {
+class Router : public ClientApi, private service::WallClock, private CallObserver {
  public:
   // The runtime must outlive the router.
   explicit Router(Runtime& runtime, RouterOptions options = {});
@@ -54,6 +54,7 @@ class Router : public ClientApi, private service::WallClock {
                    const std::optional<service::RpcError>& read_error) const override;
   std::unique_ptr<LongReply> count(std::unique_ptr<LongReply> reply,
                                    const std::shared_ptr<kv::Outcome>& outcome) override;
+  void on_finished(const FinishedCall& call) override;
 
   HttpReply on_status(const HttpRequest& request);
   std::optional<HttpReply> on_cluster(HttpTicket ticket, const HttpRequest& request);

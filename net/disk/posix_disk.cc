@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "core/base/bytes.h"
+#include "core/storage/snapshot_format.h"
 #include "net/disk/file_io.h"
 
 namespace vesper::net {
@@ -120,8 +121,13 @@ bool is_measurement(const DiskOp& op) {
 // syncs the same segment.
 class Executor {
  public:
-  Executor(int directory, const PosixDisk::Options& options, Histogram& syncs, Inventory& inventory)
-      : directory_(directory), options_(options), syncs_(syncs), inventory_(inventory) {}
+  Executor(int directory, const PosixDisk::Options& options, Histogram& syncs, Inventory& inventory,
+           Histogram& snapshot_saves)
+      : directory_(directory),
+        options_(options),
+        syncs_(syncs),
+        inventory_(inventory),
+        snapshot_saves_(snapshot_saves) {}
 
   Status run_all(std::vector<DiskOp>& ops) {
     for (DiskOp& op : ops) VESPER_TRY(std::visit([this](auto& what) { return run(what); }, op));
@@ -130,6 +136,7 @@ class Executor {
 
  private:
   Status run(const storage::CreateFile& op) {
+    if (op.name == storage::kSnapshotTemporary) snapshot_began_ = std::chrono::steady_clock::now();
     forget(op.name);
     FileDescriptor file(
         ::openat(directory_, op.name.c_str(), O_CREAT | O_TRUNC | O_RDWR | O_CLOEXEC, 0600));
@@ -181,6 +188,8 @@ class Executor {
       return room_error("rename", op.from + " to " + op.to);
     }
     inventory_.add(op.to);
+    if (op.from == storage::kSnapshotTemporary)
+      snapshot_saves_.add(std::chrono::steady_clock::now() - snapshot_began_);
     return {};
   }
 
@@ -239,6 +248,8 @@ class Executor {
   const PosixDisk::Options& options_;
   Histogram& syncs_;
   Inventory& inventory_;
+  Histogram& snapshot_saves_;
+  std::chrono::steady_clock::time_point snapshot_began_;
   struct {
     std::string name;  // empty: none
     FileDescriptor file;
@@ -329,7 +340,8 @@ void PosixDisk::start(OnDone on_done) {
 
 Status PosixDisk::run(std::vector<DiskOp> ops) {
   VESPER_CHECK(on_done_ == nullptr && options_.writes);
-  return Executor(directory_.get(), options_, lanes_[0].syncs, inventory_).run_all(ops);
+  return Executor(directory_.get(), options_, lanes_[0].syncs, inventory_, snapshot_saves_)
+      .run_all(ops);
 }
 
 void PosixDisk::submit(storage::DiskBatch batch) {
@@ -342,7 +354,7 @@ void PosixDisk::submit(storage::DiskBatch batch) {
 }
 
 void PosixDisk::run_lane(Lane& lane) {
-  Executor executor(directory_.get(), options_, lane.syncs, inventory_);
+  Executor executor(directory_.get(), options_, lane.syncs, inventory_, snapshot_saves_);
   std::unique_lock lock(lane.mutex);
   while (true) {
     lane.submitted.wait(lock, [&lane] { return lane.stop || !lane.batches.empty(); });

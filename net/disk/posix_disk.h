@@ -82,6 +82,7 @@ class PosixDisk : public storage::Disk {
   FileDescriptor lock_;
   Inventory inventory_{directory_.get(), options_.directory};
   OnDone on_done_;
+  Histogram snapshot_saves_;
   mutable std::mutex room_mutex_;
   std::optional<Room> room_;   // guarded by room_mutex_
   std::array<Lane, 2> lanes_;  // by DiskLane

@@ -5,11 +5,13 @@ import pathlib
 import re
 import socket
 
+import h2.events
 from etcd3.etcdrpc import rpc_pb2 as pb
 
 from certificates import SecureCluster
 from etcd_client import Client, error_of, started
-from harness import CALM, PATIENCE, Cluster, ask, check, check_equal, get, main, run, wait_until
+from grpc_test import Connection, framed
+from harness import CALM, PATIENCE, PATIENCE_MS, Cluster, ask, check, check_equal, get, main, run, wait_until
 from users_test import b64, post
 
 ALERTS = pathlib.Path(__file__).resolve().parents[2] / "apps/packaging/etc/alerts.yml"
@@ -103,6 +105,62 @@ def what_etcds_alerts_and_dashboard_read_is_measured(programs):
         check_equal(metrics_of(client.address)[active], 0, "a dead member")
 
 
+def wait_for_metrics(address, expected):
+    for name, value in expected.items():
+        wait_until(lambda: metrics_of(address)[name] == value, f"{name} is {value}")
+
+
+def leases_events_and_compactions_are_counted(programs):
+    with started(programs, 1, "--call-timeout", PATIENCE_MS) as (cluster, _):
+        client = Client(cluster, 0)
+        at = client.address
+        for lease, seconds in (1, 1), (2, 600), (3, 600):
+            client.lease.LeaseGrant(pb.LeaseGrantRequest(ID=lease, TTL=seconds))
+        error_of(client.lease.LeaseGrant, pb.LeaseGrantRequest(ID=2, TTL=600))
+        client.lease.LeaseRevoke(pb.LeaseRevokeRequest(ID=3))
+        list(client.lease.LeaseKeepAlive(pb.LeaseKeepAliveRequest(ID=lease) for lease in (2, 3)))
+        watcher = Connection(at)
+        watcher.call(framed(pb.WatchRequest(create_request={"key": b"k"}).SerializeToString()), "Watch/Watch")
+        watcher.until(h2.events.DataReceived)
+        client.put(b"k")
+        watcher.until(h2.events.DataReceived)
+        revision = client.put(b"k", bytes(200_000))  # more than the watcher's flow-control window
+        wait_for_metrics(at, {"etcd_debugging_mvcc_events_total": 2, "etcd_debugging_mvcc_pending_events_total": 1})
+        watcher.socket.close()
+        client.kv.Compact(pb.CompactionRequest(revision=revision))
+        ask(at, "POST", "/snapshot")
+        wait_until(lambda: ask(at, "GET", "/health").status == 200, "the node is healthy")
+        put = '{grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"}'
+        watch = '{grpc_method="Watch",grpc_service="etcdserverpb.Watch",grpc_type="bidi_stream"}'
+        wait_for_metrics(at, {
+            "etcd_debugging_lease_granted_total": 3, "etcd_debugging_lease_renewed_total": 1, "vesper_leases": 1,
+            "etcd_debugging_lease_revoked_total": 2, "etcd_debugging_server_lease_expired_total": 1,
+            "grpc_server_msg_received_total" + put: 2, "grpc_server_msg_sent_total" + put: 2,
+            "grpc_server_msg_received_total" + watch: 1, "grpc_server_msg_sent_total" + watch: 3,
+            "etcd_debugging_mvcc_pending_events_total": 0, "etcd_debugging_mvcc_db_compaction_keys_total": 1,
+            "etcd_debugging_snap_save_total_duration_seconds_count": 1, "etcd_server_health_success": 1})
+        found = metrics_of(at)
+        check(found["process_virtual_memory_bytes"] > found["process_resident_memory_bytes"], "the virtual memory")
+
+
+def failed_reads_and_health_checks_are_counted(programs):
+    with started(programs, 2, "--call-timeout", "500") as (cluster, _):
+        at = cluster.addresses[0]
+
+        def read_without_quorum():
+            """Raft gets the read only if the node has not yet noticed that its peer is gone."""
+            cluster.resume(1)
+            cluster.wait_settled()
+            cluster.pause(1)
+            check_equal(ask(at, "POST", "/v3/kv/range", {"key": b64("k")}).status, 503, "a read")
+            return metrics_of(at)["etcd_server_read_indexes_failed_total"]
+        wait_until(read_without_quorum, "a read index fails")
+        check_equal(ask(at, "GET", "/health").status, 503, "the health check")
+        wait_for_metrics(at, {"etcd_server_health_failures": 1, "etcd_server_health_success": 0})
+        check(metrics_of(at)["etcd_server_slow_read_indexes_total"] >= 1, "the read is not counted")
+
+
 if __name__ == "__main__":
     main([a_node_reads_its_file_tells_systemd_and_logs_json, the_metrics_count_requests_and_have_what_the_alerts_need,
-          what_etcds_alerts_and_dashboard_read_is_measured])
+          what_etcds_alerts_and_dashboard_read_is_measured, leases_events_and_compactions_are_counted,
+          failed_reads_and_health_checks_are_counted])

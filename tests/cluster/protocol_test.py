@@ -155,7 +155,7 @@ def a_lock_is_counted_but_not_timed(programs):
         client = Client(cluster, node)
         client.channel.unary_unary("/v3lockpb.Lock/Lock")(KEY, timeout=PATIENCE)
         lines = run(["curl", "-sf", "--noproxy", "*", client.address + "/metrics"]).stdout.splitlines()
-        check_equal({each.split("{")[0] for each in lines if 'grpc_method="Lock"' in each},
+        check_equal({each.split("{")[0] for each in lines if 'grpc_method="Lock"' in each and "_msg_" not in each},
                     {"grpc_server_started_total", "grpc_server_handled_total"}, "the metrics of Lock")
         check_equal(ask(client.address, "HEAD", "/metrics").status, 200, "HEAD")
 

@@ -47,11 +47,13 @@ std::unique_ptr<LongReply> Calls::encode(const service::Reply& reply, Encoding e
 
 class Calls::GrpcResponder final : public ObservedResponder {
  public:
-  GrpcResponder(Calls& calls, const CallOrigin& origin, std::shared_ptr<GrpcCall> call)
-      : ObservedResponder(origin), calls_(calls), call_(std::move(call)) {}
+  GrpcResponder(Calls& calls, const CallOrigin& origin, std::shared_ptr<GrpcCall> call,
+                Total& total)
+      : ObservedResponder(origin), calls_(calls), call_(std::move(call)), total_(total) {}
 
   void on_effect(Effect effect) override { call_->set_effect(effect); }
   void write_reply(const service::Reply& reply) override {
+    ++total_.messages_sent;
     auto rest = calls_.encode(reply, Encoding::kProtobuf);
     rest ? call_->reply(std::move(rest)) : call_->reply(calls_.text_);
   }
@@ -62,6 +64,7 @@ class Calls::GrpcResponder final : public ObservedResponder {
  private:
   Calls& calls_;
   const std::shared_ptr<GrpcCall> call_;
+  Total& total_;
 };
 
 class Calls::JsonResponder final : public ObservedResponder {
@@ -101,10 +104,14 @@ class Calls::Stream final : public ServerStream {
         method_(method),
         encoding_(encoding),
         options_(std::move(options)) {}
-  ~Stream() override { calls_.backend_.cancel(id_); }
+  ~Stream() override {
+    calls_.backend_.cancel(id_);
+    clear_pending_events();
+  }
 
   void on_request(std::string_view message) override {
     if (!has_request_) origin_.began = std::chrono::steady_clock::now();
+    if (encoding_ == Encoding::kProtobuf) ++total_.messages_received;
     encoding_ == Encoding::kJson ? take_json(message) : take(message);
   }
   MessageKind classify(std::string_view message) override { return nesting_.feed(message); }
@@ -144,7 +151,10 @@ class Calls::Stream final : public ServerStream {
   void on_begin() override {
     if (method_.shape == Shape::kBidiStream) pass_on(method_.open({}), 0);
   }
-  void on_written() override { calls_.backend_.on_written(id_); }
+  void on_written() override {
+    clear_pending_events();
+    calls_.backend_.on_written(id_);
+  }
   void on_finish() override { calls_.backend_.cancel(id_); }
 
   void take(std::string_view protobuf) {
@@ -194,12 +204,29 @@ class Calls::Stream final : public ServerStream {
   void send_encoded(const service::Reply& reply) {
     auto rest = calls_.encode(reply, encoding_, !method_.has_one_reply());
     const auto* events = std::get_if<service::WatchEvents>(&reply.body);
+    count_message(reply.body);
     rest ? send(std::move(rest), events ? events->memory : 0) : send(calls_.text_);
+  }
+
+  void count_message(const service::ReplyBody& body) {
+    if (encoding_ == Encoding::kProtobuf) ++total_.messages_sent;
+    if (const auto* message = std::get_if<service::WatchEvents>(&body)) {
+      pending_events_ += message->events.size();
+      calls_.vitals_.pending_watch_events += message->events.size();
+      calls_.vitals_.watch_events += message->events.size();
+    }
+    const auto* renewed = std::get_if<service::LeaseRenewed>(&body);
+    if (renewed != nullptr && renewed->seconds > 0) ++calls_.vitals_.leases_renewed;
+  }
+  void clear_pending_events() {
+    calls_.vitals_.pending_watch_events -= std::exchange(pending_events_, 0);
   }
 
   Calls& calls_;
   CallOrigin origin_;
   const Method& method_;
+  Total& total_ = calls_.totals_[&method_];
+  std::uint64_t pending_events_ = 0;  // queued since the output was last empty
   const Encoding encoding_;
   service::CallOptions options_;  // until the call opens
   service::CallId id_;
@@ -237,13 +264,15 @@ std::shared_ptr<ServerStream> Calls::open_stream(const GrpcCall& call) {
 void Calls::on_grpc(const std::shared_ptr<GrpcCall>& call) {
   const Method& method = *find_grpc_method(call->method());
   const CallOrigin origin = origin_of(method, call->credentials(), call->began());
+  Total& total = totals_[&method];
+  ++total.messages_received;
   Parsed parsed = read_request(method, call->request(), limits_);
   if (const auto* error = std::get_if<RpcError>(&parsed)) {
     origin.report_refusal(*error);
     return call->fail(*error);
   }
   const service::CallId id = open(std::get<service::Request>(std::move(parsed)), options_of(*call),
-                                  std::make_unique<GrpcResponder>(*this, origin, call));
+                                  std::make_unique<GrpcResponder>(*this, origin, call, total));
   call->on_cancel = [this, id] { backend_.cancel(id); };
 }
 

@@ -39,6 +39,8 @@ class Calls {
 
   struct Total {
     std::uint64_t started = 0;
+    std::uint64_t messages_received = 0;
+    std::uint64_t messages_sent = 0;
     std::array<std::uint64_t, kGrpcCodes> by_code{};
     Histogram times;
   };
