@@ -21,6 +21,9 @@ class ClientApi : public HttpHandler, protected Backend {
   std::size_t body_bytes_max(std::string_view target) const override;
   std::optional<HttpReply> reply_without_body(std::string_view method, std::string_view target,
                                               std::size_t bytes) override;
+  bool is_patient(std::string_view target) const override {
+    return etcd::find_json_method(path_of(target)) != nullptr;
+  }
   bool has_method(std::string_view path) const override { return etcd::Calls::has_method(path); }
   std::shared_ptr<ServerStream> open_stream(const GrpcCall& call) override {
     return etcd_.open_stream(call);

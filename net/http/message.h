@@ -129,6 +129,9 @@ class HttpHandler {
                                                       std::size_t /*bytes*/) {
     return std::nullopt;
   }
+  // Whether a long body for this target may wait beyond HttpLimits::answer_time under overload. It
+  // then waits for two thirds of its Grpc-Timeout, and at most for HttpLimits::idle_time.
+  virtual bool is_patient(std::string_view /*target*/) const { return false; }
   // The server has refused a connection or a request by itself, for one of its limits.
   virtual void on_refusal(std::string_view /*why*/, const ClientAddress& /*client*/) {}
   // nullopt: the reply comes later, through HttpServer::answer. Must not block the loop's thread.

@@ -63,8 +63,8 @@ void Http1Connection::on_deadline() {
   if (state_ == State::kQueued) return refuse(overloaded_reply(kTooManyBodies));
   if (state_ != State::kBody) return transport_.close();
   if (!place_) return refuse(error_reply(408, "the body took too long"));
-  // A slow client may continue unless others wait.
-  if (!queues_.turns.empty()) return refuse(overloaded_reply(kTooManyBodies));
+  // A slow client may continue without its place, if it is patient or no others wait.
+  if (!queues_.turns.empty() && !is_patient()) return refuse(overloaded_reply(kTooManyBodies));
   place_.reset();
   set_read_timeout();
 }
@@ -87,9 +87,17 @@ void Http1Connection::await_head() {
   queues_.pipelined.push_back(transport_.id());
 }
 
+std::chrono::milliseconds Http1Connection::queue_time() const {
+  const HttpLimits& limits = server_.limits;
+  if (!is_patient()) return limits.answer_time * 3 / 4;
+  const auto timeout = reader_.head().timeout;
+  if (!timeout) return limits.idle_time;
+  return std::min(limits.idle_time, std::chrono::ceil<std::chrono::milliseconds>(*timeout * 2 / 3));
+}
+
 void Http1Connection::set_read_timeout() {
   const HttpLimits& limits = server_.limits;
-  if (state_ == State::kQueued) return transport_.set_read_timeout(limits.answer_time * 3 / 4);
+  if (state_ == State::kQueued) return transport_.set_read_timeout(queue_time());
   if (place_) return transport_.set_read_timeout(std::min(limits.answer_time, limits.body_time));
   if (transport_.has_reserved_seat())
     return transport_.set_read_timeout(std::min(limits.head_time, limits.peer_time));
@@ -162,8 +170,10 @@ bool Http1Connection::admit_body() {
   has_begun_ = true;
   if (!take_place(bytes)) {
     state_ = State::kQueued;
-    queues_.turns.add(transport_);
-    transport_.pause_input();
+    queued_at_ = server_.loop.now();
+    queues_.turns.add(transport_, is_patient());
+    // A client that gives up during a long wait leaves the queue.
+    is_patient() ? transport_.watch(EPOLLRDHUP) : transport_.pause_input();
   }
   set_read_timeout();
   return state_ == State::kBody;
@@ -206,7 +216,13 @@ void Http1Connection::handle() {
   request.offers_bearer = head.offers_bearer;
   state_ = State::kWaiting;
   transport_.set_deadline(kNever);
-  if (!take_place(request.body.size())) return respond(overloaded_reply(kTooManyBodies));
+  if (request.timeout && queued_at_) {
+    const std::chrono::nanoseconds left = *request.timeout - (server_.loop.now() - *queued_at_);
+    request.timeout = std::max(left, std::chrono::nanoseconds(1));
+  }
+  // A patient body that has been read without a place waits in the node's backlog instead.
+  if (!take_place(request.body.size()) && !is_patient())
+    return respond(overloaded_reply(kTooManyBodies));
   if (place_) place_->asked(server_.loop.now());
   const HttpTicket ticket{transport_.id(), ++requests_};
   // Exceptions are not caught: the node could not continue after one, so it must end the process.
@@ -226,6 +242,7 @@ void Http1Connection::end_request() {
   state_ = State::kAnswered;
   body_.reset();
   waiting_.reset();
+  queued_at_.reset();
   place_.reset();
 }
 

@@ -63,6 +63,8 @@ class Http1Connection {
   void read_request();
   bool read_head();
   bool admit_body();
+  bool is_patient() const { return server_.handler.is_patient(reader_.head().target); }
+  std::chrono::milliseconds queue_time() const;
   bool take_place(std::size_t bytes);
   void read_body();
   void handle();
@@ -80,6 +82,7 @@ class Http1Connection {
   bool has_begun_ = false;      // the head or body has begun, and its timeout is set
   std::uint64_t requests_ = 0;  // handled so far
   ReplyForm form_;
+  std::optional<LoopTime> queued_at_;  // if the current request had to wait for its turn
   // What the current request uses of the budgets.
   std::optional<Budget::Share> body_;
   std::optional<Budget::Share> waiting_;

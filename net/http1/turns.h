@@ -1,6 +1,7 @@
 // The requests that wait until their long body may be read. Clients take turns, however many
 // requests each has. Of one client's requests the newest comes first: under overload, one that has
-// waited long would be answered too late anyway. HttpServer owns it.
+// waited long would be answered too late anyway. Patient requests (HttpHandler::is_patient) follow,
+// oldest first. HttpServer owns it.
 #pragma once
 
 #include <list>
@@ -15,11 +16,12 @@ class Turns {
   bool empty() const { return clients_.empty(); }
 
   // Remove the connection before it ends.
-  void add(const Transport& connection) {
+  void add(const Transport& connection, bool is_patient = false) {
     const auto [client, is_new] = by_client_.try_emplace(connection.client().get());
     if (is_new) client->second = clients_.emplace(clients_.end());
     Waiting& waiting = *client->second;
-    by_connection_.emplace(&connection, waiting.insert(waiting.end(), &connection));
+    by_connection_.emplace(
+        &connection, waiting.insert(is_patient ? waiting.begin() : waiting.end(), &connection));
   }
 
   void remove(const Transport& connection) {
@@ -45,7 +47,7 @@ class Turns {
   }
 
  private:
-  using Waiting = std::list<const Transport*>;  // of one client, oldest first; never empty
+  using Waiting = std::list<const Transport*>;  // of one client, the next last; never empty
   std::list<Waiting> clients_;                  // in the order of their turns
   std::map<const HttpClients::Client*, std::list<Waiting>::iterator> by_client_;
   std::map<const Transport*, Waiting::iterator> by_connection_;

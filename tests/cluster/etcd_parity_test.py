@@ -9,7 +9,7 @@ from etcd3.etcdrpc import rpc_pb2 as pb
 from certificates import must
 from etcd_start_test import Deployment, yaml
 from grpc_test import Connection, framed
-from harness import PATIENCE, ask, check, check_equal, main, wait_until, with_lifetime
+from harness import PATIENCE, PATIENCE_MS, ask, check, check_equal, main, wait_until, with_lifetime
 
 KEY = {"key": "YQ=="}
 ORIGIN = "http://admin.example:8080"
@@ -90,6 +90,21 @@ def the_default_quota_bounds_the_history_but_not_the_keys(programs):
         check(usual["store_limit"] > 2100 << 20 or unlimited["store_limit"] < 3 << 30, usual)
 
 
+def large_json_puts_wait_for_their_turn(programs):
+    """The node reads four such bodies at a time. The clients hold theirs back, so the later ones must queue."""
+    with Deployment(programs) as cluster:
+        cluster.serve("--unsafe-no-fsync", "--request-timeout=500", "--call-timeout", PATIENCE_MS)
+        body = json.dumps(KEY).encode().ljust(1 << 20)
+        links = [connect(cluster) for _ in range(9)]
+        for link in links:
+            link.request("POST", "/v3/kv/put", None, {"Content-Length": len(body), "Expect": "100-continue"})
+        for link in links:
+            check_equal(link.sock.recv(1 << 16), b"HTTP/1.1 100 Continue\r\n\r\n", "the end of the wait")
+        for link in links:
+            link.send(body)
+        check_equal({link.getresponse().status for link in links}, {200}, "the replies")
+
+
 if __name__ == "__main__":
     main([
         tokens_without_passwords_are_refused,
@@ -97,4 +112,5 @@ if __name__ == "__main__":
         cors_for_all_origins_works_over_http2,
         a_quiet_watcher_is_pinged_and_a_silent_one_is_closed,
         the_default_quota_bounds_the_history_but_not_the_keys,
+        large_json_puts_wait_for_their_turn,
     ])
