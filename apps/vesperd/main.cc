@@ -141,6 +141,17 @@ vesper::Status check_company(const PeerSecret& secret, const vesper::raft::Raft*
   return {};
 }
 
+// An initial cluster may be out of date, but cannot list more members than the cluster ever had.
+void warn_of_old_directory(const vesper::VesperdOptions& options, const vesper::raft::Raft* raft,
+                           vesper::net::Logger& logger) {
+  const auto& own = options.identity;
+  if (!own || own->state != vesper::node::ClusterState::kNew || raft == nullptr) return;
+  const vesper::raft::Configuration& members = raft->configuration();
+  const std::size_t listed = own->initial_cluster.members().size();
+  if (members.is_voter(raft->id()) && members.next_id().value() < listed)
+    logger.line(LogLevel::kWarning, vesper::net::old_directory_warning(own->profile.name, listed));
+}
+
 // Nullptr: plain text.
 struct Certificates {
   std::unique_ptr<vesper::net::NodeTls> peers;
@@ -273,6 +284,7 @@ Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::
   vesper::Status started = router.open_audit_log();
   if (started.ok()) started = runtime.start();
   if (started.ok()) started = check_company(secret.value(), runtime.raft());
+  if (started.ok()) warn_of_old_directory(options, runtime.raft(), logger);
   if (started.ok()) started = server.serve();
   if (started.ok()) started = loop.start();
   if (!started.ok()) return cannot_start(started.error(), logger);

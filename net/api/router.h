@@ -4,6 +4,7 @@
 #pragma once
 
 #include "net/api/client_api.h"
+#include "net/api/initial_cluster_check.h"
 #include "net/api/own_names.h"
 #include "net/api/peer_access.h"
 #include "net/api/relay.h"
@@ -72,6 +73,7 @@ class Router : public ClientApi, private service::WallClock, private CallObserve
   const bool has_http_beside_grpc_;
   PeerClient peer_client_;
   api::PeerAccess peer_access_{runtime_, peer_client_};
+  InitialClusterCheck initial_cluster_check_{runtime_, peer_client_};
   const std::optional<std::size_t> body_bytes_max_;
   HttpServer* server_ = nullptr;
   std::chrono::steady_clock::time_point started_;

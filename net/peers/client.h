@@ -44,8 +44,8 @@ class PeerClient {
   EventLoop& loop_;
   NodeTls* const tls_;
   // Enough that no request waits for another: two Surveys have at most kNodes each in progress,
-  // and Relay and PeerAccess have one each.
-  ThreadPool threads_{2 * limits::kNodes + 2};
+  // and Relay, PeerAccess and InitialClusterCheck have one each.
+  ThreadPool threads_{2 * limits::kNodes + 3};
 };
 
 }  // namespace vesper::net

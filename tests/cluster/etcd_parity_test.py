@@ -105,6 +105,21 @@ def large_json_puts_wait_for_their_turn(programs):
         check_equal({link.getresponse().status for link in links}, {200}, "the replies")
 
 
+def an_old_directory_is_named_as_the_cause_of_a_stuck_bootstrap(programs):
+    with Deployment(programs, 2, founders=1) as cluster:
+        warning = "the data directory of m0 belongs to another cluster"
+        cluster.serve()
+        cluster.kill(0)
+        cluster.serve()
+        cluster.terminate(0)
+        check(warning not in cluster.log(0), "a warning after an ordinary restart")
+        cluster.founders = 2
+        cluster.launch(1, cluster.words(1))
+        wait_until(lambda: cluster.status(1), "the new member waits")
+        cluster.serve(nodes=[0])
+        wait_until(lambda: warning in cluster.log(0) and warning in cluster.log(1), "both members name the cause")
+
+
 if __name__ == "__main__":
     main([
         tokens_without_passwords_are_refused,
@@ -113,4 +128,5 @@ if __name__ == "__main__":
         a_quiet_watcher_is_pinged_and_a_silent_one_is_closed,
         the_default_quota_bounds_the_history_but_not_the_keys,
         large_json_puts_wait_for_their_turn,
+        an_old_directory_is_named_as_the_cause_of_a_stuck_bootstrap,
     ])

@@ -29,6 +29,10 @@ constexpr std::int64_t kRenewalDays = 30;
 constexpr const char* kCheckLinks =
     "Check that the nodes can reach each other's ports, and that they have the same ip list, and "
     "the same secret or authority. Their logs say why a connection is refused.";
+constexpr const char* kCheckFounders =
+    "Check that all these nodes run and can reach each other's ports, that they have the same list "
+    "and the same secret or authority, and that none has the data directory of an earlier cluster. "
+    "Their logs name the cause.";
 constexpr const char* kFewerConnections =
     "Its log names the clients. Let them open fewer, or restart it with a higher --max-connections "
     "and ulimit -n.";
@@ -237,8 +241,9 @@ class Examination {
              each.now.lost_files.empty() && !is_cut_off(each);
     });
     if (is_forming()) {
-      add("The cluster has not formed yet: that needs every node of the ip list.",
-          std::string(able < voters ? "Start the nodes that are named below." : kCheckLinks));
+      add("The cluster has not formed yet: that needs every node of the ip list, or of "
+          "--initial-cluster.",
+          std::string(able < voters ? "Start the nodes that are named below." : kCheckFounders));
     } else if (has_hidden_leader()) {
       add("The cluster has a leader, but the doctor cannot reach it. It knows little without it.",
           "Run the doctor on the machine of a member, before you act on what is said below.");
