@@ -37,17 +37,17 @@ class Turns {
   template <class Takes>
   const Transport* give(std::size_t offers, Takes takes) {
     for (auto client = clients_.begin(); client != clients_.end() && offers-- > 0; ++client) {
-      const Transport* const newest = client->back();
-      if (!takes(*newest)) continue;
+      const Transport* const next = client->back();
+      if (!takes(*next)) continue;
       clients_.splice(clients_.end(), clients_, client);
-      remove(*newest);
-      return newest;
+      remove(*next);
+      return next;
     }
     return nullptr;
   }
 
  private:
-  using Waiting = std::list<const Transport*>;  // of one client, the next last; never empty
+  using Waiting = std::list<const Transport*>;  // of one client, served from the back; never empty
   std::list<Waiting> clients_;                  // in the order of their turns
   std::map<const HttpClients::Client*, std::list<Waiting>::iterator> by_client_;
   std::map<const Transport*, Waiting::iterator> by_connection_;
