@@ -466,10 +466,16 @@ Status complete_memory(const Settings& settings, VesperdOptions& options) {
              " MiB from the node's memory; --memory-limit changes that share"});
   }
   const bool is_given = node.store.memory_limit != 0 && node.store.memory_limit <= limit.bytes;
+  if (limit.files > 0 && node.store.memory_limit > limit.bytes) {
+    options.warn("--memory-limit is lowered to " + std::to_string(limit.bytes >> 20) +
+                 " MiB, so that the process and its files together fit into what " + limit.source +
+                 " allows");
+  }
   if (is_given) limit = {node.store.memory_limit, "--memory-limit"};
   if (limit.bytes >> 20 < kLeastMib) {
-    const std::string why = "allows " + std::to_string(limit.bytes >> 20) +
-                            " MiB of memory; a node needs at least " + std::to_string(kLeastMib);
+    const std::string why = "allows " + std::to_string(limit.bytes >> 20) + " MiB of memory" +
+                            (limit.files > 0 ? " beside the files on tmpfs" : "") +
+                            "; a node needs at least " + std::to_string(kLeastMib);
     if (is_given) return settings.error("memory-limit", why);
     return Error{ErrorCode::kInvalid, limit.source + " " + why};
   }
@@ -550,6 +556,7 @@ etcd_start::Invocation invocation_of(const CLI::App& app, int argc, const char* 
 Status complete_as_etcd(CLI::App& app, const etcd_start::Input& input, const RawOptions& raw,
                         VesperdOptions& options) {
   VESPER_TRY(etcd_start::adapt(input.values, options));
+  VESPER_TRY(etcd_start::check_token_keys(input.values));
   VESPER_TRY(locate_data(raw.directories, options.data_directory));
   if (!has_files_of_a_node(options.data_directory))
     VESPER_TRY(etcd_start::check_first_start(input.values, options));

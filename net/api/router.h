@@ -4,6 +4,7 @@
 #pragma once
 
 #include "net/api/client_api.h"
+#include "net/api/initial_cluster_check.h"
 #include "net/api/own_names.h"
 #include "net/api/peer_access.h"
 #include "net/api/relay.h"
@@ -16,7 +17,7 @@
 
 namespace vesper::net {
 
-class Router : public ClientApi, private service::WallClock {
+class Router : public ClientApi, private service::WallClock, private CallObserver {
  public:
   // The runtime must outlive the router.
   explicit Router(Runtime& runtime, RouterOptions options = {});
@@ -31,6 +32,7 @@ class Router : public ClientApi, private service::WallClock {
   bool is_from_peer(std::string_view path) const override;
   std::size_t body_bytes_max(std::string_view target) const override;
   std::optional<HttpReply> refusal_at(const HttpHead& head, Arrival arrival) override;
+  std::string_view allowed_origin(const HttpHead& head, Arrival arrival) const override;
   std::string user_of(const Credentials& credentials) override;
   void on_refusal(std::string_view why, const ClientAddress& client) override {
     request_log_.on_refusal(why, client);
@@ -53,6 +55,7 @@ class Router : public ClientApi, private service::WallClock {
                    const std::optional<service::RpcError>& read_error) const override;
   std::unique_ptr<LongReply> count(std::unique_ptr<LongReply> reply,
                                    const std::shared_ptr<kv::Outcome>& outcome) override;
+  void on_finished(const FinishedCall& call) override;
 
   HttpReply on_status(const HttpRequest& request);
   std::optional<HttpReply> on_cluster(HttpTicket ticket, const HttpRequest& request);
@@ -65,10 +68,12 @@ class Router : public ClientApi, private service::WallClock {
   Runtime& runtime_;
   RequestLog request_log_;
   OwnNames names_;
+  const std::vector<std::string> cors_origins_;
   const bool has_http_api_;
   const bool has_http_beside_grpc_;
   PeerClient peer_client_;
   api::PeerAccess peer_access_{runtime_, peer_client_};
+  InitialClusterCheck initial_cluster_check_{runtime_, peer_client_};
   const std::optional<std::size_t> body_bytes_max_;
   HttpServer* server_ = nullptr;
   std::chrono::steady_clock::time_point started_;

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "core/base/bytes.h"
+#include "core/storage/snapshot_format.h"
 #include "net/disk/file_io.h"
 
 namespace vesper::net {
@@ -112,12 +113,21 @@ storage::Volume measure_volume(int directory, std::uint64_t bytes_max) {
           .data = data};
 }
 
+bool is_measurement(const DiskOp& op) {
+  return std::holds_alternative<storage::MeasureVolume>(op);
+}
+
 // Executes the operations of one lane. Keeps the last file open: nearly every batch writes and
 // syncs the same segment.
 class Executor {
  public:
-  Executor(int directory, const PosixDisk::Options& options, Histogram& syncs, Inventory& inventory)
-      : directory_(directory), options_(options), syncs_(syncs), inventory_(inventory) {}
+  Executor(int directory, const PosixDisk::Options& options, Histogram& syncs, Inventory& inventory,
+           Histogram& snapshot_saves)
+      : directory_(directory),
+        options_(options),
+        syncs_(syncs),
+        inventory_(inventory),
+        snapshot_saves_(snapshot_saves) {}
 
   Status run_all(std::vector<DiskOp>& ops) {
     for (DiskOp& op : ops) VESPER_TRY(std::visit([this](auto& what) { return run(what); }, op));
@@ -126,6 +136,7 @@ class Executor {
 
  private:
   Status run(const storage::CreateFile& op) {
+    if (op.name == storage::kSnapshotTemporary) snapshot_began_ = std::chrono::steady_clock::now();
     forget(op.name);
     FileDescriptor file(
         ::openat(directory_, op.name.c_str(), O_CREAT | O_TRUNC | O_RDWR | O_CLOEXEC, 0600));
@@ -177,6 +188,8 @@ class Executor {
       return room_error("rename", op.from + " to " + op.to);
     }
     inventory_.add(op.to);
+    if (op.from == storage::kSnapshotTemporary)
+      snapshot_saves_.add(std::chrono::steady_clock::now() - snapshot_began_);
     return {};
   }
 
@@ -235,6 +248,8 @@ class Executor {
   const PosixDisk::Options& options_;
   Histogram& syncs_;
   Inventory& inventory_;
+  Histogram& snapshot_saves_;
+  std::chrono::steady_clock::time_point snapshot_began_;
   struct {
     std::string name;  // empty: none
     FileDescriptor file;
@@ -314,6 +329,7 @@ PosixDisk::~PosixDisk() {
 void PosixDisk::start(OnDone on_done) {
   VESPER_CHECK(on_done_ == nullptr);
   on_done_ = std::move(on_done);
+  refresh_room();
   if (const auto files = list_files(directory_.get(), "."); files.ok()) {
     for (const storage::FileInfo& each : files.value()) inventory_.add(each.name);
   }
@@ -324,7 +340,8 @@ void PosixDisk::start(OnDone on_done) {
 
 Status PosixDisk::run(std::vector<DiskOp> ops) {
   VESPER_CHECK(on_done_ == nullptr && options_.writes);
-  return Executor(directory_.get(), options_, lanes_[0].syncs, inventory_).run_all(ops);
+  return Executor(directory_.get(), options_, lanes_[0].syncs, inventory_, snapshot_saves_)
+      .run_all(ops);
 }
 
 void PosixDisk::submit(storage::DiskBatch batch) {
@@ -337,7 +354,7 @@ void PosixDisk::submit(storage::DiskBatch batch) {
 }
 
 void PosixDisk::run_lane(Lane& lane) {
-  Executor executor(directory_.get(), options_, lane.syncs, inventory_);
+  Executor executor(directory_.get(), options_, lane.syncs, inventory_, snapshot_saves_);
   std::unique_lock lock(lane.mutex);
   while (true) {
     lane.submitted.wait(lock, [&lane] { return lane.stop || !lane.batches.empty(); });
@@ -350,9 +367,21 @@ void PosixDisk::run_lane(Lane& lane) {
     if (!done.status.ok()) {  // missing files may be the cause
       if (Status files = inventory_.check({}); !files.ok()) done.status = std::move(files);
     }
+    if (std::ranges::any_of(done.batch.ops, is_measurement)) refresh_room();
     on_done_(std::move(done));
     lock.lock();
   }
+}
+
+void PosixDisk::refresh_room() {
+  const std::optional<Room> room = room_at(options_.directory);  // may hang, so before the lock
+  const std::lock_guard guard(room_mutex_);
+  room_ = room;
+}
+
+std::optional<Room> PosixDisk::last_room() const {
+  const std::lock_guard guard(room_mutex_);
+  return room_;
 }
 
 Result<std::vector<storage::FileInfo>> PosixDisk::list() {

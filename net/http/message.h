@@ -92,6 +92,8 @@ HttpReply error_reply(int status, std::string_view why);
 inline constexpr std::string_view kTooManyConnections = "too many connections";
 // 503: nothing was done; the client may retry after a second.
 HttpReply overloaded_reply(std::string_view why);
+// The headers with which a browser lets a page of `origin` read a reply. They are those of etcd.
+std::vector<std::pair<std::string, std::string>> cors_headers(std::string_view origin);
 // The words after a status.
 const char* reason_of(int status);
 // The target without its query.
@@ -113,6 +115,11 @@ class HttpHandler {
   virtual std::optional<HttpReply> refusal_at(const HttpHead& head, Arrival /*arrival*/) {
     return refusal(head);
   }
+  // The value of Access-Control-Allow-Origin in the reply; empty: no such header. The text must
+  // live as long as the handler.
+  virtual std::string_view allowed_origin(const HttpHead& /*head*/, Arrival /*arrival*/) const {
+    return {};
+  }
   // The user that these prove without waiting; empty: none. It gets a client's share of the limits.
   virtual std::string user_of(const Credentials& /*credentials*/) { return {}; }
   // Called before a long body is read. If it returns a reply, the server sends it without reading
@@ -122,6 +129,9 @@ class HttpHandler {
                                                       std::size_t /*bytes*/) {
     return std::nullopt;
   }
+  // Whether a long body for this target may wait beyond HttpLimits::answer_time under overload. It
+  // then waits for two thirds of its Grpc-Timeout, and at most for HttpLimits::idle_time.
+  virtual bool is_patient(std::string_view /*target*/) const { return false; }
   // The server has refused a connection or a request by itself, for one of its limits.
   virtual void on_refusal(std::string_view /*why*/, const ClientAddress& /*client*/) {}
   // nullopt: the reply comes later, through HttpServer::answer. Must not block the loop's thread.
@@ -179,6 +189,10 @@ struct HttpLimits {
   std::chrono::milliseconds idle_time{300'000};
   // While half of reply_bytes is in use, a client that has read nothing for so long loses its call.
   std::optional<std::chrono::milliseconds> stall_time;
+  // An HTTP/2 client that has sent nothing for ping_interval gets a PING. If it then stays silent
+  // for ping_timeout: closed. Nullopt: no pings.
+  std::optional<std::chrono::nanoseconds> ping_interval = {};
+  std::chrono::nanoseconds ping_timeout = std::chrono::seconds(20);
 };
 
 }  // namespace vesper::net

@@ -21,7 +21,7 @@ Status report_unused(const Values& values, VesperdOptions& options) {
     if (value.flag->treatment == Treatment::kRefused && !value.is_off())
       return values.error(name, "is not supported; " + reason);
     if (value.flag->treatment != Treatment::kIgnored) continue;
-    const bool fails_clients = (name.starts_with("enable-v2") || name == "cors") && !value.is_off();
+    const bool fails_clients = name.starts_with("enable-v2") && !value.is_off();
     options.notes.push_back({fails_clients ? net::LogLevel::kWarning : net::LogLevel::kInfo,
                              values.about(name, "ignored, because " + reason)});
   }
@@ -164,6 +164,20 @@ Status adapt_timing(const Values& values, node::NodeConfig& node) {
   return {};
 }
 
+// As in etcd, a time of 0 leaves both at gRPC's defaults, and the interval is at least a second.
+void adapt_keep_alive(const Values& values, net::HttpLimits& http) {
+  using std::chrono::nanoseconds;
+  const auto time_of = [&](const char* name, nanoseconds usual) {
+    return values.has(name) ? nanoseconds(values.duration(name).nanoseconds()) : usual;
+  };
+  http.ping_interval = std::chrono::hours(2);
+  const nanoseconds interval = time_of("grpc-keepalive-interval", *http.ping_interval);
+  const nanoseconds timeout = time_of("grpc-keepalive-timeout", http.ping_timeout);
+  if (interval.count() == 0 || timeout.count() == 0) return;
+  http.ping_interval = std::max<nanoseconds>(interval, std::chrono::seconds(1));
+  http.ping_timeout = timeout;
+}
+
 // Checkpoints are always durable, so the options that persist them have nothing to add.
 void adapt_lease_checkpoints(const Values& values, VesperdOptions& options) {
   bool is_on = values.is_on("enable-lease-checkpoint");
@@ -195,7 +209,9 @@ Status adapt_history(const Values& values, VesperdOptions& options) {
   const std::string name = "auto-compaction-retention";
   const std::string mode = values.text("auto-compaction-mode", "periodic");
   const std::string kept = values.text(name, "0");
-  store.history_memory_max = UINT64_MAX;
+  // etcd's default quota bounds only the history, so that a store with more keys stays writable.
+  constexpr std::uint64_t kUsualQuota = std::uint64_t{2} << 30;
+  store.history_memory_max = values.number("quota-backend-bytes") == 0 ? kUsualQuota : UINT64_MAX;
   store.history_time = Duration();
   // In the mode revision, etcd keeps one revision for each nanosecond.
   if (kept != "0" && is_signed_duration(kept) && (mode == "revision" || kept.starts_with('-'))) {
@@ -293,6 +309,7 @@ Status adapt(const Values& values, VesperdOptions& options) {
   VESPER_TRY(adapt_identity(values, options));
   VESPER_TRY(adapt_security(values, options));
   VESPER_TRY(adapt_timing(values, options.node));
+  adapt_keep_alive(values, options.http);
   adapt_lease_checkpoints(values, options);
   VESPER_TRY(adapt_history(values, options));
   VESPER_TRY(adapt_limits(values, options));

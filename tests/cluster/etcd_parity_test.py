@@ -1,0 +1,132 @@
+"""With etcd's flags, a node gives clients and operators the behaviour that they know from etcd."""
+
+import http.client
+import json
+
+import h2.events
+from etcd3.etcdrpc import rpc_pb2 as pb
+
+from certificates import must
+from etcd_start_test import Deployment, yaml
+from grpc_test import Connection, framed
+from harness import PATIENCE, PATIENCE_MS, ask, check, check_equal, main, wait_until, with_lifetime
+
+KEY = {"key": "YQ=="}
+ORIGIN = "http://admin.example:8080"
+ALLOW = "Access-Control-Allow-Origin"
+
+
+def connect(cluster):
+    return http.client.HTTPConnection(cluster.addresses[0].removeprefix("http://"), timeout=PATIENCE)
+
+
+def tokens_without_passwords_are_refused(programs):
+    with Deployment(programs) as cluster:
+        public = "jwt,sign-method=RS256,pub-key=issuer.pub"
+        open(cluster.dir + "/empty.key", "w").close()
+        for value in "", public, public + ",priv-key=", public + ",priv-key=empty.key":
+            cluster.refuses([*cluster.words(), "--auth-token=" + value], "no passwords")
+            cluster.refuses(cluster.write(yaml(cluster.place() | {"auth-token": f"'{value}'"})), "no passwords")
+        cluster.serve(f"--auth-token={public},priv-key={cluster.ip_list}")
+
+
+def only_the_origins_in_cors_are_served(programs):
+    with Deployment(programs) as cluster:
+        cluster.serve(f"--cors=https://other.example,{ORIGIN}", "--host-whitelist=db.example")
+        link = connect(cluster)
+
+        def outcome(method, path, body=None, **headers):
+            link.request(method, path, body and json.dumps(body), headers)
+            reply = link.getresponse()
+            if path != "/v3/watch":
+                reply.read()
+            return reply.status, reply.headers[ALLOW]
+        preflight = ask(cluster.addresses[0], "OPTIONS", "/v3/kv/put", headers={"Origin": ORIGIN})
+        check(preflight.status == 200 and "authorization" in preflight.headers["Access-Control-Allow-Headers"],
+              preflight)
+        for path, body, status in ("put", KEY | {"value": "eHh4" * 50_000}, 200), ("range", KEY, 200), ("put", 1, 400):
+            check_equal(outcome("POST", "/v3/kv/" + path, body, Origin=ORIGIN), (status, ORIGIN), path)
+        check_equal(outcome("GET", "/version"), (200, None), "no origin")
+        for other in ORIGIN + "0", ORIGIN.replace("http", "https"), "null", "*":
+            check_equal(outcome("POST", "/v3/kv/put", KEY, Origin=other), (403, None), other)
+        check_equal(outcome("GET", "/members", Origin=ORIGIN), (403, None), "a route that etcd lacks")
+        check_equal(outcome("GET", "/version", Origin=ORIGIN, Host="x.example")[0], 421, "another host")
+        check_equal(ask(cluster.peers[0], "GET", "/version", headers={"Origin": ORIGIN}).status, 403, "the peer port")
+        check_equal(outcome("POST", "/v3/watch", {"create_request": KEY}, Origin=ORIGIN), (200, ORIGIN), "a stream")
+
+
+def cors_for_all_origins_works_over_http2(programs):
+    with Deployment(programs, clients="https") as cluster:
+        cluster.serve("--cors=*")
+        reply = must(["curl", "-si", "--http2", "--noproxy", "*", *cluster.client, "-H", "Origin: " + ORIGIN,
+                      "-d", json.dumps(KEY), cluster.addresses[0] + "/v3/kv/range"], cwd=cluster.dir)
+        check(reply.startswith("HTTP/2 200") and ALLOW.lower() + ": *" in reply, reply)
+
+
+@with_lifetime(1)
+def a_quiet_watcher_is_pinged_and_a_silent_one_is_closed(programs, seconds):
+    with Deployment(programs) as cluster:
+        cluster.serve("--grpc-keepalive-interval=1s", f"--grpc-keepalive-timeout={seconds}s")
+        quiet, silent = Connection(cluster.addresses[0]), Connection(cluster.addresses[0])
+        for client in quiet, silent:
+            client.call(framed(pb.WatchRequest(create_request={"key": b"k"}).SerializeToString()), "Watch/Watch")
+            client.until(h2.events.DataReceived)
+        for _ in range(2):
+            quiet.until(h2.events.PingReceived)
+        quiet.ping()
+        wait_until(lambda: not silent.socket.recv(1 << 16), "the node closes the silent connection")
+
+
+def the_default_quota_bounds_the_history_but_not_the_keys(programs):
+    """The machine's memory or disk may set lower limits, and the free disk space varies."""
+    with Deployment(programs) as cluster:
+        cluster.serve()
+        usual = cluster.status(0)
+        cluster.kill(0)
+        cluster.serve("--quota-backend-bytes=-1")
+        unlimited = cluster.status(0)
+        check(usual["history_limit"] <= 2 << 30, usual)
+        check(usual["history_limit"] == 2 << 30 or unlimited["history_limit"] < 3 << 30, usual)
+        check(usual["store_limit"] > 2100 << 20 or unlimited["store_limit"] < 3 << 30, usual)
+
+
+def large_json_puts_wait_for_their_turn(programs):
+    """The node reads four such bodies at a time. The clients hold theirs back, so the later ones must queue."""
+    with Deployment(programs) as cluster:
+        cluster.serve("--unsafe-no-fsync", "--request-timeout=500", "--call-timeout", PATIENCE_MS)
+        body = json.dumps(KEY).encode().ljust(1 << 20)
+        links = [connect(cluster) for _ in range(9)]
+        for link in links:
+            link.request("POST", "/v3/kv/put", None, {"Content-Length": len(body), "Expect": "100-continue"})
+        for link in links:
+            check_equal(link.sock.recv(1 << 16), b"HTTP/1.1 100 Continue\r\n\r\n", "the end of the wait")
+        for link in links:
+            link.send(body)
+        check_equal({link.getresponse().status for link in links}, {200}, "the replies")
+
+
+def an_old_directory_is_named_as_the_cause_of_a_stuck_bootstrap(programs):
+    with Deployment(programs, 2, founders=1) as cluster:
+        warning = "the data directory of m0 belongs to another cluster"
+        cluster.serve()
+        cluster.kill(0)
+        cluster.serve()
+        cluster.terminate(0)
+        check(warning not in cluster.log(0), "a warning after an ordinary restart")
+        cluster.founders = 2
+        cluster.launch(1, cluster.words(1))
+        wait_until(lambda: cluster.status(1), "the new member waits")
+        cluster.serve(nodes=[0])
+        wait_until(lambda: warning in cluster.log(0) and warning in cluster.log(1), "both members name the cause")
+
+
+if __name__ == "__main__":
+    main([
+        tokens_without_passwords_are_refused,
+        only_the_origins_in_cors_are_served,
+        cors_for_all_origins_works_over_http2,
+        a_quiet_watcher_is_pinged_and_a_silent_one_is_closed,
+        the_default_quota_bounds_the_history_but_not_the_keys,
+        large_json_puts_wait_for_their_turn,
+        an_old_directory_is_named_as_the_cause_of_a_stuck_bootstrap,
+    ])
