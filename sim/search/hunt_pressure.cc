@@ -247,6 +247,12 @@ Duration pause_backups(Dice& draws, Scenario& scenario) {
     then_client(scenario, ms(draws.between(5, 40)), client, verbs::Pause());
     scenario.steps.back().lasts = ms(draws.percent(40) ? 14'000 : draws.between(100, 3000));
   }
+  if (draws.percent(35)) {
+    // Listing the keys for a backup then outlasts several compactions.
+    scenario.cluster.store.slice_keys = 1;
+    scenario.cluster.store.slice_pause = ms(10);
+    scenario.cluster.store.history_bytes_max = 512;
+  }
   return kLoadBegins;
 }
 

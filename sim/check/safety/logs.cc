@@ -247,6 +247,12 @@ void LogChecker::on_ready(const node::NodeView& view, const raft::Ready& ready) 
                                  .cells = ready.entries.size()});
   }
   on_commit(node, view);
+  // Paper section 5.3. Any other entry may have been acknowledged, and may yet be committed.
+  if (ready.truncate_from && ready.entries.empty() && !ready.restart_after) {
+    violations_.blame({view.id, *ready.truncate_from}, "log-matching",
+                      " removes its entries from {} on, although no leader's entry conflicts",
+                      ready.truncate_from->value());
+  }
 }
 
 void LogChecker::append(Node& node, const node::NodeView& view, const raft::Entry& entry) {

@@ -35,6 +35,10 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     std::set<RequestId> orphans;  // puts whose calls are over
     // Calls that failed still count while the node works on them: until when, and their memory.
     std::multimap<Duration, std::uint64_t> lingering;
+    // Which attempt has submitted an open change of the members, and the attempts whose change has
+    // ended with an unknown outcome.
+    std::map<RequestId, std::uint64_t> changes;
+    std::set<std::uint64_t> undecided;
     Index kept;  // applied and durable
     Duration checked_at;
     Duration drained_uptime;
@@ -90,6 +94,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
         id, Exchange{++life.submitted, request, call ? facts_.calls.submitted() : nullptr});
     if (call && facts_.calls.submitted())
       mark_inputs(facts_.calls.submitted()->operation, facts_.marks);
+    if (is_any_of<node::AddMember, node::MoveMember, node::ChangeMembers>(request))
+      on_member_change(life, id);
     if (is_any_of<node::OpenStream>(request)) life.streams.insert(id);
     if (const auto* close = std::get_if<node::CloseStream>(&request))
       life.streams.erase(close->stream);
@@ -100,6 +106,22 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     const auto* cancel = std::get_if<node::Cancel>(&request);
     if (cancel && life.waiting.contains(cancel->call))
       life.waiting.at(cancel->call).is_cancelled = true;
+  }
+
+  // A request does not name its call, so a change is judged only if one call can have made it.
+  void on_member_change(Life& life, RequestId id) const {
+    const auto may_change = [](const auto& each) {
+      return is_any_of<service::AddMember, service::UpdateMember, service::PromoteMember,
+                       service::RemoveMember, service::AskNode>(
+          each.second->attempt().call->request);
+    };
+    if (std::ranges::count_if(life.judges, may_change) != 1) return;
+    const Attempt& attempt = std::ranges::find_if(life.judges, may_change)->second->attempt();
+    life.changes[id] = attempt.id;
+    if (life.undecided.contains(attempt.id))
+      facts_.report("exactly-once", life.id,
+                    "a change of the members is repeated, although it may have taken effect",
+                    {witness_of(attempt, "is repeated")});
   }
 
   void on_relay(NodeId member, const service::Authorization& proof) override {
@@ -144,6 +166,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     VESPER_CHECK(!asked.empty());
     Exchange& done = life.answered.emplace_back(std::move(asked.mapped()));
     done.answer = answer;
+    if (const auto change = life.changes.extract(id); change && is_any_of<node::Unknown>(answer))
+      life.undecided.insert(change.mapped());
     if (done.call && StoreModel::writes(done.call->operation) && !is_any_of<node::Called>(answer))
       life.failed_write = std::max(life.failed_write, done.serial);
   }
