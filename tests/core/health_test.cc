@@ -87,17 +87,24 @@ TEST_CASE("a leader gives way to a quorum of faster voters, or if its disk hangs
     bool hangs;
     std::vector<std::uint32_t> faster;  // they answer each question with an offer
     std::optional<Ailment> ailment;
+    bool is_wal_waiting = false;
   };
   each_row<Row>({{"it is healthy", true, false, {1, 2}, {}},
                  {"all are slow", false, false, {}, {}},
                  {"one faster voter is no quorum", false, false, {1}, {}},
                  {"two are", false, false, {1, 2}, Ailment::kSlow},
-                 {"a hung disk needs no proof", true, true, {}, Ailment::kDiskHangs}},
+                 {"hung snapshots need no proof", true, true, {}, Ailment::kDiskHangs},
+                 {"all WALs hang", true, false, {}, {}, true},
+                 {"a voter shows that its WAL works", true, false, {2}, Ailment::kDiskHangs, true}},
                 [](const Row& row) {
                   Leading node(kNewestVersion, row.commits);
                   Succession succession({node.raft, node.features(), node.wal, node.disk_health,
                                          node.commit_latency, node, node});
                   if (row.hangs) node.disk_health.on_background_wait(node.time);
+                  raft::Ready vote;
+                  vote.write = WriteId(1);
+                  vote.hard_state = node.raft.hard_state();
+                  if (row.is_wal_waiting) node.wal.append(vote);
                   for (int turn = 0; turn < 200 && node.events.empty(); ++turn) {
                     node.run_turn();
                     succession.run_turn(node.time);

@@ -21,11 +21,25 @@ void Succession::run_turn(Instant now) {
   } else if (const auto symptom = in_.commit_latency.symptom()) {
     if (in_.features().has_trials && now >= rests_until_) ask(*symptom, now);
   }
-  if (const auto ailment = in_.disk_health.ailment(now); ailment && now >= next_try_)
-    return give_way(*ailment, now);
+  const std::optional<Ailment> of_disk = in_.disk_health.ailment(now);
+  if (of_disk && needs_proof(*of_disk)) return seek_successor(*of_disk, now);
+  if (of_disk && now >= next_try_) return give_way(*of_disk, now);
   // A voter takes one trial at a time.
-  if (!is_cut_off(now) || is_open(now) || !carries_bytes()) return question_for_all_.reset();
-  seek_better_links(now);
+  if (!is_cut_off(now) || is_open(now) || !carries_bytes()) return challenge_.reset();
+  seek_successor(Ailment::kCutOff, now);
+}
+
+// A leader whose WAL hangs cannot store a vote. If the other disks hang too, an election would
+// leave the cluster without a leader, although this one can still serve reads and keep-alives.
+bool Succession::needs_proof(Ailment ailment) const {
+  if (ailment != Ailment::kDiskHangs) return ailment != Ailment::kDiskFull;
+  return in_.features().has_trials && (in_.wal.in_flight() || in_.wal.pending_bytes() > 0);
+}
+
+bool Succession::is_proven(NodeId voter, Ailment ailment, Instant now) const {
+  const bool is_faster = is_open(now) && question_->offers.contains(voter);
+  return is_faster ||
+         (ailment != Ailment::kSlow && challenge_ && challenge_->offers.contains(voter));
 }
 
 bool Succession::is_cut_off(Instant now) const {
@@ -38,16 +52,21 @@ bool Succession::is_cut_off(Instant now) const {
   return std::ranges::count_if(std::get<raft::Leader>(in_.raft.role()).progress, is_silent) > 1;
 }
 
-// The leader waits before it acts on an offer, because the silent voters may have just returned.
-void Succession::seek_better_links(Instant now) {
-  std::optional<Question>& question = question_for_all_;
-  if (!question || now - question->asked_at >= policy::kOfferLifetime.in(in_.raft.config())) {
-    question = Question{.probe = {LinkProbe::Step::kAskForAll, LinkProbe::id_at(now),
-                                  election_ * policy::kReachAllOfElection},
-                        .asked_at = now};
-    tell_other_voters(in_.raft, in_.peers, question->probe);
+// Challenges the voters to do what this leader cannot: to reach all voters, or to store an entry.
+void Succession::seek_successor(Ailment ailment, Instant now) {
+  const bool is_about_links = ailment == Ailment::kCutOff;
+  const auto step = is_about_links ? LinkProbe::Step::kAskForAll : LinkProbe::Step::kAsk;
+  if (!challenge_ || challenge_->probe.step != step || now >= challenge_->repeat_at) {
+    const Duration within = is_about_links ? election_ * policy::kReachAllOfElection : election_;
+    const auto lifetime = is_about_links ? policy::kOfferLifetime : policy::kFirstRest;
+    challenge_ = Question{.probe = {step, LinkProbe::id_at(now), within},
+                          .asked_at = now,
+                          .repeat_at = now + lifetime.in(in_.raft.config())};
+    tell_other_voters(in_.raft, in_.peers, challenge_->probe);
   }
-  if (now - question->asked_at >= election_ && now >= next_try_) give_way(Ailment::kCutOff, now);
+  // A voter may reach all others only because the silent voters have just returned.
+  if (is_about_links && now - challenge_->asked_at < election_) return;
+  if (now >= next_try_) give_way(ailment, now);
 }
 
 void Succession::ask(Workload symptom, Instant now) {
@@ -58,7 +77,7 @@ void Succession::ask(Workload symptom, Instant now) {
     question_ = Question{.probe = {LinkProbe::Step::kAsk, LinkProbe::id_at(now), goal.time,
                                    carries_bytes() ? goal.bytes : 0},
                          .took = symptom.time,
-                         .is_severe = is_severe || (question_ && question_->is_severe),
+                         .is_severe = is_severe,
                          .asked_at = now,
                          .round = std::get<raft::Leader>(in_.raft.role()).last_round,
                          .ages_from = now,
@@ -76,8 +95,7 @@ void Succession::ask(Workload symptom, Instant now) {
 
 void Succession::on_offer(NodeId from, std::uint64_t question) {
   if (question_ && question_->probe.id == question) question_->offers.insert(from);
-  if (question_for_all_ && question == question_for_all_->probe.id)
-    question_for_all_->offers.insert(from);
+  if (challenge_ && question == challenge_->probe.id) challenge_->offers.insert(from);
 }
 
 bool Succession::is_open(Instant now) const {
@@ -117,8 +135,7 @@ std::optional<NodeId> Succession::next_successor(Ailment ailment, Instant now) {
   const raft::Progress* best = nullptr;
   for (const raft::Progress& each : std::get<raft::Leader>(in_.raft.role()).progress) {
     if (!in_.raft.may_succeed(each, now)) continue;
-    if (ailment == Ailment::kSlow && !question_->offers.contains(each.member())) continue;
-    if (ailment == Ailment::kCutOff && !question_for_all_->offers.contains(each.member())) continue;
+    if (needs_proof(ailment) && !is_proven(each.member(), ailment, now)) continue;
     if (best == nullptr || rank(each) > rank(*best)) best = &each;
   }
   if (best == nullptr) return std::nullopt;

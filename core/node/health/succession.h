@@ -7,7 +7,9 @@
 // - If the leader has long been cut off from several voters, their clients get nothing. The leader
 //   hands over to a voter that reaches all voters. With one cut link, nobody can tell which end is
 //   sick.
-// - If the leader's disk is full or hangs (disk_health.h), any voter is better, and needs no proof.
+// - If the leader's WAL hangs (disk_health.h), the leader hands over to a voter that shows that a
+//   quorum of other disks works. So storage that stalls for all members causes no election.
+// - If the leader's disk is full, or only its snapshots hang, a voter needs no proof.
 //
 // The leader tries its successors in turn. A transfer needs the whole log at the successor, which a
 // bad link prevents. So if a transfer fails although a quorum has proved faster, the leader
@@ -60,7 +62,9 @@ class Succession {
   };
   void ask(Workload symptom, Instant now);
   bool is_cut_off(Instant now) const;
-  void seek_better_links(Instant now);
+  bool needs_proof(Ailment ailment) const;
+  bool is_proven(NodeId voter, Ailment ailment, Instant now) const;
+  void seek_successor(Ailment ailment, Instant now);
   bool is_open(Instant now) const;
   bool carries_bytes() const { return in_.features().has_loaded_trials; }
   bool is_outdone(Instant now) const;
@@ -71,7 +75,7 @@ class Succession {
   const Inputs in_;
   const Duration election_;
   std::optional<Question> question_;
-  std::optional<Question> question_for_all_;
+  std::optional<Question> challenge_;  // while the leader is cut off, or its WAL hangs
   std::set<NodeId> tried_;
   Instant next_try_;
   Instant rests_until_;  // no question before then, because writes were held back
