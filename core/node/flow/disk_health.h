@@ -67,6 +67,8 @@ class DiskHealth {
   // Why the disk takes no more writes of clients.
   std::optional<Ailment> ailment(Instant now) const;
   bool background_hangs(Instant now) const;
+  // How long the WAL has waited for its disk.
+  Duration log_wait(Instant now) const;
   // Whether new entries would be durable so soon, to judge by the last ones.
   bool writes_within(Duration time, Instant now) const;
   void verify() const;
@@ -76,7 +78,6 @@ class DiskHealth {
   bool takes(const raft::Entry& entry);
   bool has_log_work() const;
   void keep_room(Instant now);
-  Duration log_wait(Instant now) const;
   void note_write(Duration took, Instant now);
 
   const Inputs in_;

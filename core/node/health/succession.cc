@@ -14,16 +14,19 @@ void Succession::run_turn(Instant now) {
   if (is_new_term || in_.commit_latency.has_no_slow_time()) question_.reset();
   if (question_ && !raft.is_confirmed_by(raft.configuration(), question_->round))
     question_->ages_from = now;
+  follow_wal(is_new_term, now);
   if (is_outdone(now)) {
     if (carries_bytes() || in_.commit_latency.is_slow_without_load())
       return give_way(Ailment::kSlow, now);
     rests_until_ = now + policy::kLongestRest.in(in_.raft.config());
   } else if (const auto symptom = in_.commit_latency.symptom()) {
-    if (in_.features().has_trials && now >= rests_until_) ask(*symptom, now);
+    // A question would cancel the easier trial that a hung WAL asks for.
+    const bool awaits_challenge = hung_after_ && tried_.empty();
+    if (in_.features().has_trials && now >= rests_until_ && !awaits_challenge) ask(*symptom, now);
   }
-  const std::optional<Ailment> of_disk = in_.disk_health.ailment(now);
-  if (of_disk && needs_proof(*of_disk)) return seek_successor(*of_disk, now);
-  if (of_disk && now >= next_try_) return give_way(*of_disk, now);
+  if (hung_after_) return seek_successor(Ailment::kDiskHangs, now);
+  if (const auto ailment = in_.disk_health.ailment(now); ailment && now >= next_try_)
+    return give_way(*ailment, now);
   // A voter takes one trial at a time.
   if (!is_cut_off(now) || is_open(now) || !carries_bytes()) return challenge_.reset();
   seek_successor(Ailment::kCutOff, now);
@@ -31,15 +34,23 @@ void Succession::run_turn(Instant now) {
 
 // A leader whose WAL hangs cannot store a vote. If the other disks hang too, an election would
 // leave the cluster without a leader, although this one can still serve reads and keep-alives.
-bool Succession::needs_proof(Ailment ailment) const {
-  if (ailment != Ailment::kDiskHangs) return ailment != Ailment::kDiskFull;
-  return in_.features().has_trials && (in_.wal.in_flight() || in_.wal.pending_bytes() > 0);
+void Succession::follow_wal(bool is_new_term, Instant now) {
+  const bool hangs = in_.disk_health.log_wait(now) >= election_ && in_.features().has_trials &&
+                     in_.disk_health.ailment(now) == Ailment::kDiskHangs;
+  if (is_new_term || !hangs) hung_after_.reset();
+  if (!hangs || hung_after_) return;
+  hung_after_ = in_.raft.log().last_index();
+  challenge_.reset();
 }
 
-bool Succession::is_proven(NodeId voter, Ailment ailment, Instant now) const {
-  const bool is_faster = is_open(now) && question_->offers.contains(voter);
-  return is_faster ||
-         (ailment != Ailment::kSlow && challenge_ && challenge_->offers.contains(voter));
+bool Succession::is_better(NodeId voter, Ailment ailment, Instant now) const {
+  if (ailment == Ailment::kSlow) return question_->offers.contains(voter);
+  if (ailment == Ailment::kCutOff) return challenge_->offers.contains(voter);
+  if (!hung_after_ || challenge_->offers.contains(voter)) return true;
+  // An entry that was appended and committed during the hang also shows that other disks work. That
+  // proof counts only later, because a shared fault does not end for all disks at the same moment.
+  return in_.raft.commit() > *hung_after_ &&
+         in_.disk_health.log_wait(now) >= policy::kHungDisk.in(in_.raft.config()) * 2;
 }
 
 bool Succession::is_cut_off(Instant now) const {
@@ -52,7 +63,7 @@ bool Succession::is_cut_off(Instant now) const {
   return std::ranges::count_if(std::get<raft::Leader>(in_.raft.role()).progress, is_silent) > 1;
 }
 
-// Challenges the voters to do what this leader cannot: to reach all voters, or to store an entry.
+// Challenges the voters to reach all other voters, or a quorum whose recent writes were in time.
 void Succession::seek_successor(Ailment ailment, Instant now) {
   const bool is_about_links = ailment == Ailment::kCutOff;
   const auto step = is_about_links ? LinkProbe::Step::kAskForAll : LinkProbe::Step::kAsk;
@@ -135,7 +146,7 @@ std::optional<NodeId> Succession::next_successor(Ailment ailment, Instant now) {
   const raft::Progress* best = nullptr;
   for (const raft::Progress& each : std::get<raft::Leader>(in_.raft.role()).progress) {
     if (!in_.raft.may_succeed(each, now)) continue;
-    if (needs_proof(ailment) && !is_proven(each.member(), ailment, now)) continue;
+    if (!is_better(each.member(), ailment, now)) continue;
     if (best == nullptr || rank(each) > rank(*best)) best = &each;
   }
   if (best == nullptr) return std::nullopt;
@@ -169,6 +180,8 @@ void Succession::give_way(Ailment ailment, Instant now) {
 
 void Succession::verify() const {
   VESPER_CHECK(!tried_.contains(in_.raft.id()));
+  if (hung_after_ && in_.raft.is_leader() && term_ == in_.raft.term())
+    VESPER_CHECK(*hung_after_ <= in_.raft.log().last_index());
   if (!question_) return;
   VESPER_CHECK(question_->asked_at <= question_->ages_from);
   VESPER_CHECK(question_->rest >= policy::kFirstRest.in(in_.raft.config()));

@@ -7,9 +7,11 @@
 // - If the leader has long been cut off from several voters, their clients get nothing. The leader
 //   hands over to a voter that reaches all voters. With one cut link, nobody can tell which end is
 //   sick.
-// - If the leader's WAL hangs (disk_health.h), the leader hands over to a voter that shows that a
-//   quorum of other disks works. So storage that stalls for all members causes no election.
-// - If the leader's disk is full, or only its snapshots hang, a voter needs no proof.
+// - If the leader's WAL hangs (disk_health.h), the leader hands over once the others have committed
+//   a new entry, or a trial shows that a quorum of them has no late write. So storage that stalls
+//   for all members causes no election.
+// - If the leader's disk is full, or only its snapshots hang, the leader can still vote, and its
+//   successor needs no proof.
 //
 // The leader tries its successors in turn. A transfer needs the whole log at the successor, which a
 // bad link prevents. So if a transfer fails although a quorum has proved faster, the leader
@@ -62,8 +64,8 @@ class Succession {
   };
   void ask(Workload symptom, Instant now);
   bool is_cut_off(Instant now) const;
-  bool needs_proof(Ailment ailment) const;
-  bool is_proven(NodeId voter, Ailment ailment, Instant now) const;
+  void follow_wal(bool is_new_term, Instant now);
+  bool is_better(NodeId voter, Ailment ailment, Instant now) const;
   void seek_successor(Ailment ailment, Instant now);
   bool is_open(Instant now) const;
   bool carries_bytes() const { return in_.features().has_loaded_trials; }
@@ -76,6 +78,7 @@ class Succession {
   const Duration election_;
   std::optional<Question> question_;
   std::optional<Question> challenge_;  // while the leader is cut off, or its WAL hangs
+  std::optional<Index> hung_after_;    // the last entry when the WAL was found to hang
   std::set<NodeId> tried_;
   Instant next_try_;
   Instant rests_until_;  // no question before then, because writes were held back

@@ -247,7 +247,7 @@ void LogChecker::on_ready(const node::NodeView& view, const raft::Ready& ready) 
                                  .cells = ready.entries.size()});
   }
   on_commit(node, view);
-  // Paper section 5.3. Any other entry may have been acknowledged, and may yet be committed.
+  // Paper section 5.3. An entry that no leader replaces may yet be committed.
   if (ready.truncate_from && ready.entries.empty() && !ready.restart_after) {
     violations_.blame({view.id, *ready.truncate_from}, "log-matching",
                       " removes its entries from {} on, although no leader's entry conflicts",
