@@ -22,7 +22,7 @@ HttpReply status_reply(const StatusFacts& facts);
 
 // What the node may still write to the file system of this directory; 0 if that is not known.
 std::uint64_t free_bytes(const std::string& directory);
-// The same from an earlier measurement, for the event loop, which must not wait for a volume.
+// Uses an earlier measurement of the volume, because the event loop must not wait for a new one.
 std::uint64_t free_bytes(const std::optional<Room>& room);
 
 }  // namespace vesper::net::api
