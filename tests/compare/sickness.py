@@ -1,88 +1,174 @@
-"""Five machines at one switch, and the lasting faults of one of them. Each machine is a network namespace.
+"""Five machines and a client at one switch, and their faults. A machine is a network namespace with a volume in memory.
 
-A fault is a context manager, which fails at its end if the fault has touched nothing."""
+A fault is a context manager, which fails if the fault has touched nothing."""
 
+import base64
 import contextlib
-import functools
-import itertools
+import ctypes
+import dataclasses
+import http.client
 import math
+import os
 import pathlib
 import re
+import shutil
 import signal
 import threading
-from collections.abc import Iterator
+import time
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 
 import nodes
 import wan
 from certificates import must
-from harness import check
+from harness import ask, check, wait_until
 from sync_gate import SyncGate
 
-SUBNETS = itertools.count()
+CLONE_NEWNS, CLONE_NEWNET, PR_SET_PDEATHSIG = 0x20000, 0x40000000, 1
+VICTIMS = {"leader": [0], "follower": [1], "all": list(range(nodes.NODES))}
+CLIENT = nodes.NODES  # the number of its machine
+VOLUME_MB, RESERVED_MB = 256, 18  # on such a volume, the WAL of vesper reserves less than that
+BULK_BYTES, BULK_PUTS_A_SECOND = 500_000, 4
+CATCH_UP_MB, CATCH_UP_KBIT, CATCH_UP_SECONDS, RESTART_PAUSE_SECONDS = 6, 4000, 15, 2
+
+
+def isolate() -> None:
+    """Gives this process the namespaces for one SickCluster. They end with it, and it ends with its parent."""
+    libc = ctypes.CDLL(None)
+    libc.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+    check(libc.unshare(CLONE_NEWNS | CLONE_NEWNET) == 0, "cannot make network and mount namespaces")
 
 
 class SickCluster(wan.WanCluster):
-    def __init__(self, program: pathlib.Path, sick: int) -> None:
-        self.subnet, self.sick, self.gate = next(SUBNETS), sick, None
+    log_level = "info"
+
+    def __init__(self, program: pathlib.Path, fault: "Fault", victims: list[int]) -> None:
         super().__init__(program, list(range(nodes.NODES)))
-        self.healthy = [node for node in range(self.founders) if node != sick]
+        self.victims, self.sick, self.fault = victims, victims[0], fault
+        self.gates: list[SyncGate] = []
 
     def __exit__(self, *problem: object) -> None:
         super().__exit__(*problem)
-        if self.gate:
-            self.gate.close()
+        for gate in self.gates:
+            gate.close()
 
     def host(self, region: int) -> str:
-        return f"10.8.{self.subnet}.{region + 1}"
+        return f"10.8.0.{region + 1}"
 
-    def port(self, node: int) -> str:
-        return f"port{self.subnet}n{node}"
+    def volume(self, node: int) -> pathlib.Path:
+        return pathlib.Path(self.dir, f"volume-{node}")
+
+    def data_dir(self, node: int) -> str:
+        return str(self.volume(node) / "data")
 
     def connect(self) -> None:
-        switch = f"switch{self.subnet}"
-        must(["sh", "-ec", f"ip link add {switch} up type bridge;"
-                           f"ip address add {self.host(self.founders)}/24 dev {switch}"])
-        for node in range(self.founders):
-            must(["ip", "link", "add", self.port(node), "up", "master", switch, "type", "veth",
+        offload = "gso_max_segs 1" if self.fault.needs_packets else ""
+        must(["sh", "-ec", f"ip link add switch up type bridge; ip address add {self.host(CLIENT + 1)}/24 dev switch"])
+        for machine in range(CLIENT + 1):
+            must(["ip", "link", "add", f"port{machine}", "up", "master", "switch", "type", "veth",
                   "peer", "name", "eth0", "netns", self.add_namespace()])
-            # Without segmentation offload, a fault sees the packets that a wire would carry.
-            must([*self.namespaces[node], "sh", "-ec", "ip link set lo up; ip link set eth0 gso_max_segs 1 up;"
-                                                       f"ip address add {self.host(node)}/24 dev eth0"])
+            must([*self.namespaces[machine], "sh", "-ec", f"ip link set lo up; ip link set eth0 {offload} up;"
+                                                          f"ip address add {self.host(machine)}/24 dev eth0"])
+        for node in range(self.founders):
+            self.volume(node).mkdir()
+            must(["mount", "--no-mtab", "-t", "tmpfs", "-o", f"size={VOLUME_MB}m", "data", self.volume(node)])
 
     def start(self, node: int) -> None:
-        """Only a machine whose disk will fail needs the gate, but with it all rows have the same healthy state."""
-        if node == self.sick:
-            self.gate = SyncGate(functools.partial(super().start, node))
+        if self.fault.needs_gates and node in self.victims:
+            self.gates.append(SyncGate(partial(super().start, node)))
         else:
             super().start(node)
+
+    def write_bulk(self, megabytes: int) -> None:
+        """Another client writes through the last member. Its operations are not counted."""
+        body = b'{"key": "YnVsaw==", "value": "%s"}' % base64.b64encode(os.urandom(BULK_BYTES))
+
+        def is_written() -> bool:
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                return ask(self.addresses[-1], "POST", "/v3/kv/put", body, timeout=2).status == 200
+            return False
+
+        for _ in range(megabytes * 1_000_000 // BULK_BYTES):
+            next_put = time.monotonic() + 1 / BULK_PUTS_A_SECOND
+            wait_until(is_written, f"{self.name} accepts a large put")
+            time.sleep(max(0, next_put - time.monotonic()))
 
 
 @contextlib.contextmanager
 def narrow_link(cluster: SickCluster, kbit: int, is_uplink: bool) -> Iterator[None]:
-    enter, device = (cluster.namespaces[cluster.sick], "eth0") if is_uplink else ([], cluster.port(cluster.sick))
+    enter, device = (cluster.namespaces[cluster.sick], "eth0") if is_uplink else ([], f"port{cluster.sick}")
     must([*enter, *f"tc qdisc add dev {device} root tbf rate {kbit}kbit burst 4000 latency 100ms".split()])
     yield
     check(re.search(r"Sent [1-9]", must([*enter, "tc", "-s", "qdisc", "show", "dev", device])),
           f"no packet of {cluster.name} took the narrow link")
+    must([*enter, "tc", "qdisc", "delete", "dev", device, "root"])
 
 
 @contextlib.contextmanager
 def lost_packets(cluster: SickCluster, match: str) -> Iterator[None]:
     """The switch drops them, because the sender's own firewall would tell TCP."""
-    port = cluster.port(cluster.sick)
-    rules = "".join(f"{side} {port} {match} counter drop; " for side in ("iifname", "oifname"))
-    must(["nft", f"table bridge {port} {{ chain loss {{ type filter hook forward priority 0; {rules}}}; }}"])
+    rules = "".join(f"{side} port{cluster.sick} {match} counter drop; " for side in ("iifname", "oifname"))
+    must(["nft", f"table bridge sick {{ chain loss {{ type filter hook forward priority 0; {rules}}}; }}"])
     yield
-    check(re.search(r"packets [1-9]", must(["nft", f"list table bridge {port}"])), f"{cluster.name} lost no packet")
-    must(["nft", f"delete table bridge {port}"])
+    check(re.search(r"packets [1-9]", must(["nft", "list table bridge sick"])), f"{cluster.name} lost no packet")
 
 
 @contextlib.contextmanager
 def slow_syncs(cluster: SickCluster, seconds: float) -> Iterator[None]:
-    cluster.gate.delay = seconds
+    for gate in cluster.gates:
+        gate.delay = seconds
     yield
-    check(cluster.gate.delayed, f"no sync of {cluster.name} was delayed")
+    check(any(gate.delayed for gate in cluster.gates), f"no sync of {cluster.name} was delayed")
+    for gate in cluster.gates:
+        gate.delay = 0
+
+
+@contextlib.contextmanager
+def stalled_syncs(cluster: SickCluster, seconds: float) -> Iterator[None]:
+    with slow_syncs(cluster, math.inf):
+        time.sleep(seconds)
+    yield
+
+
+@contextlib.contextmanager
+def full_disk(cluster: SickCluster) -> Iterator[None]:
+    """Another program takes all free space, also what the node frees, while writes use up what the WAL has reserved."""
+    volume = cluster.volume(cluster.sick)
+    with open(volume / "other", "wb") as other:
+        for _ in range(RESERVED_MB):
+            # In steps, because a call takes nothing if the node has meanwhile used some of the space.
+            with contextlib.suppress(OSError):
+                while free := shutil.disk_usage(volume).free:
+                    os.posix_fallocate(other.fileno(), other.seek(0, os.SEEK_END), min(free, BULK_BYTES))
+            cluster.write_bulk(1)
+            if cluster.sick not in cluster.up():
+                break
+        check(other.seek(0, os.SEEK_END), f"cannot fill the volume of {cluster.name}")
+    yield
+
+
+@contextlib.contextmanager
+def vanished_files(cluster: SickCluster) -> Iterator[None]:
+    must(["rm", "-r", *pathlib.Path(cluster.data_dir(cluster.sick)).iterdir()])
+    yield
+
+
+@contextlib.contextmanager
+def rolling_restart(cluster: SickCluster) -> Iterator[None]:
+    """The first member, which leads, misses many writes. A narrow link delays its catch-up equally in all systems."""
+    for node in cluster.victims:
+        cluster.terminate(node)
+        if node == cluster.sick:
+            cluster.write_bulk(CATCH_UP_MB)
+            with narrow_link(cluster, CATCH_UP_KBIT, is_uplink=False):
+                cluster.start(node)
+                time.sleep(CATCH_UP_SECONDS)
+        else:
+            cluster.start(node)
+        wait_until(partial(cluster.serves, node), f"node {node} of {cluster.name} serves after its restart")
+        time.sleep(RESTART_PAUSE_SECONDS)
+    yield
 
 
 @contextlib.contextmanager
@@ -106,14 +192,28 @@ def throttled_cpu(cluster: SickCluster, running_ms: int, period_ms: int) -> Iter
         cycling.result()
 
 
+@dataclasses.dataclass(frozen=True)
+class Fault:
+    inject: Callable[[SickCluster], contextlib.AbstractContextManager[None]]
+    places: tuple[str, ...] = ("leader", "follower")  # keys of VICTIMS
+    needs_gates: bool = False
+    needs_packets: bool = False  # as a wire would carry them, without segmentation offload; that costs CPU time
+    unfolding_seconds: int = 0  # its rows are that much longer
+
+
 FAULTS = {
-    "uplink of 500 kbit/s": functools.partial(narrow_link, kbit=500, is_uplink=True),
-    "downlink of 1 Mbit/s": functools.partial(narrow_link, kbit=1000, is_uplink=False),
-    "link loses 3 %": functools.partial(lost_packets, match="numgen random mod 100 < 3"),
-    "link loses 15 %": functools.partial(lost_packets, match="numgen random mod 100 < 15"),
-    "link loses packets over 1 KB": functools.partial(lost_packets, match="meta length > 1000"),
-    "disk syncs in 300 ms": functools.partial(slow_syncs, seconds=0.3),
-    "disk hangs": functools.partial(slow_syncs, seconds=math.inf),
-    "CPU runs 20 of 100 ms": functools.partial(throttled_cpu, running_ms=20, period_ms=100),
-    "CPU runs 5 of 500 ms": functools.partial(throttled_cpu, running_ms=5, period_ms=500),
+    "uplink of 500 kbit/s": Fault(partial(narrow_link, kbit=500, is_uplink=True)),
+    "downlink of 1 Mbit/s": Fault(partial(narrow_link, kbit=1000, is_uplink=False)),
+    "link loses 3 %": Fault(partial(lost_packets, match="numgen random mod 100 < 3"), needs_packets=True),
+    "link loses 15 %": Fault(partial(lost_packets, match="numgen random mod 100 < 15"), needs_packets=True),
+    "link loses packets over 1 KB": Fault(partial(lost_packets, match="meta length > 1000"), needs_packets=True),
+    "CPU runs 20 of 100 ms": Fault(partial(throttled_cpu, running_ms=20, period_ms=100)),
+    "CPU runs 5 of 500 ms": Fault(partial(throttled_cpu, running_ms=5, period_ms=500)),
+    "disk syncs in 300 ms": Fault(partial(slow_syncs, seconds=0.3), tuple(VICTIMS), needs_gates=True),
+    "disk syncs in 3 s": Fault(partial(slow_syncs, seconds=3), ("all",), needs_gates=True),
+    "disk stalls for 10 s": Fault(partial(stalled_syncs, seconds=10), ("all",), needs_gates=True, unfolding_seconds=10),
+    "disk hangs": Fault(partial(slow_syncs, seconds=math.inf), needs_gates=True),
+    "disk is full": Fault(full_disk, unfolding_seconds=10),
+    "files vanish": Fault(vanished_files, unfolding_seconds=15),  # etcd looks at its folders every 30 s
+    "rolling restart": Fault(rolling_restart, ("all",), unfolding_seconds=35),
 }

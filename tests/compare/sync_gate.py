@@ -16,7 +16,7 @@ from harness import check
 
 ACT_ALLOW, ACT_NOTIFY, FLAG_CONTINUE = 0x7FFF0000, 0x7FC00000, 1
 NOTIF_RECV, NOTIF_SEND, NOTIF_BYTES = 0xC0502100, 0xC0182101, 80
-POLL_MS = 5
+POLL_MS, IDLE_POLL_MS = 10, 200
 
 
 def intercept_syncs() -> int:
@@ -36,7 +36,7 @@ def intercept_syncs() -> int:
 
 
 class SyncGate:
-    """Each sync of the process that start() makes waits for `delay` seconds."""
+    """Each sync of the process that start() makes waits for `delay` seconds. A change affects waiting syncs too."""
 
     def __init__(self, start: Callable[[], None]) -> None:
         self.delay, self.delayed, self.is_open = 0.0, 0, True
@@ -55,10 +55,11 @@ class SyncGate:
         waiting, poll = collections.deque(), select.poll()
         poll.register(self.listener, select.POLLIN)
         while self.is_open:
-            if poll.poll(POLL_MS) and self.control(NOTIF_RECV, call := bytearray(NOTIF_BYTES)):
-                waiting.append((time.monotonic() + self.delay, call[:8]))
+            call = bytearray(NOTIF_BYTES)
+            if poll.poll(POLL_MS if waiting else IDLE_POLL_MS) and self.control(NOTIF_RECV, call):
+                waiting.append((time.monotonic(), call[:8]))
                 self.delayed += self.delay > 0
-            while waiting and waiting[0][0] <= time.monotonic():
+            while waiting and waiting[0][0] + self.delay <= time.monotonic():
                 self.control(NOTIF_SEND, waiting.popleft()[1] + struct.pack("qiI", 0, 0, FLAG_CONTINUE))
 
     def control(self, request: int, data: bytearray) -> bool:

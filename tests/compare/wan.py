@@ -39,6 +39,7 @@ class WanCluster(Cluster):
     """Both programs get the same flags, and only those that a cluster needs. Node 0 leads."""
 
     client = ()
+    log_level = "error"
 
     def __init__(self, program: pathlib.Path, regions: list[int]) -> None:
         super().__init__(types.SimpleNamespace(server=program), nodes=0)
@@ -94,7 +95,7 @@ class WanCluster(Cluster):
                  "listen-client-urls": self.addresses[node], "advertise-client-urls": self.addresses[node],
                  "listen-peer-urls": self.peers[node], "initial-advertise-peer-urls": self.peers[node],
                  "initial-cluster": ",".join(f"n{other}={peer}" for other, peer in enumerate(self.peers)),
-                 "initial-cluster-state": "new" if node < self.founders else "existing", "log-level": "error"}
+                 "initial-cluster-state": "new" if node < self.founders else "existing", "log-level": self.log_level}
         command = [*self.namespaces[self.regions[node]], self.programs.server,
                    *(f"--{name}={value}" for name, value in flags.items())]
         with open(self.log_file(node), "a") as log:
