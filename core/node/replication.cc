@@ -144,6 +144,7 @@ void Replication::on_frame(Frame& frame) {
   auto& message = std::get<raft::Message>(frame.body);
   if (intake_.is_reloading() && extends_log(message)) return;  // see reload
   if (disk_health_.takes(message, node_.now())) raft_.step(node_.now(), message);
+  health_.on_message(message, node_.now());
   if (raft_.contradiction()) stop_contradicted();
   if (raft_.doubt()) follow_doubt();  // recorded before the next message is answered
 }
@@ -386,6 +387,7 @@ void Replication::look(NodeView& view) const {
   read_index_.look(view);
   view.disk_full = disk_health_.is_disk_full();
   view.ailment = health_.ailment();
+  view.is_lagging = health_.is_lagging();
   view.log_full = wal_.is_full();
   view.log_room = wal_.room();
   look_at_machine(view);

@@ -93,7 +93,8 @@ TEST_CASE("a leader gives way to a quorum of faster voters, or if its disk hangs
                  {"all are slow", false, false, {}, {}},
                  {"one faster voter is no quorum", false, false, {1}, {}},
                  {"two are", false, false, {1, 2}, Ailment::kSlow},
-                 {"hung snapshots need no proof", true, true, {}, Ailment::kDiskHangs},
+                 {"all snapshots hang", true, true, {}, {}},
+                 {"only its own snapshots hang", true, true, {1}, Ailment::kDiskHangs},
                  {"all WALs hang", true, false, {}, {}, true},
                  {"a voter shows that its WAL works", true, false, {2}, Ailment::kDiskHangs, true}},
                 [](const Row& row) {

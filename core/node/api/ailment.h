@@ -25,7 +25,8 @@ inline constexpr auto kAilments = std::to_array<Reason>({
     {"behind", "this node is behind the others"},
     {"slow_uplink", "this node's writes do not reach the leader in time"},
 });
-// The number of ailments, from the first, that apply to leaders. The rest apply to followers.
+// The number of ailments, from the first, that apply to leaders. The rest apply only to
+// followers.
 inline constexpr std::size_t kLeaderAilments = 4;
 
 constexpr const char* describe(Ailment ailment) {

@@ -113,6 +113,7 @@ struct NodeView {
   std::uint64_t differences = 0;
   std::optional<DoubtView> doubt;
   std::optional<Ailment> ailment;  // for which this follower refuses calls
+  bool is_lagging = false;         // as Health::is_lagging
   // Whether the store is at least as new as all that this node has ever shown (freshness.h).
   bool is_current = false;
   bool operator==(const NodeView&) const = default;

@@ -131,6 +131,8 @@ inline constexpr std::uint64_t kLightTrafficBytes = std::uint64_t{64} * 1024;
 inline constexpr std::int64_t kFarBetterFactor = 4;
 // The pings of a trial begin small and double, so a trial fails before it fills a narrow link.
 inline constexpr unsigned kTrialPings = 5;
+// So many pings of one trial may be lost, if the leader commits nothing meanwhile.
+inline constexpr unsigned kLostPings = 8;
 // A ping of this many bytes shows whether a link loses long packets.
 inline constexpr std::uint64_t kSeveralPackets = 4096;
 // The pause between a slow leader's questions doubles from the first of these to the second.
@@ -147,11 +149,19 @@ inline constexpr Share kReachAllOfElection{1, 2};
 inline constexpr RelativeWait kTransferPause{WaitKind::kTransferPause, kLongElections, {4}};
 inline constexpr RelativeWait kFullLogTransferPause{WaitKind::kTransferPause, kLongElections};
 
-// --- A sick follower (health/health.h, health/uplink.h) ---
+// --- A sick follower (health/health.h, health/uplink.h, core/service/fitness.h) ---
 
 // A follower that needs longer to apply or forward a write refuses calls, so that its clients go to
 // another member.
 inline constexpr RelativeWait kTolerableDelay{WaitKind::kSickFollower, kElections, {4}};
+// A follower that needs this long to apply a commit lags, and must prove that it still works.
+inline constexpr RelativeWait kLag{WaitKind::kSickFollower, kElections, {1, 4}};
+// How long calls wait for that proof, or for an election, before they go to another member.
+inline constexpr RelativeWait kAwaitProof{WaitKind::kSickFollower, kElections, {1, 4}};
+inline constexpr RelativeWait kAwaitLeader{WaitKind::kLeaderless, kLongElections, {2}};
+// Each call waits at least this long. etcd's Go client tries 100 times, so if no member can serve,
+// the client keeps trying for as long as etcd would let a request wait.
+inline constexpr Duration kLeastWaitForProof = Duration::milliseconds(70);
 // At this interval a leader tells its lagging followers the commit index. A heartbeat tells a
 // follower only of the commits that it has acknowledged.
 inline constexpr RelativeWait kTellLaggards{WaitKind::kFollowerProbe, kElections, {1, 2}};

@@ -67,6 +67,8 @@ class DiskHealth {
   // Why the disk takes no more writes of clients.
   std::optional<Ailment> ailment(Instant now) const;
   bool background_hangs(Instant now) const;
+  // Whether the disk is full, and has just had no room for a leader's entries.
+  bool drops_entries(Instant now) const { return now < refuses_until_ && is_disk_full(); }
   // How long the WAL has waited for its disk.
   Duration log_wait(Instant now) const;
   // Whether new entries would be durable so soon, to judge by the last ones.

@@ -1,7 +1,5 @@
 #include "core/node/health/health.h"
 
-#include "core/raft/peer_view.h"
-
 namespace vesper::node {
 
 Health::Health(const Inputs& inputs)
@@ -25,12 +23,22 @@ void Health::follow_role(Instant now) {
 
 void Health::run_turn(Instant now) {
   follow_role(now);
+  for (const auto& [from, id] : std::exchange(pings_, {}))
+    in_.peers.send_frame(from, LinkProbe{LinkProbe::Step::kPong, id});
   commit_latency_.run_turn(now);
   succession_.run_turn(now);
   if (in_.raft.is_leader()) tell_laggards(now);
   if (!following_) return;
   following_->commits.reach(in_.applied);
   following_->ailment = examine(now);
+  following_->is_lagging = following_->commits.age(now) > policy::kLag.in(in_.raft.config());
+}
+
+// Entries come with the leader's commit index, which reveals a gap sooner than kCommitted does.
+void Health::on_message(const raft::Message& message, Instant now) {
+  const auto* const append = std::get_if<raft::AppendRequest>(&message.body);
+  if (following_ && append != nullptr && append->commit > in_.raft.log().last_index())
+    following_->commits.note(append->commit, now);
 }
 
 void Health::on_forwarded(Workload forwarded, Instant now) {
@@ -48,8 +56,9 @@ void Health::on_probe(NodeId from, const LinkProbe& probe, Instant now) {
       return;
     case kPing:
     case kBulkPing:
+      if (probe.id == Trial::kBallast) return;
       if (probe.within == Duration() || can_store_within(probe.within, now))
-        in_.peers.send_frame(from, LinkProbe{kPong, probe.id});
+        pings_.emplace_back(from, probe.id);
       return;
     case kPong:
       if (!following_) return;
@@ -72,7 +81,7 @@ void Health::on_probe(NodeId from, const LinkProbe& probe, Instant now) {
 void Health::on_question(const LinkProbe& question, Instant now) {
   std::optional<Trial>& trial = following_->trial;
   if (std::exchange(following_->question, question.id) == question.id) {
-    if (trial && trial->has_passed()) offer(now);
+    if (trial) trial->has_passed() ? offer(now) : trial->repeat_lost_ping(now);
     return;
   }
   trial.reset();
@@ -99,10 +108,9 @@ void Health::tell_laggards(Instant now) {
   const raft::Raft& raft = in_.raft;
   if (now < next_telling_ || !in_.features().has_follower_probes) return;
   next_telling_ = now + policy::kTellLaggards.in(in_.raft.config());
-  const raft::PeerView peers(raft.config(), now);
+  // Also the silent ones, which may still hear this leader and wait for it in vain.
   for (const raft::Progress& each : std::get<raft::Leader>(raft.role()).progress) {
-    if (each.member() != raft.id() && each.match() < earlier_commit_ &&
-        peers.is_heard(each, raft::Silence::kElection))
+    if (each.member() != raft.id() && each.match() < earlier_commit_)
       in_.peers.send_frame(each.member(),
                            LinkProbe{LinkProbe::Step::kCommitted, earlier_commit_.value()});
   }
@@ -113,6 +121,8 @@ std::optional<Ailment> Health::examine(Instant now) const {
   const Duration tolerable = policy::kTolerableDelay.in(in_.raft.config());
   if (in_.applied < in_.raft.commit() && in_.disk_health.background_hangs(now))
     return Ailment::kDiskHangs;
+  // If all disks are full, the others commit nothing either, and clients stay to delete keys.
+  if (!following_->commits.empty() && in_.disk_health.drops_entries(now)) return Ailment::kDiskFull;
   if (following_->commits.age(now) > tolerable) return Ailment::kBehind;
   if (following_->uplink.is_slower_than(tolerable, now)) return Ailment::kSlowUplink;
   return std::nullopt;

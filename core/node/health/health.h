@@ -24,6 +24,8 @@ class Health {
 
   CommitLatency& commit_latency() { return commit_latency_; }
   const Succession& succession() const { return succession_; }
+  // Call it after Raft has had the message, or the node has dropped it.
+  void on_message(const raft::Message& message, Instant now);
   void on_probe(NodeId from, const LinkProbe& probe, Instant now);
   // As Uplink::run_turn.
   void on_forwarded(Workload forwarded, Instant now);
@@ -32,6 +34,9 @@ class Health {
 
   // Why this follower cannot serve in time, as of the last turn.
   std::optional<Ailment> ailment() const { return following_ ? following_->ailment : std::nullopt; }
+  // Whether this follower was late with applying a commit in the last turn, which may be the
+  // beginning of an ailment.
+  bool is_lagging() const { return following_ && following_->is_lagging; }
   void verify() const;
 
  private:
@@ -43,6 +48,7 @@ class Health {
     // The leader's commit indexes that this node has not applied yet, and how long each has waited.
     IndexLag commits{policy::kTimedCommits};
     std::optional<Ailment> ailment;
+    bool is_lagging = false;
   };
   void follow_role(Instant now);
   void on_question(const LinkProbe& question, Instant now);
@@ -55,6 +61,8 @@ class Health {
   CommitLatency commit_latency_;
   Succession succession_;
   std::optional<Following> following_;
+  // Pings are answered in the next turn, like entries, so that they also measure the processor.
+  std::vector<std::pair<NodeId, std::uint64_t>> pings_;
   std::optional<Instant> offered_at_;
   Instant next_telling_;
   Index earlier_commit_;  // the commit index when lagging followers were last told

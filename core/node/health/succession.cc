@@ -14,42 +14,31 @@ void Succession::run_turn(Instant now) {
   if (is_new_term || in_.commit_latency.has_no_slow_time()) question_.reset();
   if (question_ && !raft.is_confirmed_by(raft.configuration(), question_->round))
     question_->ages_from = now;
-  follow_wal(is_new_term, now);
+  const std::optional<Ailment> of_disk = in_.disk_health.ailment(now);
+  if (is_new_term || !of_disk) failed_after_.reset();
+  if (of_disk) {
+    if (!failed_after_) challenge_.reset();
+    failed_after_ = failed_after_.value_or(raft.log().last_index());
+    return seek_successor(*of_disk, now);
+  }
   if (is_outdone(now)) {
     if (carries_bytes() || in_.commit_latency.is_slow_without_load())
       return give_way(Ailment::kSlow, now);
     rests_until_ = now + policy::kLongestRest.in(in_.raft.config());
   } else if (const auto symptom = in_.commit_latency.symptom()) {
-    // A question would cancel the easier trial that a hung WAL asks for.
-    const bool awaits_challenge = hung_after_ && tried_.empty();
-    if (in_.features().has_trials && now >= rests_until_ && !awaits_challenge) ask(*symptom, now);
+    if (in_.features().has_trials && now >= rests_until_) ask(*symptom, now);
   }
-  if (hung_after_) return seek_successor(Ailment::kDiskHangs, now);
-  if (const auto ailment = in_.disk_health.ailment(now); ailment && now >= next_try_)
-    return give_way(*ailment, now);
   // A voter takes one trial at a time.
   if (!is_cut_off(now) || is_open(now) || !carries_bytes()) return challenge_.reset();
   seek_successor(Ailment::kCutOff, now);
 }
 
-// A leader whose WAL hangs cannot store a vote. If the other disks hang too, an election would
-// leave the cluster without a leader, although this one can still serve reads and keep-alives.
-void Succession::follow_wal(bool is_new_term, Instant now) {
-  const bool hangs = in_.disk_health.log_wait(now) >= election_ && in_.features().has_trials &&
-                     in_.disk_health.ailment(now) == Ailment::kDiskHangs;
-  if (is_new_term || !hangs) hung_after_.reset();
-  if (!hangs || hung_after_) return;
-  hung_after_ = in_.raft.log().last_index();
-  challenge_.reset();
-}
-
 bool Succession::is_better(NodeId voter, Ailment ailment, Instant now) const {
   if (ailment == Ailment::kSlow) return question_->offers.contains(voter);
-  if (ailment == Ailment::kCutOff) return challenge_->offers.contains(voter);
-  if (!hung_after_ || challenge_->offers.contains(voter)) return true;
-  // An entry that was appended and committed during the hang also shows that other disks work. That
-  // proof counts only later, because a shared fault does not end for all disks at the same moment.
-  return in_.raft.commit() > *hung_after_ &&
+  if (!in_.features().has_trials || challenge_->offers.contains(voter)) return true;
+  // An entry that was appended and committed while the WAL hangs also shows that other disks work.
+  // That proof counts only later, because a shared fault does not end for all disks at once.
+  return failed_after_ && in_.raft.commit() > *failed_after_ &&
          in_.disk_health.log_wait(now) >= policy::kHungDisk.in(in_.raft.config()) * 2;
 }
 
@@ -67,14 +56,17 @@ bool Succession::is_cut_off(Instant now) const {
 void Succession::seek_successor(Ailment ailment, Instant now) {
   const bool is_about_links = ailment == Ailment::kCutOff;
   const auto step = is_about_links ? LinkProbe::Step::kAskForAll : LinkProbe::Step::kAsk;
-  if (!challenge_ || challenge_->probe.step != step || now >= challenge_->repeat_at) {
+  if (!challenge_ || challenge_->probe.step != step ||
+      now >= challenge_->asked_at + challenge_->rest) {
     const Duration within = is_about_links ? election_ * policy::kReachAllOfElection : election_;
+    const Duration longest_trial = within * (policy::kTrialPings + 1);
     const auto lifetime = is_about_links ? policy::kOfferLifetime : policy::kFirstRest;
     challenge_ = Question{.probe = {step, LinkProbe::id_at(now), within},
                           .asked_at = now,
-                          .repeat_at = now + lifetime.in(in_.raft.config())};
-    tell_other_voters(in_.raft, in_.peers, challenge_->probe);
+                          .repeat_at = now,
+                          .rest = std::max(lifetime.in(in_.raft.config()), longest_trial)};
   }
+  if (in_.features().has_trials) repeat(*challenge_, now);
   // A voter may reach all others only because the silent voters have just returned.
   if (is_about_links && now - challenge_->asked_at < election_) return;
   if (now >= next_try_) give_way(ailment, now);
@@ -97,11 +89,15 @@ void Succession::ask(Workload symptom, Instant now) {
                                          : std::min(question_->rest * 2,
                                                     policy::kLongestRest.in(in_.raft.config()))};
   }
-  if (now < question_->repeat_at || !is_open(now)) return;
+  if (is_open(now)) repeat(*question_, now);
+}
+
+void Succession::repeat(Question& question, Instant now) {
+  if (now < question.repeat_at) return;
   // A member of 0.3.0 would begin its trial anew.
-  question_->repeat_at =
+  question.repeat_at =
       carries_bytes() ? now + policy::kQuestionRepeat.in(in_.raft.config()) : Instant::never();
-  tell_other_voters(in_.raft, in_.peers, question_->probe);
+  tell_other_voters(in_.raft, in_.peers, question.probe);
 }
 
 void Succession::on_offer(NodeId from, std::uint64_t question) {
@@ -138,10 +134,11 @@ bool Succession::holds_back(ByteView command, Instant now) const {
   return !checkpoint || checkpoint->clock != Duration();
 }
 
-// Chooses the eligible voter with the longest log, and prefers voters that were not tried yet.
-std::optional<NodeId> Succession::next_successor(Ailment ailment, Instant now) {
-  const auto rank = [this](const raft::Progress& each) {
-    return std::pair(!tried_.contains(each.member()), each.match());
+// Chooses the eligible voter with the longest log, and prefers voters that were not tried yet. If
+// the leader `resigns`, only a long log can win the election.
+std::optional<NodeId> Succession::next_successor(Ailment ailment, bool resigns, Instant now) {
+  const auto rank = [&](const raft::Progress& each) {
+    return std::pair(resigns || !tried_.contains(each.member()), each.match());
   };
   const raft::Progress* best = nullptr;
   for (const raft::Progress& each : std::get<raft::Leader>(in_.raft.role()).progress) {
@@ -154,20 +151,21 @@ std::optional<NodeId> Succession::next_successor(Ailment ailment, Instant now) {
   return best->member();
 }
 
-// A transfer has just failed, and each successor lacks entries that the hung disk may have to read.
+// A transfer has failed, and each successor lacks entries that this node's disk or links withhold.
+// Without trials, the successors' own full disks could be the cause.
 bool Succession::cannot_feed_successor(Instant now) const {
   const auto is_ready = [&](const raft::Progress& each) {
     return in_.raft.may_succeed(each, now) && each.match() == in_.raft.log().last_index();
   };
-  return !tried_.empty() && now < next_try_ + election_ && in_.disk_health.background_hangs(now) &&
+  return failed_after_ && !tried_.empty() && now < next_try_ + challenge_->rest &&
+         (in_.features().has_trials || in_.disk_health.background_hangs(now)) &&
          std::ranges::none_of(std::get<raft::Leader>(in_.raft.role()).progress, is_ready);
 }
 
 void Succession::give_way(Ailment ailment, Instant now) {
   const bool resigns =
       ailment == Ailment::kSlow ? question_->has_tried_transfer : cannot_feed_successor(now);
-  if (resigns) tried_.clear();  // only a long log can win the election
-  const std::optional<NodeId> successor = next_successor(ailment, now);
+  const std::optional<NodeId> successor = next_successor(ailment, resigns, now);
   if (!successor) return;
   in_.reporter.emit(HandsOver{*successor, ailment, resigns});
   if (resigns) return in_.raft.resign(*successor);
@@ -180,8 +178,8 @@ void Succession::give_way(Ailment ailment, Instant now) {
 
 void Succession::verify() const {
   VESPER_CHECK(!tried_.contains(in_.raft.id()));
-  if (hung_after_ && in_.raft.is_leader() && term_ == in_.raft.term())
-    VESPER_CHECK(*hung_after_ <= in_.raft.log().last_index());
+  if (failed_after_ && in_.raft.is_leader() && term_ == in_.raft.term())
+    VESPER_CHECK(*failed_after_ <= in_.raft.log().last_index());
   if (!question_) return;
   VESPER_CHECK(question_->asked_at <= question_->ages_from);
   VESPER_CHECK(question_->rest >= policy::kFirstRest.in(in_.raft.config()));

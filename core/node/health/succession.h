@@ -7,11 +7,9 @@
 // - If the leader has long been cut off from several voters, their clients get nothing. The leader
 //   hands over to a voter that reaches all voters. With one cut link, nobody can tell which end is
 //   sick.
-// - If the leader's WAL hangs (disk_health.h), the leader hands over once the others have committed
-//   a new entry, or a trial shows that a quorum of them has no late write. So storage that stalls
-//   for all members causes no election.
-// - If the leader's disk is full, or only its snapshots hang, the leader can still vote, and its
-//   successor needs no proof.
+// - If the leader's disk is full or hangs (disk_health.h), the leader hands over once a trial shows
+//   that a quorum of the others has working disks, or they have committed an entry without it. So
+//   storage that fails for all members causes no election.
 //
 // The leader tries its successors in turn. A transfer needs the whole log at the successor, which a
 // bad link prevents. So if a transfer fails although a quorum has proved faster, the leader
@@ -58,27 +56,27 @@ class Succession {
     Round round;
     Instant ages_from;
     Instant repeat_at;  // a sick link may lose it
-    Duration rest;      // until the next question; it doubles
+    Duration rest;      // until the next question
     std::set<NodeId> offers;
     bool has_tried_transfer = false;
   };
   void ask(Workload symptom, Instant now);
   bool is_cut_off(Instant now) const;
-  void follow_wal(bool is_new_term, Instant now);
+  void repeat(Question& question, Instant now);
   bool is_better(NodeId voter, Ailment ailment, Instant now) const;
   void seek_successor(Ailment ailment, Instant now);
   bool is_open(Instant now) const;
   bool carries_bytes() const { return in_.features().has_loaded_trials; }
   bool is_outdone(Instant now) const;
-  std::optional<NodeId> next_successor(Ailment ailment, Instant now);
+  std::optional<NodeId> next_successor(Ailment ailment, bool resigns, Instant now);
   bool cannot_feed_successor(Instant now) const;
   void give_way(Ailment ailment, Instant now);
 
   const Inputs in_;
   const Duration election_;
   std::optional<Question> question_;
-  std::optional<Question> challenge_;  // while the leader is cut off, or its WAL hangs
-  std::optional<Index> hung_after_;    // the last entry when the WAL was found to hang
+  std::optional<Question> challenge_;  // while the leader is cut off, or its disk fails
+  std::optional<Index> failed_after_;  // the last entry when the disk was found to fail
   std::set<NodeId> tried_;
   Instant next_try_;
   Instant rests_until_;  // no question before then, because writes were held back

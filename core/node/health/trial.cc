@@ -36,13 +36,24 @@ void Trial::ping(Instant now) {
   pinged_at_ = now;
   answered_ = {raft_.id()};
   const auto step = goal_.bytes == 0 ? LinkProbe::Step::kPing : LinkProbe::Step::kBulkPing;
-  tell_other_voters(raft_, peers_,
-                    {step, LinkProbe::id_at(now), goal_.time, goal_.bytes >> (pings_left_ - 1)});
+  std::uint64_t bytes = goal_.bytes >> (pings_left_ - 1);
+  for (; bytes >= 2 * policy::kSeveralPackets; bytes -= policy::kSeveralPackets)
+    tell_other_voters(raft_, peers_, {step, kBallast, goal_.time, policy::kSeveralPackets});
+  tell_other_voters(raft_, peers_, {step, LinkProbe::id_at(now), goal_.time, bytes});
+}
+
+void Trial::repeat_lost_ping(Instant now) {
+  if (repeats_left_ == 0 || raft_.commit() != commit_ || now - pinged_at_ <= goal_.time * 2) return;
+  --repeats_left_;
+  ping(now);
 }
 
 bool Trial::on_pong(NodeId from, std::uint64_t id, Instant now) {
   if (has_passed() || id != LinkProbe::id_at(pinged_at_)) return false;
-  if (now - pinged_at_ > goal_.time) return false;
+  if (now - pinged_at_ > goal_.time) {
+    repeats_left_ = 0;  // the ping was slow, and not lost
+    return false;
+  }
   answered_.insert(from);
   if (!is_quorum(raft_, answered_)) return false;
   const auto is_missing = [this](const raft::Member& each) {
