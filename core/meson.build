@@ -49,6 +49,6 @@ service_lib = static_library('vesper_service',
   'service/health.cc', 'service/kv.cc', 'service/lease.cc', 'service/maintenance.cc', 'service/members.cc',
   'service/node_client.cc', 'service/passwords.cc', 'service/request_traits.cc', 'service/service.cc',
   'service/snapshot.cc', 'service/status.cc', 'service/unread_events.cc', 'service/unread_results.cc',
-  'service/verify.cc', 'service/watch.cc',
+  'service/fitness.cc', 'service/verify.cc', 'service/watch.cc',
   cpp_pch: '../apps/pch/service.h', include_directories: root, dependencies: [fmt])
 core = declare_dependency(link_with: [service_lib, core_lib], include_directories: root, dependencies: [fmt])

@@ -19,7 +19,7 @@ sim_world_sources = files(
   'run/checks.cc', 'scenario/condition.cc', 'run/effects.cc', 'run/expectations.cc',
   'run/named_clients.cc', 'run/progress_probe.cc', 'scenario/quantity.cc', 'run/runner.cc',
   'run/script.cc', 'run/service_run.cc', 'scenario/text.cc', 'scenario/text_guard.cc', 'run/trace.cc',
-  'run/trail.cc', 'run/run.cc', 'run/live_run.cc',
+  'run/trail.cc', 'run/run.cc', 'run/live_run.cc', 'run/sick_or_dead.cc',
   'search/explore/catalog.cc', 'search/explore/explorer.cc', 'search/explore/ledger.cc', 'search/explore/machine.cc',
   'search/explore/state.cc',
 )

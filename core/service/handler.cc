@@ -17,12 +17,6 @@ std::string_view claimed_user(const Credentials& credentials) {
   return credentials.certificate;
 }
 
-bool would_time_out(kv::Access access, std::optional<node::Ailment> ailment) {
-  if (!ailment) return false;
-  return access == kv::Access::kWrite ||
-         (access == kv::Access::kRead && ailment != node::Ailment::kSlowUplink);
-}
-
 }  // namespace
 
 // --- The start ---
@@ -33,7 +27,8 @@ Handler::Handler(Opening&& opening, Need need, Wait wait)
       need_(need),
       wait_(wait),
       responder_(std::move(opening.responder)),
-      on_over_(std::move(opening.on_over)) {
+      on_over_(std::move(opening.on_over)),
+      awaits_events_(opening.awaits_events) {
   if (options_.timeout) deadline_.set(*options_.timeout, [this] { on_deadline(); });
 }
 
@@ -51,6 +46,9 @@ void Handler::await_node(bool waits_for_start) {
     return after(context_.waits.of(kStartPause),
                  [this, waits_for_start] { await_node(waits_for_start); });
   if (options_.needs_leader && !view().leader) return finish(no_leader());
+  // As in etcd, a watch may begin without a leader.
+  if (awaits_events_ && options_.rotates && view().leader && is_unfit_for(kv::Access::kRead))
+    return defer(kv::Access::kRead, [this] { await_node(false); });
   if (!needs_store || view().is_current) return on_node_ready();
   when_current([this] { on_node_ready(); });
 }
@@ -105,6 +103,60 @@ void Handler::set_long_lived() {
   if (std::exchange(is_long_lived_, true) || !count_request(false)) return;
   responder_->on_long_lived();
   if (context_.phase == Phase::kDraining) on_drain();
+  if (would_miss_events()) finish(no_leader());
+}
+
+// --- A member that may be unable to serve (fitness.h) ---
+
+// A call that has written goes on, because no other member could take it over.
+bool Handler::is_unfit_for(kv::Access access) const {
+  if (effect_ == Effect::kPossible) return false;
+  return context_.fitness.is_sick_for(access) ||
+         (options_.rotates && access != kv::Access::kLocalRead && context_.fitness.is_unproven());
+}
+
+void Handler::defer(kv::Access access, Step step) {
+  if (context_.fitness.is_sick_for(access)) finish(no_leader());
+  if (is_over_) return;
+  deferred_.push_back(std::move(step));
+  arm_patience();
+}
+
+// The wait only ever gets shorter, also if leaders come and go.
+void Handler::arm_patience() {
+  const Duration longest = context_.store_options.call_timeout;
+  const Duration wait =
+      context_.fitness.await_proof(std::min(deadline_.time_left().value_or(longest), longest));
+  if (!patience_.is_pending() || wait < patience_.time_left())
+    set_timer(patience_, wait, [this] { finish(try_elsewhere()); });
+}
+
+void Handler::end_read() {
+  VESPER_CHECK(reads_ > 0);
+  if (--reads_ == 0 && deferred_.empty()) patience_.cancel();
+}
+
+// Late events are better than an error for a watcher that may know no other member. But a candidate
+// that learns late of its victory keeps all others from the lock.
+bool Handler::would_miss_events() const {
+  if (!awaits_events_ || !is_long_lived_) return false;
+  const bool minds_delay =
+      options_.rotates || options_.needs_leader || effect_ == Effect::kPossible;
+  return minds_delay ? context_.fitness.is_sick_for(kv::Access::kRead)
+                     : context_.fitness.is_stalled();
+}
+
+void Handler::follow_fitness() {
+  if (would_miss_events()) return finish(no_leader());
+  for (const Step& step : std::exchange(deferred_, {})) {
+    if (!is_over_) step();
+  }
+  if (is_over_) return;
+  if (reads_ > 0 && is_unfit_for(kv::Access::kRead)) {
+    context_.fitness.is_sick_for(kv::Access::kRead) ? finish(no_leader()) : arm_patience();
+  } else if (deferred_.empty()) {
+    patience_.cancel();
+  }
 }
 
 // --- Steps ---
@@ -114,16 +166,18 @@ void Handler::tell(const node::Request& request) {
 }
 
 void Handler::execute(const Execute& operation, Then then, Then if_over) {
-  // With this error, etcd's clients try another member. A call that has written goes on.
-  if (effect_ == Effect::kNone && would_time_out(operation.access, view().ailment))
-    return finish(no_leader());
+  if (is_unfit_for(operation.access))
+    return defer(operation.access, [=, this] { execute(operation, then, if_over); });
   if (!count_request(true)) return;
   VESPER_CHECK(!operation_);
   const bool is_cancellable = !if_over;
-  auto go_on = [this, self = shared_from_this(), before = effect_, then = std::move(then),
-                if_over = std::move(if_over)](const node::Answer& answer) {
+  const bool is_linearizable_read = operation.access == kv::Access::kRead;
+  if (is_linearizable_read) ++reads_;
+  auto go_on = [this, self = shared_from_this(), before = effect_, is_linearizable_read,
+                then = std::move(then), if_over = std::move(if_over)](const node::Answer& answer) {
     VESPER_CHECK(ticket_.requests.amount() == 1);
     operation_.reset();
+    if (is_linearizable_read) end_read();
     if (effect_of(answer) == Effect::kNone) set_effect(before);
     const auto* done = std::get_if<node::Called>(&answer);
     if (done == nullptr) return fail(answer);
@@ -141,13 +195,20 @@ void Handler::cancel_operation() {
 }
 
 void Handler::when_current(Step then) {
-  view().is_current ? then() : after_barrier(local_barrier(), std::move(then));
+  if (view().is_current) return then();
+  if (options_.rotates && is_unfit_for(kv::Access::kRead))
+    return defer(kv::Access::kRead, [this, then] { when_current(then); });
+  after_barrier(local_barrier(), std::move(then));
 }
 
 void Handler::after_read_index(Step then) {
-  if (effect_ == Effect::kNone && would_time_out(kv::Access::kRead, view().ailment))
-    return finish(no_leader());
-  after_barrier(read_barrier(wait_), std::move(then));
+  if (is_unfit_for(kv::Access::kRead))
+    return defer(kv::Access::kRead, [this, then] { after_read_index(then); });
+  ++reads_;
+  after_barrier(read_barrier(wait_), [this, then = std::move(then)] {
+    end_read();
+    then();
+  });
 }
 
 void Handler::after_barrier(const node::Request& barrier, Step then) {
@@ -225,7 +286,7 @@ void Handler::on_deadline() {
 }
 
 void Handler::on_drain() {
-  if (is_long_lived_) finish(server_stopped());
+  if (is_long_lived_ || !deferred_.empty()) finish(server_stopped());
 }
 
 // Other nodes may still commit a write.
@@ -237,6 +298,10 @@ void Handler::finish(std::optional<RpcError> error) {
   if (is_over_) return;
   VESPER_CHECK(error || has_replied_ || is_long_lived_);
   VESPER_CHECK(error || !operation_);
+  if (error && options_.rotates && effect_ == Effect::kNone &&
+      (error == no_leader() ? context_.fitness.is_sick()
+                            : error == server_stopped() && !is_long_lived_))
+    error = try_elsewhere();
   release(error.has_value());
   responder_->end({std::move(error), effect_});
 }
@@ -252,6 +317,8 @@ void Handler::release(bool is_abandoned) {
   is_over_ = true;
   deadline_.cancel();
   next_step_.cancel();
+  patience_.cancel();
+  deferred_.clear();
   cancel_operation();
   if (stream_) context_.node.ask(node::CloseStream{*stream_});
   if (is_abandoned) on_abandoned();

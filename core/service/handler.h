@@ -8,6 +8,7 @@
 #include "core/node/api/store_options.h"
 #include "core/service/admission.h"
 #include "core/service/authenticator.h"
+#include "core/service/fitness.h"
 #include "core/service/node_client.h"
 #include "core/service/replies.h"
 #include "core/service/timers.h"
@@ -35,6 +36,7 @@ struct Context {
   Timers& timers;
   Admission& admission;
   Authenticator& authenticator;
+  Fitness& fitness;
   Winners& winners;
   const std::shared_ptr<EventCache> event_cache;  // replies may outlive the service
 };
@@ -44,6 +46,7 @@ struct Opening {
   CallOptions options;
   std::unique_ptr<Responder> responder;
   std::function<void()> on_over;  // it has ended, or was cancelled
+  bool awaits_events = false;     // once the call is long-lived, it waits for changes of keys
 };
 
 // Whoever calls a handler holds a shared pointer to it.
@@ -60,6 +63,8 @@ class Handler : public std::enable_shared_from_this<Handler> {
   void cancel();
   virtual void on_drain();
   void on_stop();
+  // Goes on, waits or ends the call, as the member's Fitness now demands.
+  void follow_fitness();
   std::size_t memory() const { return ticket_.bytes.amount(); }
 
   // Requires: the call is not over, and NodeClient has no answer due.
@@ -165,6 +170,12 @@ class Handler : public std::enable_shared_from_this<Handler> {
 
   void set_timer(Timers::Timer& timer, Duration pause, Step then);
   void after_barrier(const node::Request& barrier, Step then);
+  // Whether a step with this access must not begin now. The caller then passes the step to `defer`.
+  bool is_unfit_for(kv::Access access) const;
+  void defer(kv::Access access, Step step);
+  void arm_patience();
+  void end_read();
+  bool would_miss_events() const;
   void run_as(kv::KeptCaller&& admitted);
   void on_deadline();
   void cancel_operation();
@@ -174,9 +185,13 @@ class Handler : public std::enable_shared_from_this<Handler> {
   const Wait wait_;
   const std::unique_ptr<Responder> responder_;
   const Step on_over_;
+  const bool awaits_events_;
   Admission::Ticket ticket_{context_.admission, options_.credentials.client};
   Timers::Timer deadline_{context_.timers};
   Timers::Timer next_step_{context_.timers};
+  Timers::Timer patience_{context_.timers};  // sends the client away from an unproven member
+  std::vector<Step> deferred_;               // until the member's fitness changes
+  std::size_t reads_ = 0;                    // linearizable ones in the node
   Step on_written_;
   kv::KeptCaller caller_;
   std::optional<RequestId> operation_;  // that may be cancelled

@@ -148,6 +148,8 @@ struct CallOptions {
   Credentials credentials;
   std::optional<Duration> timeout;
   bool needs_leader = false;  // the call fails if the node has no leader, or loses it
+  // The client is etcd's Go client, which repeats the call at its next member after try_elsewhere.
+  bool rotates = false;
 };
 
 // WatchCreated or WatchRefused; then WatchEvents, WatchProgress, and perhaps WatchEnded.

@@ -19,6 +19,7 @@ Service::Service(const Config& config, const node::NodeConfig& node_config,
       admission_(node_config.waiting_requests_max, config.stream_bytes),
       node_(environment.replica),
       authenticator_(environment, config),
+      fitness_(environment.replica, node_, timers_, node_config.raft),
       context_{config,
                node_config.store,
                node_config.raft.waits,
@@ -31,6 +32,7 @@ Service::Service(const Config& config, const node::NodeConfig& node_config,
                timers_,
                admission_,
                authenticator_,
+               fitness_,
                winners_,
                std::make_shared<EventCache>(EventCache{plan_.buffers() / 4})} {}
 
@@ -39,7 +41,10 @@ Service::Service(const Config& config, const node::NodeConfig& node_config,
 CallId Service::open(Request request, CallOptions options, std::unique_ptr<Responder> responder) {
   const CallId id = last_call_ = last_call_.next();
   Opening opening{context_, std::move(options), std::move(responder),
-                  [this, id] { VESPER_CHECK(calls_.erase(id) == 1); }};
+                  [this, id] { VESPER_CHECK(calls_.erase(id) == 1); },
+                  std::holds_alternative<OpenWatchStream>(request) ||
+                      std::holds_alternative<Campaign>(request) ||
+                      std::holds_alternative<GetLeader>(request)};
   const SharedHandler handler = std::visit(
       [&](auto&& each) {
         return handler_for(std::move(opening), std::forward<decltype(each)>(each));
@@ -97,6 +102,9 @@ void Service::run() {
   if (phase_ == Phase::kStarting && (timers_.now() >= phase_ends_ || is_ready()))
     phase_ = Phase::kServing;
   node_.run();
+  if (fitness_.run()) {
+    for (const auto& [id, handler] : std::map(calls_)) handler->follow_fitness();
+  }
   timers_.run();
   report_pressure();
   if (!is_prepare_due()) return;

@@ -44,6 +44,8 @@ class Service {
   // Whether the node knows a leader and has applied what the leader has committed, so a write would
   // work.
   bool is_ready() const;
+  // Whether the member sends its clients away (fitness.h).
+  bool is_sick() const { return fitness_.is_sick(); }
 
   // Begins a graceful stop: ends the long-lived calls, and transfers the leadership.
   void drain();
@@ -92,6 +94,7 @@ class Service {
   Admission admission_;
   NodeClient node_;
   Authenticator authenticator_;
+  Fitness fitness_;
   Winners winners_;
   const Context context_;
   CallId last_call_;

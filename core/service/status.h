@@ -54,6 +54,10 @@ inline RpcError server_stopped() {
 inline RpcError no_leader() {
   return {Code::kUnavailable, "etcdserver: no leader"};
 }
+// etcd's Go client takes this text to mean that the call was never sent, and repeats even a write.
+inline RpcError try_elsewhere() {
+  return {Code::kUnavailable, "there is no connection available"};
+}
 inline RpcError wrong_password() {
   return {Code::kInvalidArgument, "etcdserver: authentication failed, invalid user ID or password"};
 }

@@ -13,6 +13,7 @@ void Service::verify() const {
   admission_.verify();
   node_.verify();
   authenticator_.verify();
+  fitness_.verify();
   results_.verify();
   context_.event_cache->verify();
   VESPER_CHECK(!node_.has_due());
@@ -29,6 +30,8 @@ void Service::verify() const {
 void Handler::verify() const {
   VESPER_CHECK(!is_over_);
   VESPER_CHECK(is_long_lived_ || !has_replied_);
+  // A deferred step runs, or the call goes to another member.
+  VESPER_CHECK(deferred_.empty() || patience_.is_pending());
   // A call with a deadline always has a timer that will end it.
   VESPER_CHECK(deadline_.is_pending() == options_.timeout.has_value());
   VESPER_CHECK(!operation_ ||

@@ -65,7 +65,8 @@ void RequestLog::on_finished(const FinishedCall& call) {
   if (audit_ && call.is_write) audit(call);
   if (call.error != nullptr && call.error->code == service::Code::kResourceExhausted) {
     on_refusal(call.error->message, call.address);
-  } else if (call.error != nullptr && *call.error == service::no_leader()) {
+  } else if (call.error != nullptr &&
+             (*call.error == service::no_leader() || *call.error == service::try_elsewhere())) {
     if (const auto ailment = runtime_.view().ailment) on_refusal(describe(*ailment), call.address);
   }
   LineKind* const kind = kind_of(call);

@@ -37,6 +37,7 @@ class Router : public ClientApi, private service::WallClock, private CallObserve
   void on_refusal(std::string_view why, const ClientAddress& client) override {
     request_log_.on_refusal(why, client);
   }
+  bool sends_clients_away() const override { return service_.is_sick(); }
   std::optional<HttpReply> handle(HttpTicket ticket, HttpRequest request) override;
 
  private:

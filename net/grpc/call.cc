@@ -259,6 +259,8 @@ void GrpcCall::send_status(const std::optional<GrpcError>& error, std::string_vi
   const GrpcError told =
       error ? RetryGuard::status_for(*error, effect(), head_.method) : GrpcError{GrpcCode::kOk, {}};
   code_ = told.code;
+  if (code_ == GrpcCode::kUnavailable && context_.handler.sends_clients_away())
+    context_.framer.go_away();
   if (std::exchange(has_response_, true)) return context_.framer.send_trailers(id_, told);
   context_.framer.send_only_status(id_, told, effect(), http_status);
 }

@@ -30,6 +30,8 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
   std::string_view request() const { return input_.message(); }
   // The client wants an error at once if the node knows no leader.
   bool needs_leader() const { return head_.needs_leader; }
+  // Whether the call has the metadata that only etcd's Go client sends.
+  bool is_of_go_client() const { return head_.is_of_go_client; }
   const Credentials& credentials() const { return head_.credentials; }
   // Until the client's deadline. While the handler has the call, it keeps that deadline.
   // Requires: the call is not over.

@@ -20,6 +20,8 @@ void CallHead::add(std::string_view name, std::string_view value, const Reactor&
     is_gzip = value == "gzip";
   } else if (name == "hasleader") {
     needs_leader = value == "true";
+  } else if (name == "client-api-version") {
+    is_of_go_client = true;
   } else if (name == "grpc-timeout") {
     // Not the loop's time: the round may have begun long before the client sent this.
     if (const auto time = parse_grpc_timeout(value)) deadline = loop.read_clock() + *time;

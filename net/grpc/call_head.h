@@ -18,6 +18,7 @@ struct CallHead {
   bool has_token = false;
   bool has_origin = false;
   bool needs_leader = false;
+  bool is_of_go_client = false;
 };
 
 }  // namespace vesper::net

@@ -4,6 +4,9 @@
 
 namespace vesper::net {
 
+// Less than the second for which the probes of Kubernetes wait.
+constexpr std::chrono::milliseconds kSilenceOfSickMember{750};
+
 GrpcConnection::GrpcConnection(ServerContext& server, Transport& transport, std::string input)
     : server_(server),
       transport_(transport),
@@ -13,6 +16,7 @@ GrpcConnection::GrpcConnection(ServerContext& server, Transport& transport, std:
                 [this](std::string_view token) { return transport_.identify(token); }}) {
   if (transport.arrival().is_tls) session_.serve_http(server, transport);
   if (server.is_draining) go_away();
+  if (server.handler.sends_clients_away()) silent_until_ = server.loop.now() + kSilenceOfSickMember;
 }
 
 void GrpcConnection::on_readable() {
@@ -49,7 +53,20 @@ bool GrpcConnection::send_next_piece() {
   return true;
 }
 
+// Requests that are not gRPC, such as those for metrics, do not wait.
+bool GrpcConnection::withholds_output() {
+  if (!silent_until_) return false;
+  if (server_.loop.now() >= *silent_until_ || (http() && !http()->is_empty()) ||
+      !session_.wants_input())
+    silent_until_.reset();
+  return silent_until_.has_value();
+}
+
 void GrpcConnection::flush() {
+  if (withholds_output()) {
+    transport_.set_deadline(*silent_until_);
+    return transport_.watch(EPOLLIN);
+  }
   if (!transport_.is_reading()) restart_keep_alive();
   if (!(transport_.has_output() ? transport_.send_piece() : send_next_piece())) return;
   const bool is_blocked = transport_.has_output();

@@ -1,5 +1,9 @@
 // A connection that speaks gRPC. It moves bytes between a transport and a session, and makes the
 // next piece of output when the one before is sent. net/server/connection.h explains its events.
+//
+// A gRPC client uses a connection only after the server's first frame. A sick member withholds that
+// frame for a moment. So the member is out of a client's rotation for most of the time, a client
+// with one endpoint does not spin, and an operator's tools still get through.
 #pragma once
 
 #include "net/grpc/session.h"
@@ -28,6 +32,7 @@ class GrpcConnection {
  private:
   // False: the connection has closed.
   bool send_next_piece();
+  bool withholds_output();
   void restart_keep_alive();
   // Sends a PING if one is due. False: the client has not answered the last one in time.
   bool keep_alive();
@@ -39,6 +44,7 @@ class GrpcConnection {
   std::size_t piece_bytes_ = 0;      // how much the socket is likely to accept in one send
   LoopTime keep_alive_at_ = kNever;  // when the next PING, or the answer to the last, is due
   bool has_pinged_ = false;
+  std::optional<LoopTime> silent_until_;
   GrpcSession session_;
 };
 

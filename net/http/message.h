@@ -142,6 +142,9 @@ class HttpHandler {
   // Nullptr: the call has one request and one reply, and goes to on_call.
   virtual std::shared_ptr<ServerStream> open_stream(const GrpcCall& /*call*/) { return nullptr; }
   virtual void on_call(const std::shared_ptr<GrpcCall>& /*call*/) {}
+  // Whether clients should use another member. A call that fails with UNAVAILABLE then ends its
+  // connection, and new connections are slow to begin (net/grpc/connection.h).
+  virtual bool sends_clients_away() const { return false; }
   // For every call, also for streams and unknown methods.
   virtual void on_call_end(const GrpcCall& /*call*/) {}
   // The bytes of messages, as they travel.

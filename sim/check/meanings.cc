@@ -42,6 +42,10 @@ constexpr Meaning kMeanings[] = {
     {Area::kLiveness, "service-rate",
      "After the faults, a healthy quorum must regain a quarter of its earlier rate of successes. "
      "The cluster works, but stays too slow."},
+    {Area::kLiveness, "worse-than-dead",
+     "Beside a sick minority, clients must get a quarter of the successes that they get if those "
+     "machines crash instead, and a stock client must get nine tenths. An operator would do better "
+     "to switch the sick machines off."},
     {Area::kLiveness, "request-hangs",
      "A running node must answer each request within its timeout, even during faults. A client "
      "would wait without end."},
@@ -276,7 +280,8 @@ constexpr Meaning kMeanings[] = {
      "other calls."},
     {Area::kService, "has-leader",
      "Calls that require a leader must end when it is lost, but not during a start, and only a "
-     "sick follower says `no leader` while it knows one. Clients stay at a useless member, or "
+     "sick follower says `no leader` while it knows one. Such a follower must end watches and "
+     "waiting locks. Clients stay at a useless member, or "
      "leave a good one."},
     {Area::kService, "graceful-stop",
      "A stopping member must end its streams, transfer leadership, finish its RPCs and then exit. "

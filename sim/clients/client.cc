@@ -5,7 +5,9 @@
 
 namespace vesper::sim {
 
-// Fewer and slower than clientv3's, to save events.
+constexpr int kGoAttempts = 100;
+constexpr Duration kGoBackoff = Duration::milliseconds(25);
+// For the clients that do not rotate. Fewer and slower, to save events.
 constexpr int kCallAttempts = 5;
 constexpr Duration kCallBackoff = Duration::milliseconds(100);
 
@@ -176,11 +178,19 @@ service::Credentials Client::credentials() const {
 // --- Attempts ---
 
 bool Client::connect(Open& open) {
-  if (!member_ || options_.spreads_calls) {
-    const std::vector<raft::Member>& all = cluster_.world.members().members();
-    member_ = all[static_cast<std::size_t>(draws_.below(all.size()))].id;
+  const std::vector<raft::Member>& all = cluster_.world.members().members();
+  if (options_.rotates && !open.settings.member) {
+    return std::ranges::any_of(all, [&](const raft::Member&) {
+      return connect_to(open, all[static_cast<std::size_t>(rotation_++ % all.size())].id);
+    });
   }
-  const NodeId member = open.attempt.member = open.settings.member.value_or(*member_);
+  if (!member_ || options_.spreads_calls)
+    member_ = all[static_cast<std::size_t>(draws_.below(all.size()))].id;
+  return connect_to(open, open.settings.member.value_or(*member_));
+}
+
+bool Client::connect_to(Open& open, NodeId member) {
+  open.attempt.member = member;
   std::shared_ptr<Connection>& connection = connections_[member];
   if (!connection || !connection->takes_calls()) {
     if (member.value() >= cluster_.servers.size() || !cluster_.server(member).is_listening() ||
@@ -201,7 +211,9 @@ void Client::begin(std::uint64_t id) {
   if (!connect(*open)) return after(kCallBackoff, [this, id] { begin(id); });
   Attempt& attempt = open->attempt;
   attempt.id = ++cluster_.last_id;
-  attempt.options = {.credentials = credentials(), .needs_leader = open->settings.needs_leader};
+  attempt.options = {.credentials = credentials(),
+                     .needs_leader = open->settings.needs_leader,
+                     .rotates = options_.rotates};
   if (const auto& other = open->settings.authorization)
     attempt.options.credentials = {*other, {}, id_};
   if (const auto timeout = open->settings.timeout) {
@@ -242,6 +254,14 @@ void Client::read(std::uint64_t id) {
   open->connection->acknowledge(open->attempt.id, std::exchange(open->unread_bytes, 0));
 }
 
+// The Go client pauses only after it has tried as many members as a quorum has.
+std::optional<Duration> Client::backoff(const Open& open) const {
+  if (open.attempts == (options_.rotates ? kGoAttempts : kCallAttempts)) return std::nullopt;
+  if (!options_.rotates) return kCallBackoff;
+  const auto quorum = static_cast<int>(cluster_.world.members().members().size() / 2 + 1);
+  return open.attempts % quorum == 0 ? kGoBackoff : Duration();
+}
+
 void Client::on_end(std::uint64_t id, const service::Ending& ending, Connection::Cause cause) {
   Open* const open = find(id);
   if (open == nullptr) return;
@@ -253,14 +273,15 @@ void Client::on_end(std::uint64_t id, const service::Ending& ending, Connection:
   if (ending.error == service::no_leader() && draws_.below(2) == 0) member_.reset();
   const Retry retry =
       open->reply || !open->settings.repeats ? Retry::kNo : retry_after(*ending.error, asked);
-  if (retry == Retry::kNo || (retry == Retry::kAfterLogin && !must_log_in_) ||
-      ++open->attempts == kCallAttempts) {
+  ++open->attempts;
+  const std::optional<Duration> pause = backoff(*open);
+  if (retry == Retry::kNo || (retry == Retry::kAfterLogin && !must_log_in_) || !pause) {
     if (cause != Connection::Cause::kStatus) return finish(id, ending.error);
     return finish(id, ending.error, ending.effect);
   }
   cluster_.marks.hit("call repeated by its library");
   if (cause == Connection::Cause::kStatus) cluster_.observer().on_retry(open->attempt, ending);
-  after(kCallBackoff,
+  after(*pause,
         [this, id, retry] { retry == Retry::kAfterLogin ? log_in_and_begin(id) : begin(id); });
 }
 

@@ -18,6 +18,9 @@ struct ClientOptions {
   std::function<std::string()> password;
   // Each call goes to any member. Otherwise the client stays with one while it can connect.
   bool spreads_calls = false;
+  // Instead, as in etcd's Go client, the members that accept connections take turns, whatever
+  // errors they send. Calls are repeated as often and as soon as by that client.
+  bool rotates = false;
   // Its own timer for a deadline fires so late.
   Duration timer_lag;
   std::optional<DelaySpec> delay;  // of its connections; none: the usual one
@@ -115,6 +118,9 @@ class Client {
   void log_in_and_begin(std::uint64_t id);
   void begin(std::uint64_t id);
   bool connect(Open& open);
+  bool connect_to(Open& open, NodeId member);
+  // How long to wait before the next attempt; nothing: the client gives up.
+  std::optional<Duration> backoff(const Open& open) const;
   service::Credentials credentials() const;
   void on_reply(std::uint64_t id, const service::Reply& reply);
   void read(std::uint64_t id);
@@ -130,6 +136,7 @@ class Client {
   bool is_paused_ = false;
   std::vector<std::function<void()>> held_;  // during a pause
   std::optional<NodeId> member_;
+  std::uint64_t rotation_ = id_;
   std::map<NodeId, std::shared_ptr<Connection>> connections_;
   std::optional<service::Token> token_;
   bool must_log_in_ = false;

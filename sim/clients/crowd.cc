@@ -92,6 +92,12 @@ ClientTurn Crowd::begin_turn(std::uint32_t client_index, Instant now) {
   return {client.drawn_for & UINT32_MAX, now - Instant(), client.operations};
 }
 
+std::uint64_t Crowd::turns_in(Duration time) const {
+  std::uint64_t per_kilosecond = 0;
+  for (const ClientsSpec& each : crowds_) per_kilosecond += each.rate.value().per_kilosecond;
+  return per_kilosecond * static_cast<std::uint64_t>(time.nanoseconds() / 1'000'000) / 1'000'000;
+}
+
 Duration Crowd::next_gap(std::uint32_t client, Instant now) {
   const ClientsSpec& crowd = crowds_[clients_[client].crowd];
   const auto rate = static_cast<std::int64_t>(crowd.rate.value().per_kilosecond);

@@ -57,6 +57,8 @@ class Crowd final : private DirectClients {
   OperationId get(NodeId node, std::string_view key, Duration timeout, bool at_follower = false);
   // Changes the rate of every crowd; 0 stops the clients.
   void set_rate(Rate rate);
+  // How many turns all crowds take in this time, at their present rates.
+  std::uint64_t turns_in(Duration time) const;
   // From now on no request and no answer is lost.
   void end_losses() { may_lose_ = false; }
   // They vanish in the middle of their work.

@@ -31,7 +31,7 @@ void Workloads::add(const std::string& name, Maker make, std::uint64_t first_id,
                                Login::kOneToken, Login::kPassword, Login::kCertificate};
   for (std::uint64_t id = first_id; id < first_id + count; ++id) {
     RandomStream draws = cluster_.draws(Cluster::Draws::kClientFaults, id);
-    ClientOptions options{.spreads_calls = draws.below(3) == 0,
+    ClientOptions options{.rotates = draws.below(2) == 0,
                           .timer_lag = Duration::milliseconds(draws.below(2) == 0 ? 0 : 1200)};
     if (cluster_.spec.users && root_percent) {
       const auto other = static_cast<std::size_t>(draws.below(kWorkloadUsers.size() - 1));

@@ -60,7 +60,7 @@ RunResult Run::run() {
     result_.event = world_.counts().events;
   }
   result_.counts = world_.counts();
-  result_.marks = marker_.marks(world_);
+  result_.marks.add(marker_.marks(world_));
   result_.marks.add(service_.marks());
   result_.marks.add(checks_.marks());
   result_.recovery = recovery_.recovery();
@@ -261,6 +261,12 @@ bool Run::is_broken() {
   check_answers();
   check_numeric_keys();
   return failed();
+}
+
+bool Run::take_event() {
+  world_.step();
+  service_.disarm_alarms();
+  return !is_broken();
 }
 
 void Run::after_change() {

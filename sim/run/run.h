@@ -34,6 +34,8 @@ class Run : private StepWatcher {
   void start_driver(const RunOptions& options);
   void play(const std::function<bool()>& is_enough);
   bool is_broken();
+  // Takes an event after the last step. False: the run has failed.
+  bool take_event();
   void check_answers();
   void judge_expectations();
   void judge_final_condition();

@@ -8,16 +8,38 @@
 #include "sim/check/liveness/blame.h"
 #include "sim/run/progress_probe.h"
 #include "sim/run/run.h"
+#include "sim/run/sick_or_dead.h"
 
 namespace vesper::sim {
 
 namespace {
 
+// The control of sick_or_dead.h. Its own verdict does not count.
+class ControlRun final : public Run {
+ public:
+  using Run::Run;
+
+  Served measure() {
+    run();
+    return served_;
+  }
+
+ private:
+  void judge_end() override {
+    script_.stop_crashing();
+    world_.retransmit_losses();
+    for (const NodeId node : sick_minority(world_)) world_.crash(node);
+    served_ = ServiceMeter(world_, crowd_, service_, [this] { return take_event(); }).measure();
+  }
+
+  Served served_;
+};
+
 // At its end, every step must have run, and the cluster must serve again.
 class CheckedRun final : public Run {
  public:
   CheckedRun(const Scenario& scenario, FullChecks& checks, const RunOptions& options)
-      : Run(scenario, checks, options), full_(checks) {
+      : Run(scenario, checks, options), full_(checks), of_control_(options.of_rehearsal) {
     if (options.make_driver) start_driver(options);
   }
 
@@ -102,22 +124,36 @@ class CheckedRun final : public Run {
     return false;
   }
 
+  void compare_with_dead() {
+    const std::vector<NodeId> sick = sick_minority(world_);
+    if (sick.empty()) return;
+    if (const auto excuse = why_sick_may_stay(world_)) return result_.marks.hit(*excuse);
+    result_.marks.hit("sick minority measured");
+    const std::optional<Served> served =
+        ServiceMeter(world_, crowd_, service_, [this] { return take_event(); }).measure_if_poor();
+    if (!served || failed()) return;
+    result_.marks.hit("control run with a dead minority");
+    FullChecks checks(scenario_);
+    const Served control = ControlRun(scenario_, checks, {.observers = of_control_}).measure();
+    if (auto text = worse_than_dead(world_, sick, *served, control, result_.marks))
+      fail("worse-than-dead", *text + lasting_hindrances(world_));
+  }
+
   void judge_end() override {
     judge_steps();
     if (!failed()) judge_expectations();
     if (failed()) return;
     script_.stop_crashing();
-    if (scenario_.at_end.recovery) await_recovery();
+    const FinalSpec& wanted = scenario_.at_end;
+    if (wanted.recovery || wanted.compare_with_dead) world_.retransmit_losses();
+    // A driver runs a user's code, which a control cannot repeat.
+    if (wanted.compare_with_dead && !world_.had_disaster() && !driver_) compare_with_dead();
+    if (wanted.recovery) await_recovery();
     if (is_broken()) return;
     service_.stop_clients();
     crowd_.stop_store_clients();
-    const auto take_event = [&] {
-      world_.step();
-      service_.disarm_alarms();
-      return !is_broken();
-    };
-    const ProgressProbe probe{take_event, full_.liveness().deadline(world_.now()),
-                              full_.liveness()};
+    const ProgressProbe probe{[this] { return take_event(); },
+                              full_.liveness().deadline(world_.now()), full_.liveness()};
     if (scenario_.at_end.progress) {
       Probed probed = probe_progress(world_, crowd_, probe);
       if (probed.missing) fail("progress", std::move(*probed.missing));
@@ -126,6 +162,7 @@ class CheckedRun final : public Run {
       if (!leader ||
           !leads_quorum(whole_cluster(world_), at_least(world_, Reach::kImpaired), *leader))
         result_.stuck = std::move(probed.stuck);
+      if (!result_.stuck.empty()) result_.marks.hit("excused: no quorum");
     }
     if (!failed()) judge_values();
     if (failed()) return;
@@ -166,6 +203,7 @@ class CheckedRun final : public Run {
   }
 
   const FullChecks& full_;
+  const Observers of_control_;
   const FaultLedger& faults_ = full_.liveness().faults();
 };
 

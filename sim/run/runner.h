@@ -27,7 +27,7 @@ struct RunOptions {
   MakeDriver make_driver;
   // A run with remarks fails.
   bool strict = false;
-  // The observers of a rehearsal (see run_scenario), such as a watchdog.
+  // The observers of a rehearsal (see run_scenario) or of a control run, such as a watchdog.
   Observers of_rehearsal;
 };
 

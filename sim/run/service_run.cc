@@ -4,6 +4,7 @@
 
 #include "sim/check/service/checker.h"
 #include "sim/clients/probe.h"
+#include "sim/clients/stock_client.h"
 #include "sim/clients/workloads.h"
 #include "sim/run/finite_disks.h"
 #include "sim/run/named_clients.h"
@@ -30,6 +31,7 @@ struct ServiceRun::Parts {
   std::optional<Workloads> workloads;
   std::unique_ptr<ScriptedClients> named;
   std::optional<Probe> probe;
+  std::optional<StockClient> stock;
 };
 
 ServiceRun::ServiceRun(const Scenario& scenario, World& world, CallChecker& calls) {
@@ -62,6 +64,10 @@ void ServiceRun::start_clients() {
   const bool steps_use_spares = has_step<actions::Members>(parts_->scenario);
   parts_->workloads.emplace(parts_->cluster,
                             steps_use_spares ? 0 : parts_->cluster.world.config().spares);
+}
+
+StockClient& ServiceRun::start_stock_client() {
+  return parts_->stock.emplace(parts_->cluster);
 }
 
 void ServiceRun::disarm_alarms() {

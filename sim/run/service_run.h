@@ -11,6 +11,7 @@
 namespace vesper::sim {
 
 struct Cluster;
+class StockClient;
 
 class ServiceRun {
  public:
@@ -20,6 +21,8 @@ class ServiceRun {
 
   // Those that steps name; nullptr: there are none.
   ScriptedClients* named_clients() const;
+  // Requires: the scenario uses the service. Call it once.
+  StockClient& start_stock_client();
   void start_clients();
   // They vanish in the middle of their work.
   void stop_clients();

@@ -554,6 +554,7 @@ class Parser {
     reader.field("linearizable", at_end.linearizable);
     reader.field("progress", at_end.progress);
     reader.field("recovery", at_end.recovery);
+    reader.field("compare_with_dead", at_end.compare_with_dead);
     reader.finish();
   }
 

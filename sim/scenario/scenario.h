@@ -175,6 +175,8 @@ struct FinalSpec {
   // The clients go on until the cluster has recovered its rate of service, and the run fails if it
   // does not. No node may stop without a fault, and the rules under load hold on any machines.
   bool recovery = false;
+  // Machines that are still sick must do little more harm than dead ones (sim/run/sick_or_dead.h).
+  bool compare_with_dead = false;
   Line line;
   bool operator==(const FinalSpec&) const = default;
 };

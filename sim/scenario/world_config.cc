@@ -55,7 +55,8 @@ bool replays_frames(const Scenario& scenario) {
 }
 
 bool has_service_clients(const Scenario& scenario) {
-  return scenario.service || has_step<actions::ByClient>(scenario) ||
+  return scenario.service || scenario.at_end.compare_with_dead ||
+         has_step<actions::ByClient>(scenario) ||
          std::ranges::any_of(scenario.clients, &ClientsSpec::uses_store);
 }
 

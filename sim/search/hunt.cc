@@ -109,7 +109,12 @@ void draw_ending(StepChain& chain) {
   const bool is_long = chain.percent(has_step<actions::Alter>(scenario) ? 70 : 3);
   scenario.duration = calm_at + chain.election + ms(is_long ? 15'000 : sick.empty() ? 500 : 2000);
   scenario.at_end.recovery = true;
-  if (!sick.empty()) return;
+  if (!sick.empty()) {
+    // Only a sample, because a comparison takes the time of several seeds. No model says what a
+    // node with altered memory replies to a further client.
+    scenario.at_end.compare_with_dead = !has_step<actions::Alter>(scenario) && chain.percent(40);
+    return;
+  }
   auto& lossless = add_step<actions::Network>(scenario, Trigger::kAfter, {});
   lossless.drop = lossless.corrupt = lossless.replay = Parts();
   if (scenario.network.burst != BurstSpec())

@@ -36,6 +36,15 @@ auto fields_of(T& value) {
   // clang-format on
 }
 
+// Without `rotates`, which no call of a live run has, so that the format stays the same.
+template <class T>
+requires std::is_same_v<std::remove_const_t<T>, service::CallOptions>
+auto fields_of(T& value) {
+  auto& [credentials, timeout, needs_leader, rotates] = value;
+  VESPER_CHECK(!rotates);
+  return std::tie(credentials, timeout, needs_leader);
+}
+
 template <class T>
 void write(const T& value, ByteWriter& out) {
   if constexpr (std::is_integral_v<T> || std::is_enum_v<T>) {

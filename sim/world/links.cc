@@ -38,21 +38,37 @@ Links::Links(const WorldConfig& config)
 Links::Arrivals Links::draw(Instant now, NodeId from, NodeId to, ByteView frame) {
   Link& link = at(from, to);
   Arrivals arrivals;
-  if (is_lost_by_number(link) || !passes(from, to) || happens(link.config.drop, link.drops)) {
-    return arrivals;
-  }
+  if (is_lost_by_number(link) || !passes(from, to)) return arrivals;
+  std::optional<Duration> late = Duration();
+  if (happens(link.config.drop, link.drops))
+    late = time_to_retransmit(link, link.config.drop.value());
+  if (!late) return arrivals;
   const Size longest = link.config.drop_above.value();
   if (longest != Size() && frame.size() > longest.bytes) return arrivals;
   if (link.config.drop_bulk.value() != Parts() && node::lane_of(frame) == node::Lane::kBulk &&
       happens(link.config.drop_bulk, link.drops))
     return arrivals;
   arrivals.is_lost_in_burst = is_lost_in_burst(now, link);
-  if (arrivals.is_lost_in_burst) return arrivals;
-  arrivals.after[arrivals.copies++] = draw_delay(link.config.delay, link.delays);
+  if (arrivals.is_lost_in_burst) late = time_to_retransmit(link, link.config.burst.drop.value());
+  if (!late) return arrivals;
+  arrivals.is_retransmitted = *late > Duration();
+  arrivals.after[arrivals.copies++] = *late + draw_delay(link.config.delay, link.delays);
   if (happens(link.config.duplicate, link.duplicates)) {
     arrivals.after[arrivals.copies++] = draw_delay(link.config.delay, link.delays);
   }
   return arrivals;
+}
+
+// The sender notices a loss after a round trip, and waits twice as long after each further one.
+// Nothing: the frame stays lost, because the connection has timed out.
+std::optional<Duration> Links::time_to_retransmit(Link& link, Parts lost) const {
+  constexpr int kRetransmissions = 5;
+  Duration waited;
+  for (int i = 0; retransmits_ && i < kRetransmissions; ++i) {
+    waited = waited + mean_of(link.config.delay) * (2 << i);
+    if (!happens(lost, link.drops)) return waited;
+  }
+  return std::nullopt;
 }
 
 Duration Links::in_order(Instant now, NodeId from, NodeId to, node::Lane lane, Duration delay) {

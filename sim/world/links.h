@@ -23,9 +23,12 @@ class Links {
   struct Arrivals {
     std::size_t copies = 0;
     bool is_lost_in_burst = false;
+    bool is_retransmitted = false;
     std::array<Duration, 2> after;
   };
   Arrivals draw(Instant now, NodeId from, NodeId to, ByteView frame = {});
+  // From now on, a frame that is lost at random is sent again, as by TCP, and so only comes late.
+  void retransmit_losses() { retransmits_ = true; }
   // The delay of a frame that leaves now, if it must not overtake the last one of its lane.
   Duration in_order(Instant now, NodeId from, NodeId to, node::Lane lane, Duration delay);
   // If the next copy is to be corrupted: the random stream for that. Otherwise nullptr.
@@ -79,6 +82,7 @@ class Links {
     std::array<Instant, 2> last_arrival{};  // by lane
     Intercepted intercepted{};
   };
+  std::optional<Duration> time_to_retransmit(Link& link, Parts lost) const;
   static bool is_lost_by_number(Link& link);
   static bool is_lost_in_burst(Instant now, Link& link);
   Link& at(NodeId from, NodeId to) { return links_[from.value() * nodes_ + to.value()]; }
@@ -87,6 +91,7 @@ class Links {
   }
 
   std::uint32_t nodes_;
+  bool retransmits_ = false;
   std::vector<Link> links_;
   std::vector<std::uint32_t> group_of_;  // by node
 };

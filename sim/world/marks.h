@@ -166,6 +166,19 @@ inline constexpr const char* kMarkNames[] = {
     "near miss: denied",
     "near miss: invalid",
     "near miss: out of range",
+    "call sent to another member",
+    "sick follower ended a stream",
+    "frame retransmitted",
+    "sick minority measured",
+    "control run with a dead minority",
+    "excused: no quorum",
+    "excused: bootstrap",
+    "excused: old cluster version",
+    "excused: short timeouts",
+    "excused: overload",
+    "excused: memory shortage",
+    "excused: full disk",
+    "excused: frozen member",
 };
 inline constexpr std::size_t kMarks = std::size(kMarkNames);
 

@@ -103,6 +103,7 @@ class World : private WorldImpl {
     if (links.set(from, to, link))
       note_links_changed(LinkFault{LinkFault::Kind::kChanged, from, to});
   }
+  void retransmit_losses() { links.retransmit_losses(); }
   void set_disk(NodeId node, const DiskSpec& disk);
   // Limits the free space on the node's disk; nullopt: no limit.
   void set_disk_room(NodeId node, std::optional<SimDisk::Room> room);

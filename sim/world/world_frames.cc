@@ -95,6 +95,7 @@ void WorldImpl::transmit(NodeId to, Frame&& frame, Duration extra) {
     lose(links.passes(from, to) ? FrameStep::Kind::kDropped : FrameStep::Kind::kCut, to, frame);
   }
   if (arrivals.is_lost_in_burst) marks.hit("frame lost in a burst");
+  if (arrivals.is_retransmitted) marks.hit("frame retransmitted");
   if (arrivals.copies > 1) marks.hit("frame repeated");
   if (arrivals.copies == 1) {
     send_copy(to, std::move(frame), arrivals.after[0], extra);

@@ -1,13 +1,15 @@
 """Machines that half work: what their clients get, and what the doctor and the log say."""
 
+import concurrent.futures
 import contextlib
 import pathlib
+import re
 import socket
 import time
 
 from doctor_test import advises, fault, patient
 from etcd_client import pb
-from harness import CALM, PATIENCE, Cluster, ask, check, check_equal, main, put, wait_until
+from harness import CALM, PATIENCE, Cluster, ask, check, check_equal, main, put, run, wait_until
 from stalled import Stalled
 
 
@@ -47,6 +49,34 @@ def a_follower_that_cannot_keep_up_sends_its_clients_away(programs):
         wait_until(lambda: ask(cluster.addresses[node], "GET", "/health").status == 200, "it serves again")
 
 
+def the_go_client_and_waiting_locks_leave_a_sick_follower(programs):
+    def etcdctl(nodes, *words):
+        endpoints = ",".join(cluster.addresses[each] for each in nodes)
+        return run(["etcdctl", "--endpoints", endpoints, "--dial-timeout", "20s", "--command-timeout", "20s", *words])
+
+    def lock(at):
+        return ask(cluster.addresses[at], "POST", "/v3/lock/lock", b'{"name": "bG9jaw=="}')
+
+    def is_sick():
+        put(cluster.addresses[leader], "key", "x" * 10_000)
+        return cluster.status(node)["ailment"]
+    with patient(programs, *CALM) as (cluster, node), concurrent.futures.ThreadPoolExecutor() as pool:
+        leader = cluster.wait_leader()
+        check_equal(lock(leader).status, 200, "the first client has the lock")
+        with fault(cluster, node, "stuck-disk"):
+            waiter = pool.submit(lock, node)
+            wait_until(is_sick, "it notices")
+            check_equal(waiter.result().status, 503, "the second client stops waiting")
+            for _ in range(6):
+                check_equal(etcdctl(range(3), "put", "k", "v").stdout, "OK\n", "a put with all endpoints")
+            check_equal(etcdctl([node], "endpoint", "status").returncode, 0, "the operator still reaches it")
+            alone = pool.submit(etcdctl, [node], "put", "k", "alone")
+            refusals = 'grpc_code="Unavailable",grpc_method="Put"'
+            wait_until(lambda: re.search(refusals + ".* [1-9]", ask(cluster.addresses[node], "GET", "/metrics").body),
+                       "it refuses a put")
+        check_equal(alone.result().stdout, "OK\n", "a client with one endpoint succeeds after the recovery")
+
+
 def a_member_is_dialled_again_while_dns_is_down(programs):
     with Cluster(programs, 2) as cluster:
         names = pathlib.Path(cluster.ip_list)
@@ -84,4 +114,4 @@ def a_list_waits_for_a_reader_that_pauses(programs):
 if __name__ == "__main__":
     main([the_doctor_says_that_nothing_commits_and_why, a_follower_that_cannot_keep_up_sends_its_clients_away,
           a_member_is_dialled_again_while_dns_is_down, inodes_and_the_limit_of_connections_are_named,
-          a_list_waits_for_a_reader_that_pauses])
+          a_list_waits_for_a_reader_that_pauses, the_go_client_and_waiting_locks_leave_a_sick_follower])

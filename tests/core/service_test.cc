@@ -98,6 +98,70 @@ TEST_CASE("at its deadline a write is cancelled, and its end tells whether it ma
   CHECK(seen.ending.value().error == deadline_exceeded());
 }
 
+// A follower that has not proved yet that it keeps up.
+struct Following {
+  Following() {
+    lone.state.leader = NodeId(1);
+    lone.pass({});
+  }
+  LoneService lone;
+  Seen seen;
+};
+
+TEST_CASE_FIXTURE(Following,
+                  "a rotating client's write leaves only a follower that has proved itself") {
+  lone.open(seen, any_put(), {.rotates = true});
+  REQUIRE(lone.asked.size() == 1);
+  SUBCASE("the read takes long") {
+    lone.pass(Duration::seconds(1));
+    CHECK(lone.asked.size() == 1);
+    CHECK(seen.ending.value().error == try_elsewhere());
+    CHECK(seen.ending.value().effect == Effect::kNone);
+  }
+  SUBCASE("the member stops") {
+    lone.service.drain();
+    CHECK(seen.ending.value().error == try_elsewhere());
+  }
+  SUBCASE("the read succeeds, and the follower lags later") {
+    lone.answer(1, node::Failed{kv::Failure::kDenied});
+    CHECK(lone.asked.size() == 2);
+    lone.state.is_lagging = true;
+    lone.pass({});
+    Seen next;
+    lone.open(next, any_put(), {.rotates = true});
+    lone.pass(Duration::seconds(1));
+    CHECK(next.ending.value().error == try_elsewhere());
+    CHECK(!seen.ending);  // it may take effect
+  }
+  lone.service.verify();
+}
+
+TEST_CASE_FIXTURE(Following, "a sick follower gives each client the error that it can use") {
+  lone.open(seen, Execute({kv::Range{.keys = {"key", {}}}}));
+  lone.state.ailment = node::Ailment::kBehind;
+  lone.pass({});
+  CHECK(seen.ending.value().error == no_leader());
+  Seen rotating;
+  lone.open(rotating, any_put(), {.rotates = true});
+  CHECK(rotating.ending.value().error == try_elsewhere());
+}
+
+TEST_CASE_FIXTURE(Following, "a sick follower ends the watches that are better served elsewhere") {
+  Seen careful;
+  lone.open(seen, OpenWatchStream());
+  lone.open(careful, OpenWatchStream(), {.needs_leader = true});
+  lone.state.ailment = node::Ailment::kSlowUplink;
+  lone.pass({});
+  CHECK(!careful.ending);
+  lone.state.ailment = node::Ailment::kBehind;
+  lone.pass({});
+  CHECK(careful.ending.value().error == no_leader());
+  CHECK(!seen.ending);
+  lone.state.ailment = node::Ailment::kDiskFull;
+  lone.pass({});
+  CHECK(seen.ending.value().error == no_leader());
+}
+
 TEST_CASE("a cancelled call counts until the node has answered, and only for its client") {
   LoneService lone;
   Seen greedy, other;

@@ -52,6 +52,7 @@ service::CallId MemberSocket::open(service::Request&& request, service::CallOpti
   if (execute ? execute->access == kv::Access::kWrite : !call.is_stream())
     responder->on_effect(service::Effect::kPossible);
   calls_.emplace(call.id, std::make_shared<Call>(Call{std::move(responder), call.is_stream()}));
+  options.rotates = false;  // the program must meet the errors that etcd would give it
   pass(call.id, sim::inputs::Open{std::move(call.request), std::move(options)});
   return service::CallId(call.id);
 }

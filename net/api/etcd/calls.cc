@@ -23,7 +23,10 @@ service::CallOptions options_of(const Credentials& credentials,
 }
 
 service::CallOptions options_of(const GrpcCall& call) {
-  return options_of(call.credentials(), call.time_left(), call.needs_leader());
+  service::CallOptions options =
+      options_of(call.credentials(), call.time_left(), call.needs_leader());
+  options.rotates = call.is_of_go_client();
+  return options;
 }
 
 // The node's latency is that of these methods.

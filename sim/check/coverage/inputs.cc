@@ -82,7 +82,7 @@ VESPER_INPUT_FIELDS(node::RaiseVersion, to);
 VESPER_INPUT_FIELDS(service::Token, user, expires, proof);
 VESPER_INPUT_FIELDS(service::Password, user, password);
 VESPER_INPUT_FIELDS(service::Credentials, authorization, certificate, client);
-VESPER_INPUT_FIELDS(service::CallOptions, credentials, timeout, needs_leader);
+VESPER_INPUT_FIELDS(service::CallOptions, credentials, timeout, needs_leader, rotates);
 VESPER_INPUT_FIELDS(service::Execute, operation, access);
 VESPER_INPUT_FIELDS(service::AskNode, request);
 VESPER_INPUT_FIELDS(service::GetServing, is_of_server, watches);

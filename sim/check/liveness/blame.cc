@@ -83,15 +83,26 @@ bool has_lame_leader(const World& world, const FaultLedger& faults, const Group&
 
 }  // namespace
 
+std::optional<Mark> why_sick_may_stay(const World& world) {
+  const auto is_old = [&](NodeId node) {
+    const kv::StateMachine* const machine =
+        world.is_up(node) ? world.node(node).machine() : nullptr;
+    return machine != nullptr && machine->version() < kVersion5;
+  };
+  if (std::ranges::any_of(all_machines(world.config()), is_old))
+    return Mark("excused: old cluster version");
+  if (!Capacity(world.config()).is_prompt()) return Mark("excused: short timeouts");
+  return std::nullopt;
+}
+
 bool must_give_way(const World& world, const Group& group, NodeId leader) {
   // Without a trial it relies on a transfer, which needs links that carry its log.
   const Works carries = [&](NodeId a, NodeId b) {
     return (a == leader && b == leader) || at_least(world, Reach::kImpaired)(a, b);
   };
-  return (has_broken_disk(world, leader) && leads_quorum(group, carries, leader)) ||
-         (world.node(leader).machine()->version() >= kVersion5 &&
-          Capacity(world.config()).is_prompt() &&
-          has_quorum(group, at_least(world, Reach::kClear)));
+  if (!has_quorum(group, at_least(world, Reach::kFair))) return false;
+  return !why_sick_may_stay(world) ||
+         (has_broken_disk(world, leader) && leads_quorum(group, carries, leader));
 }
 
 Blame find_blame(const World& world, const FaultLedger& faults, const Group& group) {

@@ -20,8 +20,9 @@ struct Blame {
 };
 Blame find_blame(const World& world, const FaultLedger& faults, const Group& group);
 
-// Whether a sick leader must give way (apps/manual/FAILURES.md). Unless only its disk fails,
-// that needs version 5, and a quorum that is prompt and loses nothing, so that it can prove itself.
+// The excuse of a cluster that cannot tell a slow member from the others; nothing if it can.
+std::optional<Mark> why_sick_may_stay(const World& world);
+// Whether a sick leader must give way to a healthy quorum (apps/manual/FAILURES.md).
 bool must_give_way(const World& world, const Group& group, NodeId leader);
 // What still hinders the cluster without excusing it, as the end of a failure's text; or empty.
 std::string lasting_hindrances(const World& world);

@@ -8,10 +8,7 @@ namespace vesper::sim {
 
 namespace {
 
-// During a partial fault, a leader that is only a little slower may keep its role. And if its
-// successor is impaired too, the next handover takes longer (apps/manual/FAILURES.md).
 constexpr Duration kTolerableSlowness = Duration::milliseconds(400);
-constexpr Duration kTimeForHandovers = Duration::seconds(90);
 
 // The longest time that a request may wait at this node. On a slow clock the request's timeout
 // passes later, and the node's next turn may come a little after the timeout.
@@ -61,6 +58,7 @@ Marks Liveness::marks() const {
   Marks marks = marks_;
   marks.add(lineage_groups_.marks());
   marks.add(load_.marks());
+  marks.add(rate_.marks());
   return marks;
 }
 
@@ -118,10 +116,9 @@ void Liveness::survey(const World& world) {
   RateChecker::Terms terms{.deadline = deadline(fault_at)};
   // A lost message is repeated after a heartbeat.
   if (worst < Reach::kClear) terms.slack = config_.node.raft.heartbeat_interval * 4;
-  if (worst < Reach::kFair) {
+  // A leader gives way only if it is noticeably slow, and far slower than another voter would be.
+  if (worst < Reach::kFair)
     terms.slack = terms.slack + kTolerableSlowness + capacity_.mean_round_trip() * 8;
-    terms.deadline = terms.deadline + kTimeForHandovers;
-  }
   situation_ = {.has_leader = true, .last_fault_at = fault_at + capacity_.time_to_refill(fault_at)};
   for (const Group& group : groups_) {
     if (has_deadlines_ && has_quorum(group, at_least(world, Reach::kFair)))
@@ -166,13 +163,13 @@ void Liveness::admit(const World& world, const Group& group, RateChecker::Terms&
   };
   if (!leader && !world.had_disaster() && std::ranges::any_of(group.nodes, is_forming) &&
       (why_not_formed(world, faults_) || worst_reach(world) < Reach::kFair))
-    return;
+    return marks_.hit("excused: bootstrap");
   situation_.has_majority = true;
   situation_.has_leader &= leader.has_value();
   const Works is_healthy = at_least(world, Reach::kFair);
   const bool is_sick = leader && !leads_quorum(group, is_healthy, *leader);
-  if (is_sick && !must_give_way(world, group, *leader)) return;
-  terms.needs_handover |= is_sick;
+  if (is_sick && !must_give_way(world, group, *leader))
+    return marks_.hit(*why_sick_may_stay(world));
   if (leader) {
     terms.serving[leader->value()] = terms.leaders[leader->value()] = true;
     // The quorum may need a member that first needs the snapshot, whose pieces take round trips.

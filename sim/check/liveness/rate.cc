@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include "sim/world/disk.h"
 
 namespace vesper::sim {
 
@@ -31,10 +32,10 @@ void RateChecker::on_submitted(Instant at, NodeId node, RequestId id, const node
   };
   if (const auto* put = std::get_if<node::Put>(&request)) {
     if (terms_.leaders[node.value()]) offer(put->value.size());
-    open_[id] = {&puts_, at};
+    open_[id] = {&puts_, at, put->value.size()};
   } else if (const auto* call = std::get_if<node::Call>(&request)) {
     offer(call->operation.size());
-    open_[id] = {&calls_, at};
+    open_[id] = {&calls_, at, call->operation.size()};
   } else if (const auto* cancel = std::get_if<node::Cancel>(&request)) {
     // A call does not count if its client cancels it before the allowed wait is over.
     const auto asked = open_.find(cancel->call);
@@ -53,16 +54,14 @@ void RateChecker::on_request_answered(Instant at, NodeId /*node*/, RequestId id,
   const auto asked = open_.extract(id);
   const auto* redirect = std::get_if<node::Elsewhere>(&answer);
   if (!asked || (redirect != nullptr && terms_.leaders[redirect->leader.value()])) return;
-  // On disks with a size, a refusal for lack of space counts as a success here. The invariant
-  // `way-out` checks such refusals.
-  const bool may_be_full = config_.disk.size.value() != Size() ||
-                           std::ranges::any_of(config_.disks, [](const auto& each) {
-                             return each.second.size.value() != Size();
-                           });
+  // The invariant `way-out` checks such refusals.
+  const bool is_excused =
+      is_any_of<node::DiskFull>(answer) && is_any_disk_filled(asked.mapped().bytes);
+  if (is_excused) marks_.hit("excused: full disk");
   const bool succeeds =
-      is_any_of<node::DiskFull>(answer)
-          ? may_be_full
-          : !is_any_of<node::Rejected, node::Elsewhere, node::Overloaded, node::Unknown>(answer);
+      is_excused ||
+      !is_any_of<node::DiskFull, node::Rejected, node::Elsewhere, node::Overloaded, node::Unknown>(
+          answer);
   Flow& flow = *asked.mapped().flow;
   const Duration timeout = &flow == &puts_ || &flow == &gets_ ? config_.node.request_timeout
                                                               : config_.node.store.call_timeout;
@@ -84,9 +83,18 @@ void RateChecker::on_request_answered(Instant at, NodeId /*node*/, RequestId id,
     close_window(at, flow);
 }
 
+// apps/manual/DISK.md promises the keys 40 % of the smallest disk, and a write a tenth.
+bool RateChecker::is_any_disk_filled(std::size_t more) const {
+  return std::ranges::any_of(disks_, [&](const auto& each) {
+    const std::uint64_t size = each.second->size().value_or(UINT64_MAX);
+    return each.second->used() + more >= size / 3 || more >= size / 12;
+  });
+}
+
 // Counts the turns in which a node is short of memory. Writes and long reads then wait for the
 // readers that hold the memory (apps/manual/MEMORY.md).
-void RateChecker::on_turn_end(Instant /*at*/, const node::Node& node, const SimDisk& /*disk*/) {
+void RateChecker::on_turn_end(Instant /*at*/, const node::Node& node, const SimDisk& disk) {
+  if (disk.size()) disks_[node.config().id] = &disk;
   if (config_.node.store.memory_limit == 0 || open_.empty()) return;
   const node::MemoryUse use = node.memory();
   const bool do_reads_wait =
@@ -118,21 +126,19 @@ void RateChecker::close_window(Instant at, Flow& flow) {
   const Window window = *flow.window;
   const LogAmount offered{load_.offered.entries - window.load.offered.entries,
                           load_.offered.bytes - window.load.offered.bytes};
-  Duration work = capacity_.time_to_commit(offered) + (load_.busy - window.load.busy);
-  // An impaired leader that has not handed over yet may need the slack once for each full window of
-  // uncommitted entries.
-  const std::uint64_t windows = std::min<std::uint64_t>(
-      offered.entries, offered.bytes / std::max<std::uint64_t>(capacity_.admitted_bytes(), 1));
-  if (terms_.needs_handover) work = work + terms_.slack * static_cast<std::int64_t>(windows);
-  was_overloaded_ = !capacity_.is_prompt() || work * 2 > at - window.began ||
-                    load_.shortages > window.load.shortages;
+  const Duration work = capacity_.time_to_commit(offered) + (load_.busy - window.load.busy);
+  std::optional<Mark> excuse;
+  if (load_.shortages > window.load.shortages) excuse = Mark("excused: memory shortage");
+  if (work * 2 > at - window.began) excuse = Mark("excused: overload");
+  if (!capacity_.is_prompt()) excuse = Mark("excused: short timeouts");
+  was_overloaded_ = excuse.has_value();
+  if (excuse && !is_good(flow)) marks_.hit(*excuse);
   const auto is_overdue = [&](std::optional<Instant>& since, bool is_met) {
     since = is_met ? std::nullopt : std::optional(since.value_or(at));
     return since && at - *since > terms_.deadline;
   };
   const auto whole_ms = [](Duration time) { return time.nanoseconds() / 1'000'000; };
-  if (is_overdue(flow.failing_since,
-                 window.tally.successes > 0 || terms_.needs_handover || !flow.owes_progress)) {
+  if (is_overdue(flow.failing_since, window.tally.successes > 0 || !flow.owes_progress)) {
     violations_.set_now(at);
     violations_.report("progress",
                        fmt::format("a majority has been up for {} ms and no {} has succeeded",

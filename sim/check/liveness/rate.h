@@ -12,6 +12,7 @@
 
 #include "sim/check/liveness/capacity.h"
 #include "sim/check/violation.h"
+#include "sim/world/marks.h"
 
 namespace vesper::sim {
 
@@ -21,7 +22,6 @@ class RateChecker final : public Checker {
   struct Terms {
     std::bitset<limits::kNodes> serving;  // the nodes whose requests count
     std::bitset<limits::kNodes> leaders;
-    bool needs_handover = false;  // a leader has no healthy quorum, and must hand over
     Duration deadline;
     Duration slack;  // extra wait for each request, beyond what the baseline allows
   };
@@ -40,6 +40,8 @@ class RateChecker final : public Checker {
   bool is_in_force(Instant now) const { return !was_overloaded_ && now < counts_until_; }
   // The first violation of `service-rate`. violation() has the first one of `progress`.
   const std::optional<Violation>& shortfall() const { return shortfalls_.first(); }
+
+  const Marks& marks() const { return marks_; }
 
   void on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
                     OperationId operation) override;
@@ -81,9 +83,11 @@ class RateChecker final : public Checker {
   struct Asked {
     Flow* flow;
     Instant at;
+    std::size_t bytes = 0;  // of a write
   };
 
   Duration longest_wait(const Flow& flow) const;
+  bool is_any_disk_filled(std::size_t more) const;
   bool is_good(const Flow& flow) const;
   void close_window(Instant at, Flow& flow);
 
@@ -103,6 +107,8 @@ class RateChecker final : public Checker {
   const std::array<Flow*, 4> flows_{&puts_, &gets_, &calls_, &keep_alives_};
   std::map<RequestId, Asked> open_;
   Violations shortfalls_;
+  std::map<NodeId, const SimDisk*> disks_;  // those with a size
+  Marks marks_;
 };
 
 }  // namespace vesper::sim

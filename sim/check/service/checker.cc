@@ -260,6 +260,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
       if (attempt.call->takes_messages()) bytes += 4096;
       if (!attempt.call->as<service::Execute>()) continue;
       ++requests;
+      // At a follower, such a call may wait for a leader or a read (core/service/fitness.h).
+      if (attempt.options.rotates && view.leader != view.id) continue;
       if (life.ready_uptime && judge->opened().uptime > *life.ready_uptime &&
           judge->opened().submitted == life.submitted)
         facts_.report("call-hangs", life.id,

@@ -110,6 +110,12 @@ void Judge::check_time(Instant next_run) {
     return;
   }
   if (member_.drained_at) report("graceful-stop", "stays open while the member drains");
+  const std::optional<node::Ailment> ailment = facts_.world.view(member_.id).ailment;
+  const bool needs_events = call_.as<service::Campaign>() ||
+                            (call_.as<service::OpenWatchStream>() &&
+                             (attempt_.options.needs_leader || attempt_.options.rotates));
+  if (needs_events && ailment && ailment != node::Ailment::kSlowUplink)
+    report("has-leader", "stays open at a follower that gets no events in time");
   const Duration leaderless = waited(std::max(member_.led_uptime, *long_lived_at_));
   if (attempt_.options.needs_leader && !call_.as<service::SaveSnapshot>() &&
       leaderless >
@@ -158,6 +164,7 @@ void Judge::judge_error(const service::RpcError& error) const {
                   fmt::format("ends after {} us, before its deadline", age.nanoseconds() / 1000));
   }
   if (is(Code::kUnavailable, "no leader")) return judge_no_leader();
+  if (is(Code::kUnavailable, "there is no connection available")) return judge_sent_away();
   if (is(Code::kPermissionDenied, "permission denied") ||
       is(Code::kUnauthenticated, "invalid auth token") ||
       is(Code::kInvalidArgument, "user name is empty") ||
@@ -183,17 +190,31 @@ void Judge::judge_error(const service::RpcError& error) const {
     report("call-error", fmt::format("ends with \"{}\", without a cause", error.message));
 }
 
+// A follower may be unable to serve, but must first try, unless it is sick or stops.
+void Judge::judge_sent_away() const {
+  facts_.marks.hit("call sent to another member");
+  const node::NodeView& view = facts_.world.view(member_.id);
+  const bool has_tried =
+      view.leader != view.id && facts_.now(member_.id) - opened_.at >= Duration::milliseconds(70);
+  const bool has_cause = has_tried || view.ailment || member_.drained_at || member_.is_stopping;
+  if (!attempt_.options.rotates || !has_cause)
+    report("call-error", "is sent to another member, without a cause");
+}
+
 void Judge::judge_no_leader() const {
   const node::NodeView& view = facts_.world.view(member_.id);
   // A follower that cannot use its leader. The invariant `handover` checks its reason.
   if (view.ailment && view.leader != view.id)
-    return facts_.marks.hit("sick follower refused a call");
+    return facts_.marks.hit(long_lived_at_ ? Mark("sick follower ended a stream")
+                                           : Mark("sick follower refused a call"));
   if (view.leader) return report("has-leader", "ends with \"no leader\", but the member has one");
   if (replies_ > 0) facts_.marks.hit("stream ended: no leader");
   if (has_node_failed() || (call_.as<service::GetStatus>() && view.phase == node::Phase::kForming))
     return;
   const Instant now = facts_.now(member_.id);
-  const bool is_new = now == opened_.at || opened_.uptime <= facts_.start_time();
+  // A rotating client's call may have waited for the member to prove itself.
+  const bool is_new =
+      now == opened_.at || attempt_.options.rotates || opened_.uptime <= facts_.start_time();
   if (!attempt_.options.needs_leader || replies_ > 0 || !is_new)
     return report("has-leader", "ends with \"no leader\", although it should wait for one");
   if (!member_.led_at && !member_.drained_at &&

@@ -102,6 +102,7 @@ class Judge {
  private:
   void judge_error(const service::RpcError& error) const;
   void judge_no_leader() const;
+  void judge_sent_away() const;
   void judge_refusal(const service::RpcError& error) const;
   bool has_node_failed() const;
 

@@ -26,6 +26,9 @@ class ExecuteJudge final : public Judge {
     if (!machine || !view.is_current || attempt_.options.needs_leader ||
         kv::changes_rules(call_.as<service::Execute>()->operation))
       return false;
+    // A follower may first prove that it keeps up (core/service/fitness.h).
+    if (attempt_.options.rotates && facts_.world.view(member_.id).leader != member_.id)
+      return false;
     const service::Authorization& said = attempt_.options.credentials.authorization;
     if (!machine->store().users().is_enabled()) return is_any_of<std::monostate>(said);
     // The model does not show whether a login has completed the verifier.

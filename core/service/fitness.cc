@@ -1,0 +1,56 @@
+#include "core/service/fitness.h"
+
+#include "core/node/api/policy.h"
+#include "core/service/answers.h"
+
+namespace vesper::service {
+
+bool Fitness::run() {
+  const node::NodeView& view = replica_.view();
+  const State before =
+      std::exchange(state_, {view.leader.has_value(), view.is_current, view.is_lagging,
+                             replica_.is_stranded(), view.ailment});
+  // A follower that lags steadily proves itself once, and then serves slowly.
+  const bool begins_to_lag = state_.is_lagging && !before.is_lagging;
+  const bool has_proof = std::exchange(has_read_, false) || before.is_proven;
+  state_.is_proven = view.leader == view.id || (has_proof && state_.has_leader && !begins_to_lag);
+  if (state_.is_proven || state_.has_leader != before.has_leader) patience_ends_.reset();
+  return state_ != before;
+}
+
+bool Fitness::is_sick_for(kv::Access access) const {
+  if (replica_.is_stranded()) return true;
+  const std::optional<node::Ailment> ailment = replica_.view().ailment;
+  if (!ailment) return false;
+  return access == kv::Access::kWrite ||
+         (access == kv::Access::kRead && ailment != node::Ailment::kSlowUplink);
+}
+
+bool Fitness::is_stalled() const {
+  return replica_.is_stranded() ||
+         (is_sick_for(kv::Access::kRead) && replica_.view().ailment != node::Ailment::kBehind);
+}
+
+Duration Fitness::await_proof(std::optional<Duration> time_left) {
+  VESPER_CHECK(is_unproven());
+  if (state_.has_leader && !read_ && !has_read_) {
+    read_ = node_.ask(read_barrier(Wait::kThroughElection), [this](const node::Answer& answer) {
+      read_.reset();
+      has_read_ = is_read(answer);
+    });
+  }
+  const Instant now = timers_.now();
+  const auto patience = state_.has_leader ? node::policy::kAwaitProof : node::policy::kAwaitLeader;
+  if (!patience_ends_) patience_ends_ = now + patience.in(config_);
+  Duration wait = *patience_ends_ - now;
+  if (time_left) wait = std::min(wait, *time_left / 2);  // the rest is for the next member
+  return std::max(wait, node::policy::kLeastWaitForProof);
+}
+
+void Fitness::verify() const {
+  VESPER_CHECK(!state_.is_proven || (state_.has_leader && !patience_ends_));
+  // A read that never ends would keep this member unproven.
+  VESPER_CHECK(!read_ || node_.has_stopped() || node_.awaits(*read_));
+}
+
+}  // namespace vesper::service

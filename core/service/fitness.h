@@ -1,0 +1,62 @@
+// Decides whether this member serves a call, or sends the client to another member. A client copes
+// well with a dead member, so a member that cannot serve must not do more harm than a dead one.
+//
+// - A **sick** member has a lasting ailment (core/node/health/health.h), or has lost its files. It
+//   refuses the calls that would time out, and ends the streams that would get no events.
+// - An **unproven** member has started, lost its leader or begun to lag, and has not completed a
+//   linearizable read since. A write that it forwarded could time out with an unknown outcome. So
+//   the calls of a client that rotates among members (CallOptions::rotates) first wait for such a
+//   read, and go to another member if the read takes long. Other clients would only get an error,
+//   so their calls go ahead.
+//
+// Service owns this class, and Handler applies its decisions.
+#pragma once
+
+#include "core/service/node_client.h"
+#include "core/service/timers.h"
+
+namespace vesper::service {
+
+class Fitness {
+ public:
+  Fitness(const Replica& replica, NodeClient& node, const Timers& timers, raft::RaftConfig config)
+      : replica_(replica), node_(node), timers_(timers), config_(std::move(config)) {}
+
+  // Call it after the answers of each turn. True: the open calls must look at this class again.
+  bool run();
+
+  // Whether an operation with this access would time out here.
+  bool is_sick_for(kv::Access access) const;
+  bool is_sick() const { return is_sick_for(kv::Access::kWrite); }
+  // Whether this member applies no entries at all, instead of applying them late.
+  bool is_stalled() const;
+
+  bool is_unproven() const { return !state_.is_proven; }
+  // Begins the read that proves this member, and returns how long a call may wait for that read.
+  // `time_left`: until the call's deadline. Requires: is_unproven().
+  Duration await_proof(std::optional<Duration> time_left);
+  void verify() const;
+
+ private:
+  struct State {
+    bool has_leader = false;
+    bool is_current = false;
+    bool is_lagging = false;
+    bool is_stranded = false;
+    std::optional<node::Ailment> ailment;
+    bool is_proven = false;
+    bool operator==(const State&) const = default;
+  };
+
+  const Replica& replica_;
+  NodeClient& node_;
+  const Timers& timers_;
+  const raft::RaftConfig config_;
+  State state_;
+  std::optional<RequestId> read_;
+  bool has_read_ = false;  // since the last run
+  // When calls stop waiting for the election, or for the read. Not set: no call has waited for it.
+  std::optional<Instant> patience_ends_;
+};
+
+}  // namespace vesper::service

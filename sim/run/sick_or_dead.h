@@ -1,0 +1,51 @@
+// Checks that sick machines do little more harm than dead ones. The check needs no formula for what
+// a cluster can serve, because it compares the run with a control: a second run that is the same up
+// to the end of its steps, and then has the sick machines crashed.
+//   worse-than-dead  the clients get a quarter of their successes in the control, and a stock
+//                    client that the control serves well gets nearly all
+#pragma once
+
+#include "sim/clients/crowd.h"
+#include "sim/run/service_run.h"
+
+namespace vesper::sim {
+
+// The running members outside the largest healthy quorum. Empty: there are none, or no such quorum.
+std::vector<NodeId> sick_minority(const World& world);
+
+// The successes in a span of time.
+struct Served {
+  std::uint64_t of_all = 0;
+  std::uint64_t of_stock_client = 0;
+  std::string last_failure;  // of the stock client
+};
+
+// Adds a stock client to a run whose steps are over, and counts what the clients get.
+class ServiceMeter {
+ public:
+  // `step` takes the world's next event, and returns false if the run has failed.
+  ServiceMeter(World& world, const Crowd& crowd, ServiceRun& service, std::function<bool()> step);
+  ~ServiceMeter();
+
+  // Gives the cluster time to notice its faults, and then counts.
+  Served measure();
+  // As measure, but ends with nothing as soon as the clients get more than any control could
+  // demand. That spares most runs the control.
+  std::optional<Served> measure_if_poor();
+
+ private:
+  Served count(Duration time);
+
+  World& world_;
+  const Crowd& crowd_;
+  StockClient& stock_;
+  const std::function<bool()> step_;
+  bool has_failed_ = false;
+};
+
+// How the run with the `sick` machines breaks the invariant; nothing if it does not.
+std::optional<std::string> worse_than_dead(const World& world, const std::vector<NodeId>& sick,
+                                           const Served& served, const Served& control,
+                                           Marks& marks);
+
+}  // namespace vesper::sim
