@@ -16,6 +16,29 @@ constexpr std::size_t kWatcherBytes = 512;  // here and in the node, without its
 constexpr FixedWait kNoticeTime{WaitKind::kNotice, Duration::seconds(5)};
 // How often a stream looks whether compaction is near its watchers, at least.
 constexpr FixedWait kHistoryCheckTime{WaitKind::kNotice, Duration::seconds(2)};
+// A stream lags if more messages than this wait for its client. etcd's queue has this length.
+constexpr std::size_t kLagMessages = 128;
+
+// How many messages the events up to `until` need, with one for each watcher and revision.
+std::size_t count_messages(const node::News& news, kv::Revision until) {
+  std::size_t count = 0;
+  for (const node::Delivery& delivery : news.deliveries) {
+    kv::Revision last = 0;
+    for (const kv::Event& event : delivery.events) {
+      if (event.revision() > until) break;
+      if (std::exchange(last, event.revision()) != event.revision()) ++count;
+    }
+  }
+  return count;
+}
+
+// The events that may share a message: those of the backlog, or else those of one revision. Many
+// clients read only the first event of a message, because etcd batches nothing else.
+std::span<const kv::Event> next_batch(std::span<const kv::Event> events, kv::Revision backlog_end) {
+  const kv::Revision last = std::max(events.front().revision(), backlog_end);
+  const auto is_later = [last](const kv::Event& each) { return each.revision() > last; };
+  return {events.begin(), std::ranges::find_if(events, is_later)};
+}
 
 struct MessageSize {
   std::size_t events = 0;
@@ -65,7 +88,8 @@ class WatchHandler final : public StreamHandler {
   struct Watcher {
     std::size_t memory = 0;
     bool takes_fragments = false;
-    kv::Revision told = 0;  // its client would continue after this revision
+    kv::Revision told = 0;     // its client would continue after this revision
+    kv::Revision created = 0;  // the node's revision at that time
     std::shared_ptr<const kv::Interest> interest;
   };
 
@@ -107,6 +131,7 @@ class WatchHandler final : public StreamHandler {
     const Watcher watcher{.memory = kWatcherBytes + 2 * (keys.key.size() + keys.end.size()),
                           .takes_fragments = wanted.takes_fragments,
                           .told = watch.from > 0 ? watch.from - 1 : revision(),
+                          .created = revision(),
                           .interest = shared_copy(watch.interest)};
     if (!hold(memory_ + watcher.memory)) return refuse("etcdserver: too many watchers");
     memory_ += watcher.memory;
@@ -146,11 +171,12 @@ class WatchHandler final : public StreamHandler {
     unread_.clear();
     client_check_.cancel();
     if (std::exchange(is_polling_, true)) return;
-    ask<node::Polled>(node::Poll{stream()}, [this](const node::Polled& news) {
+    ask<node::Polled>(node::Poll{stream()}, [this, polled = revision()](const node::Polled& news) {
       VESPER_CHECK(is_polling_);
       is_polling_ = false;
       if (!news->deliveries.empty()) use_token();
-      for (const node::Delivery& delivery : news->deliveries) deliver(news, delivery);
+      const kv::Revision lag_end = count_messages(*news, polled) > kLagMessages ? polled : 0;
+      for (const node::Delivery& delivery : news->deliveries) deliver(news, delivery, lag_end);
       if (news->progress != 0) on_progress(news->progress);
       poll();
     });
@@ -181,7 +207,7 @@ class WatchHandler final : public StreamHandler {
   }
 
   // A reply has the watcher's revision, not the node's: some clients continue after it.
-  void deliver(const node::Polled& news, const node::Delivery& delivery) {
+  void deliver(const node::Polled& news, const node::Delivery& delivery, kv::Revision lag_end) {
     if (delivery.compacted != 0 || delivery.refusal) {
       forget(delivery.id);
       const std::string reason = delivery.refusal ? cancel_reason(*delivery.refusal) : "";
@@ -190,22 +216,33 @@ class WatchHandler final : public StreamHandler {
     if (is_quiet_.contains(delivery.id)) is_quiet_[delivery.id] = false;
     Watcher& watcher = watchers_.at(delivery.id);
     watcher.told = delivery.until;
-    std::shared_ptr<UnreadEvents> unread;
-    for (std::span rest(delivery.events); !rest.empty();) {
-      const MessageSize size =
-          next_message(rest, context_.config.watch_message_bytes, watcher.takes_fragments);
-      const auto part = rest.first(size.events);
-      rest = rest.subspan(part.size());
-      if (!unread && (!rest.empty() || size.bytes > context_.config.short_event_bytes)) {
-        unread = std::make_shared<UnreadEvents>(store()->keys(), watcher.interest, delivery.events,
-                                                context_.event_cache);
-        unread_.push_back(unread);
+    const std::shared_ptr<UnreadEvents> unread = keep_if_long(watcher, delivery.events);
+    for (std::span later(delivery.events); !later.empty();) {
+      std::span rest = next_batch(later, std::max(watcher.created, lag_end));
+      later = later.subspan(rest.size());
+      const kv::Revision until = later.empty() ? delivery.until : rest.back().revision();
+      while (!rest.empty()) {
+        const MessageSize size =
+            next_message(rest, context_.config.watch_message_bytes, watcher.takes_fragments);
+        const auto part = rest.first(size.events);
+        rest = rest.subspan(part.size());
+        const bool is_fragment = watcher.takes_fragments && !rest.empty();  // clients join them
+        const kv::Revision reached = rest.empty() || is_fragment ? until : part.back().revision();
+        send(reached, WatchEvents{delivery.id, news, part, size.bytes, is_fragment, unread});
       }
-      const bool is_fragment = watcher.takes_fragments && !rest.empty();  // clients join them
-      const kv::Revision reached =
-          rest.empty() || is_fragment ? delivery.until : part.back().revision();
-      send(reached, WatchEvents{delivery.id, news, part, size.bytes, is_fragment, unread});
     }
+  }
+
+  std::shared_ptr<UnreadEvents> keep_if_long(const Watcher& watcher,
+                                             std::span<const kv::Event> events) {
+    std::uint64_t bytes = 0;
+    for (const kv::Event& event : events) {
+      bytes += event.memory();
+      if (bytes <= context_.config.short_event_bytes) continue;
+      return unread_.emplace_back(std::make_shared<UnreadEvents>(store()->keys(), watcher.interest,
+                                                                 events, context_.event_cache));
+    }
+    return nullptr;
   }
 
   void notify(node::WatchId id, kv::Revision progress) {

@@ -86,6 +86,17 @@ void ServerStream::send(std::unique_ptr<LongReply> message, std::size_t content)
   unsent_bytes_ += piece->content = content;
 }
 
+LongReply* ServerStream::last_queued() const {
+  return is_finished_ || queue_.empty() ? nullptr : queue_.back().rest.get();
+}
+
+void ServerStream::grow_last_queued(Growth by) {
+  if (!unsent_->resize(unsent_->amount() + by.memory)) return finish(not_read());
+  queue_.back().memory += by.memory;
+  queue_.back().content += by.content;
+  unsent_bytes_ += by.memory + by.content;
+}
+
 void ServerStream::abandon(GrpcError error) {
   is_broken_ = queue_.front().has_begun;
   queue_.clear();
@@ -125,7 +136,7 @@ void ServerStream::write(std::size_t bytes, std::string& out) {
       if (piece.rest->left() > 0) return;
       end_message(out);
       piece.has_begun = false;
-      if (piece.rest->begin_next()) return;
+      if (piece.rest->begin_next()) continue;
     }
     VESPER_CHECK(piece.memory <= unsent_->amount());
     unsent_->resize(unsent_->amount() - piece.memory);

@@ -66,6 +66,13 @@ class ServerStream {
   void send(std::string_view message);
   // `content`: about how much it will write, beyond its own memory.
   void send(std::unique_ptr<LongReply> message, std::size_t content = 0);
+  // The long reply at the end of the queue, if any. Count what you add to it.
+  LongReply* last_queued() const;
+  struct Growth {
+    std::size_t memory = 0;
+    std::size_t content = 0;
+  };
+  void grow_last_queued(Growth by);
   // About the size of the messages that are not written yet.
   std::size_t unsent() const { return unsent_bytes_; }
   // All messages are written.

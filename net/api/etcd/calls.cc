@@ -202,9 +202,13 @@ class Calls::Stream final : public ServerStream {
     for (const service::SnapshotPart& each : snapshot_.wrap(*part)) send_encoded({0, each});
   }
   void send_encoded(const service::Reply& reply) {
-    auto rest = calls_.encode(reply, encoding_, !method_.has_one_reply());
     const auto* events = std::get_if<service::WatchEvents>(&reply.body);
     count_message(reply.body);
+    // With an EventList for each message, a watcher that does not read would hold much memory.
+    auto* const list = events ? dynamic_cast<EventList*>(last_queued()) : nullptr;
+    if (list != nullptr && list->add(reply.revision, *events))
+      return grow_last_queued({.memory = sizeof(EventList::Envelope), .content = events->memory});
+    auto rest = calls_.encode(reply, encoding_, !method_.has_one_reply());
     rest ? send(std::move(rest), events ? events->memory : 0) : send(calls_.text_);
   }
 

@@ -144,29 +144,54 @@ void write_event(const kv::Event& event, const FieldOutput& to) {
   text.write(0, SIZE_MAX, to.out);
 }
 
-EventList::EventList(bool is_json, std::string start, const service::WatchEvents& message,
-                     std::string end, std::shared_ptr<EventTexts> texts)
+EventList::EventList(bool is_json, const Responder& responder, kv::Revision revision,
+                     const service::WatchEvents& first, std::shared_ptr<EventTexts> texts)
     : is_json_(is_json),
-      start_(std::move(start)),
-      end_(std::move(end)),
+      responder_(responder),
+      id_(first.id),
       texts_(is_json ? nullptr : std::move(texts)),
-      events_(message.unread),
-      count_(message.events.size()),
-      left_(start_.size() + end_.size()) {}
+      events_(first.unread) {
+  add(revision, first);
+  begin_next();
+}
+
+bool EventList::add(kv::Revision revision, const service::WatchEvents& message) {
+  if (message.unread != events_) return false;
+  envelopes_.push_back(
+      {revision, static_cast<std::uint32_t>(message.events.size()), message.is_fragment});
+  return true;
+}
+
+bool EventList::begin_next() {
+  if (begun_ == envelopes_.size()) return false;
+  const Envelope& next = envelopes_[begun_++];
+  const FieldOutput to{is_json_, start_};
+  to.json(R"({"result":{)");
+  to.header(responder_, next.revision);
+  to.number(kWatchResponse["watch_id"], id_);
+  to.number(kWatchResponse["fragment"], next.is_fragment);
+  to.begin_list(kWatchResponse["events"]);
+  count_ = next.events;
+  measured_ = written_ = 0;
+  ahead_.reset();
+  left_ = start_.size() + end().size();
+  return true;
+}
 
 bool EventList::measure() {
   if (!ahead_) ahead_ = events_->next();
   EventText own(is_json_);
   kv::Work work(kEventsAtOnce);
   for (int i = 0; i < kReadsAtOnce && measured_ < count_ && work.is_left(); ++i) {
-    events_->read(*ahead_, [&](const kv::Event& event) {
+    const auto take = [&](const kv::Event& event) {
       if (measured_ == count_ || !work.is_left()) return false;
       left_ += text_of(event, measured_++ == 0, texts_.get(), own).size();
       events_->count_progress(event.memory());
       work.spend();
       work.spend_bytes(event.key().size());
       return true;
-    });
+    };
+    events_->read(*ahead_, std::cref(take));  // a reference needs no allocation
   }
   return measured_ == count_;
 }
@@ -174,10 +199,11 @@ bool EventList::measure() {
 void EventList::write(std::size_t bytes, std::string& out) {
   const std::size_t before = out.size();
   const auto wants_more = [&] { return written_ < count_ && out.size() < before + bytes; };
-  out += std::exchange(start_, {});
+  out += start_;
+  start_.clear();
   EventText own(is_json_);
   for (int i = 0; i < kReadsAtOnce && wants_more(); ++i) {
-    events_->read(events_->next(), [&](const kv::Event& event) {
+    const auto take = [&](const kv::Event& event) {
       if (!wants_more()) return false;
       const EventText& text = text_of(event, written_ == 0, texts_.get(), own);
       offset_ = text.write(offset_, before + bytes, out);
@@ -185,9 +211,10 @@ void EventList::write(std::size_t bytes, std::string& out) {
       offset_ = 0;
       ++written_;
       return true;
-    });
+    };
+    events_->read(events_->next(), std::cref(take));
   }
-  if (written_ == count_) out += end_;
+  if (written_ == count_) out += end();
   VESPER_CHECK(out.size() - before <= left_);
   left_ -= out.size() - before;
   events_->count_progress(out.size() - before);

@@ -1,4 +1,4 @@
-// Encodes a long watch response piece by piece, as the client reads it. Between two writes, an
+// Encodes a watcher's messages piece by piece, as the client reads them. Between two writes, an
 // EventList keeps only its position in the events (core/service/unread_events.h), and no encoded
 // copy of them. That position may be in the middle of a value.
 #pragma once
@@ -18,28 +18,44 @@ std::shared_ptr<EventTexts> make_event_texts();
 
 class EventList final : public LongReply {
  public:
-  // `start` and `end`: the text around the events. Requires: message.unread.
-  EventList(bool is_json, std::string start, const service::WatchEvents& message, std::string end,
-            std::shared_ptr<EventTexts> texts);
+  // What it keeps of each message.
+  struct Envelope {
+    kv::Revision revision = 0;
+    std::uint32_t events = 0;
+    bool is_fragment = false;
+  };
+
+  // Requires: first.unread.
+  EventList(bool is_json, const Responder& responder, kv::Revision revision,
+            const service::WatchEvents& first, std::shared_ptr<EventTexts> texts);
+  // Appends a message. False: its events come from another position.
+  bool add(kv::Revision revision, const service::WatchEvents& message);
 
   bool measure() override;
   std::size_t left() const override { return left_; }
   void write(std::size_t bytes, std::string& out) override;
+  bool begin_next() override;
   std::size_t memory() const override { return sizeof *this + sizeof *events_ + start_.size(); }
   bool is_lost() const override { return events_->is_lost(); }
 
  private:
+  std::string_view end() const { return is_json_ ? "]}}\n" : ""; }
+
   const bool is_json_;
-  std::string start_;
-  const std::string end_;
+  const Responder responder_;
+  const node::WatchId id_;
   const std::shared_ptr<EventTexts> texts_;  // may be null
   const std::shared_ptr<service::UnreadEvents> events_;
-  const std::size_t count_;
+  std::vector<Envelope> envelopes_;
+  std::size_t begun_ = 0;  // of the envelopes
+  // The rest is about the current message.
+  std::string start_;  // the text before its events
+  std::size_t count_ = 0;
   std::optional<service::UnreadEvents::Position> ahead_;  // at the first unmeasured event
   std::size_t measured_ = 0;
   std::size_t written_ = 0;
   std::size_t offset_ = 0;  // in the text of the next event
-  std::size_t left_;
+  std::size_t left_ = 0;
 };
 
 }  // namespace vesper::net::etcd

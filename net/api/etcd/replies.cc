@@ -243,6 +243,10 @@ std::unique_ptr<LongReply> encode(const service::Reply& reply, const ReplyFormat
     return nullptr;
   }
   const FieldOutput to{format.encoding == Encoding::kJson, text};
+  const auto* events = std::get_if<service::WatchEvents>(&reply.body);
+  if (events && events->unread)
+    return std::make_unique<EventList>(to.is_json, format.responder, reply.revision, *events,
+                                       texts);
   to.json(format.is_in_stream ? R"({"result":{)" : "{");
   if (!std::holds_alternative<service::Serving>(reply.body))
     to.header(format.responder, reply.revision);
@@ -252,9 +256,6 @@ std::unique_ptr<LongReply> encode(const service::Reply& reply, const ReplyFormat
   if (list.size > 0) to.begin_list(*list.field);
   std::string end;
   if (to.is_json) end.append(list.size > 0 ? "]" : "").append(format.is_in_stream ? "}}\n" : "}");
-  const auto* events = std::get_if<service::WatchEvents>(&reply.body);
-  if (events && events->unread)
-    return std::make_unique<EventList>(to.is_json, text, *events, end, texts);
   std::size_t written = 0;
   while (written < list.size && text.size() < kListBytesAtOnce) list.element(written++, to);
   if (written < list.size)
