@@ -564,6 +564,7 @@ Status complete_as_etcd(CLI::App& app, const etcd_start::Input& input, const Raw
   app.parse(std::vector(input.own_words.rbegin(), input.own_words.rend()));
   const Settings settings(app);
   if (settings.has("max-store-size")) options.node.store.quota = 0;
+  options.node.store.is_history_time_own = settings.has("history-time");
   VESPER_TRY(complete_secret(settings, options.secret));
   VESPER_TRY(read_secret_variable(options.secret));
   VESPER_TRY(etcd_start::check_peer_protection(input.values, options));

@@ -177,8 +177,9 @@ void config_fields(Fields& to, Config& config) {
          io_blocks, sync_bytes, slice);
   auto& [memory, history_memory, history_time, call_timeout, slice_keys, slice_pause, memory_limit,
          request_bytes, operations, history_revisions, progress_interval, checkpoint_interval,
-         quota, count_interval, unapplied, writes, forwarded, keep_alives, lease_batch,
-         long_reads] = store;
+         quota, is_history_time_own, count_interval, unapplied, writes, forwarded, keep_alives,
+         lease_batch, long_reads] = store;
+  static_cast<void>(is_history_time_own);  // no turn of the node depends on it
   fields(to, memory, history_memory, history_time, call_timeout, slice_keys, slice_pause);
   fields(to, request_timeout, waiting, unwritten, sessions_max, numbers_max, check_interval,
          scrub_pairs, hello_interval, form);

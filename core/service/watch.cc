@@ -266,7 +266,7 @@ class WatchHandler final : public StreamHandler {
   }
 
   // --- Quiet watchers. After a broken connection, a client continues at the last revision that it
-  // has heard. So it hears a new one, even unasked, before automatic compaction removes that ---
+  // has heard. So it hears a new one, even unasked, before vesper's own compaction removes that ---
 
   void plan_history_check() {
     const Duration time = context_.store_options.history_time / 5;
@@ -282,16 +282,15 @@ class WatchHandler final : public StreamHandler {
     plan_history_check();
   }
 
-  // A notice for the whole stream is better: clients that know no notices ignore it. But older Go
-  // clients continue at the revision of a notice, and would get an event of that revision twice.
+  // Only a watcher that wants notices gets one with its id: python-etcd3 takes that for an event.
+  // The others share a notice for the whole stream, which that client ignores and Go's client uses.
+  // Node's etcd3 throws at such a notice, but all its watchers want their own.
   void notify_at_risk(kv::Revision progress) {
     least_told_ = at_risk_;
-    const auto is_at_risk = [this](const auto& each) { return each.second.told < at_risk_; };
-    const auto is_current = [progress](const auto& each) { return each.second.told >= progress; };
-    if (std::ranges::none_of(watchers_, is_at_risk)) return;
-    if (std::ranges::none_of(watchers_, is_current)) return notify(kAllWatchers, progress);
-    for (const auto& each : watchers_) {
-      if (is_at_risk(each)) notify(each.first, progress);
+    for (const auto& [id, watcher] : watchers_) {
+      if (watcher.told >= at_risk_) continue;
+      if (!is_quiet_.contains(id)) return notify(kAllWatchers, progress);
+      notify(id, progress);
     }
   }
 

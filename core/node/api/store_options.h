@@ -38,6 +38,8 @@ struct StoreOptions {
   Duration lease_checkpoint_interval;
   // etcd's quota for keys and history together, counted like a SizeLimit; 0: none.
   std::uint64_t quota = 0;
+  // False: etcd's flags have set history_time, so watchers get no warning of it, as in etcd.
+  bool is_history_time_own = true;
 
   // Only the simulator changes the rest. None may be 0.
   // For history_revisions. A watcher that reconnects needs time, however few are to be kept.

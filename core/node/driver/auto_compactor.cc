@@ -62,15 +62,14 @@ void AutoCompactor::compact(Instant now) {
   in_.reporter.emit(CompactsForRoom{to, keys.history_memory(), most, compactions_for_room_});
 }
 
-// The three limits of `compact`, each with a margin.
+// The limits of `compact` that etcd would not have, each with a margin.
 kv::Revision AutoCompactor::horizon() const {
   const kv::Table& keys = in_.store.keys();
   kv::Revision horizon = old_revision_;
   for (const auto& [at, revision] : revisions_) {
     if (revisions_.back().first - at >= in_.options.history_time / 5) horizon = revision;
   }
-  const auto kept = static_cast<kv::Revision>(in_.options.history_revisions);
-  if (kept != 0) horizon = std::max(horizon, keys.revision() - kept / 2);
+  if (!in_.options.is_history_time_own) horizon = 0;
   const std::uint64_t safe = in_.budget.history_max() / 2;
   return keys.history_memory() > safe ? std::max(horizon, keys.compaction_for(safe)) : horizon;
 }

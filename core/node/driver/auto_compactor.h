@@ -31,7 +31,8 @@ class AutoCompactor {
   // A client's compaction was applied, or came too late. While such compactions come regularly, the
   // client decides how old the history gets.
   void on_client_compaction(Instant now);
-  // Earlier revisions may soon be compacted, by any leader with the same options.
+  // Earlier revisions may soon be compacted, by any leader with the same options. The
+  // compactions that etcd's flags ask for do not count.
   kv::Revision horizon() const;
   void verify() const;
 
