@@ -285,11 +285,11 @@ void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) 
          "vesper: the fastest form, which only vesperctl reads")
       ->check(CLI::IsMember({"auto", "etcd", "vesper"}))
       ->default_str("auto");
-  options.node.waiting_requests_max = 4096;
-  app.add_option("--max-requests", options.node.waiting_requests_max,
-                 "Maximum number of requests in progress; further requests get 503 at once")
-      ->check(CLI::Range(std::size_t{1}, limits::kWaitingRequests))
-      ->capture_default_str();
+  app.add_option(
+         "--max-requests", options.node.waiting_requests_max,
+         "Maximum number of requests in progress; further requests get 503 at once. The default "
+         "is what fits into their share of --memory-limit, and at least 4096")
+      ->check(CLI::Range(1, 1'000'000));
   app.add_option(
          "--record", options.record.path,
          "Record all inputs of the node to this file, for vesper-sim replay. Each start of the "
@@ -491,6 +491,9 @@ Status complete_memory(const Settings& settings, VesperdOptions& options) {
       std::max(share, 3 * node.store.request_bytes_max);
   options.http.message_bytes = node.store.request_limits().message_bytes();
   options.http.stall_time = std::chrono::seconds(1);
+  constexpr std::size_t kWaitingRequestBytes = 3072;  // a small put, in all layers together
+  if (!settings.has("max-requests"))
+    node.waiting_requests_max = std::max<std::size_t>(4096, share / kWaitingRequestBytes);
   if (!settings.has("max-connections"))
     options.http.connections =
         std::min(options.http.connections, limit.bytes / kLimitPerConnection);

@@ -19,10 +19,11 @@ class HashQueue {
 
   void add(const std::string& password, const std::string& salt, const Key& fingerprint,
            std::uint64_t client, Then then) {
-    if (jobs_.size() >= (queues_.contains(client) ? kJobs : kJobsMax)) return then(std::nullopt);
+    if (bytes_ >= kBytes && queues_.contains(client)) return then(std::nullopt);
     const auto [job, is_new] = jobs_.try_emplace(fingerprint, Job{password, salt});
     job->second.waiting.push_back(std::move(then));
     if (!is_new) return;
+    bytes_ += job->second.bytes();
     queues_[client].push_back(fingerprint);
     if (queues_[client].size() == 1) turns_.push_back(client);
     if (jobs_.size() == 1) begin_next();
@@ -35,6 +36,7 @@ class HashQueue {
     std::deque<Key>& queue = queues_.at(client);
     const auto job = jobs_.extract(queue.front());
     queue.pop_front();
+    bytes_ -= job.mapped().bytes();
     queue.empty() ? void(queues_.erase(client)) : turns_.push_back(client);
     VESPER_CHECK(turns_.size() == queues_.size());
     VESPER_CHECK(turns_.empty() == jobs_.empty());
@@ -49,15 +51,16 @@ class HashQueue {
   void verify() const;
 
  private:
-  // This many jobs take a few seconds. Beyond that, only a client without a waiting job may add
-  // one.
-  static constexpr std::size_t kJobs = 64;
-  static constexpr std::size_t kJobsMax = 1024;
+  // A full queue takes a minute or two. While it is full, only a client without a
+  // waiting job may add one. Admission bounds those, because each job has a call.
+  static constexpr std::size_t kBytes = std::size_t{1024} * 1024;
 
   struct Job {
     std::string password;
     std::string salt;
     std::vector<Then> waiting;
+
+    std::size_t bytes() const { return 1024 + password.size(); }
   };
 
   void begin_next() {
@@ -66,6 +69,7 @@ class HashQueue {
   }
 
   PasswordHasher& hasher_;
+  std::size_t bytes_ = 0;                            // of all jobs
   std::map<Key, Job> jobs_;                          // by fingerprint
   std::map<std::uint64_t, std::deque<Key>> queues_;  // by client
   std::deque<std::uint64_t> turns_;  // the first job of the first client is in progress

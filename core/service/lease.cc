@@ -11,7 +11,11 @@ namespace {
 
 // A question about a lease counts so much that the clients' budget is used up before the node's
 // limit is reached: the budget is fair, and the limit is not.
-const std::size_t kAskedBytes = Config().stream_bytes / limits::kWaitingKeepAlives;
+// A call's first question is part of what the call itself counts, so each call can go on.
+std::size_t question_bytes(const Config& config) {
+  constexpr std::size_t kRealBytes = 512;
+  return std::max(kRealBytes, config.stream_bytes / limits::kWaitingKeepAlives);
+}
 
 // A lease must outlast an election: one and a half election timeouts, as in etcd.
 std::int64_t least_lease_seconds(const raft::Raft* raft) {
@@ -43,8 +47,14 @@ class KeepAliveHandler final : public StreamHandler {
     ask<node::Polled>(node::Poll{stream()}, [this](const auto&) { follow_leader(); });
   }
 
-  bool has_room(std::size_t asked) {
-    return hold(asked * kAskedBytes + waiting_.size() * sizeof(kv::LeaseId));
+  std::size_t bytes_with(std::size_t asked) const {
+    return (asked == 0 ? 0 : asked - 1) * question_bytes(context_.config) +
+           waiting_.size() * sizeof(kv::LeaseId);
+  }
+
+  // A question can wait, so it leaves room for what cannot: new streams and their messages.
+  bool may_ask() {
+    return asked_ == 0 || hold(bytes_with(asked_ + 1) + context_.config.stream_bytes / 8);
   }
 
   void go_on() {
@@ -59,7 +69,7 @@ class KeepAliveHandler final : public StreamHandler {
         has_all_ = true;
         continue;
       }
-      if (!has_room(asked_ + 1)) break;
+      if (!may_ask()) break;
       ++asked_;
       ask<node::LeaseTime>(node::KeepAlive{id}, [this, id](node::LeaseTime time) {
         send(revision(), LeaseRenewed{id, time.granted});
@@ -69,8 +79,7 @@ class KeepAliveHandler final : public StreamHandler {
       });
     }
     VESPER_CHECK(asked_ <= window);
-    const bool is_stuck = asked_ == 0 && confirmed_ > 0;
-    if (is_stuck || !has_room(asked_)) return finish(too_many_requests());
+    if (!hold(bytes_with(asked_))) return finish(too_many_requests());
     if (confirmed_ < waiting_.size()) return confirm();
     if (has_all_ && asked_ == 0) refusal_ ? finish(error_of(*refusal_)) : finish();
   }
@@ -92,7 +101,7 @@ class KeepAliveHandler final : public StreamHandler {
     VESPER_CHECK(confirmed_ == waiting_.size() || is_confirming_);
     VESPER_CHECK(confirmed_ == 0 || asked_ > 0);
     VESPER_CHECK(!has_all_ || asked_ > 0 || is_confirming_);
-    VESPER_CHECK(memory() > asked_ * kAskedBytes + waiting_.size() * sizeof(kv::LeaseId));
+    VESPER_CHECK(memory() > bytes_with(asked_));
   }
 
   std::deque<kv::LeaseId> waiting_;
@@ -107,7 +116,7 @@ class GetLeaseHandler final : public HandlerOf<GetLease> {
   using HandlerOf::HandlerOf;
 
   void run() override {
-    if (!hold(kAskedBytes)) return finish(too_many_requests());
+    if (!hold(0)) return finish(too_many_requests());
     const kv::LeaseId id = request_.lease;
     ask<node::LeaseTime>(node::KeepAlive{id, false}, [this, id](node::LeaseTime time) {
       if (!request_.wants_keys || time.granted == 0) return reply(revision(), LeaseInfo{id, time});

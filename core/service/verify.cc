@@ -74,7 +74,9 @@ void HashQueue::verify() const {
     for (const Key& fingerprint : queue) VESPER_CHECK(jobs_.contains(fingerprint));
     queued += queue.size();
   }
-  VESPER_CHECK(queued == jobs_.size() && queued <= kJobsMax);
+  std::size_t bytes = 0;
+  for (const auto& [fingerprint, job] : jobs_) bytes += job.bytes();
+  VESPER_CHECK(queued == jobs_.size() && bytes == bytes_);
 }
 
 void Authenticator::verify() const {
