@@ -5,6 +5,20 @@
 
 namespace vesper::service {
 
+// For questions about the cluster. Scripts ask them as soon as the port is open, so they wait while
+// a new node starts. A restarted node answers them even without a leader.
+class ClusterHandler : public Handler {
+ public:
+  using Handler::Handler;
+
+ private:
+  void on_node_ready() final {
+    const bool is_new = store() == nullptr || view().applied == Index();
+    if (is_new && context_.phase == Phase::kStarting) return await_node(true);
+    authenticate();
+  }
+};
+
 using SharedHandler = std::shared_ptr<Handler>;
 
 // kv.cc

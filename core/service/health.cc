@@ -12,8 +12,8 @@ bool is_nearly_full(const kv::Store& store, std::uint64_t most) {
   return store.memory() > most - std::min(kLongWrite, most / 8) && !store.keys().is_sweeping();
 }
 
-class HealthHandler final : public Handler {
-  using Handler::Handler;
+class HealthHandler final : public ClusterHandler {
+  using ClusterHandler::ClusterHandler;
 
   void run() override {
     after_read_index([this] { reply(revision()); });
@@ -52,8 +52,8 @@ class ServingHandler final : public HandlerOf<GetServing> {
   std::optional<Serving> told_;
 };
 
-class StatusHandler final : public Handler {
-  using Handler::Handler;
+class StatusHandler final : public ClusterHandler {
+  using ClusterHandler::ClusterHandler;
 
   void run() override {
     store() == nullptr ? finish(no_leader()) : when_current([this] { report(); });

@@ -6,9 +6,9 @@ namespace vesper::service {
 
 namespace {
 
-class MembersHandler : public Handler {
+class MembersHandler : public ClusterHandler {
  protected:
-  using Handler::Handler;
+  using ClusterHandler::ClusterHandler;
 
   // Sets members_ to what this node knows.
   void list(const Step& then) {
