@@ -200,8 +200,7 @@ Result<std::pair<std::string_view, std::string_view>> split_header(std::string_v
 }
 
 std::size_t find_head_end(std::string_view bytes, std::size_t from) {
-  // The end may have begun in the part that was already searched. A bare "\n\n" also ends the head,
-  // so that it is rejected at once instead of waiting for more bytes.
+  // The end may have begun in the part that was already searched.
   for (std::size_t at = from > 3 ? from - 3 : 0;;) {
     at = bytes.find('\n', at);
     if (at == std::string_view::npos || at + 1 >= bytes.size()) return std::string_view::npos;
@@ -215,11 +214,13 @@ Result<HttpHead> parse_http_head(std::string_view head) {
   HttpHead result;
   Framing framing(result);
   bool is_first = true;
+  bool has_bare_line_feed = false;
   while (true) {
     const std::size_t end = head.find('\n');
     if (end == std::string_view::npos) return invalid("the head does not end");
-    if (end == 0 || head[end - 1] != '\r') return invalid("a line without a carriage return");
-    const std::string_view line = head.substr(0, end - 1);
+    const bool is_bare = end == 0 || head[end - 1] != '\r';
+    has_bare_line_feed |= is_bare;
+    const std::string_view line = head.substr(0, is_bare ? end : end - 1);
     head.remove_prefix(end + 1);
     if (line.find('\r') != std::string_view::npos) return invalid("a bare carriage return");
     if (is_first) {
@@ -234,6 +235,9 @@ Result<HttpHead> parse_http_head(std::string_view head) {
     }
   }
   VESPER_TRY(framing.finish());
+  // RFC 9112 section 2.2 allows such lines. But a proxy may have split them differently, so the
+  // bytes after this request must not count as another one.
+  if (has_bare_line_feed) result.keep_alive = false;
   return result;
 }
 

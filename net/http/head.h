@@ -1,5 +1,5 @@
-// A strict parser for the head of an HTTP/1 request. It rejects everything that two parsers could
-// understand differently, which prevents request smuggling. Pure functions.
+// A strict parser for the head of an HTTP/1 request. Whatever two parsers could understand
+// differently is rejected or ends the connection, which prevents request smuggling. Pure functions.
 #pragma once
 
 #include <chrono>
