@@ -295,6 +295,11 @@ constexpr Meaning kMeanings[] = {
      "has lost or repeated events."},
     {Area::kService, "watch-size",
      "A message of a watch must keep its size limit. A client would refuse the message."},
+    {Area::kService, "watch-batch",
+     "A watcher that keeps up must get one message for each revision. A client that reads only the "
+     "first event would keep an old value."},
+    {Area::kService, "watch-notice",
+     "A progress notification must have a form that its client expects. The client would crash."},
     {Area::kService, "watch-stalls",
      "A watcher must get its replies, events and notifications in time. The client's view stays "
      "stale."},

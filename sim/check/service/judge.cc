@@ -190,14 +190,19 @@ void Judge::judge_no_leader() const {
     return facts_.marks.hit("sick follower refused a call");
   if (view.leader) return report("has-leader", "ends with \"no leader\", but the member has one");
   if (replies_ > 0) facts_.marks.hit("stream ended: no leader");
-  if (has_node_failed() || (call_.as<service::GetStatus>() && view.phase == node::Phase::kForming))
-    return;
   const Instant now = facts_.now(member_.id);
+  const bool is_starting = !member_.led_at && !member_.drained_at &&
+                           now - member_.started < facts_.config.raft.election_timeout_max * 3;
+  const bool is_forming = view.phase == node::Phase::kForming;
+  if (is_starting && is_forming &&
+      (call_.as<service::GetStatus>() || call_.as<service::ListMembers>() ||
+       call_.as<service::CheckHealth>()))
+    return report("has-leader", "ends with \"no leader\", and does not wait for the bootstrap");
+  if (has_node_failed() || (call_.as<service::GetStatus>() && is_forming)) return;
   const bool is_new = now == opened_.at || opened_.uptime <= facts_.start_time();
   if (!attempt_.options.needs_leader || replies_ > 0 || !is_new)
     return report("has-leader", "ends with \"no leader\", although it should wait for one");
-  if (!member_.led_at && !member_.drained_at &&
-      now - member_.started < facts_.config.raft.election_timeout_max * 3)
+  if (is_starting)
     report("has-leader", "ends with \"no leader\" at a member that is still starting");
 }
 

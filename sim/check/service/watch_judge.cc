@@ -3,6 +3,9 @@
 //                 may continue after any revision that it hears; it ends only for a true reason,
 //                 and always if it began at a compacted revision; progress is the member's revision
 //   watch-size    a message is within the limit, unless it cannot be split
+//   watch-batch   only a backlog has several revisions in one message
+//   watch-notice  a notice names only a watcher that wants notices; a stream whose watchers all
+//                 want them gets one for the whole stream only on request
 //   watch-stalls  a client that reads gets its replies, events and notices in time
 //   watch-quiet   a watcher hears a newer revision before its last one is as old as the history
 //   flow-control  no more is read for a client that does not read
@@ -24,6 +27,7 @@ class WatchJudge final : public Judge {
     service::CreateWatch wanted;
     Arrival asked;
     kv::Revision next = 0;
+    kv::Revision created = 0;
     std::vector<kv::Event> fragments;
     // All are uptimes.
     Duration heard_at;
@@ -139,8 +143,9 @@ class WatchJudge final : public Judge {
       unconfirmed_.push_back({*create, facts_.arrival(member_)});
     } else if (const auto* cancel = std::get_if<service::CancelWatch>(&message)) {
       cancelled_[cancel->id] = member_.uptime;
-    } else if (!progress_asked_at_) {
-      progress_asked_at_ = member_.uptime;
+    } else {
+      ++progress_requests_;
+      if (!progress_asked_at_) progress_asked_at_ = member_.uptime;
     }
   }
 
@@ -171,11 +176,15 @@ class WatchJudge final : public Judge {
               reply, "which is not the member's revision");
       if (progress->id == service::kAllWatchers) {
         progress_asked_at_.reset();
+        const auto wants_own = [](const auto& each) { return each.second.wanted.wants_notices; };
+        if (std::ranges::all_of(watchers_, wants_own))
+          expect(progress_requests_-- > 0, reply, "but has not asked for it", "watch-notice");
         for (auto& [id, watcher] : watchers_) {
           judged_.part = id;
           advance(watcher, reply);
         }
       } else if (Watcher* const watcher = find(progress->id, reply)) {
+        expect(watcher->wanted.wants_notices, reply, "but wants no notices", "watch-notice");
         advance(*watcher, reply);
       }
     } else if (const auto* ended = std::get_if<service::WatchEnded>(&reply.body)) {
@@ -214,6 +223,7 @@ class WatchJudge final : public Judge {
                                 facts_.config.raft.election_timeout_max * 3,
             reply, "from a member that has yet to replay its log");
     expect_rights(watcher.read(), watcher.asked.own, watcher.asked);
+    watcher.created = reply.revision;
     watcher.next = watcher.wanted.from == 0 ? reply.revision + 1 : watcher.wanted.from;
     if (watcher.next >= table().compacted()) watcher.kept = table().compacted();
     watcher.heard_at = watcher.current_at = watcher.complete_at = member_.uptime;
@@ -249,6 +259,16 @@ class WatchJudge final : public Judge {
            (ended.reason.ends_with("user name is empty") && may_be_unknown(opened_.own));
   }
 
+  // Whether these events would overflow etcd's queue of 128 messages.
+  static bool lags(const node::News& news) {
+    std::set<std::pair<node::WatchId, kv::Revision>> messages;
+    for (const node::Delivery& delivery : news.deliveries) {
+      for (const kv::Event& event : delivery.events)
+        messages.emplace(delivery.id, event.revision());
+    }
+    return messages.size() > 128;
+  }
+
   void on_events(Watcher& watcher, const service::WatchEvents& news, const service::Reply& reply) {
     if (news.events.empty()) return require(false, reply, "which is empty");
     read_again(news, reply);
@@ -267,6 +287,10 @@ class WatchJudge final : public Judge {
     if (!identity_.may_have_expired() && identity_.is_proved_since(opened_.own))
       identity_.on_used(wall_seconds(facts_.world, member_.id));
     watcher.fragments.insert(watcher.fragments.end(), news.events.begin(), news.events.end());
+    const kv::Revision last = news.events.back().revision();
+    expect(watcher.fragments.front().revision() == last || last <= watcher.created ||
+               lags(*news.owner),
+           reply, "which joins revisions, although it keeps up", "watch-batch");
     news.is_fragment ? facts_.marks.hit("watch fragment") : advance(watcher, reply);
   }
 
@@ -354,6 +378,7 @@ class WatchJudge final : public Judge {
   std::map<node::WatchId, Watcher> watchers_;
   std::map<node::WatchId, Duration> cancelled_;
   std::optional<Duration> progress_asked_at_;
+  std::int64_t progress_requests_ = 0;  // at most so many are unanswered
   Duration answered_at_;
   Duration unconfirmed_since_;
   Duration ahead_at_;  // when a watcher last began in the future, which holds back all progress
