@@ -1,12 +1,15 @@
 """With etcd's flags, a node gives clients and operators the behaviour that they know from etcd."""
 
 import http.client
+import itertools
 import json
+import socket
 
 import h2.events
 from etcd3.etcdrpc import rpc_pb2 as pb
 
 from certificates import must
+from etcd_client import Client
 from etcd_start_test import Deployment, yaml
 from grpc_test import Connection, framed
 from harness import PATIENCE, PATIENCE_MS, ask, check, check_equal, main, wait_until, with_lifetime
@@ -120,6 +123,88 @@ def an_old_directory_is_named_as_the_cause_of_a_stuck_bootstrap(programs):
         wait_until(lambda: warning in cluster.log(0) and warning in cluster.log(1), "both members name the cause")
 
 
+def watch(client, *watchers):
+    replies = client.watch.Watch((pb.WatchRequest(create_request=each) for each in watchers), timeout=10 * PATIENCE)
+    check(all(next(replies).created for _ in watchers), "the watchers are created")
+    return replies
+
+
+def only_a_backlog_has_several_revisions_in_a_message(programs):
+    with Deployment(programs) as cluster:
+        cluster.serve("--call-timeout", PATIENCE_MS)
+        client = Client(cluster, 0)
+        for value in b"short", bytes(5000):
+            replies, link = watch(client, {"key": b"a"}), connect(cluster)
+            link.request("POST", "/v3/watch", json.dumps({"create_request": KEY}))
+            lines = link.getresponse()
+            lines.readline()
+            puts = [client.kv.Put.future(pb.PutRequest(key=b"a", value=value)) for _ in range(40)]
+            revisions = sorted(each.result().header.revision for each in puts)
+            for revision, reply, line in zip(revisions, replies, lines):
+                check_equal([(reply.header.revision, each.kv.mod_revision, each.kv.value) for each in reply.events],
+                            [(revision, revision, value)], "a message")
+                check_equal([each["kv"]["mod_revision"] for each in json.loads(line)["result"]["events"]],
+                            [str(revision)], "a line")
+            check(len(next(watch(client, {"key": b"a", "start_revision": revisions[0]})).events) > 1, "the backlog")
+
+
+@with_lifetime(2)
+def only_vespers_own_compaction_causes_unasked_notifications(programs, seconds):
+    """Each stream has a quiet and a busy watcher. The id -1 stands for the whole stream."""
+    for flag, expected in ((f"--auto-compaction-retention={seconds}s", [set(), set()]),
+                           (f"--history-time={seconds}", [{-1}, {0}])):
+        with Deployment(programs) as cluster:
+            cluster.serve(flag, "--watch-progress-notify-interval=1h")
+            client = Client(cluster, 0)
+            streams = [watch(client, *({"key": key, "progress_notify": asks} for key in (b"quiet", b"busy")))
+                       for asks in (False, True)]
+            wait_until(lambda: client.put(b"busy") and cluster.status(0)["compacted"] > 2, "a compaction")
+            last = client.put(b"quiet")
+            for replies, ids in zip(streams, expected):
+                before = itertools.takewhile(lambda each: each.header.revision < last, replies)
+                check_equal({each.watch_id for each in before if not each.events}, ids, flag)
+
+
+def a_burst_on_many_connections_waits(programs):
+    """The quorum is missing for a while, so all calls wait at the same time."""
+    with Deployment(programs, 2) as cluster:
+        options = ["--memory-limit=1GiB", "--call-timeout=600000"]
+        cluster.serve(*options)
+        cluster.kill(1)
+        wait_until(lambda: cluster.status(0)["leader"] is None, "the leader is lost")
+        clients, puts = [Client(cluster, 0) for _ in range(5)], []
+        for client in clients:
+            puts += [client.kv.Put.future(pb.PutRequest(key=b"k")) for _ in range(1000)]
+            client.range(b"k", serializable=True)
+        cluster.serve(*options, nodes=[1])
+        check_equal(len({each.result().header.revision for each in puts}), len(puts), "the revisions")
+
+
+@with_lifetime(2)
+def questions_about_the_cluster_wait_for_the_bootstrap(programs, seconds):
+    with Deployment(programs, 2) as cluster:
+        timeout = f"--election-timeout={seconds}000"
+        cluster.launch(0, [*cluster.words(0), timeout])
+        wait_until(lambda: cluster.status(0), "the port is open")
+        links = [connect(cluster) for _ in range(3)]
+        links[0].request("POST", "/v3/cluster/member/list", "{}")
+        links[1].request("POST", "/v3/maintenance/status", "{}")
+        links[2].request("GET", "/health")
+        check_equal(cluster.status(0)["phase"], "forming", "vesper's own status, meanwhile")
+        cluster.launch(1, [*cluster.words(1), timeout])
+        members, status, health = replies = [json.load(each.getresponse()) for each in links]
+        check("members" in members and "leader" in status and health["health"] == "true", replies)
+        check_equal(members["members"][0].get("clientURLs"), cluster.addresses[:1], "its own client URLs")
+
+
+def a_probe_with_bare_line_feeds_is_answered(programs):
+    with Deployment(programs) as cluster:
+        cluster.serve()
+        with socket.create_connection(("127.0.0.1", connect(cluster).port), PATIENCE) as link:
+            link.sendall(b"GET /livez HTTP/1.1\nHost: localhost\n\n" * 2)
+            check_equal(link.makefile().read().count("HTTP/1.1 200"), 1, "the replies before the connection ends")
+
+
 if __name__ == "__main__":
     main([
         tokens_without_passwords_are_refused,
@@ -129,4 +214,9 @@ if __name__ == "__main__":
         the_default_quota_bounds_the_history_but_not_the_keys,
         large_json_puts_wait_for_their_turn,
         an_old_directory_is_named_as_the_cause_of_a_stuck_bootstrap,
+        only_a_backlog_has_several_revisions_in_a_message,
+        only_vespers_own_compaction_causes_unasked_notifications,
+        a_burst_on_many_connections_waits,
+        questions_about_the_cluster_wait_for_the_bootstrap,
+        a_probe_with_bare_line_feeds_is_answered,
     ])

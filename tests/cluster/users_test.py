@@ -407,12 +407,13 @@ def wrong_passwords_of_one_address_keep_nobody_else_out(programs):
     with with_users(programs, 1) as (cluster, _), concurrent.futures.ThreadPoolExecutor(90) as pool:
         at = cluster.addresses[0]
         guesses = [pool.submit(log_in, number, "127.0.0.2") for number in range(90)]
-        wait_until(lambda: any(each.done() and each.result() == 429 for each in guesses), "a guess is refused")
+        wait_until(lambda: any(each.done() for each in guesses), "the first guess is answered")
         check_equal(log_in(PASSWORDS["ann"], "127.0.0.3"), 200, "another address")
         check(sum(not each.done() for each in guesses) > 30, "the other address has waited for the guesses")
         # If these needed a hash, they would take turns with the guesses, which are fewer.
         check_equal({log_in(PASSWORDS["ann"], "127.0.0.3") for _ in range(90)}, {200}, "further logins")
         check(not all(each.done() for each in guesses), "logins are not remembered")
+        check_equal({each.result() for each in guesses if each.done()}, {400}, "the guesses wait, and are not refused")
         guesses = [pool.submit(log_in, number, "127.0.0.4") for number in range(90, 95)]
         wait_until(lambda: any(each.done() for each in guesses), "a guess is answered")
         check_equal(cluster.terminate(0), 0, "the exit status while passwords wait")

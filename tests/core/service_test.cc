@@ -122,6 +122,38 @@ TEST_CASE("a watch stream polls only while its client reads") {
   CHECK(is_any_of<node::Poll>(lone.asked.back()));
 }
 
+TEST_CASE("keep-alives beyond the memory of streams wait, and leave room for new streams") {
+  LoneService lone;
+  std::vector<Seen> streams(300);
+  const std::size_t each = Config().keep_alive_window;
+  for (Seen& seen : streams) {
+    const CallId call = lone.open(seen, OpenKeepAliveStream());
+    for (std::size_t i = 0; i < each; ++i) lone.service.on_message(call, RenewLease{1});
+  }
+  CHECK(lone.asked.size() < limits::kWaitingKeepAlives);
+
+  for (std::size_t number = 1; number <= lone.asked.size(); ++number)
+    lone.answer(number, node::LeaseTime());
+
+  for (const Seen& seen : streams) CHECK(seen.replies.size() == each);
+}
+
+TEST_CASE("passwords wait until their bytes fill the queue, and then those of other clients do") {
+  LoneService lone;
+  HashQueue queue(lone);
+  int refused = 0;
+  const auto count = [&](const std::optional<Key>& key) { refused += key ? 0 : 1; };
+
+  for (char i = 0; i < 100; ++i) queue.add("short", "salt", Key{i}, 1, count);
+  queue.add(std::string(1 << 20, 'p'), "salt", Key{100}, 1, count);
+  queue.add("short", "salt", Key{101}, 2, count);
+  CHECK(refused == 0);
+
+  queue.add("short", "salt", Key{102}, 1, count);
+  CHECK(refused == 1);
+  queue.verify();
+}
+
 TEST_CASE("a graceful stop ends streams at once, and waits for a write") {
   LoneService lone;
   Seen stream, write;

@@ -66,7 +66,7 @@ TEST_CASE("the same requests are found however their bytes are split") {
 
 TEST_CASE("a bad request is refused however its bytes are split") {
   for (const std::string& text :
-       {std::string("GET /a HTTP/1.1\nHost: h\n\n"),
+       {std::string("GET /a HTTP/1.1\rHost: h\n\n"),
         std::string("PUT /a HTTP/1.1\r\nHost: h\r\nContent-Length: 101\r\n\r\n"),
         std::string(
             "PUT /a HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nabcd\r\n")}) {
