@@ -165,6 +165,7 @@ class Runtime final : public service::Replica,
   }
   void on_applied(const node::NodeView& view, const raft::Entry& entry,
                   const node::Applied& applied) override;
+  bool wants_each_state_hash() const override { return false; }
 
   Options options_;
   EventLoop& loop_;

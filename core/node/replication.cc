@@ -287,8 +287,11 @@ void Replication::on_applied(const raft::Entry& entry, kv::Verdict verdict) {
   snapshots_.on_applied(entry, raft_, state_.machine);
   NodeView& view = node_.last_view();
   look_at_machine(view);
+  Observer& observer = node_.environment().observer;
+  if (!observer.wants_each_state_hash()) return observer.on_applied(view, entry, {verdict, {}});
+  view.state_hash = state_.machine.state_hash();
   const auto hash = state_.machine.is_settled() ? std::optional(view.state_hash) : std::nullopt;
-  node_.environment().observer.on_applied(view, entry, {verdict, hash});
+  observer.on_applied(view, entry, {verdict, hash});
 }
 
 Replication::StoreChange Replication::transfer_snapshots(Instant now) {
@@ -388,14 +391,14 @@ void Replication::look(NodeView& view) const {
   view.ailment = health_.ailment();
   view.log_full = wal_.is_full();
   view.log_room = wal_.room();
+  view.state_hash = state_.machine.state_hash();
   look_at_machine(view);
 }
 
-// The fields that change when an entry is applied.
+// The fields that change when an entry is applied, except the costly state hash.
 void Replication::look_at_machine(NodeView& view) const {
   view.applied = state_.applied;
   view.is_current = freshness_.is_current();
-  view.state_hash = state_.machine.state_hash();
   view.keys = state_.machine.store().size();
   view.sessions = state_.machine.sessions().size();
   state_check_.look(view);

@@ -56,6 +56,7 @@ class Recorder final : private Clock,
   void answer(RequestId request, const Answer& answer) override;
   // The other calls of Observer are not passed on: they are for the simulator.
   void on_event(const NodeEvent& event) override;
+  bool wants_each_state_hash() const override { return false; }
 
   // Writes a record whose fields were put into out_.
   void write(RecordKind kind) const;

@@ -422,8 +422,7 @@ std::optional<Part> Execution::take(const List& list, Store& store, Work& work) 
 }
 
 std::optional<Part> Execution::take(const ChangeRules& change, Store& store, Work& work) {
-  store.users().apply(change);
-  work.spend_decoding(store.users().encoded().size());
+  work.spend_decoding(store.users().apply(change));
   return Done();
 }
 

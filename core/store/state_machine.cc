@@ -124,7 +124,7 @@ void StateMachine::go_on(Work& work) {
 bool StateMachine::scrub(std::uint64_t keys) {
   if (!store_.scrub(keys)) return false;
   // Sessions and users are checked all at once, and so less often if there are many.
-  if (++scrub_steps_ < sessions_.size() + store_.users().encoded().size() / 256) return true;
+  if (++scrub_steps_ < sessions_.size() + store_.users().encoded_size() / 256) return true;
   scrub_steps_ = 0;
   return sessions_.is_sound() && store_.users().is_sound();
 }

@@ -207,7 +207,7 @@ std::uint64_t Store::capture_bytes() const {
   const std::uint64_t clock =
       lease_clock_ == Duration() ? 0 : sizeof(kLeaseClockMark) + sizeof(std::uint64_t);
   return keys_.capture_bytes() + leases_.capture_bytes() + clock + alarms_.encode().size() +
-         users_.encoded().size();
+         users_.encoded_size();
 }
 
 void Store::begin_capture() {

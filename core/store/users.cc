@@ -14,6 +14,14 @@ constexpr std::size_t kRulesLengthBytes = 4;
 // What is remembered about all users' permissions. Beyond it, that is worked out again.
 constexpr std::size_t kAllowedBytes = 32 * limits::kRulesBytes;
 
+// What one change takes in the encoding of all rules.
+std::size_t size_in_rules(const ChangeRules& change) {
+  std::vector<std::byte> bytes;
+  encode_operation({change}, bytes);
+  ByteWriter(bytes).varint(bytes.size());
+  return bytes.size();
+}
+
 }  // namespace
 
 std::uint64_t password_id(std::string_view verifier) {
@@ -99,7 +107,7 @@ struct Users::Check {
   const Users& rules;
 
   Flaw if_full() const {
-    return rules.encoded_.size() >= limits::kRulesBytes ? Failure::kTooManyRules : Flaw();
+    return rules.encoded_size_ >= limits::kRulesBytes ? Failure::kTooManyRules : Flaw();
   }
   bool is_needed(std::string_view name) const { return rules.is_enabled_ && name == kRoot; }
 
@@ -148,26 +156,57 @@ struct Users::Check {
 struct Users::Apply {
   Users& rules;
 
+  void count(const ChangeRules& rule) const { rules.rule_bytes_ += size_in_rules(rule); }
+  void discount(const ChangeRules& rule) const { rules.rule_bytes_ -= size_in_rules(rule); }
+
   void operator()(const SetAuth& set) const { rules.is_enabled_ = set.is_enabled; }
   void operator()(const SetUser& set) const {
+    if (const User* const old = rules.user(set.user)) discount({SetUser{set.user, old->verifier}});
+    count({SetUser{set.user, set.verifier}});
     rules.users_[std::string(set.user)].verifier = set.verifier;
   }
-  void operator()(const DropUser& drop) const { rules.users_.erase(std::string(drop.user)); }
-  void operator()(const AddRole& add) const { rules.roles_.emplace(add.role, Role()); }
+  void operator()(const DropUser& drop) const {
+    const User old = *rules.user(drop.user);
+    for (const std::string& role : old.roles) (*this)(Assign{drop.user, role, false});
+    discount({SetUser{drop.user, old.verifier}});
+    rules.users_.erase(std::string(drop.user));
+  }
+  void operator()(const AddRole& add) const {
+    count({add});
+    rules.roles_.emplace(add.role, Role());
+  }
   void operator()(const DropRole& drop) const {
     const std::string role(drop.role);
+    auto holder = rules.holders_.lower_bound({role, ""});
+    while (holder != rules.holders_.end() && holder->first == role) {
+      const std::string name = (holder++)->second;
+      (*this)(Assign{name, role, false});
+    }
+    for (const auto& [keys, rights] : rules.roles_.at(role))
+      discount({Permit{role, {keys.first, keys.second}, rights}});
+    discount({AddRole{role}});
     rules.roles_.erase(role);
-    for (auto& [name, user] : rules.users_) user.roles.erase(role);
   }
   void operator()(const Assign& assign) const {
-    auto& roles = rules.users_.find(assign.user)->second.roles;
-    assign.is_granted ? void(roles.emplace(assign.role))
-                      : void(roles.erase(std::string(assign.role)));
+    auto& [name, holder] = *rules.users_.find(assign.user);
+    const std::string role(assign.role);
+    if (!assign.is_granted) {
+      discount({Assign{name, role}});
+      holder.roles.erase(role);
+      rules.holders_.erase({role, name});
+    } else if (holder.roles.insert(role).second) {
+      count({assign});
+      rules.holders_.emplace(role, name);
+    }
   }
   void operator()(const Permit& permit) const {
     Role& role = rules.roles_.find(permit.role)->second;
     const Role::key_type keys(permit.keys.key, permit.keys.end);
-    permit.rights == Rights::kNone ? void(role.erase(keys)) : void(role[keys] = permit.rights);
+    if (const auto old = role.extract(keys))
+      discount({Permit{permit.role, permit.keys, old.mapped()}});
+    if (permit.rights == Rights::kNone) return;
+    count({permit});
+    role[keys] = permit.rights;
   }
 };
 
@@ -175,11 +214,14 @@ std::optional<Failure> Users::check(const ChangeRules& change) const {
   return std::visit(Check{*this}, change.what);
 }
 
-void Users::apply(const ChangeRules& change) {
+std::size_t Users::apply(const ChangeRules& change) {
+  const std::size_t before = rule_bytes_;
+  const std::size_t forgotten = allowed_bytes_;
   const auto* set = std::get_if<SetUser>(&change.what);
   if (set == nullptr || !is_completion(change, set->user)) ++revision_;
   std::visit(Apply{*this}, change.what);
   on_changed();
+  return forgotten + std::max(before, rule_bytes_) - std::min(before, rule_bytes_);
 }
 
 void Users::end_tokens() {
@@ -207,7 +249,7 @@ Result<Users> Users::make(const std::vector<ChangeRules>& changes, std::uint64_t
   rules.token_epoch_ = token_epoch;
   rules.on_changed();
   // They must still load when all verifiers are complete.
-  std::size_t bytes = rules.encoded_.size();
+  std::size_t bytes = rules.encoded_size_;
   for (const auto& [name, each] : rules.users_) {
     if (each.verifier.size() == kBcryptBytes) bytes += kOwnVerifierBytes + 1;
   }
@@ -218,17 +260,30 @@ Result<Users> Users::make(const std::vector<ChangeRules>& changes, std::uint64_t
 void Users::on_changed() {
   allowed_.clear();
   allowed_bytes_ = 0;
-  encoded_ = encode();
-  hash_ = hash64(encoded_);
+  encoded_.clear();
+  encoded_size_ = kRulesLengthBytes + sizeof revision_ + rule_bytes_ +
+                  size_in_rules({SetAuth{is_enabled_}}) +
+                  (token_epoch_ == 0 ? 0 : sizeof token_epoch_);
 }
 
 // --- Snapshots ---
 
+const std::vector<std::byte>& Users::encoded() const {
+  if (encoded_.empty() && encoded_size_ > 0) {
+    encoded_ = encode();
+    hash_ = hash64(encoded_);
+  }
+  return encoded_;
+}
+
+std::uint64_t Users::state_hash() const {
+  return encoded().empty() ? 0 : hash_;
+}
+
 std::vector<std::byte> Users::encode() const {
   std::vector<std::byte> all;
   std::vector<std::byte> one;
-  all.reserve(encoded_.size());
-  one.reserve(encoded_.size());
+  all.reserve(encoded_size_);
   ByteWriter out(all);
   const auto add = [&](const auto& change) {
     one.clear();
@@ -275,7 +330,7 @@ Status Users::load(ByteView& bytes) {
 }
 
 bool Users::is_sound() const {
-  return revision_ == 0 ? !is_enabled_ : hash64(encode()) == hash_;
+  return revision_ == 0 ? !is_enabled_ : hash64(encode()) == state_hash();
 }
 
 }  // namespace vesper::kv

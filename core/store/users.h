@@ -71,7 +71,8 @@ class Users {
 
   // Both require a valid operation, and the second that the first finds nothing.
   std::optional<Failure> check(const ChangeRules& change) const;
-  void apply(const ChangeRules& change);
+  // Returns its effort, as the bytes of rules that it has changed or that allowed() has forgotten.
+  std::size_t apply(const ChangeRules& change);
   // Begins the next epoch. Requires: a change has just disabled the rules.
   void end_tokens();
   // Whether it only completes this user's verifier (verifier.h). Users may do that themselves, and
@@ -84,12 +85,14 @@ class Users {
 
   // For a snapshot: nothing at revision 0. Otherwise u32 length, u64 revision, and the changes that
   // make these rules from none, each as an operation after its length. The last is a SetAuth;
-  // the u64 token epoch follows it, unless that is 0.
-  const std::vector<std::byte>& encoded() const { return encoded_; }
+  // the u64 token epoch follows it, unless that is 0. The first call after a change is linear.
+  const std::vector<std::byte>& encoded() const;
+  // In constant time.
+  std::size_t encoded_size() const { return encoded_size_; }
   // If an encoding is complete at the start of `bytes`, loads and removes it. Errors: kInvalid.
   Status load(ByteView& bytes);
-  // 0 at revision 0.
-  std::uint64_t state_hash() const { return hash_; }
+  // Of encoded(), and as costly. 0 at revision 0.
+  std::uint64_t state_hash() const;
   // Whether the rules in memory still match the hash. Linear.
   bool is_sound() const;
 
@@ -106,8 +109,11 @@ class Users {
   std::uint64_t token_epoch_ = 0;
   std::map<std::string, User, std::less<>> users_;
   std::map<std::string, Role, std::less<>> roles_;
-  std::vector<std::byte> encoded_;
-  std::uint64_t hash_ = 0;
+  std::set<std::pair<std::string, std::string>> holders_;  // each role with each of its users
+  std::size_t rule_bytes_ = 0;                             // of the users and roles in the encoding
+  std::size_t encoded_size_ = 0;  // 0 during load() and make(), which have their own limit
+  mutable std::vector<std::byte> encoded_;  // empty: nobody has asked since the last change
+  mutable std::uint64_t hash_ = 0;          // of encoded_
   // Of the users that have asked since the last change, and about how much memory that takes.
   mutable std::map<std::string, Allowed, std::less<>> allowed_;
   mutable std::size_t allowed_bytes_ = 0;

@@ -116,12 +116,19 @@ void Users::verify() const {
     VESPER_CHECK(!is_enabled_ && users_.empty() && roles_.empty() && hash_ == 0);
     return;
   }
-  VESPER_CHECK(encoded_ == encode() && hash_ == hash64(encoded_));
+  const std::vector<std::byte> bytes = encode();
+  VESPER_CHECK(encoded_size_ == bytes.size());
+  VESPER_CHECK(encoded_.empty() || (encoded_ == bytes && hash_ == hash64(bytes)));
   // Otherwise nobody could change the rules again.
   VESPER_CHECK(!is_enabled_ || (user(kRoot) != nullptr && user(kRoot)->roles.contains(kRoot)));
+  decltype(holders_) holders;
   for (const auto& [name, each] : users_) {
-    for (const std::string& role : each.roles) VESPER_CHECK(role == kRoot || roles_.contains(role));
+    for (const std::string& role : each.roles) {
+      VESPER_CHECK(role == kRoot || roles_.contains(role));
+      holders.emplace(role, name);
+    }
   }
+  VESPER_CHECK(holders_ == holders);
 
   VESPER_CHECK(!allowed_.empty() || allowed_bytes_ == 0);
   if (allowed_.empty()) return;

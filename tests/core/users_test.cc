@@ -1,6 +1,7 @@
 // What the simulator's model does not reach: limits, damaged rules, and older builds.
 #include <doctest/doctest.h>
 
+#include "core/base/random.h"
 #include "core/store/rights.h"
 #include "core/store/state_machine.h"
 #include "core/store/verifier.h"
@@ -51,12 +52,52 @@ TEST_CASE("a user may complete only the own verifier, and only for the password 
   CHECK(refusal("ann", own + bcrypt) == Failure::kOldPassword);
 }
 
+TEST_CASE("the size and hash of the rules are right whenever they are read") {
+  const std::string names[] = {"a", "root", std::string(130, 'z')};
+  RandomStream random(Random(1), {});
+  const auto name = [&]() -> std::string_view { return names[random.below(3)]; };
+  const auto flag = [&] { return random.below(3) > 0; };
+  Users users;
+  for (int step = 0; step < 5000; ++step) {
+    const ChangeRules choices[] = {
+        {SetUser{name(), name(), flag()}},
+        {DropUser{name()}},
+        {AddRole{name()}},
+        {DropRole{name()}},
+        {Assign{name(), name(), flag()}},
+        {SetAuth{flag()}},
+        {Permit{name(), {name(), {}}, flag() ? Rights::kRead : Rights::kNone}}};
+    const ChangeRules& chosen = choices[random.below(std::size(choices))];
+    if (users.check(chosen)) continue;
+    users.apply(chosen);
+    if (step > 2500 && !users.is_enabled()) users.end_tokens();
+    users.verify();
+    if (flag()) continue;
+
+    Users loaded;
+    ByteView bytes = users.encoded();
+    REQUIRE(bytes.size() == users.encoded_size());
+    REQUIRE(loaded.load(bytes).ok());
+    REQUIRE(loaded.revision() == users.revision());
+    REQUIRE(loaded.state_hash() == users.state_hash());
+  }
+}
+
+TEST_CASE("a change takes no more of a turn when there are many rules") {
+  Users users;
+  const std::size_t first = users.apply({AddRole{"a"}});
+  for (int i = 0; i < 1000; ++i)
+    change(users, {Permit{"a", {std::to_string(i), {}}, Rights::kRead}});
+  CHECK(users.apply({AddRole{"b"}}) == first);
+  CHECK(users.apply({DropRole{"a"}}) > 1000 * first);
+}
+
 TEST_CASE("full rules can shrink, and a password can still change") {
   Users users;
   change(users, {SetUser{"ann", "old"}});
   change(users, {AddRole{"a"}});
   std::string key(limits::kKeyBytes, 'k');
-  for (int i = 0; users.encoded().size() < limits::kRulesBytes; ++i) {
+  for (int i = 0; users.encoded_size() < limits::kRulesBytes; ++i) {
     key.replace(0, 4, std::to_string(1000 + i));
     change(users, {Permit{"a", {key, {}}, Rights::kRead}});
   }

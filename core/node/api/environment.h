@@ -145,6 +145,9 @@ class Observer {
                                 WriteId /*last*/) {}
   virtual void on_applied(const NodeView& /*view*/, const raft::Entry& /*entry*/,
                           const Applied& /*applied*/) {}
+  // False: on_applied gets no state hash, and the hash in its view may be older. After a change of
+  // the access rules, a new hash costs as much as all rules.
+  virtual bool wants_each_state_hash() const { return true; }
   // A leader's snapshot replaced the log up to `last`, the store and the sessions.
   virtual void on_restored(const NodeView& /*view*/, LogPosition /*last*/,
                            std::uint64_t /*state_hash*/) {}

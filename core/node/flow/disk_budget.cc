@@ -102,7 +102,7 @@ void DiskBudget::size_next_snapshot() {
   const kv::Store& store = in_.machine.store();
   // Each block has a checksum.
   const auto in_file = [&](std::uint64_t bytes) { return use_.metadata + bytes + bytes / 127; };
-  const std::uint64_t users = store.users().encoded().size();
+  const std::uint64_t users = store.users().encoded_size();
   const std::uint64_t records = store.capture_bytes() - users;
   use_.metadata =
       kBytesOfMember * in_.raft.configuration().members().size() + users +
