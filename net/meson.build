@@ -13,7 +13,7 @@ net_lib = static_library('vesper_net', cluster_page,
   # TLS and passwords.
   'auth/authorization.cc', 'auth/cryptography.cc',
   'tls/certificates.cc', 'tls/channel.cc', 'tls/crl_file.cc', 'tls/identity.cc', 'tls/node_tls.cc', 'tls/pem_file.cc',
-  'tls/session.cc',
+  'tls/reloader.cc', 'tls/session.cc',
   # Protocols.
   'grpc/call.cc', 'grpc/call_head.cc', 'grpc/call_input.cc', 'grpc/call_output.cc', 'grpc/connection.cc',
   'grpc/decompressor.cc', 'grpc/framer.cc', 'grpc/http_streams.cc', 'grpc/retry_guard.cc', 'grpc/session.cc',

@@ -44,6 +44,9 @@ Runtime::Runtime(Options options, EventLoop& loop, Logger& logger)
               HandshakeTimeouts::for_election_timeout(options_.node.raft.election_timeout_min)},
              book_, loop, logger) {
   VESPER_CHECK(options_.addresses.contains(options_.node.id));
+  for (NodeTls* const tls : {options_.tls, options_.client_tls}) {
+    if (tls != nullptr) tls->attach(loop);
+  }
   loop.add(*this);
   loop.add(peers_);
 }

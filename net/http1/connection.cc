@@ -25,6 +25,9 @@ void Http1Connection::on_readable() {
   // Until the reply, further input stays in the system's buffer, even the connection's end.
   if (!is_body && state_ != State::kHead) return transport_.pause_input();
   if (is_body && server_.round.bytes_read >= Round::kBulkBytes) return;
+  // flush() continues to read. The transport may outlive this object.
+  if (!transport_.channel().pass_gate([&transport = transport_] { transport.schedule_flush(); }))
+    return transport_.pause_input();
   TlsSession* const handshake =
       transport_.channel().is_established() ? nullptr : transport_.channel().tls();
   const auto count =

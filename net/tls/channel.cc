@@ -59,6 +59,14 @@ void Socket::shut_down(int direction) {
   ::shutdown(descriptor(), direction);
 }
 
+bool Channel::pass_gate(TlsSession::Resume resume) {
+  if (tls_) return tls_->pass_gate(std::move(resume));
+  if (!offered_tls_) return true;
+  char first = SSL3_RT_HANDSHAKE;
+  socket_->receive(&first, 1, MSG_PEEK);
+  return first != SSL3_RT_HANDSHAKE || offered_tls_->pass_gate(std::move(resume));
+}
+
 bool Channel::receive(std::span<char> scratch, std::string& plain) {
   const auto count = is_open() ? socket_->receive(scratch.data(), scratch.size(), 0) : std::nullopt;
   if (count.value_or(0) == 0) return count.has_value();
@@ -141,6 +149,7 @@ void Channel::drop_output() {
 void Channel::close() {
   say_goodbye();
   socket_.reset();
+  offered_tls_.reset();
   tls_.reset();
 }
 

@@ -119,21 +119,22 @@ void CrlFile::refresh() {
   const FileVersion now = FileVersion::of(path_);  // first, so that no change is missed
   if (now == version_) return;
   version_ = now.may_hide_a_write() ? std::nullopt : std::optional(now);
-  crls_ = read_crls(path_);
+  Result<Crls> other = read_crls(path_);
+  const std::scoped_lock lock(crls_mutex_);
+  std::swap(crls_, other);
   // Such as a lack of descriptors, which passes without a change of the file.
   if (!crls_.ok() && crls_.error().code == ErrorCode::kIo) version_.reset();
 }
 
 Status CrlFile::check() {
-  const std::scoped_lock lock(mutex_);
+  const std::scoped_lock lock(check_mutex_);
   refresh();
   if (crls_.ok()) return {};
   return Error{ErrorCode::kInvalid, "cannot use the CRL " + crls_.error().message};
 }
 
 int CrlFile::judge(const X509_STORE_CTX& handshake) {
-  const std::scoped_lock lock(mutex_);
-  refresh();
+  const std::scoped_lock lock(crls_mutex_);
   if (!crls_.ok()) return X509_V_ERR_UNABLE_TO_GET_CRL;
   const auto is_revoking = [&](const Crl& crl) { return revokes(crl, handshake); };
   return std::ranges::any_of(crls_.value(), is_revoking) ? X509_V_ERR_CERT_REVOKED : X509_V_OK;

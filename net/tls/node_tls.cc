@@ -1,174 +1,92 @@
 #include "net/tls/node_tls.h"
 
-#include <openssl/ssl.h>
-#include <openssl/x509v3.h>
-
-#include "net/tls/crl_file.h"
-
 namespace vesper::net {
 
 namespace {
 
-// A new certificate may become valid a little later, without another change of its file.
-constexpr std::chrono::seconds kReloadPause{1};
+constexpr std::chrono::seconds kLookInterval{1};
+// After this time, the volume of the files is taken to hang.
+constexpr std::chrono::seconds kLookPatience{1};
 
 constexpr int kRefusalLinesAtOnce = 10;
 constexpr std::chrono::seconds kRefusalLinePause{5};
 
-// Nodes and vesperctl refuse a handshake message of twice this size.
-constexpr int kAuthorityNamesBytes = 4 * 1024;
-
-// So that a client with several certificates can choose. All or none: it would not send a
-// certificate whose authority is left out.
-void name_authorities(SSL_CTX& context) {
-  STACK_OF(X509)* const all = ::X509_STORE_get1_all_certs(::SSL_CTX_get_cert_store(&context));
-  int bytes = 0;
-  for (int i = 0; i < sk_X509_num(all); ++i)
-    bytes += ::i2d_X509_NAME(::X509_get_subject_name(sk_X509_value(all, i)), nullptr);
-  for (int i = 0; i < sk_X509_num(all) && bytes <= kAuthorityNamesBytes; ++i)
-    ::SSL_CTX_add_client_CA(&context, sk_X509_value(all, i));
-  sk_X509_pop_free(all, ::X509_free);
-}
-
-std::int64_t end_of(const X509* certificate) {
-  tm parts{};
-  ::ASN1_TIME_to_tm(::X509_get0_notAfter(certificate), &parts);
-  return ::timegm(&parts);
-}
-
-// Judges the context's own certificate as another node would.
-Status check_own_certificate(SSL_CTX& context, const std::string& host, TlsUsage usage,
-                             NodeTls::Ends& ends) {
-  X509* const own = ::SSL_CTX_get0_certificate(&context);
-  if (!host.empty()) VESPER_TRY(check_is_node(own, host, trust_of(context)));
-  STACK_OF(X509)* chain = nullptr;
-  SSL_CTX_get0_chain_certs(&context, &chain);
-  const std::unique_ptr<X509_STORE_CTX, void (*)(X509_STORE_CTX*)> check(::X509_STORE_CTX_new(),
-                                                                         ::X509_STORE_CTX_free);
-  VESPER_CHECK(check != nullptr &&
-               ::X509_STORE_CTX_init(check.get(), ::SSL_CTX_get_cert_store(&context), own, chain) ==
-                   1);
-  if (!host.empty() && usage == TlsUsage::kServer)
-    expect_host(host, *::X509_STORE_CTX_get0_param(check.get()));
-  const int verdict = verify_chain(*check, usage, trust_of(context));
-  if (verdict == X509_V_OK) {
-    STACK_OF(X509)* const path = ::X509_STORE_CTX_get0_chain(check.get());
-    ends = {end_of(own), INT64_MAX};
-    for (int i = std::min(1, sk_X509_num(path) - 1); i < sk_X509_num(path); ++i)
-      ends.authority = std::min(ends.authority, end_of(sk_X509_value(path, i)));
-    return {};
-  }
-  // Clients may know another authority than the one that signs for them.
-  if (host.empty() || trust_of(context) == Trust::kNobody) {
-    ends = {end_of(own), end_of(own)};
-    return {};
-  }
-  if (verdict == X509_V_ERR_INVALID_PURPOSE) {
-    return Error{ErrorCode::kInvalid,
-                 std::string("or one of its authorities lacks the usage ") +
-                     (usage == TlsUsage::kServer ? "serverAuth" : "clientAuth")};
-  }
-  const char* const why = ::X509_verify_cert_error_string(verdict);
-  return Error{ErrorCode::kInvalid, std::string("is not valid, or of another authority: ") + why};
-}
-
 }  // namespace
 
-NodeTls::Options NodeTls::Options::calling() const {
-  Options side{.files = calling_files.value_or(files), .rules = rules};
-  if (calling_files) side.rules.trust = Trust::kSides;
-  return side;
-}
-
 Status NodeTls::load() {
-  VESPER_TRY(load_files());
-  if (!options_.calling_files) return {};
-  const bool is_verified = options_.rules.trust != Trust::kNobody;
-  caller_ = std::make_unique<NodeTls>(options_.calling(), is_verified ? host_ : "", logger_,
-                                      TlsUsage::kClient);
-  return caller_->load_files();
-}
-
-NodeTls::Ends NodeTls::ends() {
-  current();
-  if (!caller_) return ends_;
-  caller_->current();
-  return {std::min(ends_.own, caller_->ends_.own),
-          std::min(ends_.authority, caller_->ends_.authority)};
-}
-
-Status NodeTls::load_files() {
-  versions_ = look_at_files();  // first, so that no change is missed
-  return use_if_valid(make_context(options_.files, options_.rules));
-}
-
-Status NodeTls::use_if_valid(Result<TlsContext> made) {
-  if (!made.ok()) return made.error();
-  SSL_CTX& context = *made.value();
-  if (options_.files.certificate.empty()) use_self_signed_certificate(context);
-  if (const Status own = check_own_certificate(context, host_, usage_, ends_); !own.ok()) {
-    return Error{ErrorCode::kInvalid,
-                 "the certificate " + options_.files.certificate + " " + own.error().message};
-  }
-  use(std::move(made.value()));
+  VESPER_TRY(reloader_.load());
+  loaded_ = reloader_.loaded();
   return {};
 }
 
-void NodeTls::use(TlsContext made) {
-  SSL_CTX& context = *made;
-  if (!options_.serves_anonymous && options_.rules.trust != Trust::kNobody)
-    ::SSL_CTX_set_verify(&context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
-  name_authorities(context);
-  TlsSession::offer_http(context);
-  context_ = std::move(made);
+void NodeTls::attach(EventLoop& loop) {
+  loop_ = &loop;
+  loop.add(*this);
+  thread_.emplace(1U);
 }
 
-NodeTls::Versions NodeTls::look_at_files() const {
-  const TlsFiles& files = options_.files;
-  return {FileVersion::of(files.authority), FileVersion::of(files.certificate),
-          FileVersion::of(files.key)};
+// --- Looks at the files ---
+
+LoopTime NodeTls::next_deadline() const {
+  if (looks_done_ == looks_begun_) return wants_look_ ? began_at_ : began_at_ + kLookInterval;
+  return is_overdue_ ? kNever : began_at_ + kLookPatience;
 }
 
-// A removed authority is no longer trusted, even if it has signed this node's certificate.
-Status NodeTls::reload_authorities() {
-  auto made = with_authorities(*context_, options_.files);
-  if (!made.ok()) return made.error();
-  use(std::move(made.value()));
-  return {};
-}
-
-// While a part cannot be used, as between the copies of a key and its certificate, its old stays.
-void NodeTls::reload() {
-  versions_ = look_at_files();
-  const Status authorities = reload_authorities();
-  const Status own = use_if_valid(with_certificate(*context_, options_.files));
-  std::string failure;
-  if (!authorities.ok()) failure = "keeps its old authorities: " + authorities.error().message;
-  if (!authorities.ok() && !own.ok()) failure += "; ";
-  if (!own.ok()) failure += "keeps its old certificates: " + own.error().message;
-  if (failure.empty()) {
-    logger_.line(LogLevel::kInfo, "has read its certificates again");
-  } else if (failure != failure_) {
-    logger_.line(LogLevel::kWarning, failure);
+void NodeTls::end_round() {
+  const bool is_due = loop_->now() >= next_deadline();
+  if (is_due && looks_done_ == looks_begun_) {
+    ++looks_begun_;
+    began_at_ = loop_->read_clock();
+    wants_look_ = false;
+    thread_->post([this] { look(); });
+  } else if (is_due) {
+    is_overdue_ = true;
+    logger_.line(
+        LogLevel::kWarning,
+        std::string("its TLS files are slow to read; check their volume. New connections ") +
+            (has_crl_ ? "wait for the CRL" : "use the old certificates"));
   }
-  failure_ = std::move(failure);
+  for (; !waiting_.empty(); waiting_.pop_front()) {
+    const auto first = waiting_.front().lock();
+    if (!first) continue;
+    if (must_wait(*first)) break;
+    first->is_released = true;
+    first->resume();
+  }
 }
 
-void NodeTls::report_crl() {
-  const Status usable = options_.rules.crl->check();
-  const std::string failure = usable.ok() ? "" : usable.error().message;
-  if (std::exchange(crl_failure_, failure) == failure) return;
-  if (usable.ok()) return logger_.line(LogLevel::kInfo, "can use its CRL again");
-  logger_.line(LogLevel::kError, "refuses all certificates until the file is replaced: " + failure);
+// On the other thread.
+void NodeTls::look() {
+  reloader_.refresh();
+  const std::lock_guard lock(loop_mutex_);
+  if (loop_ != nullptr) loop_->post([this] { on_looked(); });
 }
 
-const TlsContext& NodeTls::current() {
-  if (options_.rules.crl) report_crl();
-  const auto now = std::chrono::steady_clock::now();
-  if (look_at_files() == versions_ && (failure_.empty() || now < retry_at_)) return context_;
-  reload();
-  retry_at_ = now + kReloadPause;
-  return context_;
+void NodeTls::on_looked() {
+  loaded_ = reloader_.loaded();
+  ++looks_done_;
+  is_overdue_ = false;
+}
+
+void NodeTls::on_stop() {
+  const std::lock_guard lock(loop_mutex_);
+  loop_ = nullptr;
+}
+
+// --- Handshakes ---
+
+bool NodeTls::must_wait(const Handshake& handshake) const {
+  return looks_done_ < handshake.look && (has_crl_ || !is_overdue_);
+}
+
+SSL_CTX* NodeTls::context_for(const std::shared_ptr<Handshake>& handshake,
+                              TlsSession::Resume resume) {
+  if (handshake->look == 0) {
+    *handshake = {looks_begun_ + 1, std::move(resume)};
+    waiting_.push_back(handshake);
+    wants_look_ = true;
+  }
+  return handshake->is_released ? loaded_.answering.get() : nullptr;
 }
 
 void NodeTls::report_refusal(const std::string& from, const std::string& problem) {
@@ -181,7 +99,16 @@ void NodeTls::report_refusal(const std::string& from, const std::string& problem
 }
 
 std::unique_ptr<TlsSession> NodeTls::answer(std::string from) {
-  auto session = std::make_unique<TlsSession>(*current());
+  if (!thread_) {
+    reloader_.refresh();
+    loaded_ = reloader_.loaded();
+  }
+  auto session = std::make_unique<TlsSession>(*loaded_.answering);
+  if (thread_) {
+    session->set_gate([this, handshake = std::make_shared<Handshake>()](TlsSession::Resume resume) {
+      return context_for(handshake, std::move(resume));
+    });
+  }
   session->on_refusal([this, from = std::move(from)](const std::string& problem) {
     report_refusal(from, problem);
   });
@@ -189,6 +116,7 @@ std::unique_ptr<TlsSession> NodeTls::answer(std::string from) {
 }
 
 std::unique_ptr<TlsSession> NodeTls::call(const std::string& host) {
+  wants_look_ = true;
   return std::make_unique<TlsSession>(*context(), host, "http/1.1");
 }
 

@@ -83,7 +83,21 @@ struct TlsSession::Callbacks {
   }
 };
 
-TlsSession::TlsSession(SSL_CTX& context) : ssl_(::SSL_new(&context), ::SSL_free) {
+TlsSession::TlsSession(SSL_CTX& context) : ssl_(nullptr, ::SSL_free) {
+  use(context);
+}
+
+bool TlsSession::pass_gate(Resume resume) {
+  if (!gate_) return true;
+  SSL_CTX* const context = gate_(std::move(resume));
+  if (context == nullptr) return false;
+  gate_ = nullptr;
+  if (context != ::SSL_get_SSL_CTX(ssl_.get())) use(*context);
+  return true;
+}
+
+void TlsSession::use(SSL_CTX& context) {
+  ssl_.reset(::SSL_new(&context));
   static BIO_METHOD* const method = Callbacks::make_method();
   BIO* const bio = ::BIO_new(method);
   VESPER_CHECK(ssl_ != nullptr && bio != nullptr);

@@ -32,6 +32,14 @@ class TlsSession {
   // It gets problem(), once, if the handshake fails.
   void on_refusal(std::function<void(const std::string&)> report) { report_ = std::move(report); }
 
+  // A gate delays an answering session. It returns the context for the handshake, or nullptr. After
+  // nullptr, it calls the first Resume that it got when the wait is over, if the session exists.
+  using Resume = std::function<void()>;
+  using Gate = std::function<SSL_CTX*(Resume)>;
+  void set_gate(Gate gate) { gate_ = std::move(gate); }
+  // Call it before the first decrypt(), until it returns true.
+  bool pass_gate(Resume resume);
+
   // Takes one byte or more, and appends every whole record to `plain`. So nothing that could be
   // read stays in here, where no poll of the socket would find it. False: the session is over.
   bool decrypt(std::string_view bytes, std::string& plain);
@@ -58,6 +66,7 @@ class TlsSession {
 
  private:
   struct Callbacks;
+  void use(SSL_CTX& context);
   Trust trust() const;
 
   std::string_view input_;  // valid during decrypt()
@@ -66,12 +75,13 @@ class TlsSession {
   std::string problem_;
   std::optional<std::string> other_user_;
   std::function<void(const std::string&)> report_;
+  Gate gate_;
   bool takes_http2_ = true;
   bool is_other_vesper_ = false;
   bool has_heard_ = false;
   bool is_plain_text_ = false;
   bool is_handshake_done_ = false;
-  const std::unique_ptr<SSL, void (*)(SSL*)> ssl_;
+  std::unique_ptr<SSL, void (*)(SSL*)> ssl_;
 };
 
 }  // namespace vesper::net

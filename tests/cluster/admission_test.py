@@ -1,6 +1,7 @@
 """Whom a node with etcd's flags admits: CRLs, allowed names, the OU, and files that change or cannot be used."""
 
 import base64
+import concurrent.futures
 import datetime
 import os
 import shutil
@@ -188,6 +189,39 @@ def each_file_is_reloaded_while_another_is_unusable(programs):
         wait_until(lambda: "keeps its old authorities" in cluster.log(0), "the log says so")
 
 
+def hang(cluster, name):
+    """Replaces the file with a pipe, whose reader waits until the result is closed."""
+    pipe = Path(cluster.dir, "pipe")
+    os.mkfifo(pipe)
+    writer = pipe.open("r+b", buffering=0)
+    pipe.replace(Path(cluster.dir, name))
+    wait_until(lambda: "TLS files are slow to read" in cluster.log(0), "the node notices")
+    for path in "/metrics", "/health":
+        check_equal(status_at(cluster.monitors[0], path), 200, path)
+    return writer
+
+
+def a_hanging_certificate_stops_no_request(programs):
+    with Deployment(programs, clients="https") as cluster:
+        cluster.serve()
+        with hang(cluster, "server.crt"):
+            check_equal(admitted(cluster, "root", "m0"), ["root"], "admitted with the old files")
+            check(cluster.status(0)["certificate_ends"] > 0, "the status lacks the certificate")
+            check_equal(cluster.terminate(0), 0, "the exit status")
+
+
+def a_hanging_crl_delays_only_handshakes(programs):
+    with Deployment(programs, clients="https") as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+        Path(cluster.dir, "crl").write_bytes(crl(cluster))
+        Path(cluster.dir, "next").write_bytes(crl(cluster, "server"))
+        cluster.serve(CRL_FLAG)
+        with hang(cluster, "crl"):
+            names = pool.submit(admitted, cluster, "server", "root")
+            check(not concurrent.futures.wait([names], 0.3).done, "a handshake does not wait")
+            Path(cluster.dir, "next").replace(Path(cluster.dir, "crl"))
+        check_equal(names.result(), ["root"], "admitted after the wait")
+
+
 def a_blank_protection_is_refused(programs):
     with Deployment(programs, clients="https", peers="https") as cluster:
         for name in (f"{side}-cert-allowed-{kind}" for side in ("client", "peer") for kind in ("cn", "hostname")):
@@ -250,6 +284,8 @@ if __name__ == "__main__":
         an_earlier_connection_is_no_way_around_the_crl,
         a_member_calls_no_revoked_peer,
         each_file_is_reloaded_while_another_is_unusable,
+        a_hanging_certificate_stops_no_request,
+        a_hanging_crl_delays_only_handshakes,
         a_blank_protection_is_refused,
         allowed_names_are_compared_as_they_are_written,
         an_organizational_unit_gives_no_rights,

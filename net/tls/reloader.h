@@ -1,0 +1,74 @@
+// Reads a node's certificate, key, authorities and CRL, at the start and when a file has changed.
+// The authorities, the certificate with its key, and the CRL do not wait for one another. Its calls
+// block, so NodeTls gives it a thread.
+#pragma once
+
+#include <array>
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "net/disk/file_version.h"
+#include "net/logger.h"
+#include "net/tls/certificates.h"
+#include "net/tls/identity.h"
+
+namespace vesper::net {
+
+struct TlsOptions {
+  TlsFiles files;                 // without a certificate, the node signs one itself
+  bool serves_anonymous = false;  // clients need no certificate
+  TlsRules rules;
+  // If set, the node calls with these files, and with Trust::kSides.
+  std::optional<TlsFiles> calling_files;
+  TlsOptions calling() const;
+};
+
+// In seconds since 1970: of this node's certificate, and the first of those that sign it.
+struct TlsEnds {
+  std::int64_t own = 0;
+  std::int64_t authority = 0;
+};
+
+class TlsReloader {
+ public:
+  // A context never changes, so other threads may keep and use it.
+  struct Loaded {
+    TlsContext answering;
+    TlsContext calling;
+    TlsEnds ends;
+  };
+
+  TlsReloader(TlsOptions options, std::string host, Logger& logger, TlsUsage usage)
+      : options_(std::move(options)), host_(std::move(host)), usage_(usage), logger_(logger) {}
+  // Call first. Errors: kInvalid, if the other nodes would not accept this one.
+  Status load();
+  void refresh();
+  Loaded loaded() const;
+
+ private:
+  using Versions = std::array<FileVersion, 3>;
+  Status load_files();
+  Versions look_at_files() const;
+  // Uses it from now on, if the other nodes would accept its certificate.
+  Status use_if_valid(Result<TlsContext> made);
+  void use(TlsContext made);
+  Status reload_authorities();
+  void reload();
+  void report_crl();
+
+  const TlsOptions options_;
+  const std::string host_;
+  const TlsUsage usage_;
+  Logger& logger_;
+  std::unique_ptr<TlsReloader> caller_;  // of TlsOptions::calling_files
+  TlsContext context_;
+  TlsEnds ends_;
+  Versions versions_{};  // at the last attempt to load
+  std::string failure_;  // of that attempt
+  std::string crl_failure_;
+  std::chrono::steady_clock::time_point retry_at_;
+};
+
+}  // namespace vesper::net
