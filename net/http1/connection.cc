@@ -24,6 +24,8 @@ void Http1Connection::on_readable() {
   const bool is_body = state_ == State::kBody;
   // Until the reply, further input stays in the system's buffer, even the connection's end.
   if (!is_body && state_ != State::kHead) return transport_.pause_input();
+  // A postponed read may come before the reply is sent. The end of the input would then drop it.
+  if (!is_body && requests_ > 0 && transport_.has_output()) return;
   if (is_body && server_.round.bytes_read >= Round::kBulkBytes) return;
   // flush() continues to read. The transport may outlive this object.
   if (!transport_.channel().pass_gate([&transport = transport_] { transport.schedule_flush(); }))

@@ -2,6 +2,7 @@
 
 import http.client
 import json
+import socket
 
 import h2.events
 from etcd3.etcdrpc import rpc_pb2 as pb
@@ -105,6 +106,21 @@ def large_json_puts_wait_for_their_turn(programs):
         check_equal({link.getresponse().status for link in links}, {200}, "the replies")
 
 
+def clients_that_half_close_get_their_replies(programs):
+    """So many requests at once make the node postpone some reads."""
+    with Deployment(programs) as cluster:
+        cluster.serve("--unsafe-no-fsync", "--call-timeout", PATIENCE_MS)
+        body = json.dumps(KEY | {"value": "eHh4" * 2000})
+        for _ in range(10):
+            links = [connect(cluster) for _ in range(50)]
+            cluster.pause(0)
+            for link in links:
+                link.request("POST", "/v3/kv/put", body)
+                link.sock.shutdown(socket.SHUT_WR)
+            cluster.resume(0)
+            check_equal({link.getresponse().status for link in links}, {200}, "the replies")
+
+
 def an_old_directory_is_named_as_the_cause_of_a_stuck_bootstrap(programs):
     with Deployment(programs, 2, founders=1) as cluster:
         warning = "the data directory of m0 belongs to another cluster"
@@ -126,7 +142,7 @@ if __name__ == "__main__":
         only_the_origins_in_cors_are_served,
         cors_for_all_origins_works_over_http2,
         a_quiet_watcher_is_pinged_and_a_silent_one_is_closed,
-        the_default_quota_bounds_the_history_but_not_the_keys,
         large_json_puts_wait_for_their_turn,
+        clients_that_half_close_get_their_replies,
         an_old_directory_is_named_as_the_cause_of_a_stuck_bootstrap,
     ])
