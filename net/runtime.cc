@@ -64,12 +64,16 @@ Status Runtime::start() {
   disk_ = std::move(disk.value());
   VESPER_TRY(open_node(random.value()));
   date_addresses();
-  disk_->start([this](storage::DiskDone done) {
+  const auto on_done = [this](storage::DiskDone done) {
     {
       const std::lock_guard lock(done_mutex_);
       done_.push_back(std::move(done));
     }
     loop_.wake();
+  };
+  disk_->start(on_done, [this](const ReturnedFiles::Verdict& files) {
+    const bool is_complete = files.state == ReturnedFiles::State::kComplete;
+    logger_.line(is_complete ? LogLevel::kWarning : LogLevel::kError, files.message);
   });
   return {};
 }

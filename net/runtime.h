@@ -104,6 +104,7 @@ class Runtime final : public service::Replica,
   bool is_stranded() const override { return node_->is_stranded(); }
   // Which file is gone. Empty: the node is not stranded.
   std::string lost_files() const { return is_stranded() ? node_->stop_reason().message : ""; }
+  ReturnedFiles::State returned_files() const { return disk_->returned_files(); }
   const AddressBook& addresses() const { return book_; }
   const NodeAddress& own_address() const { return options_.addresses.at(options_.node.id); }
   const Addresses& first_addresses() const { return options_.addresses; }

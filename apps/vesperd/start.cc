@@ -11,6 +11,7 @@
 #include "apps/vesperd/wal_directory.h"
 #include "core/bootstrap/bootstrap.h"
 #include "core/storage/disk_plan.h"
+#include "net/disk/last_writes.h"
 #include "net/peers/client.h"
 #include "net/peers/member_list.h"
 #include "net/runtime.h"
@@ -164,6 +165,9 @@ Result<node::Place> find_place(const VesperdOptions& options, const std::string&
   std::error_code error;
   if (std::filesystem::exists(options.data_directory, error) || error) {
     VESPER_TRY(machine.open());
+    VESPER_TRY(net::check_last_writes_note(options.data_directory));
+    if (net::incarnation_in(options.data_directory))
+      VESPER_TRY(net::remove_last_writes_note(options.data_directory));
     EtcdRestore::delete_converted(options.data_directory, machine);
   }
   std::optional<EtcdRestore> foreign;

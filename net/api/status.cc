@@ -133,6 +133,7 @@ HttpReply status_reply(const StatusFacts& facts) {
            facts.runtime.config().raft.election_timeout_max.nanoseconds() / 1'000'000);
   json.add("doubt", doubt_json(view.doubt));
   json.add("lost_files", null_if_empty(facts.runtime.lost_files()));
+  json.add("returned_files", null_if_empty(status_word(facts.runtime.returned_files())));
   json.add("ailment", null_if_empty(view.ailment ? describe(*view.ailment) : ""));
   json.array("ignored_callers");
   for (const node::PeerClaim& each : facts.runtime.links().ignored_callers())

@@ -31,13 +31,15 @@ void Inventory::add(const std::string& name) {
     return;
   struct statx found {};
   if (!look_up_file(directory_, name, found) && !is_missing_file(errno)) return;
+  const auto incarnation = name == "identity" ? incarnation_in(path_) : std::nullopt;
   const std::lock_guard lock(mutex_);
-  sizes_[name] = found.stx_size;
+  writes_.files[name] = {found.stx_size};
+  if (incarnation) writes_.incarnation = incarnation;
 }
 
 void Inventory::remove(const std::string& name) {
   const std::lock_guard lock(mutex_);
-  sizes_.erase(name);
+  writes_.files.erase(name);
   for (Sample* const each : {&checked_, &newest_}) {
     if (*each && (*each)->name == name) each->reset();
   }
@@ -46,6 +48,8 @@ void Inventory::remove(const std::string& name) {
 // Only a repair goes back in a segment.
 void Inventory::before_write(const storage::WriteFile& write) {
   const std::lock_guard lock(mutex_);
+  if (const auto known = writes_.files.find(write.name); known != writes_.files.end())
+    known->second.before_write(write);
   for (Sample* const each : {&checked_, &newest_}) {
     if (*each && write.offset <= (*each)->offset && (*each)->name == write.name) each->reset();
   }
@@ -55,6 +59,8 @@ void Inventory::after_write(const storage::WriteFile& write, int file) {
   constexpr std::ptrdiff_t kSampleBytes = 32;
   if (!write.name.ends_with(".log") || std::ssize(write.bytes) < kSampleBytes) return;
   const std::lock_guard lock(mutex_);
+  if (const auto known = writes_.files.find(write.name); known != writes_.files.end())
+    known->second.after_write(write);
   if (!newest_ || newest_->name != write.name) {
     struct statx found {};
     if (!look_up_file(file, "", found)) return;
@@ -74,6 +80,11 @@ Status Inventory::check(std::chrono::milliseconds age_max) {
   return change_.empty() ? Status() : Error{ErrorCode::kVanished, change_};
 }
 
+std::optional<LastWrites> Inventory::lost_writes() {
+  const std::lock_guard lock(mutex_);
+  return change_.empty() ? std::nullopt : std::optional(writes_);
+}
+
 std::string Inventory::find_change() const {
   struct statx opened {};
   struct statx named {};
@@ -84,10 +95,10 @@ std::string Inventory::find_change() const {
               named.stx_dev_minor != opened.stx_dev_minor)) {
     return "the data directory was replaced, or its volume was unmounted";
   }
-  for (const auto& [name, size] : sizes_) {
+  for (const auto& [name, file] : writes_.files) {
     if (!look_up_file(directory_, name, named)) {
       if (is_missing_file(errno)) return "the file " + name + " was deleted or renamed";
-    } else if (named.stx_size != size ||
+    } else if (named.stx_size != file.size ||
                (newest_ && newest_->name == name && named.stx_ino != inode_)) {
       return "the file " + name + " was replaced or truncated";
     }

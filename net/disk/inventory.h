@@ -3,12 +3,12 @@
 #pragma once
 
 #include <chrono>
-#include <map>
 #include <mutex>
 #include <optional>
 #include <string>
 
 #include "core/storage/disk.h"
+#include "net/disk/last_writes.h"
 
 namespace vesper::net {
 
@@ -26,6 +26,8 @@ class Inventory {
 
   // Looks at the files, unless the last look is younger than this. Errors: kVanished, from then on.
   Status check(std::chrono::milliseconds age_max);
+  // What the vanished files held. Nullopt: check() has not failed.
+  std::optional<LastWrites> lost_writes();
 
  private:
   // The first bytes of a write. An older copy that is written over the file keeps its inode and its
@@ -39,7 +41,7 @@ class Inventory {
   const int directory_;
   const std::string path_;
   std::mutex mutex_;  // guards all that follows
-  std::map<std::string, std::uint64_t> sizes_;
+  LastWrites writes_;
   Sample checked_;  // from before the last look
   Sample newest_;
   std::uint64_t inode_ = 0;  // of its file. Some file systems renumber those that are not open

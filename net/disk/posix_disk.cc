@@ -29,6 +29,9 @@ constexpr std::size_t kZerosBytes = 32 * 1024;
 constexpr std::uint64_t kUncacheBytes = 1024 * 1024;
 // For so long, a node may still acknowledge writes to files that are gone.
 constexpr std::chrono::milliseconds kInventoryInterval{100};
+// The background lane looks at the volume by itself, because a node that is forming or stranded
+// submits nothing.
+constexpr std::chrono::seconds kVolumeInterval{1};
 
 // For an existing file. Only EIO means damage; after other errors the file may be intact.
 Error open_error(const std::string& name, int error = errno) {
@@ -111,10 +114,6 @@ storage::Volume measure_volume(int directory, std::uint64_t bytes_max) {
   return {.size = std::max(bytes_max, data),
           .free = room->size == 0 ? allowed : std::min(allowed, room->free),
           .data = data};
-}
-
-bool is_measurement(const DiskOp& op) {
-  return std::holds_alternative<storage::MeasureVolume>(op);
 }
 
 // Executes the operations of one lane. Keeps the last file open: nearly every batch writes and
@@ -324,11 +323,14 @@ PosixDisk::~PosixDisk() {
     lane.submitted.notify_one();
     if (lane.thread.joinable()) lane.thread.join();
   }
+  if (on_done_ != nullptr && !inventory_.check({}).ok())
+    returned_.before_exit(*inventory_.lost_writes());
 }
 
-void PosixDisk::start(OnDone on_done) {
+void PosixDisk::start(OnDone on_done, OnReturn on_return) {
   VESPER_CHECK(on_done_ == nullptr);
   on_done_ = std::move(on_done);
+  on_return_ = std::move(on_return);
   refresh_room();
   if (const auto files = list_files(directory_.get(), "."); files.ok()) {
     for (const storage::FileInfo& each : files.value()) inventory_.add(each.name);
@@ -355,9 +357,19 @@ void PosixDisk::submit(storage::DiskBatch batch) {
 
 void PosixDisk::run_lane(Lane& lane) {
   Executor executor(directory_.get(), options_, lane.syncs, inventory_, snapshot_saves_);
-  std::unique_lock lock(lane.mutex);
+  const bool is_background =
+      &lane == &lanes_[static_cast<std::size_t>(storage::DiskLane::kBackground)];
+  const auto has_work = [&lane] { return lane.stop || !lane.batches.empty(); };
+  auto look_at = std::chrono::steady_clock::now() + kVolumeInterval;
   while (true) {
-    lane.submitted.wait(lock, [&lane] { return lane.stop || !lane.batches.empty(); });
+    if (is_background && std::chrono::steady_clock::now() >= look_at) {
+      refresh_room();
+      look_for_returned_files();
+      look_at = std::chrono::steady_clock::now() + kVolumeInterval;
+    }
+    std::unique_lock lock(lane.mutex);
+    if (is_background && !lane.submitted.wait_until(lock, look_at, has_work)) continue;
+    lane.submitted.wait(lock, has_work);
     if (lane.batches.empty()) return;
     storage::DiskDone done{std::move(lane.batches.front()), {}};
     lane.batches.pop_front();
@@ -367,10 +379,16 @@ void PosixDisk::run_lane(Lane& lane) {
     if (!done.status.ok()) {  // missing files may be the cause
       if (Status files = inventory_.check({}); !files.ok()) done.status = std::move(files);
     }
-    if (std::ranges::any_of(done.batch.ops, is_measurement)) refresh_room();
     on_done_(std::move(done));
-    lock.lock();
   }
+}
+
+void PosixDisk::look_for_returned_files() {
+  const std::optional<LastWrites> writes = inventory_.lost_writes();
+  if (!writes) return;
+  const ReturnedFiles::Verdict& verdict = returned_.look(*writes);
+  const bool is_new = returned_state_.exchange(verdict.state) != verdict.state;
+  if (is_new && verdict.state != ReturnedFiles::State::kUnknown && on_return_) on_return_(verdict);
 }
 
 void PosixDisk::refresh_room() {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <condition_variable>
 #include <deque>
 #include <functional>
@@ -14,6 +15,7 @@
 
 #include "core/storage/disk.h"
 #include "net/disk/inventory.h"
+#include "net/disk/returned_files.h"
 #include "net/disk/room.h"
 #include "net/histogram.h"
 #include "net/loop/file_descriptor.h"
@@ -33,6 +35,8 @@ class PosixDisk : public storage::Disk {
   };
   // Called on a lane's thread, never from inside submit.
   using OnDone = std::function<void(storage::DiskDone)>;
+  // Called on the background lane's thread with each new verdict, except kUnknown.
+  using OnReturn = std::function<void(const ReturnedFiles::Verdict&)>;
 
   // Creates the directory and its parents if they are missing, and locks it.
   // (To read, a copy needs no lock file.)
@@ -44,7 +48,7 @@ class PosixDisk : public storage::Disk {
   PosixDisk& operator=(const PosixDisk&) = delete;
 
   // Starts the lanes. Call once, before the first submit.
-  void start(OnDone on_done);
+  void start(OnDone on_done, OnReturn on_return = {});
   // Without start: runs the operations now.
   Status run(std::vector<storage::DiskOp> ops);
 
@@ -59,9 +63,11 @@ class PosixDisk : public storage::Disk {
   }
   // From the creation of a snapshot's temporary file until it has its final name.
   const Histogram& snapshot_saves() const { return snapshot_saves_; }
-  // The volume's free space at start(), or at the last MeasureVolume. It never waits for the
+  // The volume's free space as the background lane last measured it. It never waits for the
   // volume, and any thread may call it. Nullopt: the measurement has failed.
   std::optional<Room> last_room() const;
+  // Whether vanished files are back. It does not wait either.
+  ReturnedFiles::State returned_files() const { return returned_state_; }
 
  private:
   struct Lane {
@@ -76,12 +82,16 @@ class PosixDisk : public storage::Disk {
       : options_(std::move(options)), directory_(std::move(directory)), lock_(std::move(lock)) {}
   void run_lane(Lane& lane);
   void refresh_room();
+  void look_for_returned_files();
 
   Options options_;
   FileDescriptor directory_;
   FileDescriptor lock_;
   Inventory inventory_{directory_.get(), options_.directory};
+  ReturnedFiles returned_{options_.directory};  // the background lane owns it
+  std::atomic<ReturnedFiles::State> returned_state_{ReturnedFiles::State::kUnknown};
   OnDone on_done_;
+  OnReturn on_return_;
   Histogram snapshot_saves_;
   mutable std::mutex room_mutex_;
   std::optional<Room> room_;   // guarded by room_mutex_

@@ -6,12 +6,32 @@ import shutil
 
 from certificates import must
 from etcd_start_test import Deployment
-from harness import ETCDCTL, Cluster, ask, check, check_equal, main, put, run, wait_until
+from harness import ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, main, put, run, wait_until
 
 ACTS = {"rm -r data-0/*": "deleted or renamed", "mv data-0 aside": "deleted or renamed",
         "mv data-0 aside; cp -a aside data-0": "data directory was", "rm data-0/identity": "identity",
         "cp -a old new; mv new/segment-* data-0": "replaced", "truncate -s 0 data-0/segment-*1.log": "truncated",
         "cp -a old/segment-*1.log data-0": "overwritten"}
+
+
+def check_advice(cluster, node, *phrases):
+    said = " ".join(run([cluster.programs.vesperctl, "doctor", cluster.addresses[node]]).stdout.split())
+    check(all(each in said for each in phrases), f"the doctor does not say {phrases}: {said}")
+    check_equal("restart the node" in said.lower(), "restart the node" in phrases, f"a restart is advised in '{said}'")
+
+
+def move_away(cluster, node):
+    os.rename(cluster.data_dir(node), f"{cluster.dir}/aside")
+    wait_until(lambda: cluster.status(node)["lost_files"], "it notices")
+
+
+def await_verdict(cluster, node, verdict):
+    wait_until(lambda: cluster.status(node)["returned_files"] == verdict, f"the files are {verdict}")
+
+
+def check_start_is_refused(cluster, node):
+    check_equal(cluster.start(node).wait(PATIENCE), 1, "the exit status")
+    check("cannot start: these files are an outdated copy" in cluster.log(node), cluster.log(node))
 
 
 def a_node_without_its_files_refuses_writes_and_gives_a_backup(programs):
@@ -47,16 +67,16 @@ def the_doctors_advice_keeps_a_write_that_moved_files_lack(programs):
         shutil.rmtree(cluster.data_dir(0))
         wait_until(lambda: cluster.status(0)["lost_files"], "the node notices")
 
-        said = " ".join(run([programs.vesperctl, "doctor", at]).stdout.split())
-        for advice in (f"vesperctl backup --local {at} FILE",
-                       "If the files were only renamed within one file system, rename them back",
-                       "Do not use a copy, or files that were moved to another volume",
-                       "replace the member if the other members have a quorum, or else restore the backup",
-                       "Unless the files were only renamed within one file system, back up each member"):
-            check(advice in said, f"the doctor does not say '{advice}': {said}")
+        check_advice(cluster, 0, f"vesperctl backup --local {at} FILE", "can lack acknowledged writes")
+        os.rename(f"{cluster.dir}/other-volume", cluster.data_dir(0))
+        await_verdict(cluster, 0, "outdated")
+        check_advice(cluster, 0, "do not use them. Instead, restore the backup")
+        wait_until(lambda: "are outdated" in cluster.log(0), "the log says so")
 
         must([programs.vesperctl, "backup", "--local", at, "saved"], cwd=cluster.dir)
-        cluster.terminate(0)
+        cluster.kill(0)
+        check_start_is_refused(cluster, 0)
+        check("outdated copy" in run([programs.vesperctl, "doctor", cluster.data_dir(0)]).stdout, "the doctor")
         must([programs.vesperctl, "restore", "saved", "restored", "--nodes", 1], cwd=cluster.dir)
         identity, = pathlib.Path(cluster.dir, "restored").rglob("identity")
         cluster.start(0, data_dir=identity.parent)
@@ -64,11 +84,50 @@ def the_doctors_advice_keeps_a_write_that_moved_files_lack(programs):
                     "the value after the restore")
 
 
+def a_copy_with_a_gap_is_refused_until_it_is_complete(programs):
+    """The node's writes can overtake a program that copies its WAL, so the last write alone proves nothing."""
+    with Cluster(programs, 3) as cluster:
+        node = cluster.start_all("--segment-size", "1")
+        for value in "earlier", "last":
+            cluster.put_done("key", value)
+        segment = min(pathlib.Path(cluster.data_dir(node)).glob("segment-*.log"))
+        wait_until(lambda: b"last" in segment.read_bytes(), "the node has both writes")
+        move_away(cluster, node)
+        cluster.put_until_done("other", 1)
+        shutil.copytree(f"{cluster.dir}/aside", cluster.data_dir(node))
+        await_verdict(cluster, node, "complete")
+        check_advice(cluster, node, "restart the node")
+
+        whole = segment.read_bytes()
+        segment.write_bytes(whole.replace(b"earlier", bytes(7)))
+        await_verdict(cluster, node, "outdated")
+        check_advice(cluster, node, "do not use them. Instead, replace the member")
+        cluster.kill(node)
+        check_start_is_refused(cluster, node)
+
+        segment.write_bytes(whole)
+        cluster.start(node)
+        wait_until(lambda: (cluster.status(node) or {}).get("keys") == 2, "it catches up")
+        check(not segment.with_name("last-writes").exists(), "the note stays")
+
+
+def a_stopping_node_marks_a_copy_that_has_just_returned(programs):
+    with Cluster(programs, 1) as cluster:
+        cluster.start_all("--segment-size", "1")
+        cluster.pause(0)
+        shutil.copytree(cluster.data_dir(0), f"{cluster.dir}/old")
+        cluster.resume(0)
+        cluster.put_done("key", 1)
+        move_away(cluster, 0)
+        os.rename(f"{cluster.dir}/old", cluster.data_dir(0))
+        cluster.terminate(0)
+        check_start_is_refused(cluster, 0)
+
+
 def the_others_go_on_and_the_node_returns_with_its_directory(programs):
     with Cluster(programs, 3) as cluster:
         leader = cluster.start_all("--call-timeout", "1000")
-        os.rename(cluster.data_dir(leader), f"{cluster.dir}/aside")
-        wait_until(lambda: cluster.status(leader)["lost_files"], "it notices")
+        move_away(cluster, leader)
         cluster.put_until_done("key", 1)
         said = run([programs.vesperctl, "doctor", cluster.addresses[leader]]).stdout
         check(f"n{leader} has stopped serving" in said, said)
@@ -96,6 +155,7 @@ def the_member_folder_alone_is_neither_deleted_nor_copied_in_silence(programs):
         data = cluster.data_dir(0)
         cluster.serve()
         cluster.ctl(0, "put", "a", "1")
+        wait_until(lambda: os.path.exists(f"{data}/has-member-folder"), "it leaves its markers")
         cluster.kill(0)
         os.renames(f"{data}/member", f"{cluster.dir}/other/member")
         cluster.refuses(cluster.words(), f"delete all of {data}/*", status=1)
@@ -118,6 +178,8 @@ def a_lone_node_in_a_new_directory_names_the_old_one(programs):
 if __name__ == "__main__":
     main([a_node_without_its_files_refuses_writes_and_gives_a_backup,
           the_doctors_advice_keeps_a_write_that_moved_files_lack,
+          a_copy_with_a_gap_is_refused_until_it_is_complete,
+          a_stopping_node_marks_a_copy_that_has_just_returned,
           the_others_go_on_and_the_node_returns_with_its_directory,
           harmless_acts_stop_nothing_and_a_deleted_lock_admits_no_second_process,
           the_member_folder_alone_is_neither_deleted_nor_copied_in_silence,

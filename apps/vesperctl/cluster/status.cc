@@ -90,6 +90,7 @@ NodeStatus node_status_in(const rapidjson::Value& value, const std::string& addr
   status.is_disk_full = json["disk_full"].IsTrue();
   status.lost = json.object("doubt").text("where");
   status.lost_files = json.text("lost_files");
+  status.returned_files = json.text("returned_files");
   status.ailment = json.text("ailment");
   status.commit_wait_ms = json.whole("commit_wait_ms");
   status.disk_wait_ms = json.whole("disk_wait_ms");

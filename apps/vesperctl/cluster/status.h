@@ -25,9 +25,10 @@ struct NodeStatus {
   std::uint64_t applied = 0;
   std::uint64_t last = 0;
   bool is_disk_full = false;
-  std::string lost;        // what its disk has lost and where, until that is repaired
-  std::string lost_files;  // what has vanished from its data directory while it ran
-  std::string ailment;     // why this follower refuses requests
+  std::string lost;            // what its disk has lost and where, until that is repaired
+  std::string lost_files;      // what has vanished from its data directory while it ran
+  std::string returned_files;  // "complete", "outdated", or empty
+  std::string ailment;         // why this follower refuses requests
   std::uint64_t commit_wait_ms = 0;
   std::uint64_t disk_wait_ms = 0;
   std::optional<std::uint64_t> free_inodes;

@@ -207,14 +207,25 @@ class Examination {
 
   void check_files(const Patient& node) {
     if (node.now.lost_files.empty()) return;
+    const std::string rebuild =
+        leader_ || has_hidden_leader() ? "replace the member with vesperctl member replace."
+        : patients_.size() == 1        ? "restore the backup with vesperctl restore."
+                                : "replace the member if the other members have a quorum, or else "
+                                  "restore the backup with vesperctl restore.";
+    std::string next =
+        "If the files were renamed or moved, return them while the node still runs, and run the "
+        "doctor again: files from another volume can lack acknowledged writes. Unless the doctor "
+        "then finds them complete, " +
+        rebuild;
+    if (node.now.returned_files == "complete")
+      next = "Its files have returned and are complete, so then restart the node.";
+    if (node.now.returned_files == "outdated")
+      next = "The files in its data directory lack its last writes, so do not use them. Instead, " +
+             rebuild;
     add(fmt::format("{} has stopped serving: {}. Its memory has all entries up to {}.", node.name(),
                     node.now.lost_files, node.now.applied),
-        fmt::format("Before you stop it: vesperctl backup --local {} FILE. If the files were only "
-                    "renamed within one file system, rename them back and restart the node. Do not "
-                    "use a copy, or files that were moved to another volume: they can lack "
-                    "acknowledged writes. Instead, replace the member if the other members have a "
-                    "quorum, or else restore the backup with vesperctl restore.",
-                    node.now.address));
+        fmt::format("Before you stop it: vesperctl backup --local {} FILE. {}", node.now.address,
+                    next));
   }
 
   void check_callers() {
@@ -254,10 +265,14 @@ class Examination {
           "vesperctl recover-with-data-loss DIR... --accept-damaged --into NEWDIR --nodes " +
               std::to_string(voters));
     } else if (!leader_ && count([](auto& each) { return !each.now.lost_files.empty(); }) > 0) {
+      const std::size_t complete = count(
+          [](auto& each) { return each.is_voter() && each.now.returned_files == "complete"; });
       add("Without these nodes there is no leader. Reads and writes fail.",
-          "Unless the files were only renamed within one file system, back up each member with "
-          "vesperctl backup --local, stop all nodes, and restore the backup with the highest "
-          "entry: vesperctl restore");
+          complete > 0 && able + complete >= needed
+              ? "Restart the nodes whose files are complete."
+              : "Unless a quorum gets complete files back, back up each member with vesperctl "
+                "backup --local, stop all nodes, and restore the backup with the highest entry: "
+                "vesperctl restore");
     } else if (!leader_ && able < needed) {
       add(fmt::format("There is no majority: it takes {} of the {} voters, and {} can vote. Reads "
                       "and writes fail.",

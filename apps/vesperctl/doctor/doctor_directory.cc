@@ -9,6 +9,7 @@
 #include "core/node/log/divergence_note.h"
 #include "core/node/log/stored_state.h"
 #include "net/api/status.h"
+#include "net/disk/last_writes.h"
 #include "net/disk/posix_disk.h"
 
 namespace vesper::ctl {
@@ -48,6 +49,8 @@ void examine_node(storage::Disk& disk, const storage::Identity& identity, const 
                   Diagnosis& found) {
   const std::string id = std::to_string(identity.node.value());
   if (const Status noted = node::refuse_divergence_note(disk); !noted.ok())
+    return found.findings.push_back(unusable(path, noted.error(), id));
+  if (const Status noted = net::check_last_writes_note(path); !noted.ok())
     return found.findings.push_back(unusable(path, noted.error(), id));
   const auto stored = node::read_stored_state(disk, identity, {.wal = storage::kBoundedCache},
                                               node::IfDamaged::kGoOnWithOthers);

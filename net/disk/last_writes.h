@@ -1,0 +1,50 @@
+// Tells a complete copy of a data directory from an outdated one. A copy of a running node's WAL
+// can lack any recent write, not only the last, so this keeps checksums of all that the process has
+// written to it. Inventory maintains it. A node whose files have vanished saves it as a note in an
+// outdated copy, and a start on that copy then fails. Functions that take a path block.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/base/types.h"
+#include "core/storage/disk.h"
+
+namespace vesper::net {
+
+struct LastWrites {
+  // Consecutive writes.
+  struct Extent {
+    storage::FileRange range;
+    std::uint32_t checksum = 0;
+  };
+  struct File {
+    std::uint64_t size = 0;
+    std::vector<Extent> extents = {};
+
+    // Forgets the extents that the write overlaps.
+    void before_write(const storage::WriteFile& write);
+    void after_write(const storage::WriteFile& write);
+  };
+
+  std::optional<Incarnation> incarnation;
+  std::map<std::string, File> files;
+
+  // The newest file that is missing, unreadable or lacks a write. Empty: there is none.
+  std::string outdated_file_in(const std::string& directory) const;
+  // The content of the note.
+  std::string text() const;
+  // Errors: kIo, kNoSpace.
+  Status leave_note_in(const std::string& directory) const;
+};
+
+// Nullopt: the directory has no readable identity.
+std::optional<Incarnation> incarnation_in(const std::string& directory);
+// Only reads. Ignores a note about another incarnation. Errors: kMismatch, kIo.
+Status check_last_writes_note(const std::string& directory);
+// Call it before a node changes the files. Errors: kIo.
+Status remove_last_writes_note(const std::string& directory);
+
+}  // namespace vesper::net
