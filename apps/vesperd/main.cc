@@ -25,6 +25,7 @@
 #include "apps/vesperd/wal_directory.h"
 #include "core/base/version.h"
 #include "net/api/router.h"
+#include "net/loop/thread_pool.h"
 #include "net/runtime.h"
 #include "net/server/listener.h"
 #include "net/server/server.h"
@@ -262,8 +263,10 @@ Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::
   log_listeners(options, logger);
   const auto secret = secret_for(ports.value(), options, logger);
   if (!secret.ok()) return cannot_start(secret.error(), logger);
+  vesper::net::ThreadPool markers(1);  // their volume may hang
   vesper::net::EventLoop loop;
   const vesper::LoopWatchdog watchdog(loop, logger);
+  const auto on_ready = [&] { markers.post([&] { tell_ready(options, logger); }); };
   vesper::net::Runtime runtime({.node = options.node,
                                 .addresses = options.addresses,
                                 .secret = secret.value().secret,
@@ -274,7 +277,7 @@ Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::
                                 .record = options.record,
                                 .sources = std::string(vesper::app::core_source_id()),
                                 .client_tls = tls.clients.get(),
-                                .on_ready = [&] { tell_ready(options, logger); },
+                                .on_ready = on_ready,
                                 .why_alone = secret.value().why_alone},
                                loop, logger);
   vesper::net::Router router(runtime, options.service);

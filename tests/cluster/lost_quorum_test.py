@@ -231,7 +231,7 @@ def a_served_or_damaged_directory_is_refused_and_stays(programs):
             cluster.does_not_start(0, said)
             check(files_in(folder) == before, f"the directory has changed: {said}")
         shutil.rmtree(folder / "member")
-        (folder / "has-member-folder").unlink()
+        (folder / "has-member-folder").unlink(missing_ok=True)
         cluster.begin_all()
         check_equal(cluster.keys(0), ["kept"], "the node's own keys")
 

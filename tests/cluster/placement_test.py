@@ -49,6 +49,7 @@ def a_changed_wal_dir_or_volume_gives_no_empty_store(programs):
             cluster.kill(0)
             cluster.serve("--wal-dir=" + folder)
             check_kept(cluster)
+        wait_until(pathlib.Path(cluster.dir, "disk/wal/vesper-wal-is-in-data-dir").exists, "it leaves its marker")
         cluster.kill(0)
         shutil.rmtree(cluster.data_dir(0))
         cluster.refuses([*cluster.words(), "--wal-dir=disk/wal"], "Check --data-dir and its volume", status=1)
