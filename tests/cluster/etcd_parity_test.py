@@ -78,19 +78,6 @@ def a_quiet_watcher_is_pinged_and_a_silent_one_is_closed(programs, seconds):
         wait_until(lambda: not silent.socket.recv(1 << 16), "the node closes the silent connection")
 
 
-def the_default_quota_bounds_the_history_but_not_the_keys(programs):
-    """The machine's memory or disk may set lower limits, and the free disk space varies."""
-    with Deployment(programs) as cluster:
-        cluster.serve()
-        usual = cluster.status(0)
-        cluster.kill(0)
-        cluster.serve("--quota-backend-bytes=-1")
-        unlimited = cluster.status(0)
-        check(usual["history_limit"] <= 2 << 30, usual)
-        check(usual["history_limit"] == 2 << 30 or unlimited["history_limit"] < 3 << 30, usual)
-        check(usual["store_limit"] > 2100 << 20 or unlimited["store_limit"] < 3 << 30, usual)
-
-
 def large_json_puts_wait_for_their_turn(programs):
     """The node reads four such bodies at a time. The clients hold theirs back, so the later ones must queue."""
     with Deployment(programs) as cluster:

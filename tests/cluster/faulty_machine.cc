@@ -1,10 +1,12 @@
 // For LD_PRELOAD: gives a process the faults that have a file in the folder $FAULTS.
 #include <dlfcn.h>
 #include <sys/epoll.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <netdb.h>
+#include <cstdio>
 #include <cstdlib>
 #include <ctime>
 #include <future>
@@ -44,6 +46,29 @@ extern "C" int statvfs(const char* path, struct statvfs* space) noexcept {
     space->f_ffree = 0;
   }
   return result;
+}
+
+extern "C" int mkdir(const char* path, mode_t mode) noexcept {
+  while (std::string_view(path).ends_with("/member") && has("stuck-marker")) ::usleep(10'000);
+  return real(mkdir, "mkdir")(path, mode);
+}
+
+// A large machine has an empty volume of 1 TiB, 64 GiB of memory, and no cgroup.
+extern "C" int fstatvfs(int file, struct statvfs* space) noexcept {
+  const int result = real(fstatvfs, "fstatvfs64")(file, space);
+  if (result == 0 && has("large-machine"))
+    space->f_blocks = space->f_bavail = space->f_bfree = (1UL << 40) / space->f_frsize;
+  return result;
+}
+
+extern "C" long sysconf(int name) noexcept {
+  if (name == _SC_PHYS_PAGES && has("large-machine")) return (64L << 30) / ::getpagesize();
+  return ::__sysconf(name);  // the allocator calls this, and dlsym may allocate
+}
+
+extern "C" FILE* fopen(const char* path, const char* mode) {
+  if (std::string_view(path) == "/proc/self/mountinfo" && has("large-machine")) path = "/dev/null";
+  return real<FILE*(const char*, const char*)>(fopen, "fopen64")(path, mode);
 }
 
 extern "C" int getaddrinfo(const char* host, const char* port, const addrinfo* hints,

@@ -4,19 +4,57 @@ import pathlib
 import re
 import tempfile
 
+from etcd_start_test import Deployment
 from harness import Cluster, ask, check, check_equal, main, wait_until
 
 
+def faulty(cluster, *faults):
+    """The environment for a node that has these faults from its start."""
+    for fault in faults:
+        pathlib.Path(cluster.dir, fault).touch()
+    library = pathlib.Path(cluster.programs.vesperd).parents[1] / "tests/cluster/libfaulty_machine.so"
+    return {"LD_PRELOAD": str(library), "FAULTS": cluster.dir}
+
+
 def monitoring_does_not_wait_for_a_volume_that_hangs(programs):
-    library = pathlib.Path(programs.vesperd).parents[1] / "tests/cluster/libfaulty_machine.so"
     with Cluster(programs, 1) as cluster:
-        cluster.start(0, environment={"LD_PRELOAD": str(library), "FAULTS": cluster.dir})
+        cluster.start(0, environment=faulty(cluster))
         cluster.put_done("key", 1)
         for fault in "stuck-volume", "stuck-disk":
             pathlib.Path(cluster.dir, fault).touch()
         for path in "/metrics", "/status", "/cluster", "/livez":
             check_equal(ask(cluster.addresses[0], "GET", path).status, 200, path)
         check(cluster.status(0)["disk_free"] > 0, "the last measurement is lost")
+
+
+def no_request_waits_for_a_marker_file(programs):
+    with Deployment(programs) as cluster:
+        cluster.serve(environment=faulty(cluster, "stuck-marker"))
+        cluster.put_done("key", 1)
+        marker = pathlib.Path(cluster.data_dir(0), "has-member-folder")
+        check(not marker.exists(), "the fault has no effect")
+        pathlib.Path(cluster.dir, "stuck-marker").unlink()
+        wait_until(marker.exists, "the marker is created")
+
+
+def free_space_is_measured_while_the_cluster_forms(programs):
+    with Cluster(programs, 3) as cluster:
+        cluster.start(0, environment=faulty(cluster))
+        check(wait_until(lambda: cluster.status(0), "it answers")["disk_free"] > 40 << 20, "the disk is full")
+        pathlib.Path(cluster.dir, "little-room").touch()
+        wait_until(lambda: cluster.status(0)["disk_free"] == 40 << 20, "it measures again")
+
+
+def the_default_quota_bounds_the_history_but_not_the_keys(programs):
+    with Deployment(programs) as cluster:
+        def limits_in_gib(*flags):
+            cluster.serve(*flags, environment=faulty(cluster, "large-machine"))
+            status = cluster.status(0)
+            cluster.kill(0)
+            return status["history_limit"] / 2**30, status["store_limit"] / 2**30
+        history, keys = limits_in_gib("--quota-backend-bytes=-1")
+        check(history > 2 and keys > 2, f"without a quota: {history}, {keys}")
+        check_equal(limits_in_gib(), (2, keys), "the default limits")
 
 
 def memory_and_files_on_tmpfs_fit_together(programs):
@@ -35,5 +73,8 @@ def memory_and_files_on_tmpfs_fit_together(programs):
 if __name__ == "__main__":
     main([
         monitoring_does_not_wait_for_a_volume_that_hangs,
+        no_request_waits_for_a_marker_file,
+        free_space_is_measured_while_the_cluster_forms,
+        the_default_quota_bounds_the_history_but_not_the_keys,
         memory_and_files_on_tmpfs_fit_together,
     ], calm=True)
