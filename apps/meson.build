@@ -8,8 +8,9 @@ version = static_library('version', include_directories: root,
     command: ['git', '--git-dir', meson.project_source_root() / '.git', 'rev-parse', '--short=12', 'HEAD']))
 usage = static_library('usage', 'help.cc', 'spelling.cc', dependencies: core, override_options: cold)
 
-etcd_flags = static_library('etcd_flags', 'vesperd/etcd/adapter.cc', 'vesperd/etcd/flags.cc',
-  'vesperd/etcd/invocation.cc', 'vesperd/etcd/security.cc', 'vesperd/etcd/values.cc', 'vesperd/etcd/yaml_file.cc',
+etcd_flags = static_library('etcd_flags', 'vesperd/etcd/adapter.cc', 'vesperd/etcd/auth_token.cc',
+  'vesperd/etcd/flags.cc', 'vesperd/etcd/invocation.cc', 'vesperd/etcd/security.cc', 'vesperd/etcd/values.cc',
+  'vesperd/etcd/yaml_file.cc',
   dependencies: [net, openssl, yaml], override_options: cold)
 
 # jemalloc is faster than glibc's allocator, and returns freed memory to the system without stopping a node.

@@ -11,6 +11,7 @@
 #include "apps/version.h"
 #include "apps/vesperd/allocator.h"
 #include "apps/vesperd/etcd/adapter.h"
+#include "apps/vesperd/etcd/auth_token.h"
 #include "apps/vesperd/etcd/invocation.h"
 #include "apps/vesperd/etcd/security.h"
 #include "apps/vesperd/foreign_directory.h"
@@ -556,7 +557,7 @@ etcd_start::Invocation invocation_of(const CLI::App& app, int argc, const char* 
 Status complete_as_etcd(CLI::App& app, const etcd_start::Input& input, const RawOptions& raw,
                         VesperdOptions& options) {
   VESPER_TRY(etcd_start::adapt(input.values, options));
-  VESPER_TRY(etcd_start::check_token_keys(input.values));
+  VESPER_TRY(etcd_start::check_auth_token(input.values));
   VESPER_TRY(locate_data(raw.directories, options.data_directory));
   if (!has_files_of_a_node(options.data_directory))
     VESPER_TRY(etcd_start::check_first_start(input.values, options));

@@ -23,12 +23,37 @@ def connect(cluster):
 
 def tokens_without_passwords_are_refused(programs):
     with Deployment(programs) as cluster:
-        public = "jwt,sign-method=RS256,pub-key=issuer.pub"
+        public = "jwt,sign-method=ES256,pub-key=issuer.crt"
+        cluster.sign("issuer", None)
         open(cluster.dir + "/empty.key", "w").close()
         for value in "", public, public + ",priv-key=", public + ",priv-key=empty.key":
             cluster.refuses([*cluster.words(), "--auth-token=" + value], "no passwords")
             cluster.refuses(cluster.write(yaml(cluster.place() | {"auth-token": f"'{value}'"})), "no passwords")
-        cluster.serve(f"--auth-token={public},priv-key={cluster.ip_list}")
+        cluster.serve(f"--auth-token={public},priv-key=issuer.key")
+
+
+def token_options_that_fail_in_etcd_are_refused(programs):
+    with Deployment(programs) as cluster:
+        must(["sh", "-ec", "openssl genrsa -out rsa 1024; openssl pkey -in rsa -pubout -out rsa.pub; echo x > text;"
+              "openssl ecparam -genkey -name prime256v1 -out parameters; openssl ec -in parameters -out ec"],
+             cwd=cluster.dir)
+
+        def jwt(*forms):
+            return ["jwt,sign-method=" + form.replace(" ", ",priv-key=") for form in forms]
+        for said, values in {
+            "NAME=VALUE": ["simple,", "simple,a=b=c", "simple,a=b,a=c"],
+            "valid sign-method": ["jwt", "jwt, sign-method=RS256,priv-key=rsa", *jwt("none rsa", "rs256 rsa")],
+            "cannot read": jwt("RS256 missing", "HS256 text,pub-key=missing"),
+            "priv-key must": jwt("RS256 text", "RS256 ec", "RS256 rsa.pub", "PS512 rsa", "ES384 ec",
+                                 "ES256 parameters"),
+            "pub-key must": jwt("RS256 rsa,pub-key=rsa", "ES256 ec,pub-key=rsa.pub"),
+            "positive duration": jwt("HS256 text,ttl=0s", "HS256 text,ttl=-1m"),
+        }.items():
+            for value in values:
+                cluster.refuses([*cluster.words(), "--auth-token=" + value], said)
+        for value in "simple,a=b", *jwt("RS256 rsa,pub-key=rsa.pub", "ES256 ec", "HS256 text,ttl="):
+            cluster.serve("--auth-token=" + value)
+            cluster.kill(0)
 
 
 def only_the_origins_in_cors_are_served(programs):
@@ -126,6 +151,7 @@ def an_old_directory_is_named_as_the_cause_of_a_stuck_bootstrap(programs):
 if __name__ == "__main__":
     main([
         tokens_without_passwords_are_refused,
+        token_options_that_fail_in_etcd_are_refused,
         only_the_origins_in_cors_are_served,
         cors_for_all_origins_works_over_http2,
         a_quiet_watcher_is_pinged_and_a_silent_one_is_closed,

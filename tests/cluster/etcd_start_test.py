@@ -586,7 +586,8 @@ def one_connection_of_a_proxy_carries_grpc_and_other_requests(programs):
 @harness.with_lifetime(2)
 def use_does_not_renew_a_jwt(programs, seconds):
     with Deployment(programs) as cluster:
-        cluster.serve(f"--auth-token=jwt,priv-key=k,sign-method=RS256,ttl={seconds}s", "--log-outputs=own.log",
+        pathlib.Path(cluster.dir, "k").write_text("secret")
+        cluster.serve(f"--auth-token=jwt,priv-key=k,sign-method=HS256,ttl={seconds}s", "--log-outputs=own.log",
                       "--logger=zap")
         cluster.enable_users()
         token = ask(cluster.addresses[0], "POST", "/v3/auth/authenticate",

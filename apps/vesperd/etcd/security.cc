@@ -6,7 +6,6 @@
 
 #include "core/base/text.h"
 #include "core/store/verifier.h"
-#include "net/disk/input_file.h"
 #include "net/tls/crl_file.h"
 
 namespace vesper::etcd_start {
@@ -168,18 +167,17 @@ Status adapt_logins(const Values& values, VesperdOptions& options) {
   if (cost > kv::kBcryptCostMax)
     return values.error("bcrypt-cost", "must be at most " + std::to_string(kv::kBcryptCostMax));
   if (cost > options.service.bcrypt_cost) options.service.bcrypt_cost = static_cast<int>(cost);
-  const std::vector<std::string> token = split(values.text("auth-token", "simple"));
-  if (token.empty() || (token[0] != "simple" && token[0] != "jwt"))
-    return values.error("auth-token", "must begin with simple or jwt");
+  const std::vector<std::string> token = split_exactly(values.text("auth-token", "simple"));
   std::int64_t seconds = values.number("auth-token-ttl");
   if (seconds < 0) return values.error("auth-token-ttl", "must not be negative");
   if (token[0] == "jwt") {
     seconds = 0;
     for (const std::string& option : token) {
-      if (!option.starts_with("ttl=")) continue;
+      if (!option.starts_with("ttl=") || option == "ttl=") continue;
       const std::optional<Duration> time = parse_duration(option.substr(4));
-      if (!time) return values.error("auth-token", "its ttl must be a duration, such as 10m");
-      seconds = std::max<std::int64_t>(1, (time->nanoseconds() + 999'999'999) / 1'000'000'000);
+      if (!time || *time <= Duration())
+        return values.error("auth-token", "its ttl must be a positive duration, such as 10m");
+      seconds = (time->nanoseconds() - 1) / 1'000'000'000 + 1;
     }
     options.service.renews_tokens = false;
     options.warn(values.about("auth-token", "its keys are not used: vesper signs its own tokens"));
@@ -202,27 +200,6 @@ Status adapt_security(const Values& values, VesperdOptions& options) {
     service.names.push_back(net::parse_listen_urls(url).value().front().host);
   adapt_cors(values, options);
   return adapt_logins(values, options);
-}
-
-Status check_token_keys(const Values& values) {
-  const std::vector<std::string> token = split(values.text("auth-token"));
-  const auto file_after = [&](std::string_view prefix) {
-    for (const std::string& option : token) {
-      if (option.starts_with(prefix)) return option.substr(prefix.size());
-    }
-    return std::string();
-  };
-  if (file_after("pub-key=").empty() || token.front() != "jwt") return {};
-  if (const std::string file = file_after("priv-key="); !file.empty()) {
-    // etcd takes an empty file for no key. vesper does not use the key, so it may be unreadable.
-    constexpr std::size_t kKeyFileBytes = std::size_t{64} * 1024;
-    const auto key = net::read_input_file(file, kKeyFileBytes);
-    if (!key.ok() || !key.value().empty()) return {};
-  }
-  return values.error("auth-token",
-                      "with pub-key and no private key, etcd accepts only tokens of an outside "
-                      "issuer, and no passwords. vesper cannot verify such tokens. To allow logins "
-                      "by password instead, add priv-key or remove the flag");
 }
 
 Status check_peer_protection(const Values& values, const VesperdOptions& options) {

@@ -13,7 +13,5 @@ Status adapt_security(const Values& values, VesperdOptions& options);
 // Requires: the options have their secret. Errors: kInvalid (a flag asks to verify peers, and
 // nothing does).
 Status check_peer_protection(const Values& values, const VesperdOptions& options);
-// Refuses JWT keys with which etcd would accept no password. Reads the file of the private key.
-Status check_token_keys(const Values& values);
 
 }  // namespace vesper::etcd_start
