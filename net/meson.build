@@ -3,7 +3,8 @@ cluster_page = configure_file(input: 'page/page.cc.in', output: 'cluster_page.cc
 net_lib = static_library('vesper_net', cluster_page,
   # The node's loop, disk and logs.
   'logger.cc', 'peer_vitals.cc', 'runtime.cc', 'vitals.cc',
-  'disk/input_file.cc', 'disk/inventory.cc', 'disk/posix_disk.cc', 'disk/record_file.cc', 'disk/room.cc',
+  'disk/input_file.cc', 'disk/inventory.cc', 'disk/last_writes.cc', 'disk/posix_disk.cc', 'disk/record_file.cc',
+  'disk/returned_files.cc', 'disk/room.cc',
   'log/audit_log.cc', 'log/line_file.cc', 'log/quoted.cc',
   'loop/event_loop.cc',
   # Connections between members.
@@ -13,7 +14,7 @@ net_lib = static_library('vesper_net', cluster_page,
   # TLS and passwords.
   'auth/authorization.cc', 'auth/cryptography.cc',
   'tls/certificates.cc', 'tls/channel.cc', 'tls/crl_file.cc', 'tls/identity.cc', 'tls/node_tls.cc', 'tls/pem_file.cc',
-  'tls/session.cc',
+  'tls/reloader.cc', 'tls/session.cc',
   # Protocols.
   'grpc/call.cc', 'grpc/call_head.cc', 'grpc/call_input.cc', 'grpc/call_output.cc', 'grpc/connection.cc',
   'grpc/decompressor.cc', 'grpc/framer.cc', 'grpc/http_streams.cc', 'grpc/retry_guard.cc', 'grpc/session.cc',

@@ -44,6 +44,9 @@ Runtime::Runtime(Options options, EventLoop& loop, Logger& logger)
               HandshakeTimeouts::for_election_timeout(options_.node.raft.election_timeout_min)},
              book_, loop, logger) {
   VESPER_CHECK(options_.addresses.contains(options_.node.id));
+  for (NodeTls* const tls : {options_.tls, options_.client_tls}) {
+    if (tls != nullptr) tls->attach(loop);
+  }
   loop.add(*this);
   loop.add(peers_);
 }
@@ -61,12 +64,16 @@ Status Runtime::start() {
   disk_ = std::move(disk.value());
   VESPER_TRY(open_node(random.value()));
   date_addresses();
-  disk_->start([this](storage::DiskDone done) {
+  const auto on_done = [this](storage::DiskDone done) {
     {
       const std::lock_guard lock(done_mutex_);
       done_.push_back(std::move(done));
     }
     loop_.wake();
+  };
+  disk_->start(on_done, [this](const ReturnedFiles::Verdict& files) {
+    const bool is_complete = files.state == ReturnedFiles::State::kComplete;
+    logger_.line(is_complete ? LogLevel::kWarning : LogLevel::kError, files.message);
   });
   return {};
 }

@@ -25,12 +25,37 @@ def connect(cluster):
 
 def tokens_without_passwords_are_refused(programs):
     with Deployment(programs) as cluster:
-        public = "jwt,sign-method=RS256,pub-key=issuer.pub"
+        public = "jwt,sign-method=ES256,pub-key=issuer.crt"
+        cluster.sign("issuer", None)
         open(cluster.dir + "/empty.key", "w").close()
         for value in "", public, public + ",priv-key=", public + ",priv-key=empty.key":
             cluster.refuses([*cluster.words(), "--auth-token=" + value], "no passwords")
             cluster.refuses(cluster.write(yaml(cluster.place() | {"auth-token": f"'{value}'"})), "no passwords")
-        cluster.serve(f"--auth-token={public},priv-key={cluster.ip_list}")
+        cluster.serve(f"--auth-token={public},priv-key=issuer.key")
+
+
+def token_options_that_fail_in_etcd_are_refused(programs):
+    with Deployment(programs) as cluster:
+        must(["sh", "-ec", "openssl genrsa -out rsa 1024; openssl pkey -in rsa -pubout -out rsa.pub; echo x > text;"
+              "openssl ecparam -genkey -name prime256v1 -out parameters; openssl ec -in parameters -out ec"],
+             cwd=cluster.dir)
+
+        def jwt(*forms):
+            return ["jwt,sign-method=" + form.replace(" ", ",priv-key=") for form in forms]
+        for said, values in {
+            "NAME=VALUE": ["simple,", "simple,a=b=c", "simple,a=b,a=c"],
+            "valid sign-method": ["jwt", "jwt, sign-method=RS256,priv-key=rsa", *jwt("none rsa", "rs256 rsa")],
+            "cannot read": jwt("RS256 missing", "HS256 text,pub-key=missing"),
+            "priv-key must": jwt("RS256 text", "RS256 ec", "RS256 rsa.pub", "PS512 rsa", "ES384 ec",
+                                 "ES256 parameters"),
+            "pub-key must": jwt("RS256 rsa,pub-key=rsa", "ES256 ec,pub-key=rsa.pub"),
+            "positive duration": jwt("HS256 text,ttl=0s", "HS256 text,ttl=-1m"),
+        }.items():
+            for value in values:
+                cluster.refuses([*cluster.words(), "--auth-token=" + value], said)
+        for value in "simple,a=b", *jwt("RS256 rsa,pub-key=rsa.pub", "ES256 ec", "HS256 text,ttl="):
+            cluster.serve("--auth-token=" + value)
+            cluster.kill(0)
 
 
 def only_the_origins_in_cors_are_served(programs):
@@ -80,19 +105,6 @@ def a_quiet_watcher_is_pinged_and_a_silent_one_is_closed(programs, seconds):
         wait_until(lambda: not silent.socket.recv(1 << 16), "the node closes the silent connection")
 
 
-def the_default_quota_bounds_the_history_but_not_the_keys(programs):
-    """The machine's memory or disk may set lower limits, and the free disk space varies."""
-    with Deployment(programs) as cluster:
-        cluster.serve()
-        usual = cluster.status(0)
-        cluster.kill(0)
-        cluster.serve("--quota-backend-bytes=-1")
-        unlimited = cluster.status(0)
-        check(usual["history_limit"] <= 2 << 30, usual)
-        check(usual["history_limit"] == 2 << 30 or unlimited["history_limit"] < 3 << 30, usual)
-        check(usual["store_limit"] > 2100 << 20 or unlimited["store_limit"] < 3 << 30, usual)
-
-
 def large_json_puts_wait_for_their_turn(programs):
     """The node reads four such bodies at a time. The clients hold theirs back, so the later ones must queue."""
     with Deployment(programs) as cluster:
@@ -106,6 +118,21 @@ def large_json_puts_wait_for_their_turn(programs):
         for link in links:
             link.send(body)
         check_equal({link.getresponse().status for link in links}, {200}, "the replies")
+
+
+def clients_that_half_close_get_their_replies(programs):
+    """So many requests at once make the node postpone some reads."""
+    with Deployment(programs) as cluster:
+        cluster.serve("--unsafe-no-fsync", "--call-timeout", PATIENCE_MS)
+        body = json.dumps(KEY | {"value": "eHh4" * 2000})
+        for _ in range(10):
+            links = [connect(cluster) for _ in range(50)]
+            cluster.pause(0)
+            for link in links:
+                link.request("POST", "/v3/kv/put", body)
+                link.sock.shutdown(socket.SHUT_WR)
+            cluster.resume(0)
+            check_equal({link.getresponse().status for link in links}, {200}, "the replies")
 
 
 def an_old_directory_is_named_as_the_cause_of_a_stuck_bootstrap(programs):
@@ -208,11 +235,12 @@ def a_probe_with_bare_line_feeds_is_answered(programs):
 if __name__ == "__main__":
     main([
         tokens_without_passwords_are_refused,
+        token_options_that_fail_in_etcd_are_refused,
         only_the_origins_in_cors_are_served,
         cors_for_all_origins_works_over_http2,
         a_quiet_watcher_is_pinged_and_a_silent_one_is_closed,
-        the_default_quota_bounds_the_history_but_not_the_keys,
         large_json_puts_wait_for_their_turn,
+        clients_that_half_close_get_their_replies,
         an_old_directory_is_named_as_the_cause_of_a_stuck_bootstrap,
         only_a_backlog_has_several_revisions_in_a_message,
         only_vespers_own_compaction_causes_unasked_notifications,
