@@ -140,8 +140,8 @@ void Handler::end_read() {
 // that learns late of its victory keeps all others from the lock.
 bool Handler::would_miss_events() const {
   if (!awaits_events_ || !is_long_lived_) return false;
-  const bool minds_delay =
-      options_.rotates || options_.needs_leader || effect_ == Effect::kPossible;
+  if (options_.rotates) return context_.fitness.is_sick();
+  const bool minds_delay = options_.needs_leader || effect_ == Effect::kPossible;
   return minds_delay ? context_.fitness.is_sick_for(kv::Access::kRead)
                      : context_.fitness.is_stalled();
 }

@@ -282,14 +282,15 @@ class WatchHandler final : public StreamHandler {
     plan_history_check();
   }
 
-  // Only a watcher that wants notices gets one with its id: python-etcd3 takes that for an event.
-  // The others share a notice for the whole stream, which that client ignores and Go's client uses.
-  // Node's etcd3 throws at such a notice, but all its watchers want their own.
+  // Each client gets the kind of notice that it survives. python-etcd3 takes a notice with an id for
+  // an event, and ignores one for the whole stream. Node's etcd3 throws at the latter, but all its
+  // watchers want their own. Older Go clients continue at the revision of a notice, so one for the
+  // whole stream would give a busy watcher the event of that revision twice.
   void notify_at_risk(kv::Revision progress) {
     least_told_ = at_risk_;
     for (const auto& [id, watcher] : watchers_) {
       if (watcher.told >= at_risk_) continue;
-      if (!is_quiet_.contains(id)) return notify(kAllWatchers, progress);
+      if (!is_quiet_.contains(id) && !options_.rotates) return notify(kAllWatchers, progress);
       notify(id, progress);
     }
   }

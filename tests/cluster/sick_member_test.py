@@ -44,7 +44,7 @@ def a_follower_that_cannot_keep_up_sends_its_clients_away(programs):
         with fault(cluster, node, "stuck-disk"):
             wait_until(is_sick, "it notices")
             check_equal(call_put(cluster.addresses[node]).json["error"], "etcdserver: no leader", "a put")
-            check("behind" in ask(cluster.addresses[node], "GET", "/health").body, "the probe says why")
+            check(re.search("behind|hangs", ask(cluster.addresses[node], "GET", "/health").body), "the probe says why")
             wait_until(lambda: "refused request from 127.0.0.1" in cluster.log(node), "the log says so")
         wait_until(lambda: ask(cluster.addresses[node], "GET", "/health").status == 200, "it serves again")
 

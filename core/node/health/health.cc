@@ -121,8 +121,12 @@ std::optional<Ailment> Health::examine(Instant now) const {
   const Duration tolerable = policy::kTolerableDelay.in(in_.raft.config());
   if (in_.applied < in_.raft.commit() && in_.disk_health.background_hangs(now))
     return Ailment::kDiskHangs;
-  // If all disks are full, the others commit nothing either, and clients stay to delete keys.
-  if (!following_->commits.empty() && in_.disk_health.drops_entries(now)) return Ailment::kDiskFull;
+  // A disk counts only once the others commit without it. If all are full, clients must stay to
+  // delete keys.
+  if (!following_->commits.empty()) {
+    if (in_.disk_health.drops_entries(now)) return Ailment::kDiskFull;
+    if (const auto of_disk = in_.disk_health.ailment(now)) return of_disk;
+  }
   if (following_->commits.age(now) > tolerable) return Ailment::kBehind;
   if (following_->uplink.is_slower_than(tolerable, now)) return Ailment::kSlowUplink;
   return std::nullopt;

@@ -5,7 +5,8 @@
 //   watch-size    a message is within the limit, unless it cannot be split
 //   watch-batch   only a backlog has several revisions in one message
 //   watch-notice  a notice names only a watcher that wants notices; a stream whose watchers all
-//                 want them gets one for the whole stream only on request
+//                 want them gets one for the whole stream only on request. All watchers of etcd's
+//                 Go client count as wanting notices
 //   watch-stalls  a client that reads gets its replies, events and notices in time
 //   watch-quiet   a watcher hears a newer revision before its last one is as old as the history
 //   flow-control  no more is read for a client that does not read
@@ -177,14 +178,15 @@ class WatchJudge final : public Judge {
       if (progress->id == service::kAllWatchers) {
         progress_asked_at_.reset();
         const auto wants_own = [](const auto& each) { return each.second.wanted.wants_notices; };
-        if (std::ranges::all_of(watchers_, wants_own))
+        if (attempt_.options.rotates || std::ranges::all_of(watchers_, wants_own))
           expect(progress_requests_-- > 0, reply, "but has not asked for it", "watch-notice");
         for (auto& [id, watcher] : watchers_) {
           judged_.part = id;
           advance(watcher, reply);
         }
       } else if (Watcher* const watcher = find(progress->id, reply)) {
-        expect(watcher->wanted.wants_notices, reply, "but wants no notices", "watch-notice");
+        expect(watcher->wanted.wants_notices || attempt_.options.rotates, reply,
+               "but wants no notices", "watch-notice");
         advance(*watcher, reply);
       }
     } else if (const auto* ended = std::get_if<service::WatchEnded>(&reply.body)) {
