@@ -216,12 +216,11 @@ std::optional<Failure> Users::check(const ChangeRules& change) const {
 
 std::size_t Users::apply(const ChangeRules& change) {
   const std::size_t before = rule_bytes_;
-  const std::size_t forgotten = allowed_bytes_;
   const auto* set = std::get_if<SetUser>(&change.what);
   if (set == nullptr || !is_completion(change, set->user)) ++revision_;
   std::visit(Apply{*this}, change.what);
   on_changed();
-  return forgotten + std::max(before, rule_bytes_) - std::min(before, rule_bytes_);
+  return std::max(before, rule_bytes_) - std::min(before, rule_bytes_);
 }
 
 void Users::end_tokens() {

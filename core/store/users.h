@@ -71,7 +71,7 @@ class Users {
 
   // Both require a valid operation, and the second that the first finds nothing.
   std::optional<Failure> check(const ChangeRules& change) const;
-  // Returns its effort, as the bytes of rules that it has changed or that allowed() has forgotten.
+  // Returns its effort, as the bytes of rules that it has changed.
   std::size_t apply(const ChangeRules& change);
   // Begins the next epoch. Requires: a change has just disabled the rules.
   void end_tokens();

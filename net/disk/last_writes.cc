@@ -47,6 +47,20 @@ std::optional<LastWrites> parse_last_writes(const std::string& text) {
   return in && head == kLastWritesHead ? std::optional(writes) : std::nullopt;
 }
 
+// Recovery notices a missing snapshot or older segment by itself, and a leader can repair that.
+void forget_missing_older_files(LastWrites& writes, const std::string& directory) {
+  std::string last_written;
+  for (const auto& [name, file] : writes.files) {
+    if (name.starts_with("segment-") && !file.extents.empty()) last_written = name;
+  }
+  std::erase_if(writes.files, [&](const auto& each) {
+    const std::string& name = each.first;
+    const bool is_older =
+        name.starts_with("snapshot-") || (name.starts_with("segment-") && name < last_written);
+    return is_older && ::access((directory + '/' + name).c_str(), F_OK) != 0;
+  });
+}
+
 }  // namespace
 
 void LastWrites::File::before_write(const storage::WriteFile& write) {
@@ -109,8 +123,9 @@ Status check_last_writes_note(const std::string& directory) {
   const auto text = read_input_file(path, kLastWritesBytes);
   if (!text.ok()) return text.error();
   std::string problem = "the note about an outdated copy of these files is invalid";
-  if (const auto writes = parse_last_writes(text.value())) {
+  if (auto writes = parse_last_writes(text.value())) {
     if (writes->incarnation != incarnation_in(directory)) return {};
+    forget_missing_older_files(*writes, directory);
     const std::string file = writes->outdated_file_in(directory);
     if (file.empty()) return {};
     problem = "these files are an outdated copy: " + file + " lacks writes that the node has made";

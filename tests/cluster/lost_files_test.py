@@ -77,6 +77,7 @@ def the_doctors_advice_keeps_a_write_that_moved_files_lack(programs):
         cluster.kill(0)
         check_start_is_refused(cluster, 0)
         check("outdated copy" in run([programs.vesperctl, "doctor", cluster.data_dir(0)]).stdout, "the doctor")
+        check("outdated copy" in run([programs.vesperctl, "wal", "verify", cluster.data_dir(0)]).stdout, "wal verify")
         must([programs.vesperctl, "restore", "saved", "restored", "--nodes", 1], cwd=cluster.dir)
         identity, = pathlib.Path(cluster.dir, "restored").rglob("identity")
         cluster.start(0, data_dir=identity.parent)

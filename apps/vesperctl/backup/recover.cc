@@ -7,6 +7,7 @@
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
 #include "core/offline/survivor.h"
+#include "net/disk/last_writes.h"
 #include "net/disk/posix_disk.h"
 
 namespace vesper::ctl {
@@ -57,6 +58,10 @@ class Recovery {
   Status look_at(const std::string& path) {
     auto directory = net::PosixDisk::open({.directory = path, .writes = false});
     if (!directory.ok()) return directory.error();
+    if (!options_.accepts_damaged && !net::check_last_writes_note(path).ok())
+      return Error{ErrorCode::kMismatch, path +
+                                             " is an outdated copy that lacks writes of its node. "
+                                             "Leave it out, or add --accept-damaged"};
     auto read = node::read_survivor(*directory.value(), if_damaged());
     if (!read.ok()) return refuse(path, read.error());
     Survivor& survivor = read.value();

@@ -14,6 +14,7 @@
 #include "core/storage/wal.h"
 #include "core/storage/wal_format.h"
 #include "core/store/command.h"
+#include "net/disk/last_writes.h"
 #include "net/disk/posix_disk.h"
 
 namespace vesper::ctl {
@@ -251,7 +252,7 @@ std::string identity_text(const storage::Identity& identity) {
 }
 
 // What earlier runs of the node noted: unrepaired damage, or a state unlike the majority's.
-int verify_notes(storage::Disk& directory, Incarnation incarnation) {
+int verify_notes(const std::string& path, storage::Disk& directory, Incarnation incarnation) {
   int verdict = kWhole;
   const auto doubt = storage::read_doubt(directory, incarnation);
   if (!doubt.ok() || doubt.value()) {
@@ -259,7 +260,9 @@ int verify_notes(storage::Disk& directory, Incarnation incarnation) {
                doubt.ok() ? storage::describe(*doubt.value()) : doubt.error().message);
     verdict = kDamaged;
   }
-  if (const Status noted = node::refuse_divergence_note(directory); !noted.ok()) {
+  for (const Status& noted :
+       {node::refuse_divergence_note(directory), net::check_last_writes_note(path)}) {
+    if (noted.ok()) continue;
     fmt::print("damaged: {}\n", noted.error().message);
     verdict = kDamaged;
   }
@@ -278,7 +281,7 @@ int run_wal_verify(const WalCommand& command) {
   const auto& [directory, identity] = opened.value();
   fmt::print("whole: identity: {}\n", identity_text(identity));
   if (!identity.formed()) return kWhole;
-  int verdict = verify_notes(*directory, identity.incarnation);
+  int verdict = verify_notes(command.directory, *directory, identity.incarnation);
   LogPosition snapshot;
   for (const SnapshotFile& file : look_at_snapshots(*directory, identity.cluster)) {
     snapshot = file.last;

@@ -3,8 +3,10 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <map>
 #include <memory>
 
@@ -85,6 +87,11 @@ std::string flaw_of_jwt(std::map<std::string, std::string> options) {
   std::map<std::string, std::string> keys;  // etcd takes an empty file for no key
   for (const std::string option : {"priv-key", "pub-key"}) {
     if (options[option].empty()) continue;
+    // The key may belong to etcd's account, and vesper does not need it.
+    if (::access(options[option].c_str(), R_OK) != 0 && errno == EACCES) {
+      if (option == "priv-key") return {};
+      continue;
+    }
     const auto bytes = net::read_input_file(options[option]);
     if (!bytes.ok()) return "cannot read its " + option + " " + bytes.error().message;
     keys[option] = bytes.value();
