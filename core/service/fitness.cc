@@ -27,11 +27,10 @@ bool Fitness::is_sick_for(kv::Access access) const {
 }
 
 bool Fitness::is_stalled() const {
-  return replica_.is_stranded() ||
-         (is_sick_for(kv::Access::kRead) && replica_.view().ailment != node::Ailment::kBehind);
+  return replica_.is_stranded() || replica_.view().ailment == node::Ailment::kDiskFull;
 }
 
-Duration Fitness::await_proof(std::optional<Duration> time_left) {
+Duration Fitness::await_proof(Duration time_left) {
   VESPER_CHECK(is_unproven());
   if (state_.has_leader && !read_ && !has_read_) {
     read_ = node_.ask(read_barrier(Wait::kThroughElection), [this](const node::Answer& answer) {
@@ -42,9 +41,12 @@ Duration Fitness::await_proof(std::optional<Duration> time_left) {
   const Instant now = timers_.now();
   const auto patience = state_.has_leader ? node::policy::kAwaitProof : node::policy::kAwaitLeader;
   if (!patience_ends_) patience_ends_ = now + patience.in(config_);
-  Duration wait = *patience_ends_ - now;
-  if (time_left) wait = std::min(wait, *time_left / 2);  // the rest is for the next member
-  return std::max(wait, node::policy::kLeastWaitForProof);
+  // Half of the call's time stays for the next member.
+  return std::max(std::min(*patience_ends_ - now, time_left / 2), node::policy::kLeastWaitForProof);
+}
+
+Duration Fitness::time_for_renewal() const {
+  return std::max(config_.election_timeout_min, node::policy::kLeastWaitForProof);
 }
 
 void Fitness::verify() const {

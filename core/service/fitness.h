@@ -28,13 +28,15 @@ class Fitness {
   // Whether an operation with this access would time out here.
   bool is_sick_for(kv::Access access) const;
   bool is_sick() const { return is_sick_for(kv::Access::kWrite); }
-  // Whether this member applies no entries at all, instead of applying them late.
+  // Whether this member applies no entries until an operator acts.
   bool is_stalled() const;
 
   bool is_unproven() const { return !state_.is_proven; }
-  // Begins the read that proves this member, and returns how long a call may wait for that read.
-  // `time_left`: until the call's deadline. Requires: is_unproven().
-  Duration await_proof(std::optional<Duration> time_left);
+  // Returns how long a call may wait for the proof, and begins the read if there is a leader.
+  // `time_left`: until the call times out. Requires: is_unproven().
+  Duration await_proof(Duration time_left);
+  // How long a renewal of a lease may take at a member that is sick or has no leader.
+  Duration time_for_renewal() const;
   void verify() const;
 
  private:

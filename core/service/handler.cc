@@ -103,7 +103,7 @@ void Handler::set_long_lived() {
   if (std::exchange(is_long_lived_, true) || !count_request(false)) return;
   responder_->on_long_lived();
   if (context_.phase == Phase::kDraining) on_drain();
-  if (would_miss_events()) finish(no_leader());
+  if (awaits_events_) follow_fitness();
 }
 
 // --- A member that may be unable to serve (fitness.h) ---
@@ -152,11 +152,16 @@ void Handler::follow_fitness() {
     if (!is_over_) step();
   }
   if (is_over_) return;
-  if (reads_ > 0 && is_unfit_for(kv::Access::kRead)) {
-    context_.fitness.is_sick_for(kv::Access::kRead) ? finish(no_leader()) : arm_patience();
-  } else if (deferred_.empty()) {
-    patience_.cancel();
-  }
+  const Fitness& fitness = context_.fitness;
+  if (reads_ > 0 && is_unfit_for(kv::Access::kRead) && (options_.rotates || fitness.is_stalled()))
+    return fitness.is_sick_for(kv::Access::kRead) ? finish(no_leader()) : arm_patience();
+  if (!deferred_.empty()) return;
+  patience_.cancel();
+  // This member may be cut off. A stream stays for a while, because all may lack a leader.
+  if (awaits_events_ && is_long_lived_ && options_.rotates && !options_.needs_leader &&
+      effect_ == Effect::kNone && !view().leader)
+    set_timer(patience_, context_.store_options.call_timeout / 2,
+              [this] { finish(try_elsewhere()); });
 }
 
 // --- Steps ---

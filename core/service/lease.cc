@@ -75,13 +75,25 @@ class KeepAliveHandler final : public StreamHandler {
         send(revision(), LeaseRenewed{id, time.granted});
         VESPER_CHECK(asked_ > 0);
         --asked_;
+        overdue_.cancel();
         go_on();
       });
     }
     VESPER_CHECK(asked_ <= window);
+    if (options_.rotates && asked_ > 0 && !overdue_.is_pending()) await_renewal();
     if (!hold(bytes_with(asked_))) return finish(too_many_requests());
     if (confirmed_ < waiting_.size()) return confirm();
     if (has_all_ && asked_ == 0) refusal_ ? finish(error_of(*refusal_)) : finish();
+  }
+
+  // Most sick followers can still renew leases. One that cannot must let its client go before the
+  // lease expires, which may be long before the request times out.
+  void await_renewal() {
+    if (is_over()) return;
+    overdue_.set(context_.fitness.time_for_renewal(), [this] {
+      const auto self = shared_from_this();
+      context_.fitness.is_sick() || !view().leader ? finish(try_elsewhere()) : await_renewal();
+    });
   }
 
   // This node may not know yet of a new key in the lease, or of a change of the rules.
@@ -110,6 +122,7 @@ class KeepAliveHandler final : public StreamHandler {
   std::optional<kv::Failure> refusal_;  // ends the stream when its other leases are renewed
   std::size_t asked_ = 0;
   bool has_all_ = false;
+  Timers::Timer overdue_{context_.timers};
 };
 
 class GetLeaseHandler final : public HandlerOf<GetLease> {

@@ -282,7 +282,7 @@ class WatchHandler final : public StreamHandler {
     plan_history_check();
   }
 
-  // Each client gets the kind of notice that it survives. python-etcd3 takes a notice with an id for
+  // Each client gets a notice that it survives. python-etcd3 takes a notice with an id for
   // an event, and ignores one for the whole stream. Node's etcd3 throws at the latter, but all its
   // watchers want their own. Older Go clients continue at the revision of a notice, so one for the
   // whole stream would give a busy watcher the event of that revision twice.

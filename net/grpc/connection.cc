@@ -56,8 +56,8 @@ bool GrpcConnection::send_next_piece() {
 // Requests that are not gRPC, such as those for metrics, do not wait.
 bool GrpcConnection::withholds_output() {
   if (!silent_until_) return false;
-  if (server_.loop.now() >= *silent_until_ || (http() && !http()->is_empty()) ||
-      !session_.wants_input())
+  if (server_.loop.now() >= *silent_until_ || !server_.handler.sends_clients_away() ||
+      (http() && !http()->is_empty()) || !session_.wants_input())
     silent_until_.reset();
   return silent_until_.has_value();
 }

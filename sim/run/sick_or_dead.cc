@@ -11,7 +11,8 @@ namespace {
 
 constexpr Duration kTimeToNotice = Duration::seconds(20);
 constexpr Duration kComparedTime = Duration::seconds(20);
-constexpr int kEarlyCounts = 8;  // during kTimeToNotice
+constexpr int kEarlyCounts = 4;                // during kTimeToNotice
+constexpr std::uint64_t kCallsInProgress = 2;  // at the end of such a count
 constexpr std::uint64_t kShareOfControl = 4;
 
 std::uint64_t stock_calls_in(Duration time) {
@@ -81,7 +82,7 @@ std::optional<Served> ServiceMeter::measure_if_poor() {
   const std::uint64_t offered = stock_calls_in(time) + crowd_.turns_in(time);
   for (int i = 0; i < kEarlyCounts; ++i) {
     const Served early = count(time);
-    if (is_nearly_all(early.of_stock_client, stock_calls_in(time)) &&
+    if (early.of_stock_client + kCallsInProgress >= stock_calls_in(time) &&
         early.of_all * kShareOfControl >= offered)
       return std::nullopt;
   }

@@ -29,8 +29,8 @@ class ServiceMeter {
 
   // Gives the cluster time to notice its faults, and then counts.
   Served measure();
-  // As measure, but ends with nothing as soon as the clients get more than any control could
-  // demand. That spares most runs the control.
+  // As measure, but ends with nothing once the clients were served well for a few seconds. That
+  // spares most runs the control.
   std::optional<Served> measure_if_poor();
 
  private:

@@ -112,7 +112,7 @@ void draw_ending(StepChain& chain) {
   if (!sick.empty()) {
     // Only a sample, because a comparison takes the time of several seeds. No model says what a
     // node with altered memory replies to a further client.
-    scenario.at_end.compare_with_dead = !has_step<actions::Alter>(scenario) && chain.percent(40);
+    scenario.at_end.compare_with_dead = !has_step<actions::Alter>(scenario) && chain.percent(30);
     return;
   }
   auto& lossless = add_step<actions::Network>(scenario, Trigger::kAfter, {});

@@ -138,7 +138,7 @@ TEST_CASE_FIXTURE(Following,
 
 TEST_CASE_FIXTURE(Following, "a sick follower gives each client the error that it can use") {
   lone.open(seen, Execute({kv::Range{.keys = {"key", {}}}}));
-  lone.state.ailment = node::Ailment::kBehind;
+  lone.state.ailment = node::Ailment::kDiskFull;
   lone.pass({});
   CHECK(seen.ending.value().error == no_leader());
   Seen rotating;
@@ -160,6 +160,24 @@ TEST_CASE_FIXTURE(Following, "a sick follower ends the watches that are better s
   lone.state.ailment = node::Ailment::kDiskFull;
   lone.pass({});
   CHECK(seen.ending.value().error == no_leader());
+}
+
+TEST_CASE_FIXTURE(Following,
+                  "a rotating client's streams leave a member that has lost its leader") {
+  Seen renewing, plain;
+  lone.open(seen, OpenWatchStream(), {.rotates = true});
+  lone.answer(1, node::Failed{kv::Failure::kDenied});
+  lone.open(plain, OpenWatchStream());
+  lone.service.on_message(lone.open(renewing, OpenKeepAliveStream(), {.rotates = true}),
+                          RenewLease{7});
+  lone.pass(Duration::seconds(10));
+  CHECK((!seen.ending && !renewing.ending));
+  lone.state.leader.reset();
+  lone.pass({});
+  lone.pass(Duration::seconds(10));
+  CHECK(seen.ending.value().error == try_elsewhere());
+  CHECK(renewing.ending.value().error == try_elsewhere());
+  CHECK(!plain.ending);
 }
 
 TEST_CASE("a cancelled call counts until the node has answered, and only for its client") {

@@ -159,8 +159,8 @@ inline constexpr RelativeWait kLag{WaitKind::kSickFollower, kElections, {1, 4}};
 // How long calls wait for that proof, or for an election, before they go to another member.
 inline constexpr RelativeWait kAwaitProof{WaitKind::kSickFollower, kElections, {1, 4}};
 inline constexpr RelativeWait kAwaitLeader{WaitKind::kLeaderless, kLongElections, {2}};
-// Each call waits at least this long. etcd's Go client tries 100 times, so if no member can serve,
-// the client keeps trying for as long as etcd would let a request wait.
+// No call is sent away from an unproven member sooner. etcd's Go client tries 100 times, so if no
+// member can serve, the client keeps trying for as long as etcd would let a request wait.
 inline constexpr Duration kLeastWaitForProof = Duration::milliseconds(70);
 // At this interval a leader tells its lagging followers the commit index. A heartbeat tells a
 // follower only of the commits that it has acknowledged.
