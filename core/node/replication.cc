@@ -237,6 +237,11 @@ void Replication::decide(Instant now) {
   members_.begin_confirmed_change(now);
   if (waiters_.has(Pending::kTransfer)) follow_transfer();
   disk_health_.run_turn(now);
+  // Admission refuses writes while the WAL has a backlog, so the commit latency hides a slow disk.
+  if (raft_.is_leader() && wal_.pending_bytes() > node_.config().unwritten_bytes_max) {
+    const Duration wait = disk_health_.log_wait(now);
+    if (wait > policy::kNoticeableDelay) health_.commit_latency().on_complaint({wait}, now);
+  }
   health_.run_turn(now);
 }
 

@@ -41,8 +41,11 @@ Duration Fitness::await_proof(Duration time_left) {
   const Instant now = timers_.now();
   const auto patience = state_.has_leader ? node::policy::kAwaitProof : node::policy::kAwaitLeader;
   if (!patience_ends_) patience_ends_ = now + patience.in(config_);
-  // Half of the call's time stays for the next member.
-  return std::max(std::min(*patience_ends_ - now, time_left / 2), node::policy::kLeastWaitForProof);
+  // Most of the time stays for the next member, and for further calls under the same deadline. But
+  // before a cluster's first election, no member would do better.
+  const bool is_first_election = !state_.has_leader && replica_.view().last == Index();
+  const Duration share = time_left / (is_first_election ? 2 : 8);
+  return std::max(std::min(*patience_ends_ - now, share), node::policy::kLeastWaitForProof);
 }
 
 Duration Fitness::time_for_renewal() const {

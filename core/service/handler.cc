@@ -303,9 +303,12 @@ void Handler::finish(std::optional<RpcError> error) {
   if (is_over_) return;
   VESPER_CHECK(error || has_replied_ || is_long_lived_);
   VESPER_CHECK(error || !operation_);
-  if (error && options_.rotates && effect_ == Effect::kNone &&
-      (error == no_leader() ? context_.fitness.is_sick()
-                            : error == server_stopped() && !is_long_lived_))
+  const auto is_of_this_member = [&] {
+    if (error == server_stopped()) return !is_long_lived_;  // the client resumes a stream anyway
+    return (error == no_leader() || error == timed_out()) &&
+           (context_.fitness.is_sick() || view().phase == node::Phase::kStopped);
+  };
+  if (error && options_.rotates && effect_ == Effect::kNone && is_of_this_member())
     error = try_elsewhere();
   release(error.has_value());
   responder_->end({std::move(error), effect_});

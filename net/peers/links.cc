@@ -50,7 +50,8 @@ bool PeerLinks::admits(const node::PeerClaim& caller) {
         LogLevel::kWarning,
         fmt::format(
             "ignores a second process that calls as {} from {}: it is not the one that answers at "
-            "{}. Stop it if it is a copy. If the member has moved, run `etcdctl member update`",
+            "{}. Stop it if it is a copy. If the member has moved, run `etcdctl member update`. "
+            "Otherwise check that no firewall keeps this node from reaching that address",
             name_of(caller.id), caller.url, book_.line_of(caller.id)));
   }
   return false;

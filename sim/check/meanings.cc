@@ -280,9 +280,8 @@ constexpr Meaning kMeanings[] = {
      "other calls."},
     {Area::kService, "has-leader",
      "Calls that require a leader must end when it is lost, but not during a start, and only a "
-     "sick follower says `no leader` while it knows one. Such a follower must end watches and "
-     "waiting locks. Clients stay at a useless member, or "
-     "leave a good one."},
+     "sick follower says `no leader` while it knows one, which must also end its watches and "
+     "waiting locks. Clients stay at a useless member, or leave a good one."},
     {Area::kService, "graceful-stop",
      "A stopping member must end its streams, transfer leadership, finish its RPCs and then exit. "
      "A planned restart would cause errors or an election."},

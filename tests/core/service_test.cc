@@ -118,6 +118,13 @@ TEST_CASE_FIXTURE(Following,
     CHECK(seen.ending.value().error == try_elsewhere());
     CHECK(seen.ending.value().effect == Effect::kNone);
   }
+  SUBCASE("the member is removed before it forwards the write") {
+    lone.answer(1, node::Failed{kv::Failure::kDenied});
+    lone.state.leader.reset();
+    lone.state.phase = node::Phase::kStopped;
+    lone.answer(2, node::Rejected());
+    CHECK(seen.ending.value().error == try_elsewhere());
+  }
   SUBCASE("the member stops") {
     lone.service.drain();
     CHECK(seen.ending.value().error == try_elsewhere());

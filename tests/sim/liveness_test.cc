@@ -4,6 +4,7 @@
 #include <doctest/doctest.h>
 
 #include "sim/check/coverage/coverage.h"
+#include "sim/world/links.h"
 #include "tests/sim/three_nodes.h"
 
 namespace vesper::sim::liveness_test {
@@ -93,16 +94,30 @@ TEST_CASE("after its deadline, a quorum gives a quarter of its earlier rate") {
   }
 }
 
-TEST_CASE("a sick leader that admits one put at a time may be overloaded by a few") {
-  for (const std::size_t window : {10U, 1'000'000U}) {
-    Served cluster(node::Put{.key = "k", .value = "a value beyond the small window"});
-    cluster.config.node.store.forwarded_bytes_max = window;
-    cluster.terms.needs_handover = true;
-    cluster.terms.slack = Duration::milliseconds(400);
-    cluster.rate.set_terms(cluster.terms);
-    cluster.serve(60, 700);
-    CHECK(cluster.verdict() == (window == 10 ? "serves" : "service-rate"));
-  }
+TEST_CASE("a disk that merely has a size excuses no refusal") {
+  Served cluster;
+  cluster.config.disk.size = Size{1'000'000};
+  cluster.serve(30, 10, {node::DiskFull()});
+  CHECK(cluster.verdict() == "progress");
+}
+
+TEST_CASE("retransmission turns random losses into delay, but a dead link stays dead") {
+  const Duration delay = Duration::milliseconds(10);
+  const auto late_frames = [&](Parts lost, bool retransmits) {
+    WorldConfig config;
+    config.network = {.delay = {.min = delay}, .drop = lost};
+    Links links(config);
+    if (retransmits) links.retransmit_losses();
+    int late = 0;
+    for (int i = 0; i < 1000; ++i) {
+      const Links::Arrivals frame = links.draw(Instant(), NodeId(0), NodeId(1));
+      if (frame.copies == 1 && frame.after[0] >= delay * 3) ++late;
+    }
+    return late;
+  };
+  CHECK(late_frames({200'000}, false) == 0);
+  CHECK(late_frames({200'000}, true) > 150);
+  CHECK(late_frames({1'000'000}, true) == 0);
 }
 
 TEST_CASE("an attempt is no success, however quick") {

@@ -168,10 +168,11 @@ void add_expectations(Page& page) {
   last.may({"progress", "checks that a connected quorum serves and agrees"}, end.progress);
   last.may(
       {"recovery", "demands [the rate of service](../sim/INVARIANTS.md#liveness), as hunts do"},
-      {"compare_with_dead",
-       "demands that machines which are still sick [do little more harm than dead "
-       "ones](../sim/INVARIANTS.md#sick-or-dead)"},
       end.recovery);
+  last.may({"compare_with_dead",
+            "demands that machines which are still sick [do little more harm than dead "
+            "ones](../sim/INVARIANTS.md#sick-or-dead)"},
+           end.compare_with_dead);
   page.table("## `[final]`", last, offered("final.zz = 1"));
 }
 

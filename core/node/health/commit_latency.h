@@ -40,7 +40,7 @@ class CommitLatency {
   void on_traffic(std::size_t bytes) { sample_.bytes += bytes; }
   // Both arguments are totals since the node started. `work` is in units of kv::Work.
   void on_served(std::uint64_t answers, std::uint64_t work);
-  // A follower reports writes that wait in its link, where no sample sees them.
+  // Writes wait where no sample sees them: in a follower's link, or for room in this node's WAL.
   void on_complaint(Workload workload, Instant now);
   // Call it when this node has replaced a slow leader. If this node is slow too, the transfer has
   // not helped, so patience() is much longer until commits have been fast for a while.

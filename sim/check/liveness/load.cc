@@ -214,7 +214,10 @@ void LoadChecker::watch_member(const World& world, NodeId member) {
     if (now - race.began < needed * 2) return;
     race.goal = last;
     // The leader must first notice what is missing.
-    race.due = now + config_.node.raft.election_timeout_max + capacity.round_trip() * 4;
+    // The first piece may be lost, and a knob may have stretched the wait that detects that.
+    const raft::RaftConfig& times = config_.node.raft;
+    const Duration loss_check = times.waits.of(WaitKind::kLossCheck, times.election_timeout_max);
+    race.due = now + std::max(times.election_timeout_max, loss_check) + capacity.round_trip() * 4;
   }
   const Index reached = world.node(member).raft()->commit();
   // A disk with a size holds only so much of the log, and clients come first (apps/manual/DISK.md).

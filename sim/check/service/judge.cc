@@ -105,7 +105,11 @@ void Judge::check_time(Instant next_run) {
       report("call-slot", "is a stream, and keeps other calls of its connection waiting");
     // A write does not time out in a backlog that moves; `wakeup` judges that.
     if (facts_.world.node(member_.id).counts().backlog > 0) blocked_at_ = member_.uptime;
-    if (waited(opened_.uptime) > facts_.time_for(steps_) + Duration::seconds(2))
+    // A request of the REST API has the node's other timeout.
+    const Duration longest = call_.as<service::AskNode>()
+                                 ? facts_.config.request_timeout * steps_ + Duration::seconds(1)
+                                 : Duration();
+    if (waited(opened_.uptime) > std::max(longest, facts_.time_for(steps_)) + Duration::seconds(2))
       report("call-hangs", fmt::format("is open for {} ms", milliseconds_in(age)));
     return;
   }
@@ -196,7 +200,8 @@ void Judge::judge_sent_away() const {
   const node::NodeView& view = facts_.world.view(member_.id);
   const bool has_tried =
       view.leader != view.id && facts_.now(member_.id) - opened_.at >= Duration::milliseconds(70);
-  const bool has_cause = has_tried || view.ailment || member_.drained_at || member_.is_stopping;
+  const bool has_cause = has_tried || view.ailment || member_.drained_at || member_.is_stopping ||
+                         view.phase == node::Phase::kStopped;
   if (!attempt_.options.rotates || !has_cause)
     report("call-error", "is sent to another member, without a cause");
 }
