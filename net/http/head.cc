@@ -219,7 +219,9 @@ Result<HttpHead> parse_http_head(std::string_view head) {
     const std::size_t end = head.find('\n');
     if (end == std::string_view::npos) return invalid("the head does not end");
     const bool is_bare = end == 0 || head[end - 1] != '\r';
-    has_bare_line_feed |= is_bare;
+    if (is_first) has_bare_line_feed = is_bare;
+    // A proxy could take such a line for a part of the header before it.
+    if (is_bare && !has_bare_line_feed) return invalid("a line without a carriage return");
     const std::string_view line = head.substr(0, is_bare ? end : end - 1);
     head.remove_prefix(end + 1);
     if (line.find('\r') != std::string_view::npos) return invalid("a bare carriage return");

@@ -19,6 +19,7 @@ struct Request {
   std::string target;
   std::string body;
   std::size_t end = 0;  // in the bytes of the connection
+  bool keep_alive = false;
   bool operator==(const Request&) const = default;
 };
 
@@ -51,7 +52,8 @@ Reading read_in_pieces(std::string_view bytes, std::size_t piece) {
       case Got::kWhole:
         reading.requests.push_back({std::string(reader.head().method),
                                     std::string(reader.head().target), reader.take_body(),
-                                    bytes.size() - rest.size() - reader.waiting().size()});
+                                    bytes.size() - rest.size() - reader.waiting().size(),
+                                    reader.head().keep_alive});
         require(account.used == reading.requests.back().body.size(), "the budget counts the body");
         share.give_back();
         has_head = false;
@@ -87,7 +89,6 @@ std::string take_chunks(std::string_view& bytes) {
 
 // Reads a request as a careless proxy would. If it sees another one, requests can be smuggled.
 void take_same_request(std::string_view& bytes, const Request& ours) {
-  while (bytes.starts_with("\r\n")) bytes.remove_prefix(2);
   require(take_until(bytes, " ") == ours.method, "the method is the first word");
   require(take_until(bytes, " ").ends_with(ours.target), "the target is the second word");
   require(take_line(bytes).starts_with("HTTP/1."), "the version is the third word");
@@ -113,6 +114,11 @@ bool check_http(std::string_view bytes) {
   std::string_view rest = bytes;
   for (const Request& request : whole.requests) {
     require(request.body.size() <= kBodyBytes, "a body has a limit");
+    while (rest.starts_with("\r\n")) rest.remove_prefix(2);
+    if (!rest.substr(0, rest.find('\n')).ends_with('\r')) {
+      require(!request.keep_alive, "a request line without a carriage return is the last");
+      break;
+    }
     take_same_request(rest, request);
     require(bytes.size() - rest.size() == request.end, "a proxy sees the same end");
   }

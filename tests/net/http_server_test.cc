@@ -71,7 +71,7 @@ std::vector<Probe> framing_probes() {
        {"GET /a "}},
       {"bare line feeds", {"GET /a HTTP/1.1\nHost: h\n\n"}, {200}, true, {"GET /a "}},
       {"no request follows a bare line feed",
-       {kGet + "X: a\n\n" + kGet + "\r\n"},
+       {"GET /a HTTP/1.1\nHost: h\n\n" + kGet + "\r\n"},
        {200},
        true,
        {"GET /a "}},
@@ -121,6 +121,7 @@ std::vector<Probe> hostile_probes() {
   refused("a blank before the colon", kGet + "Content-Length : 3\r\n" + evil);
   refused("a folded header", kGet + "X: a\r\n b\r\n" + evil);
   refused("a folded length", kGet + "Content-Length:\r\n 3\r\n" + evil);
+  refused("a bare line feed in a header", kGet + "X: a\nContent-Length: 3\r\n" + evil);
   refused("a second length behind a bare line feed",
           kGet + "Content-Length: 0\r\nX: a\nContent-Length: 3\r\n" + evil);
   refused("a bare carriage return", kGet + "X: a\rContent-Length: 3\r\n" + evil);
