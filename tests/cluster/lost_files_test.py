@@ -64,8 +64,7 @@ def the_doctors_advice_keeps_a_write_that_moved_files_lack(programs):
         shutil.copytree(cluster.data_dir(0), f"{cluster.dir}/other-volume")
         cluster.resume(0)
         cluster.put_done("key", "acknowledged after the copy")
-        shutil.rmtree(cluster.data_dir(0))
-        wait_until(lambda: cluster.status(0)["lost_files"], "the node notices")
+        move_away(cluster, 0)
 
         check_advice(cluster, 0, f"vesperctl backup --local {at} FILE", "can lack acknowledged writes")
         os.rename(f"{cluster.dir}/other-volume", cluster.data_dir(0))
