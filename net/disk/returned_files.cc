@@ -17,7 +17,8 @@ void ReturnedFiles::before_exit(const LastWrites& writes) const {
   if (is_own(writes)) static_cast<void>(writes.leave_note_in(path_));
 }
 
-// It includes the writes, because a batch may still have been running when the files vanished.
+// The result covers the node's writes as well as the files, because a batch of writes may still
+// have been running when the files vanished.
 ReturnedFiles::Sight ReturnedFiles::sight_of(const LastWrites& writes) const {
   Sight sight{writes.text(), {}};
   for (const auto& [name, file] : writes.files)

@@ -44,7 +44,7 @@ class NodeTls : private EventLoop::User {
   Ends ends() const { return loaded_.ends; }
 
  private:
-  // Its session owns it.
+  // A handshake that waits for a check of the TLS files. The TlsSession owns this object.
   struct Handshake {
     std::uint64_t look = 0;  // for which it waits; 0: it has not asked yet
     TlsSession::Resume resume;

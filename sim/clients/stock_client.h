@@ -10,7 +10,7 @@ class StockClient {
  public:
   static constexpr Duration kInterval = Duration::milliseconds(100);
 
-  // It must outlive the world's last event.
+  // The client must outlive the world's last event.
   explicit StockClient(Cluster& cluster) : client_(cluster, kId, {.rotates = true}) {
     cluster.client_names[kId] = "stock client";
     call();

@@ -29,8 +29,8 @@ class ServiceMeter {
 
   // Gives the cluster time to notice its faults, and then counts.
   Served measure();
-  // As measure, but ends with nothing once the clients were served well for a few seconds. That
-  // spares most runs the control.
+  // Counts like measure(), but returns nothing as soon as the clients have been served well for a
+  // few seconds. Most runs therefore need no control run.
   std::optional<Served> measure_if_poor();
 
  private:
