@@ -5,10 +5,10 @@ import http.client
 import json
 import os
 import pathlib
-import shutil
 import subprocess
 import types
 
+import etcd_server
 from certificates import SecureCluster
 from harness import Cluster, Failure, ask, dying_with_parent, wait_for
 
@@ -38,14 +38,17 @@ class VesperWithTls(SecureCluster):
 
 
 class Etcd(SecureCluster):
-    """etcd gets only the options that a cluster needs, and no ETCD_ variable. `build` makes its certificates."""
+    """etcd gets only the options that a cluster needs, a port for HTTP if its version allows one, and no ETCD_
+    variable. `build` makes its certificates."""
 
     name = "etcd"
 
     def __init__(self, program, build, count, has_tls):
-        programs = types.SimpleNamespace(etcd=os.path.abspath(shutil.which(program)), vesperctl=build / "vesperctl")
-        super().__init__(programs, count, spare=count, scheme="https" if has_tls else "http")
-        self.peers, self.members = self.spare, {}
+        programs = types.SimpleNamespace(etcd=etcd_server.find(program), vesperctl=build / "vesperctl")
+        super().__init__(programs, count, spare=2 * count, scheme="https" if has_tls else "http")
+        self.peers, self.members = self.spare[:count], {}
+        self.has_http_port = etcd_server.has_http_flag(programs.etcd)
+        self.http_addresses = self.spare[count:] if self.has_http_port else self.addresses
         certificate, key = self.authority.pair("node")
         tls = (f"cert-file={certificate}", f"key-file={key}", f"trusted-ca-file={self.authority.file}", "client-cert-auth")
         self.options = [prefix + option for prefix in ("--", "--peer-") for option in tls if has_tls]
@@ -53,10 +56,11 @@ class Etcd(SecureCluster):
 
     def command(self, node):
         members = ",".join(f"n{other}={peer}" for other, peer in enumerate(self.peers))
+        http_port = [etcd_server.HTTP_FLAG, self.http_addresses[node]] if self.has_http_port else []
         return [self.programs.etcd, "--name", f"n{node}", "--data-dir", self.data_dir(node),
                 "--listen-client-urls", self.addresses[node], "--advertise-client-urls", self.addresses[node],
                 "--listen-peer-urls", self.peers[node], "--initial-advertise-peer-urls", self.peers[node],
-                "--initial-cluster", members, "--log-level", "error", *self.options]
+                "--initial-cluster", members, "--log-level", "error", *http_port, *self.options]
 
     def start(self, node, *options, **others):
         assert not options and not others
@@ -69,7 +73,7 @@ class Etcd(SecureCluster):
     def status(self, node):
         """Has the fields of vesper's status that the harness uses."""
         try:
-            reply = ask(self.addresses[node], "POST", "/v3/maintenance/status", {}, timeout=2.0)
+            reply = ask(self.http_addresses[node], "POST", "/v3/maintenance/status", {}, timeout=2.0)
             told = json.loads(reply.body)
             leader, member = told.get("leader"), told["header"]["member_id"]
         except (OSError, ValueError, KeyError, http.client.HTTPException):

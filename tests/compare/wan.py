@@ -7,7 +7,6 @@ import functools
 import http.client
 import os
 import pathlib
-import shutil
 import struct
 import subprocess
 import sys
@@ -15,11 +14,12 @@ import tempfile
 import types
 from collections.abc import Callable
 
+import etcd_server
 import loads
 import nodes
 import tool
 from certificates import must
-from harness import Cluster, ask, check, dying_with_parent, run, wait_until
+from harness import Cluster, ask, check, dying_with_parent, wait_until
 from workload import build_go
 
 REGIONS = 3
@@ -147,7 +147,7 @@ def main(parser: argparse.ArgumentParser, work: Callable[[argparse.Namespace, Sy
     """Adds the options that name the programs, and calls `work` in network and mount namespaces of its own."""
     parser.add_argument("build", type=tool.path, help="the folder with a build's programs, such as build/apps")
     parser.add_argument("--base", type=tool.path, help="another such folder, to compare two builds")
-    parser.add_argument("--etcd", default="etcd", help="etcd's server, or 'none' (default: the installed one)")
+    parser.add_argument("--etcd", help=f"{etcd_server.HELP}, or 'none'")
     parser.add_argument("--isolated", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
     sys.exit(tool.run(parser.prog, None, functools.partial(run_isolated, options, work, needs)))
@@ -155,15 +155,13 @@ def main(parser: argparse.ArgumentParser, work: Callable[[argparse.Namespace, Sy
 
 def run_isolated(options: argparse.Namespace, work: Callable[[argparse.Namespace, Systems], int],
                  needs: tuple[str, ...]) -> int:
+    etcd = None if options.etcd == "none" else etcd_server.find(options.etcd)  # a download needs the host's network
     if not options.isolated:
-        loads.install([*needs] + ["etcd"] * (options.etcd == "etcd"))
+        loads.install(needs)
         return subprocess.call(["unshare", "--map-root-user", "--net", "--mount",
                                 *dying_with_parent([sys.executable, *sys.argv, "--isolated"])],
                                env={**os.environ, "TMPDIR": tempfile.gettempdir()})  # a killed child cannot clean up
-    systems = {}
-    if options.etcd != "none":
-        check(shutil.which(options.etcd), f"--etcd: {options.etcd} is not a program")
-        systems[f"etcd {run([options.etcd, '--version']).stdout.split()[2]}"] = tool.path(shutil.which(options.etcd))
+    systems = {etcd_server.name(etcd): etcd} if etcd else {}
     for name, build in ("base", options.base), ("vesper", options.build):
         if build:
             check((build / "vesperd").is_file(), f"{build} has no vesperd: name a folder such as build-quickstart/apps")
