@@ -43,7 +43,7 @@ var (
 	idleWatchers    = flag.Int("idle_watchers", 0, "each of a prefix that nobody writes")
 	connections     = flag.Int("connections", 3, "to each endpoint, which the clients share")
 	idleConnections = flag.Int("idle_connections", 0, "to each endpoint")
-	seconds         = flag.Float64("seconds", 3, "of the measurement")
+	seconds         = flag.Float64("seconds", 5, "of the measurement")
 	rate            = flag.Float64("rate", 0, "puts a second, which do not wait for each other and may fail")
 	warmUp          = flag.Float64("warm_up", 0, "with -rate: the seconds before the measurement")
 )
