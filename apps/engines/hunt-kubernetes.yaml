@@ -25,7 +25,7 @@ kind: PersistentVolumeClaim
 metadata:
   name: vesper-hunt
 spec:
-  # Pods on many machines write to it, each to its own file. A million seeds take about 300 MB.
+  # Pods on many machines write to it, each to its own file. A million seeds take about 830 MB.
   accessModes: [ReadWriteMany]
   resources:
     requests:
