@@ -1,10 +1,12 @@
 // One workload of the benchmarks, through etcd's Go client. It fills the store, opens its watchers and
 // connections, prints a line, and waits for one. Then it measures, prints the result as JSON, and ends with its input.
+// workload_connect.go, workload_pages.go and workload_steady.go are parts of this program.
 package main
 
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -20,6 +22,7 @@ import (
 	"go.etcd.io/etcd/clientv3"
 	"go.etcd.io/etcd/pkg/transport"
 	"go.uber.org/zap"
+	"google.golang.org/grpc/metadata"
 )
 
 const (
@@ -35,11 +38,14 @@ var (
 	caFile          = flag.String("cacert", "", "for TLS")
 	certFile        = flag.String("cert", "", "for TLS")
 	keyFile         = flag.String("key", "", "for TLS")
-	operation       = flag.String("operation", "put", "put, get, swap, list, delete or lease")
+	operation       = flag.String("operation", "put", "put, get, swap, list, delete, lease, connect, storm, steady or pages")
 	clients         = flag.Int("clients", 1, "requests in progress")
 	size            = flag.Int("size", 100, "of a value")
 	keys            = flag.Int("keys", 5120, "in the store")
-	watchers        = flag.Int("watchers", 0, "of all keys, with prev_kv")
+	watchers        = flag.Int("watchers", 0, "of all keys")
+	prevKV          = flag.Bool("prev_kv", true, "whether events have the previous value")
+	streams         = flag.Int("streams", 1, "on each connection, which the watchers share")
+	backlog         = flag.Int("backlog", 0, "clients wait while the watchers lag by more requests than this; 0: never")
 	idleWatchers    = flag.Int("idle_watchers", 0, "each of a prefix that nobody writes")
 	connections     = flag.Int("connections", 3, "to each endpoint, which the clients share")
 	idleConnections = flag.Int("idle_connections", 0, "to each endpoint")
@@ -67,6 +73,9 @@ type workload struct {
 	noise     string
 	revisions []int64 // of each key
 	events    atomic.Int64
+	completed atomic.Int64 // requests of closedLoop
+	dials     atomic.Int64 // attempts of newConnection
+	tls       *tls.Config
 }
 
 func key(number int) string { return fmt.Sprintf("%s%06d", prefix, number) }
@@ -79,7 +88,8 @@ func (w *workload) connect() {
 	config := clientv3.Config{Endpoints: strings.Split(*endpoints, ","), LogConfig: &quiet}
 	if *caFile != "" {
 		files := transport.TLSInfo{TrustedCAFile: *caFile, CertFile: *certFile, KeyFile: *keyFile}
-		config.TLS = must(files.ClientConfig())
+		w.tls = must(files.ClientConfig())
+		config.TLS = w.tls
 	}
 	for len(w.pool) < *connections+*idleConnections {
 		client := must(clientv3.New(config))
@@ -106,8 +116,14 @@ func (w *workload) fill() {
 }
 
 func (w *workload) watch(number int, watched string) {
-	responses := w.pool[number%*connections].Watch(w.ctx, watched, clientv3.WithPrefix(), clientv3.WithPrevKV(),
-		clientv3.WithCreatedNotify(), clientv3.WithRev(w.revisions[*keys-1]+1))
+	options := []clientv3.OpOption{clientv3.WithPrefix(), clientv3.WithCreatedNotify(),
+		clientv3.WithRev(w.revisions[*keys-1] + 1)}
+	if *prevKV {
+		options = append(options, clientv3.WithPrevKV())
+	}
+	// The client opens one stream for each distinct metadata.
+	ctx := metadata.AppendToOutgoingContext(w.ctx, "stream", fmt.Sprint(number / *connections % *streams))
+	responses := w.pool[number%*connections].Watch(ctx, watched, options...)
 	<-responses
 	go func() {
 		for response := range responses {
@@ -140,8 +156,16 @@ func (w *workload) request(client *clientv3.Client, turn int) {
 		lease := must(client.Grant(w.ctx, 60)).ID
 		must(client.KeepAliveOnce(w.ctx, lease))
 		must(client.Revoke(w.ctx, lease))
+	case "connect":
+		must(w.newConnection()).Close()
 	default:
 		log.Fatal("unknown operation ", *operation)
+	}
+}
+
+func (w *workload) awaitEvents(requests int64) {
+	for must(w.events.Load(), w.ctx.Err()) < requests*int64(*watchers) {
+		time.Sleep(time.Millisecond)
 	}
 }
 
@@ -160,6 +184,9 @@ func (w *workload) closedLoop() map[string]float64 {
 				sent := time.Now()
 				w.request(w.pool[client%*connections], turn)
 				own = append(own, time.Since(sent).Seconds())
+				if *backlog > 0 {
+					w.awaitEvents(w.completed.Add(1) - int64(*backlog))
+				}
 			}
 			mutex.Lock()
 			defer mutex.Unlock()
@@ -167,11 +194,14 @@ func (w *workload) closedLoop() map[string]float64 {
 		}(client)
 	}
 	group.Wait()
-	count := len(latencies)
-	for must(w.events.Load(), w.ctx.Err()) < int64(count**watchers) {
-		time.Sleep(time.Millisecond)
-	}
+	w.awaitEvents(int64(len(latencies)))
 	return summary(latencies, time.Since(start).Seconds())
+}
+
+func sleepUntilDue(start time.Time, turn int) time.Time {
+	due := start.Add(time.Duration(float64(turn) / *rate * float64(time.Second)))
+	time.Sleep(time.Until(due))
+	return due
 }
 
 // Only the puts that succeed during the measurement count.
@@ -180,8 +210,7 @@ func (w *workload) openLoop() map[string]float64 {
 	var mutex sync.Mutex
 	start := time.Now()
 	for turn := 0; time.Since(start).Seconds() < *warmUp+*seconds; turn++ {
-		due := start.Add(time.Duration(float64(turn) / *rate * float64(time.Second)))
-		time.Sleep(time.Until(due))
+		due := sleepUntilDue(start, turn)
 		go func(turn int) {
 			ctx, cancel := context.WithDeadline(w.ctx, due.Add(deadline))
 			defer cancel()
@@ -204,16 +233,20 @@ func summary(latencies []float64, elapsed float64) map[string]float64 {
 	if count > 0 {
 		sort.Float64s(latencies)
 		result["median"], result["p99"] = latencies[count/2], latencies[count*99/100]
+		result["max"] = latencies[count-1]
 	}
 	return result
 }
+
+func report(result map[string]float64) { fmt.Println(string(must(json.Marshal(result)))) }
 
 func main() {
 	flag.Parse()
 	if *keys%*clients != 0 {
 		log.Fatal("-keys must be a multiple of -clients, so that each client has its own keys")
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(*seconds+180)*time.Second)
+	patience := time.Duration(*seconds+180)*time.Second + time.Duration(*keys)*time.Millisecond
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	noise := make([]byte, *size+fillBytes)
 	must(rand.Read(noise))
@@ -229,11 +262,18 @@ func main() {
 	input := bufio.NewScanner(os.Stdin)
 	fmt.Println("ready")
 	input.Scan()
-	measure := w.closedLoop
-	if *rate > 0 {
-		measure = w.openLoop
+	switch {
+	case *operation == "storm":
+		report(w.storm())
+	case *operation == "steady":
+		w.putInPhases(input)
+	case *operation == "pages":
+		report(w.listUnderWrites())
+	case *rate > 0:
+		report(w.openLoop())
+	default:
+		report(w.closedLoop())
 	}
-	fmt.Println(string(must(json.Marshal(measure()))))
 	input.Scan()
 	os.Exit(0) // before the watchers see their context end
 }

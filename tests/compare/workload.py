@@ -9,6 +9,7 @@ import signal
 import statistics
 import subprocess
 import tempfile
+import typing
 
 import loads
 import nodes
@@ -30,6 +31,9 @@ class Workload:
     idle_connections: int = 0
     rate: float = 0
     warm_up: float = 0
+    prev_kv: bool = True
+    streams: int = 1
+    backlog: int = 0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -40,15 +44,20 @@ class Result:
     client_us: float
 
 
-def median(results: list[Result]) -> Result:
-    return Result(*map(statistics.median, zip(*map(dataclasses.astuple, results))))
+Figures = typing.TypeVar("Figures")
+
+
+def median(results: list[Figures]) -> Figures:
+    """The median of each field of a dataclass."""
+    return type(results[0])(*map(statistics.median, zip(*map(dataclasses.astuple, results))))
 
 
 @functools.cache
 def build_go(name: str) -> pathlib.Path:
     loads.install(["go"])
     program = pathlib.Path(tempfile.mkdtemp(), name)
-    built = subprocess.run(["go", "build", "-o", program, pathlib.Path(__file__).with_name(f"{name}.go")],
+    sources = sorted(pathlib.Path(__file__).parent.glob(f"{name}*.go"))
+    built = subprocess.run(["go", "build", "-o", program, *sources],
                            env={**os.environ, "GO111MODULE": "off", "GOPATH": "/usr/share/gocode"}, check=False)
     check(built.returncode == 0, f"cannot build {name}.go: run apps/install-packages compare")
     return program
