@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import subprocess
+import time
 import types
 
 import etcd_server
@@ -96,10 +97,10 @@ def check_running(cluster):
             raise Failure(f"{cluster.name}'s node {node} ended by itself, with {process.returncode}")
 
 
-def start(cluster):
+def start(cluster, *options, **others):
     """Starts all nodes, and waits until they follow one leader. The harness shows the logs if they do not."""
     for node in range(cluster.founders):
-        cluster.start(node)
+        cluster.start(node, *options, **others)
     wait_leader(cluster)
 
 
@@ -127,6 +128,11 @@ def cpu_times(process):
     """Its user and its system time so far, in seconds: fields 14 and 15 of proc(5)'s stat."""
     fields = pathlib.Path(f"/proc/{process.pid}/stat").read_text().rsplit(")", 1)[1].split()
     return int(fields[11]) / TICKS, int(fields[12]) / TICKS
+
+
+def exact_cpu_seconds(process: subprocess.Popen) -> float:
+    """Not rounded to clock ticks. The clock's id is that of clock_getcpuclockid(3), which Python lacks."""
+    return time.clock_gettime(~process.pid << 3 | 2)
 
 
 def cpu_seconds(cluster):

@@ -1,4 +1,4 @@
-"""What the long-running tools in this folder share: parsing of options, and cleanup, however they end."""
+"""What the long-running tools in this folder share: parsing of options, tables, and cleanup, however they end."""
 
 import argparse
 import os
@@ -9,7 +9,7 @@ import signal
 import sys
 import tempfile
 
-from harness import Failure
+from harness import Failure, check
 
 FILES_MAX = 65536
 
@@ -29,6 +29,22 @@ def words(*known):
             raise argparse.ArgumentTypeError(f"known: {', '.join(known)}")
         return [word for word in known if word in chosen]
     return parse
+
+
+def check_builds(*builds: pathlib.Path | None) -> None:
+    for build in filter(None, builds):
+        check((build / "vesperd").is_file(), f"{build} has no vesperd: name a folder such as build-quickstart/apps")
+
+
+def print_row(*cells: object) -> None:
+    """Prints a row of a Markdown table."""
+    print("| " + " | ".join(map(str, cells)) + " |", flush=True)
+
+
+def print_head(method: str, *titles: str) -> None:
+    print(f"{method} Cores that the nodes share with the clients: {len(os.sched_getaffinity(0))}.\n")
+    print_row(*titles)
+    print("|---" * len(titles) + "|", flush=True)
 
 
 def raise_file_limit():

@@ -162,8 +162,8 @@ def run_isolated(options: argparse.Namespace, work: Callable[[argparse.Namespace
                                 *dying_with_parent([sys.executable, *sys.argv, "--isolated"])],
                                env={**os.environ, "TMPDIR": tempfile.gettempdir()})  # a killed child cannot clean up
     systems = {etcd_server.name(etcd): etcd} if etcd else {}
+    tool.check_builds(options.build, options.base)
     for name, build in ("base", options.base), ("vesper", options.build):
         if build:
-            check((build / "vesperd").is_file(), f"{build} has no vesperd: name a folder such as build-quickstart/apps")
             systems[name] = build / "vesperd"
     return work(options, systems)
