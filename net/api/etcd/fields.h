@@ -116,24 +116,71 @@ Value field_of(std::string_view protobuf, const Field& field) {
   return value;
 }
 
+constexpr std::uint32_t tag_of(const Field& field) {
+  return field.number << 3 | (field.type >= Type::kBytes ? 2 : 0);
+}
+
+struct NumberField {
+  NumberField(const Field& of, auto number)
+      : field(of), value(static_cast<std::uint64_t>(number)) {}
+  const Field& field;
+  std::uint64_t value;
+};
+using FourNumbers = std::array<NumberField, 4>;
+
+// The fields of a KeyValue between its key and its value. None is negative.
+inline FourNumbers numbers_before_value(const kv::KeyValue& all, bool is_json) {
+  return {{{kKeyValue["create_revision"], all.form == kv::Form::kTombstone ? 0 : all.created},
+           {kKeyValue["mod_revision"], all.revision},
+           {kKeyValue["version"], all.version},
+           {kIsJsonField, all.form == kv::Form::kJson && !is_json}}};
+}
+
+// Encodes a few numbers on the stack, because one append is much faster than one for each byte.
+class ProtobufNumbers {
+ public:
+  explicit ProtobufNumbers(const NumberField& one) : size_(add(one, 0)) {}
+  // Leaves out the zeros.
+  explicit ProtobufNumbers(const FourNumbers& all) {
+    std::size_t size = 0;
+    for (const NumberField& each : all) size = each.value == 0 ? size : add(each, size);
+    size_ = size;
+  }
+  std::string_view text() const { return {bytes_.data(), size_}; }
+
+ private:
+  std::size_t add(const NumberField& number, std::size_t at) {
+    char* end = bytes_.data() + at;
+    end += protozero::add_varint_to_buffer(end, tag_of(number.field));
+    end += protozero::add_varint_to_buffer(end, number.value);
+    return static_cast<std::size_t>(end - bytes_.data());
+  }
+
+  std::array<char, std::tuple_size_v<FourNumbers> * 2 * kVarintBytes> bytes_;
+  std::size_t size_;
+};
+
 // Appends fields in either encoding. Both leave out what is zero or empty.
 struct FieldOutput {
   bool is_json;
   std::string& out;
 
   void varint(std::uint64_t number) const { protozero::add_varint_to_buffer(&out, number); }
+  void tagged(const Field& field, std::uint64_t number) const {
+    out += ProtobufNumbers(NumberField(field, number)).text();
+  }
   void comma() const {
     if (!out.ends_with('{') && !out.ends_with('[')) out += ',';
   }
   void name(const Field& field) const {
-    if (!is_json) return varint(field.number << 3 | (field.type >= Type::kBytes ? 2 : 0));
+    if (!is_json) return varint(tag_of(field));
     comma();
     out.append(1, '"').append(field.name).append("\":");
   }
   void number(const Field& field, auto value) const {
     if (!value) return;
+    if (!is_json) return tagged(field, static_cast<std::uint64_t>(value));
     name(field);
-    if (!is_json) return varint(static_cast<std::uint64_t>(value));
     if (field.type == Type::kEnum)
       return append_json_string(field.values[static_cast<std::size_t>(value)], out);
     if (field.type == Type::kUnsigned32) return json(std::to_string(value));
@@ -141,8 +188,9 @@ struct FieldOutput {
   }
   // Bytes in three steps. All parts except the last must be a multiple of 3 long.
   void begin_bytes(const Field& field, std::size_t size) const {
+    if (!is_json) return tagged(field, size);
     begin_value(field);
-    is_json ? out.push_back('"') : varint(size);
+    out += '"';
   }
   void bytes(std::string_view part) const {
     is_json ? append_base64(part, out) : void(out += part);
@@ -182,12 +230,18 @@ struct FieldOutput {
     out.insert(start, length);
   }
   void header(const Responder& responder, kv::Revision revision) const {
-    message(kHeaderField, [&] {
-      number(kHeader["cluster_id"], responder.cluster);
-      number(kHeader["member_id"], responder.member);
-      number(kHeader["revision"], revision);
-      number(kHeader["raft_term"], responder.term);
-    });
+    const FourNumbers all{{{kHeader["cluster_id"], responder.cluster},
+                           {kHeader["member_id"], responder.member},
+                           {kHeader["revision"], revision},
+                           {kHeader["raft_term"], responder.term}}};
+    if (is_json) return message(kHeaderField, [&] { numbers(all); });
+    const ProtobufNumbers content(all);
+    tagged(kHeaderField, content.text().size());
+    out += content.text();
+  }
+  void numbers(const FourNumbers& all) const {
+    if (!is_json) return bytes(ProtobufNumbers(all).text());
+    for (const NumberField& each : all) number(each.field, each.value);
   }
   void record(const Field& field, const kv::Record& record) const {
     const kv::KeyValue all = record.fields();
@@ -199,10 +253,7 @@ struct FieldOutput {
   }
   void before_value(const kv::KeyValue& all) const {
     bytes(kKeyValue["key"], all.key);
-    number(kKeyValue["create_revision"], all.form == kv::Form::kTombstone ? 0 : all.created);
-    number(kKeyValue["mod_revision"], all.revision);
-    number(kKeyValue["version"], all.version);
-    number(kIsJsonField, all.form == kv::Form::kJson && !is_json);
+    numbers(numbers_before_value(all, is_json));
   }
 };
 

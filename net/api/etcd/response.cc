@@ -1,12 +1,11 @@
 #include "net/api/etcd/response.h"
 
 #include "core/store/work.h"
-#include "net/buffers.h"
-#include "net/json/base64.h"
 
 namespace vesper::net::etcd {
 
 constexpr std::size_t kMeasuredAtOnce = 512;  // records
+constexpr std::size_t kPrefetchedRecords = 8;
 
 namespace {
 
@@ -119,9 +118,6 @@ class Response::FrameWriter {
 
 // --- The records ---
 
-// A reply that waits keeps no copy of a longer key.
-constexpr std::size_t kKeptKeyBytes = 4096;
-
 Response::Response(Encoding encoding, Responder responder, std::shared_ptr<kv::Outcome> outcome)
     : encoding_(encoding), responder_(responder), outcome_(std::move(outcome)) {
   for (kv::Part& part : outcome_->parts) {
@@ -138,26 +134,9 @@ Response::Response(Encoding encoding, Responder responder, std::shared_ptr<kv::O
   }
 }
 
-// Sets before_ and after_ for the current record, and returns its value.
-std::string_view Response::split_record() {
+ListedRecord Response::current_record() const {
   const Gap& gap = gaps_[gap_];
-  const kv::KeyValue record = gap.records[record_].fields();
-  const std::string_view value = gap.keys_only ? std::string_view() : record.value;
-  before_.clear();
-  after_.clear();
-  const FieldOutput before{encoding_ == Encoding::kJson, before_};
-  const FieldOutput after{encoding_ == Encoding::kJson, after_};
-  before.json(record_ == 0 ? "{" : ",{");
-  before.before_value(record);
-  if (!value.empty()) {
-    before.begin_bytes(kKeyValue["value"], value.size());
-    after.end_bytes();
-  }
-  after.number(kKeyValue["lease"], record.lease);
-  after.json("}");
-  if (!before.is_json)
-    before_.insert(0, prefix_of(*gap.field, before_.size() + value.size() + after_.size()));
-  return value;
+  return {*gap.field, gap.records[record_], gap.keys_only, record_ == 0};
 }
 
 void Response::next_record() {
@@ -170,12 +149,14 @@ bool Response::measure() {
   if (left_) return true;
   for (kv::Work work(kMeasuredAtOnce); gap_ < gaps_.size(); next_record(), work.spend()) {
     if (!work.is_left()) return false;
-    const std::size_t value = split_record().size();
-    gaps_[gap_].bytes += before_.size() + after_.size();
-    gaps_[gap_].bytes += encoding_ == Encoding::kJson ? base64_size(value) : value;
-    shared_ += gaps_[gap_].records[record_].memory();
-    work.spend_bytes(before_.size());
-    empty(before_, kKeptKeyBytes);
+    Gap& gap = gaps_[gap_];
+    if (record_ + kPrefetchedRecords < gap.records.size()) {
+      // A record's numbers lie behind its value.
+      const std::string_view value = gap.records[record_ + kPrefetchedRecords].value();
+      __builtin_prefetch(value.data() + value.size());
+    }
+    gap.bytes += current_record().size(encoding_);
+    shared_ += gap.records[record_].memory();
   }
   gap_ = 0;
   left_ = FrameWriter(*this).write();
@@ -184,32 +165,34 @@ bool Response::measure() {
 
 std::size_t Response::memory() const {
   // Lists that grow by doubling have unused room.
-  return records_ * sizeof(kv::Record) * 3 / 2 + frame_.size() + before_.capacity();
+  return records_ * sizeof(kv::Record) * 3 / 2 + frame_.size();
 }
 
 void Response::write(std::size_t bytes, std::string& out) {
   const std::size_t begin = out.size();
+  const FieldOutput to{encoding_ == Encoding::kJson, out};
   while (out.size() - begin < bytes) {
     const std::size_t until = gap_ < gaps_.size() ? gaps_[gap_].offset : frame_.size();
-    out.append(frame_, frame_written_, until - frame_written_);
+    if (until > frame_written_) out.append(frame_, frame_written_, until - frame_written_);
     frame_written_ = until;
     if (gap_ == gaps_.size()) break;
+    const ListedRecord record = current_record();
     if (value_.empty()) {
-      value_ = split_record();
-      out += before_;
-      empty(before_, kKeptKeyBytes);
+      record.write_head(to);
+      value_ = record.value();
     }
     const std::size_t room = bytes - std::min(bytes, out.size() - begin);
     const std::string_view part = value_.substr(0, (room / 3 + 1) * 3);
-    FieldOutput{encoding_ == Encoding::kJson, out}.bytes(part);
+    to.bytes(part);
     value_.remove_prefix(part.size());
     if (!value_.empty()) continue;
-    out += after_;
+    record.write_tail(to);
     shared_ -= std::exchange(gaps_[gap_].records[record_], {}).memory();
     next_record();
   }
   VESPER_CHECK(out.size() - begin <= *left_);
   *left_ -= out.size() - begin;
+  VESPER_CHECK(*left_ == 0 || gap_ < gaps_.size() || frame_written_ < frame_.size());
 }
 
 }  // namespace vesper::net::etcd

@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "core/store/operation.h"
-#include "net/api/etcd/fields.h"
+#include "net/api/etcd/listed_record.h"
 #include "net/http/long_reply.h"
 
 namespace vesper::net::etcd {
@@ -35,7 +35,7 @@ class Response final : public LongReply {
     std::size_t offset = 0;  // in the frame
   };
 
-  std::string_view split_record();
+  ListedRecord current_record() const;
   void next_record();
 
   Encoding encoding_;
@@ -46,11 +46,9 @@ class Response final : public LongReply {
   std::uint64_t shared_ = 0;  // the memory of the records that are measured and not written
   std::string frame_;
   std::optional<std::size_t> left_;
-  // The current record, first to be measured and then to be written, and the text around its value.
+  // The current record, first to be measured and then to be written.
   std::size_t gap_ = 0;
   std::size_t record_ = 0;
-  std::string before_;
-  std::string after_;
   std::string_view value_;  // not written yet
   std::size_t frame_written_ = 0;
 };
