@@ -15,6 +15,8 @@ net_lib = static_library('vesper_net', cluster_page,
   'auth/authorization.cc', 'auth/cryptography.cc',
   'tls/certificates.cc', 'tls/channel.cc', 'tls/crl_file.cc', 'tls/identity.cc', 'tls/node_tls.cc', 'tls/pem_file.cc',
   'tls/reloader.cc', 'tls/session.cc',
+  # I/O threads.
+  'io/dispatcher.cc', 'io/served_channel.cc', 'io/worker.cc', 'io/worker_socket.cc',
   # Protocols.
   'grpc/call.cc', 'grpc/call_head.cc', 'grpc/call_input.cc', 'grpc/call_output.cc', 'grpc/connection.cc',
   'grpc/decompressor.cc', 'grpc/framer.cc', 'grpc/http_streams.cc', 'grpc/retry_guard.cc', 'grpc/session.cc',

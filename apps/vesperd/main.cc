@@ -25,6 +25,7 @@
 #include "apps/vesperd/wal_directory.h"
 #include "core/base/version.h"
 #include "net/api/router.h"
+#include "net/io/threads.h"
 #include "net/loop/thread_pool.h"
 #include "net/runtime.h"
 #include "net/server/listener.h"
@@ -90,7 +91,9 @@ vesper::net::HttpLimits within(std::size_t descriptors, const vesper::VesperdOpt
   const std::size_t each_way =
       std::max(vesper::net::PeerLinks::kLinks, std::size_t{2} * options.node.cluster_size);
   limits.peer_connections = kForPeers + each_way;
-  const std::size_t own = limits.peer_connections + each_way + kForFiles;
+  const std::size_t for_threads = options.io_threads * (vesper::net::io::Threads::kDescriptorsEach +
+                                                        vesper::net::HttpServer::kClosingPerThread);
+  const std::size_t own = limits.peer_connections + each_way + kForFiles + for_threads;
   const std::size_t most = descriptors > own ? descriptors - own : 1;
   if (limits.connections <= most) return limits;
   logger.line(LogLevel::kWarning, "at most " + std::to_string(most) +
@@ -200,6 +203,8 @@ void log_start(const vesper::VesperdOptions& options, vesper::net::Logger& logge
                                    ", data directory " + options.data_directory);
   logger.line(LogLevel::kInfo, "may use " + std::to_string(options.node.store.memory_limit >> 20) +
                                    " MiB of memory, as " + options.memory_source + " allows");
+  if (options.io_threads > 0)
+    logger.line(LogLevel::kInfo, "I/O threads: " + std::to_string(options.io_threads));
   if (options.skips_syncs)
     logger.line(LogLevel::kWarning, "runs without fsync (unsafe): a power failure may lose data");
 }
@@ -266,6 +271,7 @@ Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::
   vesper::net::ThreadPool markers(1);  // their volume may hang
   vesper::net::EventLoop loop;
   const vesper::LoopWatchdog watchdog(loop, logger);
+  vesper::net::io::Threads io_threads(loop, options.io_threads);
   const auto on_ready = [&] { markers.post([&] { tell_ready(options, logger); }); };
   vesper::net::Runtime runtime({.node = options.node,
                                 .addresses = options.addresses,
@@ -282,14 +288,17 @@ Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::
                                loop, logger);
   vesper::net::Router router(runtime, options.service);
   vesper::net::HttpServer server(loop, within(descriptors, options, logger), router);
+  server.use(io_threads.dispatchers());
   router.set_server(server);
+  router.set_io_threads(io_threads);
   hand_over(ports.value(), tls, server);
   vesper::Status started = router.open_audit_log();
   if (started.ok()) started = runtime.start();
   if (started.ok()) started = check_company(secret.value(), runtime.raft());
   if (started.ok()) warn_of_old_directory(options, runtime.raft(), logger);
   if (started.ok()) started = server.serve();
-  if (started.ok()) started = loop.start();
+  if (started.ok()) started = io_threads.start();
+  if (started.ok()) started = loop.start("vesper-loop");
   if (!started.ok()) return cannot_start(started.error(), logger);
   // Not when there is a leader: the first node of a cluster would wait for the others.
   if (!options.identity) vesper::notify_supervisor("READY=1");

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 
 namespace vesper {
@@ -13,12 +12,9 @@ struct ProcessLimit {
   std::uint64_t files = 0;  // set aside for a data directory in memory, and not among `bytes`
 };
 
-// The smallest limit of this process's cgroup and its ancestors, in version 1 or 2. All paths are
-// read below `root`.
-std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root = "");
 // The smaller of ulimit -d and -v; vast without them.
 ProcessLimit address_limit();
-// The smallest of those two and the machine's memory. Files on tmpfs count for the cgroup and the
+// The smallest of address_limit(), the cgroup's limit and the machine's memory. Files on tmpfs count for the cgroup and the
 // machine, so a data directory there gets up to half of their memory, or what
 // `wanted` bytes for the process leave. `wanted` is ignored if it leaves no room for files.
 ProcessLimit system_memory_limit(const std::string& data_directory = "", std::uint64_t wanted = 0);

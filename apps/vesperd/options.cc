@@ -15,6 +15,7 @@
 #include "apps/vesperd/etcd/invocation.h"
 #include "apps/vesperd/etcd/security.h"
 #include "apps/vesperd/foreign_directory.h"
+#include "apps/vesperd/io_threads.h"
 #include "apps/vesperd/memory_limit.h"
 #include "apps/vesperd/settings.h"
 #include "apps/vesperd/working_directory.h"
@@ -268,6 +269,12 @@ void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) 
                  "still connect. The default is at most 4 for each MiB of --memory-limit")
       ->check(CLI::Range(1, 100'000))
       ->capture_default_str();
+  app.add_option("--io-threads", options.io_threads,
+                 "Threads for the TLS and the sockets of clients; 0: the event loop does that "
+                 "work. The default is the variable VESPER_IO_THREADS, or half of the cores that "
+                 "this process may use: none on one or two cores, at most 8, and at most one for "
+                 "each 256 MiB of --memory-limit")
+      ->check(CLI::Range(0, 64));
   add_number(
       app, "--token-time", options.service.token_time.count(), CLI::Range(1, 1'000'000'000),
       [&](std::int64_t seconds) { options.service.token_time = std::chrono::seconds(seconds); },
@@ -314,9 +321,10 @@ void group_options(CLI::App& command) {
               "--token-time"});
   app::group(command, "Memory and compaction",
              {"--memory-limit", "--max-store-size", "--history-size", "--history-time"});
-  app::group(command, "Requests",
-             {"--max-request-bytes", "--max-txn-ops", "--call-timeout", "--request-timeout",
-              "--max-body", "--idle-timeout", "--max-connections", "--max-requests"});
+  app::group(
+      command, "Requests",
+      {"--max-request-bytes", "--max-txn-ops", "--call-timeout", "--request-timeout", "--max-body",
+       "--idle-timeout", "--max-connections", "--max-requests", "--io-threads"});
   app::group(command, "Raft",
              {"--election-timeout-min", "--election-timeout-max", "--heartbeat", "--check-interval",
               "--lease-reads", "--clock-drift"});
@@ -501,8 +509,11 @@ Status complete_memory(const Settings& settings, VesperdOptions& options) {
   return {};
 }
 
-Status complete_limits(const Settings& settings, const RawOptions& raw, VesperdOptions& options) {
+Status complete_limits(Settings& settings, const RawOptions& raw, VesperdOptions& options) {
   VESPER_TRY(complete_memory(settings, options));
+  VESPER_TRY(settings.apply_variable("io-threads", "VESPER_IO_THREADS"));
+  if (!settings.has("io-threads"))
+    options.io_threads = default_io_threads(usable_cores(), options.node.store.memory_limit);
   const raft::RaftConfig& raft = options.node.raft;
   if (raft.heartbeat_interval >= raft.election_timeout_min ||
       raft.election_timeout_min >= raft.election_timeout_max) {
@@ -566,7 +577,7 @@ Status complete_as_etcd(CLI::App& app, const etcd_start::Input& input, const Raw
     VESPER_TRY(etcd_start::check_first_start(input.values, options));
   app::refuse_ambiguous_values(app, input.own_words);
   app.parse(std::vector(input.own_words.rbegin(), input.own_words.rend()));
-  const Settings settings(app);
+  Settings settings(app);
   if (settings.has("max-store-size")) options.node.store.quota = 0;
   options.node.store.is_history_time_own = settings.has("history-time");
   VESPER_TRY(complete_secret(settings, options.secret));

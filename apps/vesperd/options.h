@@ -39,6 +39,7 @@ struct VesperdOptions {
     return !tls.files.certificate.empty() || tls.rules.trust == net::Trust::kNobody;
   }
   net::HttpLimits http;
+  std::size_t io_threads = 0;
   net::LogFormat log_format = net::LogFormat::kText;
   net::RecordFile::Options record;
   std::optional<node::MemberIdentity> identity;  // instead of an id, `addresses` and `join`

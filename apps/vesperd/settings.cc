@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <vector>
 
+#include <cstdlib>
 #include "core/base/text.h"
 #include "net/disk/input_file.h"
 
@@ -44,6 +45,17 @@ Result<Values> values_for(const CLI::Option& option, const Setting& setting) {
       ::access(value.c_str(), F_OK) != 0)
     return invalid("~ and variables are not expanded: write the full value");
   return Values{value};
+}
+
+Status set_values(CLI::Option& option, const Values& values) {
+  try {
+    if (option.add_result(values)->count() > 0) option.run_callback();
+  } catch (const CLI::ParseError& refused) {
+    std::string cause = refused.what();
+    if (cause.starts_with(option.get_name() + ": ")) cause.erase(0, option.get_name().size() + 2);
+    return invalid(cause);
+  }
+  return {};
 }
 
 }  // namespace
@@ -100,16 +112,17 @@ Status Settings::apply_file(const std::string& file) {
       return error_in_line(file, setting.line, setting.name + ": " + added.error().message);
   }
   for (const auto& [name, setting] : of_file_) {
-    CLI::Option& option = *find(name);
-    try {
-      if (option.add_result(setting.values)->count() > 0) option.run_callback();
-    } catch (const CLI::ParseError& refused) {
-      std::string cause = refused.what();
-      if (cause.starts_with(option.get_name() + ": ")) cause.erase(0, option.get_name().size() + 2);
-      return error(name, cause);
-    }
+    if (const Status set = set_values(*find(name), setting.values); !set.ok())
+      return error(name, set.error().message);
   }
   return {};
+}
+
+Status Settings::apply_variable(const std::string& name, const std::string& variable) {
+  const char* const text = std::getenv(variable.c_str());
+  if (text == nullptr || trim_blanks(text).empty() || has(name)) return {};
+  const Status set = set_values(*find(name), {std::string(trim_blanks(text))});
+  return set.ok() ? set : invalid(variable + ": " + set.error().message);
 }
 
 }  // namespace vesper

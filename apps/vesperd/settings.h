@@ -18,6 +18,8 @@ class Settings {
 
   // Errors: kIo, kLimit, and kInvalid, which names the file, the line and the setting.
   Status apply_file(const std::string& file);
+  // Sets the option from an environment variable, unless the command line or the file has set it.
+  Status apply_variable(const std::string& name, const std::string& variable);
 
   // Whether the command line or the file has it. `name`: without dashes, also below.
   bool has(const std::string& name) const;

@@ -215,6 +215,25 @@ void add_peer_metrics(const Runtime& runtime, MetricsText& to) {
   }
 }
 
+void add_thread_metrics(const ThreadLoads& threads, std::size_t connections, MetricsText& to) {
+  using Seconds = std::chrono::duration<double>;
+  constexpr std::string_view kLoop = R"(thread="loop")";
+  const auto label = [](std::size_t i) { return fmt::format(R"(thread="io-{}")", i); };
+  to.begin("vesper_thread_cpu_seconds_total", "counter",
+           "CPU time of the event loop and of each I/O thread. A rate near 1 means that the thread "
+           "is saturated.");
+  to.sample("", kLoop, Seconds(threads.event_loop).count());
+  for (std::size_t i = 0; i < threads.io.size(); ++i)
+    to.sample("", label(i), Seconds(threads.io[i].cpu_time).count());
+  to.begin("vesper_thread_connections", "gauge",
+           "Open connections, by the thread that has their socket.");
+  for (std::size_t i = 0; i < threads.io.size(); ++i) {
+    to.sample("", label(i), threads.io[i].connections);
+    connections -= threads.io[i].connections;
+  }
+  to.sample("", kLoop, connections);
+}
+
 void add_machine_metrics(const Runtime& runtime, MetricsText& to) {
   to.info("vesper_build_info", "version", kVesperVersion, "The version of vesperd.");
   to.info("etcd_server_version", "server_version", etcd::kEtcdVersion,
@@ -330,13 +349,15 @@ void add_call_metrics(const etcd::Calls::Totals& calls, MetricsText& to) {
 }  // namespace
 
 HttpReply metrics_reply(const Runtime& runtime, const etcd::Calls::Totals& calls,
-                        std::size_t connections, const MemoryReport& memory) {
+                        std::size_t connections, const MemoryReport& memory,
+                        const ThreadLoads& threads) {
   MetricsText to;
   add_node_metrics(runtime, to);
   add_latency_metrics(runtime, to);
   add_activity_metrics(runtime, to);
   add_peer_metrics(runtime, to);
   add_machine_metrics(runtime, to);
+  add_thread_metrics(threads, connections, to);
   if (runtime.store()) add_store_metrics(*runtime.store(), service::store_sizes(runtime), to);
   add_memory_metrics(memory, to);
   add_disk_metrics(runtime.disk_use(), to);

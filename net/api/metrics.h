@@ -3,6 +3,7 @@
 
 #include "net/api/etcd/calls.h"
 #include "net/api/memory.h"
+#include "net/io/threads.h"
 
 namespace vesper::net {
 class Runtime;
@@ -10,7 +11,13 @@ class Runtime;
 
 namespace vesper::net::api {
 
+struct ThreadLoads {
+  std::chrono::nanoseconds event_loop{};  // its CPU time
+  std::vector<io::Threads::Load> io = {};
+};
+
 HttpReply metrics_reply(const Runtime& runtime, const etcd::Calls::Totals& calls,
-                        std::size_t connections, const MemoryReport& memory = {});
+                        std::size_t connections, const MemoryReport& memory = {},
+                        const ThreadLoads& threads = {});
 
 }  // namespace vesper::net::api

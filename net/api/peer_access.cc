@@ -83,8 +83,8 @@ std::string proof_for_change(const Runtime& runtime, std::string_view body) {
 std::optional<HttpReply> PeerAccess::admit(HttpRequest& request) {
   const std::string_view path = path_of(request.target);
   if (path == "/version" || (path == "/members" && request.method == "GET")) return std::nullopt;
-  if (request.tls != nullptr && request.tls->verifies_other() &&
-      !has_host_of_member(*request.tls) && !may_have_moved(runtime_, request))
+  if (request.tls != nullptr && request.tls->is_verified() && !has_host_of_member(*request.tls) &&
+      !may_have_moved(runtime_, request))
     return not_a_member(
         "the caller's certificate is not for the host of any member's peer URL; if it has moved, "
         "run `etcdctl member update` at another member");
@@ -127,10 +127,10 @@ std::vector<std::string> PeerAccess::reported_urls() const {
   return urls;
 }
 
-bool PeerAccess::has_host_of_member(const TlsSession& tls) {
+bool PeerAccess::has_host_of_member(const TlsPeer& tls) {
   const auto fits = [&](const std::string& url) {
     const auto address = parse_address(url);
-    return address.ok() && tls.check_other_is_node(address.value().host).ok();
+    return address.ok() && tls.check_is_node_at(address.value().host).ok();
   };
   if (runtime_.loop().now() > asked_at_ + kReportLifetime) reports_.clear();
   if (std::ranges::any_of(known_urls(), fits) || std::ranges::any_of(reported_urls(), fits))

@@ -35,7 +35,7 @@ class PeerAccess {
  private:
   std::vector<std::string> known_urls() const;
   std::vector<std::string> reported_urls() const;
-  bool has_host_of_member(const TlsSession& tls);
+  bool has_host_of_member(const TlsPeer& tls);
   void ask_for_members();
   void ask_next(std::vector<MemberList> found);
 

@@ -250,8 +250,11 @@ std::optional<HttpReply> Router::on_top(HttpTicket ticket, const HttpRequest& re
 HttpReply Router::on_metrics(const HttpRequest& request) {
   if (request.method != "GET" && request.method != "HEAD")
     return api::method_not_allowed(request.method, "GET, HEAD");
+  api::ThreadLoads threads{.event_loop = runtime_.loop().cpu_time()};
+  if (io_threads_ != nullptr) threads.io = io_threads_->loads();
   return api::metrics_reply(runtime_, totals(), server_->connections(),
-                            api::report_memory(runtime_.memory(), service_, server_->budgets()));
+                            api::report_memory(runtime_.memory(), service_, server_->budgets()),
+                            threads);
 }
 
 HttpReply Router::on_peer(const HttpRequest& request) {

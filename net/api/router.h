@@ -14,6 +14,7 @@
 #include "net/api/top/top.h"
 #include "net/auth/cryptography.h"
 #include "net/auth/hasher.h"
+#include "net/io/threads.h"
 
 namespace vesper::net {
 
@@ -24,6 +25,8 @@ class Router : public ClientApi, private service::WallClock, private CallObserve
   // `server` sends the replies that are not ready at once, and must outlive the loop's thread. Call
   // this before the runtime starts.
   void set_server(HttpServer& server);
+  // For the metrics. The threads must outlive the router.
+  void set_io_threads(const io::Threads& threads) { io_threads_ = &threads; }
   // Call before the loop starts. Errors: kIo.
   Status open_audit_log() { return request_log_.start(); }
   // Begins a graceful stop. The runtime ends when that is complete.
@@ -77,6 +80,7 @@ class Router : public ClientApi, private service::WallClock, private CallObserve
   InitialClusterCheck initial_cluster_check_{runtime_, peer_client_};
   const std::optional<std::size_t> body_bytes_max_;
   HttpServer* server_ = nullptr;
+  const io::Threads* io_threads_ = nullptr;
   std::chrono::steady_clock::time_point started_;
   api::Survey survey_{runtime_, peer_client_, api::status_question()};
   top::Top top_{runtime_, peer_client_};

@@ -6,6 +6,7 @@ namespace vesper::net {
 
 // Less than the second for which the probes of Kubernetes wait.
 constexpr std::chrono::milliseconds kSilenceOfSickMember{750};
+constexpr std::chrono::milliseconds kPauseOfProcess{100};
 
 GrpcConnection::GrpcConnection(ServerContext& server, Transport& transport, std::string input)
     : server_(server),
@@ -37,20 +38,19 @@ void GrpcConnection::feed() {
 // stays in memory. So they grow only while the client keeps up, and the budget has room.
 bool GrpcConnection::send_next_piece() {
   constexpr std::size_t kLargestPiece = std::size_t{256} * 1024;
-  const Budget& budget = server_.budgets.replies;
-  const bool has_room =
-      server_.round.may_send_bulk() && budget.used() + piece_bytes_ < budget.bound() / 4;
+  constexpr std::size_t kLastFrameBytes = std::size_t{17} * 1024;
+  if (!transport_.channel().has_room()) return true;
+  const bool has_room = transport_.may_send_large(piece_bytes_);
   const std::size_t wanted = std::max(server_.round.piece_bytes(), has_room ? piece_bytes_ : 0);
   transport_.mark_active();
   server_.frames.clear();
+  server_.frames.reserve(wanted + kLastFrameBytes);
   if (!session_.produce(wanted, server_.frames)) {
     transport_.close();
     return false;
   }
-  if (!transport_.send_from(server_.frames)) return false;
-  const std::size_t grown = std::min(2 * server_.frames.size(), kLargestPiece);
-  piece_bytes_ = transport_.has_output() ? 0 : std::max(piece_bytes_, grown);
-  return true;
+  piece_bytes_ = std::max(piece_bytes_, std::min(2 * server_.frames.size(), kLargestPiece));
+  return transport_.send_from(server_.frames);
 }
 
 // Requests that are not gRPC, such as those for metrics, do not wait.
@@ -70,6 +70,7 @@ void GrpcConnection::flush() {
   if (!transport_.is_reading()) restart_keep_alive();
   if (!(transport_.has_output() ? transport_.send_piece() : send_next_piece())) return;
   const bool is_blocked = transport_.has_output();
+  if (is_blocked) piece_bytes_ = 0;
   if (!is_blocked && session_.is_over()) {
     transport_.switch_to(Successor::kLingering);
     return transport_.schedule_flush();
@@ -90,8 +91,10 @@ void GrpcConnection::restart_keep_alive() {
 
 bool GrpcConnection::keep_alive() {
   if (server_.loop.now() < keep_alive_at_) return true;
-  // A client does not count as silent while the server is the one that does not read.
-  if (!transport_.is_reading() || transport_.channel().has_input()) {
+  // A client does not count as silent while the server is the one that does not read. After a pause
+  // of the process, an I/O thread may not have passed on the client's answer yet.
+  const bool was_paused = has_pinged_ && server_.loop.now() - keep_alive_at_ > kPauseOfProcess;
+  if (was_paused || !transport_.is_reading() || transport_.channel().has_input()) {
     restart_keep_alive();
     return true;
   }

@@ -22,12 +22,12 @@
 namespace vesper::net {
 
 class ServerStream;
-class TlsSession;
+class TlsPeer;
 
 // Who a client says it is.
 struct Credentials {
   std::string authorization;  // the header, or gRPC's token; not checked yet
-  std::string certificate;    // the user that its certificate names (TlsSession::other_user)
+  std::string certificate;    // the user that its certificate names (TlsPeer::user)
   std::uint64_t client = 0;   // a hash of its address or its user, not 0
   ClientAddress address = {};
 };
@@ -39,8 +39,8 @@ struct HttpRequest {
   std::optional<std::string> idempotency_key;  // the header, if there was one
   std::string upgrade;  // the protocol that the client wants to switch to; empty: none
   Credentials credentials;
-  bool needs_leader = false;        // as GrpcCall::needs_leader
-  const TlsSession* tls = nullptr;  // of its connection; valid until HttpHandler::handle returns
+  bool needs_leader = false;     // as GrpcCall::needs_leader
+  const TlsPeer* tls = nullptr;  // of its connection; valid until HttpHandler::handle returns
   std::optional<std::chrono::nanoseconds> timeout;  // as in HttpHead
   std::string proof;                                // as in HttpHead
   Audience audience = Audience::kAll;

@@ -7,6 +7,7 @@
 
 #include "net/http/message.h"
 #include "net/http/unsent_values.h"
+#include "net/io/dispatcher.h"
 
 namespace vesper::net {
 
@@ -54,6 +55,7 @@ struct ServerContext {
   std::string frames;  // the output of one HTTP/2 connection, during its flush
   Round round;
   bool is_draining = false;
+  std::vector<io::Dispatcher*> io_threads;
 
   std::deque<ConnectionId> postponed;  // they have input for which a round had no time
   std::priority_queue<Timer, std::vector<Timer>, std::greater<>> timers;

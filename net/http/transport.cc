@@ -9,17 +9,18 @@ constexpr std::size_t kProgressBytes = 1024;
 
 Transport::Transport(ServerContext& server, Reactor::Source& source, Accepted accepted)
     : server_(server),
-      source_(source),
       id_(accepted.id),
       has_reserved_seat_(accepted.seat == Seat::kReserved),
       audience_(accepted.audience),
-      channel_(std::move(accepted.channel)),
+      address_(ClientAddress::of_socket(accepted.channel.socket())),
+      channel_(
+          server.loop, source, [this] { schedule_flush(); }, std::move(accepted.channel)),
       client_(std::move(accepted.client)),
       seat_(has_reserved_seat_ ? server.budgets.peer_connections : server.budgets.connections,
             has_reserved_seat_ ? client_->peer_connections : client_->connections),
       unsent_(server.budgets.replies, client_->replies) {
   VESPER_CHECK(seat_.grow_to(1));
-  if (!server.loop.watch(channel_.socket(), watched_, source).ok()) close();
+  if (!channel_.start().ok()) close();
 }
 
 HttpRequest Transport::request_of(const HttpHead& head) const {
@@ -29,16 +30,15 @@ HttpRequest Transport::request_of(const HttpHead& head) const {
           .upgrade = std::string(head.upgrade),
           .credentials = credentials(head.authorization),
           .needs_leader = head.needs_leader,
-          .tls = channel_.tls(),
+          .tls = channel_.tls_peer(),
           .timeout = head.timeout,
           .proof = std::string(head.proof),
           .audience = audience_};
 }
 
 Credentials Transport::credentials(std::string_view authorization) const {
-  TlsSession* const tls = channel_.tls();
-  return {std::string(authorization), tls ? tls->other_user() : std::string(), client_->hash(),
-          address_};
+  const TlsPeer* const tls = channel_.tls_peer();
+  return {std::string(authorization), tls ? tls->user() : std::string(), client_->hash(), address_};
 }
 
 Credentials Transport::identify(std::string_view authorization) {
@@ -54,6 +54,17 @@ Credentials Transport::identify(std::string_view authorization) {
   client_ = std::move(user);
   found.client = client_->hash();
   return found;
+}
+
+bool Transport::prepare_to_read() {
+  if (is_prepared_) return true;
+  is_prepared_ = channel_.local().pass_gate([this] { schedule_flush(); });
+  // Members and probes must not wait behind the clients of an I/O thread.
+  const bool is_client = has_clients(audience_) && !has_reserved_seat_;
+  if (is_prepared_ && is_client && !server_.io_threads.empty())
+    channel_.lend(*std::ranges::min(server_.io_threads, {}, &io::Dispatcher::connections),
+                  client_->hash());
+  return is_prepared_;
 }
 
 std::size_t Transport::receive(std::string& input, std::size_t most) {
@@ -85,8 +96,17 @@ void Transport::schedule_flush() {
   if (!std::exchange(is_flush_scheduled_, true)) server_.flushes.push_back(id_);
 }
 
+bool Transport::may_send_large(std::size_t bytes) const {
+  const Budget& budget = server_.budgets.replies;
+  return server_.round.may_send_bulk() && !channel_.is_congested() &&
+         budget.used() + bytes < budget.bound() / 4;
+}
+
 std::optional<std::size_t> Transport::send() {
-  const auto count = channel_.send({output_, value_ ? value_->bytes.text() : "", rest_}, sent_);
+  constexpr std::size_t kLargeCopy = std::size_t{128} * 1024;
+  const std::size_t copied_max = may_send_large(kLargeCopy) ? kLargeCopy : io::kSendWindow;
+  const auto count =
+      channel_.send({output_, value_ ? value_->bytes.text() : "", rest_}, sent_, copied_max);
   if (!count || has_output()) return count;
   sent_ = 0;
   value_.reset();
@@ -115,10 +135,9 @@ bool Transport::send_piece(std::size_t held) {
   return count_piece(send(), held);
 }
 
-bool Transport::send_from(std::string_view piece) {
-  std::size_t taken = 0;
-  const std::optional<std::size_t> count = channel_.send({piece}, taken);
-  output_ = piece.substr(taken);
+bool Transport::send_from(std::string& piece) {
+  const std::optional<std::size_t> count = channel_.send(piece);
+  output_ = piece;
   return count_piece(count, 0);
 }
 
@@ -127,11 +146,6 @@ bool Transport::count_piece(std::optional<std::size_t> count, std::size_t held) 
   if (count && unsent_.resize(held + output_.size() + channel_.held())) return true;
   close();
   return false;
-}
-
-void Transport::watch(std::uint32_t events) {
-  if (std::exchange(watched_, events) != events)
-    server_.loop.change(channel_.socket(), events, source_);
 }
 
 // A later deadline keeps the timer, which is set again when it fires. So a request costs nothing.
@@ -152,11 +166,6 @@ bool Transport::on_timer(LoopTime time) {
   if (deadline_ <= server_.loop.now()) return true;
   set_deadline(deadline_);
   return false;
-}
-
-void Transport::close_socket() {
-  if (has_output() && channel_.is_open()) channel_.drop_output();
-  channel_.close();
 }
 
 }  // namespace vesper::net

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "net/http/server_context.h"
-#include "net/tls/channel.h"
+#include "net/io/served_channel.h"
 
 namespace vesper::net {
 
@@ -36,10 +36,10 @@ class Transport {
   Transport(ServerContext& server, Reactor::Source& source, Accepted accepted);
 
   ConnectionId id() const { return id_; }
-  Channel& channel() { return channel_; }
+  io::ServedChannel& channel() { return channel_; }
   const Client& client() const { return client_; }
   bool has_reserved_seat() const { return has_reserved_seat_; }
-  Arrival arrival() const { return {audience_, channel_.tls() != nullptr}; }
+  Arrival arrival() const { return {audience_, channel_.tls_peer() != nullptr}; }
   // Builds the request for `head`, without the body.
   HttpRequest request_of(const HttpHead& head) const;
   Credentials credentials(std::string_view authorization) const;
@@ -51,6 +51,9 @@ class Transport {
     if (!reply.limit.empty()) server_.handler.on_refusal(reply.limit, address_);
   }
 
+  // Call before receive(). At the first input, it waits for the gate of TLS, and lends a client's
+  // socket to an I/O thread, if there is one. False: the protocol's flush() will run after the wait.
+  bool prepare_to_read();
   // Appends what has arrived, and returns its size. Closes if the connection has ended.
   std::size_t receive(std::string& input, std::size_t most = kSocketReadBytes);
 
@@ -60,22 +63,26 @@ class Transport {
   bool attach_value(const SharedBytes& value, std::string_view rest);
   bool has_value() const { return value_ != nullptr; }
   bool has_output() const;
+  // As in io::ServedChannel.
+  bool is_sending() const { return channel_.is_sending(); }
   // The protocol's flush() will run at the end of the round.
   void schedule_flush();
+  // Whether the round, the I/O thread and the budget for replies have room for a large piece.
+  bool may_send_large(std::size_t bytes) const;
   // True: all output is sent. False: the connection waits for the socket, or has closed.
   bool send_all();
   // Sends output that is made in pieces. `held`: the memory that the reply holds elsewhere. False:
   // the connection has closed.
   bool send_piece(std::size_t held = 0);
   // Like send_piece(), but sends `piece`, and copies to output() only what the socket does not
-  // take. Requires: no output is pending.
-  bool send_from(std::string_view piece);
+  // take. It may take the memory of `piece`. Requires: no output is pending, and the channel has room.
+  bool send_from(std::string& piece);
 
   // `events`: EPOLLIN etc.
-  void watch(std::uint32_t events);
-  void pause_input() { watch(watched_ & ~std::uint32_t{EPOLLIN}); }
-  bool is_reading() const { return (watched_ & EPOLLIN) != 0; }
-  bool is_blocked() const { return watched_ == EPOLLOUT; }
+  void watch(std::uint32_t events) { channel_.watch(events); }
+  void pause_input() { watch(channel_.watched() & ~std::uint32_t{EPOLLIN}); }
+  bool is_reading() const { return (channel_.watched() & EPOLLIN) != 0; }
+  bool is_blocked() const { return channel_.watched() == EPOLLOUT; }
 
   LoopTime deadline() const { return deadline_; }
   void set_deadline(LoopTime time);
@@ -97,7 +104,7 @@ class Transport {
   // Called for each of this connection's entries in ServerContext::timers. True: the deadline has
   // passed.
   bool on_timer(LoopTime time);
-  void close_socket();
+  void close_socket() { channel_.close(has_output()); }
   void leave_seat() { seat_.give_back(); }
 
  private:
@@ -105,12 +112,11 @@ class Transport {
   bool count_piece(std::optional<std::size_t> count, std::size_t held);
 
   ServerContext& server_;
-  Reactor::Source& source_;
   const ConnectionId id_;
   const bool has_reserved_seat_;
   const Audience audience_;
-  Channel channel_;
-  const ClientAddress address_ = ClientAddress::of_socket(channel_.socket());
+  const ClientAddress address_;
+  io::ServedChannel channel_;
   Client client_;
   Budget::Share seat_;
   Budget::Share unsent_;
@@ -118,7 +124,7 @@ class Transport {
   std::shared_ptr<const UnsentValues::Value> value_;
   std::string rest_;
   std::size_t sent_ = 0;  // of output_, value_ and rest_
-  std::uint32_t watched_ = EPOLLIN;
+  bool is_prepared_ = false;
   bool is_flush_scheduled_ = false;
   std::optional<Successor> successor_;
   LoopTime active_at_;

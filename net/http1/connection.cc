@@ -27,27 +27,30 @@ void Http1Connection::on_readable() {
   // A postponed read may come before the reply is sent. The end of the input would then drop it.
   if (!is_body && requests_ > 0 && transport_.has_output()) return;
   if (is_body && server_.round.bytes_read >= Round::kBulkBytes) return;
-  // flush() continues to read. The transport may outlive this object.
-  if (!transport_.channel().pass_gate([&transport = transport_] { transport.schedule_flush(); }))
-    return transport_.pause_input();
-  TlsSession* const handshake =
-      transport_.channel().is_established() ? nullptr : transport_.channel().tls();
+  if (!transport_.prepare_to_read()) return transport_.pause_input();
+  const bool is_handshake = !transport_.channel().is_established();
   const auto count =
       transport_.receive(reader_.input(), is_body ? kSocketReadBytes : kHeadReadBytes);
   if (is_body) server_.round.bytes_read += count;
-  if (handshake && !handshake->problem().empty()) {
-    // The client gets TLS's alert, or words that it can read.
-    const HttpReply words = error_reply(400, "this node speaks only TLS: use https://");
-    if (handshake->is_plain_text()) append_reply(words, {.close = true}, handshake->output());
-    transport_.switch_to(Successor::kLingering);
-    return transport_.schedule_flush();
-  }
-  if (handshake && handshake->is_established()) set_read_timeout();
+  if (is_handshake && refuse_failed_handshake()) return;
+  if (is_handshake && transport_.channel().is_established()) set_read_timeout();
   if (count > 0) read_request();
+}
+
+// True: the handshake has failed. The client gets TLS's alert, or words that it can read.
+bool Http1Connection::refuse_failed_handshake() {
+  const Channel& channel = transport_.channel().local();
+  if (!channel.has_tls_failed()) return false;
+  const HttpReply words = error_reply(400, "this node speaks only TLS: use https://");
+  if (channel.tls()->is_plain_text()) append_reply(words, {.close = true}, channel.tls()->output());
+  transport_.switch_to(Successor::kLingering);
+  transport_.schedule_flush();
+  return true;
 }
 
 // While the client does not accept the output, its next request has to wait.
 void Http1Connection::flush() {
+  if (refuse_failed_handshake()) return;
   if (stream_) return flush_stream();
   if (long_reply_) return flush_long_reply();
   if (!transport_.send_all()) return;

@@ -58,6 +58,7 @@ class Http1Connection {
     kSending,    // the pieces
   };
 
+  bool refuse_failed_handshake();
   void await_head();
   void set_read_timeout();
   void read_request();

@@ -1,5 +1,6 @@
 #include "net/loop/event_loop.h"
 
+#include <pthread.h>
 #include <sys/eventfd.h>
 
 #include <algorithm>
@@ -39,7 +40,7 @@ EventLoop::EventLoop()
       now_(std::chrono::steady_clock::now()) {
   if (!epoll_.is_open() || !woken_.is_open()) return;  // start() reports it
   epoll_event event{};
-  event.events = EPOLLIN;
+  event.events = EPOLLIN | EPOLLET;  // each write is an event, so nobody has to read
   event.data.ptr = nullptr;
   ::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, woken_.get(), &event);
 }
@@ -48,10 +49,10 @@ EventLoop::~EventLoop() {
   stop();
 }
 
-Status EventLoop::start() {
+Status EventLoop::start(const char* name) {
   if (!epoll_.is_open() || !woken_.is_open()) return io_error("cannot create the event loop");
   try {
-    thread_ = std::thread([this] { run(); });
+    thread_ = std::thread([this, name] { run(name); });
   } catch (const std::system_error& error) {
     return Error{ErrorCode::kIo,
                  std::string("cannot start a thread for the event loop: ") + error.what()};
@@ -74,8 +75,13 @@ void EventLoop::post(std::function<void()> task) {
 }
 
 void EventLoop::wake() {
-  if (is_woken_.exchange(true)) return;
-  ::eventfd_write(woken_.get(), 1);
+  if (!is_woken_.exchange(true) && is_waiting_) ::eventfd_write(woken_.get(), 1);
+}
+
+std::chrono::nanoseconds EventLoop::cpu_time() const {
+  timespec time{};
+  if (thread_id_ != 0) ::clock_gettime(cpu_clock_, &time);
+  return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
 }
 
 Status EventLoop::watch(int descriptor, std::uint32_t events, Source& source) {
@@ -93,7 +99,13 @@ void EventLoop::change(int descriptor, std::uint32_t events, Source& source) {
   VESPER_CHECK(::epoll_ctl(epoll_.get(), EPOLL_CTL_MOD, descriptor, &event) == 0);
 }
 
-void EventLoop::run() {
+void EventLoop::forget(int descriptor) {
+  VESPER_CHECK(::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, descriptor, nullptr) == 0);
+}
+
+void EventLoop::run(const char* name) {
+  if (name != nullptr) ::pthread_setname_np(::pthread_self(), name);
+  VESPER_CHECK(::pthread_getcpuclockid(::pthread_self(), &cpu_clock_) == 0);
   thread_id_ = ::gettid();
   while (!stop_.load()) {
     wait();
@@ -109,19 +121,17 @@ void EventLoop::wait() {
   LoopTime deadline = kNever;
   for (const User* user : users_) deadline = std::min(deadline, user->next_deadline());
   std::array<epoll_event, kEventsARound> events;
-  const int count = poll(events, deadline);
+  // Either this thread sees is_woken_, or wake() sees is_waiting_.
+  is_waiting_ = true;
+  const int count = poll(events, is_woken_ ? now_ : deadline);
+  is_waiting_ = false;
   now_ = std::chrono::steady_clock::now();
   for (int i = 0; i < count; ++i) {
     const epoll_event& event = events[static_cast<std::size_t>(i)];
-    if (event.data.ptr != nullptr) {
-      static_cast<Source*>(event.data.ptr)->on_ready(event.events);
-      continue;
-    }
-    std::uint64_t times = 0;
-    [[maybe_unused]] const ssize_t got = ::read(woken_.get(), &times, sizeof times);
-    // Cleared before the posted tasks are read: a task that is posted later wakes the loop again.
-    is_woken_.store(false);
+    if (event.data.ptr != nullptr) static_cast<Source*>(event.data.ptr)->on_ready(event.events);
   }
+  // Cleared before the posted tasks are read: a task that is posted later wakes the loop again.
+  is_woken_.exchange(false);
 }
 
 // Returns the number of events; 0 after the deadline or a signal.

@@ -55,6 +55,8 @@ class Reactor {
   // Level-triggered. Closing a descriptor ends its watch. Errors: kIo.
   virtual Status watch(int descriptor, std::uint32_t events, Source& source) = 0;
   virtual void change(int descriptor, std::uint32_t events, Source& source) = 0;
+  // Ends the watch of a descriptor that stays open.
+  virtual void forget(int descriptor) = 0;
   // When this round began.
   virtual LoopTime now() const = 0;
   virtual LoopTime read_clock() const = 0;
@@ -77,7 +79,8 @@ class EventLoop final : public Reactor {
   // --- Before start() ---
   void add(User& user) override { users_.push_back(&user); }
   // Errors: kIo if the system has no free descriptor or cannot start a thread.
-  Status start();
+  // `name`: that of the thread, for tools such as top.
+  Status start(const char* name = nullptr);
 
   // --- Any thread ---
   // Ends the thread and waits for it. Users and sources may be destroyed afterwards. Tasks that
@@ -88,15 +91,18 @@ class EventLoop final : public Reactor {
   // Starts a round immediately.
   void wake();
   Progress progress() const { return {thread_id_, rounds_}; }
+  // Of the loop's thread; 0 if that does not run.
+  std::chrono::nanoseconds cpu_time() const;
 
   // --- The loop's thread, or any thread before start() ---
   Status watch(int descriptor, std::uint32_t events, Source& source) override;
   void change(int descriptor, std::uint32_t events, Source& source) override;
+  void forget(int descriptor) override;
   LoopTime now() const override { return now_; }
   LoopTime read_clock() const override { return std::chrono::steady_clock::now(); }
 
  private:
-  void run();
+  void run(const char* name);
   void wait();
   int poll(std::span<epoll_event> events, LoopTime deadline);
   void run_posted();
@@ -106,12 +112,14 @@ class EventLoop final : public Reactor {
   std::vector<User*> users_;
   std::thread thread_;
   LoopTime now_;
-  std::atomic<bool> is_woken_{false};  // woken_ is already readable
+  std::atomic<bool> is_woken_{false};    // since the last wait
+  std::atomic<bool> is_waiting_{false};  // only then must wake() write to woken_
   std::mutex mutex_;
   std::vector<std::function<void()>> posted_;  // guarded by mutex_
   std::vector<std::function<void()>> tasks_;   // of this round
   std::atomic<bool> stop_{false};
   std::atomic<pid_t> thread_id_{0};
+  clockid_t cpu_clock_ = 0;  // set before thread_id_
   std::atomic<std::uint64_t> rounds_{0};
 };
 

@@ -235,7 +235,7 @@ void PeerLink::read_greeting() {
   if (const TlsSession* const tls = channel_.tls()) {
     if (!tls->problem().empty()) return fail(tls->problem());
     const Status is_node =
-        tls->is_established() ? tls->check_other_is_node(dialled().host) : Status();
+        tls->is_established() ? tls->peer()->check_is_node_at(dialled().host) : Status();
     if (!is_node.ok()) return fail("has a certificate that " + is_node.error().message);
   }
   if (greeting_.empty() && !(goes_on && send_greeting())) return fail();

@@ -5,7 +5,7 @@
 #include "core/node/api/wire.h"
 #include "net/address/ip_list.h"
 #include "net/peers/address_formats.h"
-#include "net/tls/session.h"
+#include "net/tls/peer.h"
 
 namespace vesper::net {
 
@@ -24,7 +24,7 @@ HttpReply answer_call(const OwnIdentity& own, const HttpRequest& request, Called
   if (!at.ok()) return error_reply(400, at.error().message);
   if (own.tls != nullptr) {
     VESPER_CHECK(request.tls != nullptr);
-    const Status is_node = request.tls->check_other_is_node(at.value().host);
+    const Status is_node = request.tls->check_is_node_at(at.value().host);
     if (!is_node.ok())
       return error_reply(403, "the caller's certificate " + is_node.error().message);
   }

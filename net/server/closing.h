@@ -13,15 +13,16 @@ class ClosingConnection {
       : transport_(transport), must_linger_(kind == Successor::kLingering) {}
 
   void on_readable() {
-    if (!transport_.channel().discard()) transport_.close();
+    Channel& channel = transport_.channel().local();
+    if (channel.is_open() && !channel.discard()) transport_.close();
   }
   void flush() {
-    if (is_lingering_ || !transport_.send_all()) return;
+    if (is_lingering_ || !transport_.send_all() || !transport_.channel().recall()) return;
     // A connection with a reserved seat never lingers, because other nodes need that seat.
     is_lingering_ =
         !transport_.has_reserved_seat() && (must_linger_ || transport_.channel().has_input());
     if (!is_lingering_) return transport_.close();
-    transport_.channel().end_output();
+    transport_.channel().local().end_output();
     transport_.set_timeout(kPauseTime);
     transport_.watch(0);
   }

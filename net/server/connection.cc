@@ -123,6 +123,7 @@ bool Connection::is_idle_for(std::chrono::milliseconds time) {
 }
 
 bool Connection::is_unfinished() const {
+  if (transport_.is_sending()) return true;
   if (std::holds_alternative<WebSocketConnection>(protocol_)) return true;
   if (const auto* const requests = std::get_if<Http1Connection>(&protocol_))
     return requests->sends_pieces();

@@ -84,6 +84,7 @@ Status HttpServer::listen(Listener& listener) {
 
 void HttpServer::accept(Listener& listener) {
   for (int i = 0; i < kAcceptsARound; ++i) {
+    if (awaits_descriptors()) return pause(listener);
     sockaddr_storage from{};
     socklen_t size = sizeof from;
     FileDescriptor socket(::accept4(listener.socket.get(), reinterpret_cast<sockaddr*>(&from),
@@ -96,13 +97,23 @@ void HttpServer::accept(Listener& listener) {
     }
     if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
       context_.handler.on_refusal(kTooManyConnections, ClientAddress());
-      // Stop watching the listener: it would be ready again at once, and accept would fail again.
-      context_.loop.change(listener.socket.get(), 0, listener);
-      accept_again_ = context_.loop.now() + kAcceptPause;
+      pause(listener);
     }
     if (errno == EINTR || errno == ECONNABORTED) continue;
     return;
   }
+}
+
+bool HttpServer::awaits_descriptors() const {
+  std::size_t open = context_.budgets.connections.used();
+  for (const io::Dispatcher* const thread : context_.io_threads) open += thread->closing();
+  return open > context_.limits.connections + kClosingPerThread * context_.io_threads.size();
+}
+
+// A listener that is still watched would be ready again at once.
+void HttpServer::pause(Listener& listener) {
+  context_.loop.change(listener.socket.get(), 0, listener);
+  accept_again_ = context_.loop.now() + kAcceptPause;
 }
 
 void HttpServer::take_in(const Listener& listener, FileDescriptor socket,
@@ -247,6 +258,7 @@ void HttpServer::end_round() {
   } while (!context_.flushes.empty());
   while (!context_.closed.empty()) connections_.erase(take_first(context_.closed));
   context_.round = {};
+  for (io::Dispatcher* const thread : context_.io_threads) thread->send_orders();
 }
 
 // In their own order: that of epoll would favour the same connections in every round.
@@ -282,6 +294,7 @@ void HttpServer::on_stop() {
   // The end of a call may answer another request, which must not find a half-destroyed connection.
   std::exchange(connections_, {}).clear();
   context_.closed.clear();
+  for (io::Dispatcher* const thread : context_.io_threads) thread->send_orders();
 }
 
 }  // namespace vesper::net

@@ -35,6 +35,10 @@ class HttpServer : private Reactor::User {
   void use(NodeTls& tls) { listeners_.back().tls = &tls; }
   // The last of these ports takes plain text beside its TLS.
   void allow_plain_text() { listeners_.back().allows_plain_text = true; }
+  // From now on these I/O threads take the sockets of clients. They must outlive the server.
+  void use(std::vector<io::Dispatcher*> threads) { context_.io_threads = std::move(threads); }
+  // For each I/O thread, so many descriptors beyond HttpLimits::connections may wait to be closed.
+  static constexpr std::size_t kClosingPerThread = 16;
   // Starts to listen. Clients are served while the loop runs. Requires: bound, and the loop's
   // thread is not running. Call once. Errors: kIo.
   Status serve();
@@ -79,6 +83,8 @@ class HttpServer : private Reactor::User {
 
   Status listen(Listener& listener);
   void accept(Listener& listener);
+  bool awaits_descriptors() const;
+  void pause(Listener& listener);
   void take_in(const Listener& listener, FileDescriptor socket, const sockaddr_storage& from);
   bool make_room(const HttpClients::Client& client);
   bool make_peer_room(const HttpClients::Client& client);

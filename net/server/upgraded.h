@@ -1,4 +1,5 @@
 // A connection from another node, after its upgrade from HTTP. All input goes to a ByteStream.
+// Its socket leaves its I/O thread, so that Raft's messages never wait behind clients.
 #pragma once
 
 #include "net/buffers.h"
@@ -29,10 +30,10 @@ class UpgradedConnection {
     feed();
   }
   void flush() {
-    if (!transport_.send_all()) return;
+    if (!transport_.send_all() || !transport_.channel().recall()) return;
     if (!transport_.is_reading()) set_timeout();
     transport_.watch(EPOLLIN);
-    feed();
+    transport_.channel().has_buffered_input() ? on_readable() : feed();
   }
   void on_deadline() { transport_.close(); }
   bool is_trusted() const { return stream_->is_trusted(); }

@@ -15,6 +15,9 @@ namespace {
 
 // A slow reader keeps one such part in memory, encrypted.
 constexpr std::size_t kEncryptedAtOnce = 64 * 1024;
+// The same for output without a shared value, whose plain text a slow reader would keep otherwise.
+// Each send wakes the reader, so fewer sends are much cheaper.
+constexpr std::size_t kOwnedAtOnce = 288 * 1024;
 // An empty buffer with more capacity than this is freed.
 constexpr std::size_t kKeptEncryptedBytes = 4 * 1024;
 
@@ -59,22 +62,28 @@ void Socket::shut_down(int direction) {
   ::shutdown(descriptor(), direction);
 }
 
+Socket::Pieces without_prefix(Socket::Pieces pieces, std::size_t bytes) {
+  for (std::string_view& piece : pieces) {
+    const std::size_t skip = std::min(bytes, piece.size());
+    bytes -= skip;
+    piece.remove_prefix(skip);
+  }
+  return pieces;
+}
+
 bool Channel::pass_gate(TlsSession::Resume resume) {
-  if (tls_) return tls_->pass_gate(std::move(resume));
-  if (!offered_tls_) return true;
-  char first = SSL3_RT_HANDSHAKE;
-  socket_->receive(&first, 1, MSG_PEEK);
-  return first != SSL3_RT_HANDSHAKE || offered_tls_->pass_gate(std::move(resume));
+  if (std::unique_ptr<TlsSession> offered = std::move(offered_tls_)) {
+    char first = SSL3_RT_HANDSHAKE;
+    socket_->receive(&first, 1, MSG_PEEK);
+    if (first == SSL3_RT_HANDSHAKE) tls_ = std::move(offered);
+  }
+  return !tls_ || tls_->pass_gate(std::move(resume));
 }
 
 bool Channel::receive(std::span<char> scratch, std::string& plain) {
   const auto count = is_open() ? socket_->receive(scratch.data(), scratch.size(), 0) : std::nullopt;
   if (count.value_or(0) == 0) return count.has_value();
   const std::string_view bytes(scratch.data(), *count);
-  if (offered_tls_) {
-    if (bytes.front() == SSL3_RT_HANDSHAKE) tls_ = std::move(offered_tls_);
-    offered_tls_.reset();
-  }
   if (!tls_) {
     plain += bytes;
     return true;
@@ -97,12 +106,7 @@ bool Channel::discard() {
 
 std::optional<std::size_t> Channel::send(Socket::Pieces pieces, std::size_t& taken) {
   if (!is_open()) return std::nullopt;
-  std::size_t skipped = taken;
-  for (std::string_view& piece : pieces) {
-    const std::size_t skip = std::min(skipped, piece.size());
-    skipped -= skip;
-    piece.remove_prefix(skip);
-  }
+  pieces = without_prefix(pieces, taken);
   if (!tls_) {
     const auto count = socket_->send(pieces);
     taken += count.value_or(0);
@@ -110,17 +114,30 @@ std::optional<std::size_t> Channel::send(Socket::Pieces pieces, std::size_t& tak
   }
   std::size_t count = 0;
   if (!send_held(count)) return std::nullopt;
+  const bool is_owned = pieces[1].empty();
   for (std::string_view piece : pieces) {
     while (!piece.empty() && held() == 0 && tls_->is_established()) {
-      const std::string_view part = piece.substr(0, kEncryptedAtOnce);
-      tls_->encrypt(part);
-      if (!tls_->is_established() || !send_held(count)) return std::nullopt;
+      const std::string_view part = piece.substr(0, is_owned ? kOwnedAtOnce : kEncryptedAtOnce);
+      if (!send_encrypted(part, count)) return std::nullopt;
       piece.remove_prefix(part.size());
       taken += part.size();
     }
   }
   if (held() == 0) empty(tls_->output(), kKeptEncryptedBytes);
   return count;
+}
+
+// All channels of a thread encrypt into one buffer, which therefore stays allocated and in the
+// cache. A channel keeps only what its socket refuses. Requires: held() is 0.
+bool Channel::send_encrypted(std::string_view plain, std::size_t& count) {
+  thread_local std::string records;
+  records.clear();
+  tls_->encrypt(plain, records);
+  const auto sent = tls_->is_established() ? socket_->send({records}) : std::nullopt;
+  if (!sent) return false;
+  tls_->output().assign(records, *sent);
+  count += *sent;
+  return true;
 }
 
 bool Channel::send_held(std::size_t& count) {

@@ -26,11 +26,14 @@ class Socket {
   virtual std::optional<std::size_t> receive(char* to, std::size_t most, int flags);
   virtual std::optional<std::size_t> send(const Pieces& pieces);
   virtual void shut_down(int direction);
-  int descriptor() const { return descriptor_.get(); }
+  virtual int descriptor() const { return descriptor_.get(); }
 
  private:
   FileDescriptor descriptor_;
 };
+
+// What is left of the pieces after their first `bytes` bytes.
+Socket::Pieces without_prefix(Socket::Pieces pieces, std::size_t bytes);
 
 class Channel {
  public:
@@ -42,10 +45,10 @@ class Channel {
   Channel(std::unique_ptr<Socket> socket, std::unique_ptr<TlsSession> tls)
       : socket_(std::move(socket)), tls_(std::move(tls)) {}
 
-  // It speaks plain text unless the first byte that it receives begins a TLS handshake.
+  // It speaks plain text unless pass_gate() finds that the first byte begins a TLS handshake.
   void make_tls_optional() { offered_tls_ = std::move(tls_); }
 
-  // For the side that answers, before it receives: see TlsSession::pass_gate. Plain text passes.
+  // For the side that answers, when it has its first input: see TlsSession::pass_gate. Plain text passes.
   bool pass_gate(TlsSession::Resume resume);
   // Reads once from the socket, through `scratch`, and appends to `plain`: perhaps nothing. With
   // TLS, this may make output. False: the connection has ended, after what was appended.
@@ -69,11 +72,13 @@ class Channel {
 
   bool is_open() const { return socket_ != nullptr; }
   bool is_established() const { return !tls_ || tls_->is_established(); }
+  bool has_tls_failed() const { return tls_ && !tls_->problem().empty(); }
   int socket() const { return socket_ ? socket_->descriptor() : -1; }
   TlsSession* tls() const { return tls_.get(); }
 
  private:
   bool send_held(std::size_t& count);
+  bool send_encrypted(std::string_view plain, std::size_t& count);
   void say_goodbye();
 
   std::unique_ptr<Socket> socket_;

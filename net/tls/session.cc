@@ -49,7 +49,7 @@ struct TlsSession::Callbacks {
   static long control(BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1 : 0; }
   static void on_event(const SSL* ssl, int where, int value) {
     TlsSession& session = self(::SSL_get_rbio(ssl));
-    if ((where & SSL_CB_HANDSHAKE_DONE) != 0) session.is_handshake_done_ = true;
+    if ((where & SSL_CB_HANDSHAKE_DONE) != 0 && !session.peer_) session.identify_peer();
     if (session.problem_.empty()) session.problem_ = problem_in(*ssl, where, value);
   }
   static void on_message(int is_written, int, int type, const void* bytes, std::size_t, SSL* ssl,
@@ -138,6 +138,8 @@ bool TlsSession::decrypt(std::string_view bytes, std::string& plain) {
     problem_ = "does not speak TLS";
   }
   key_updates_ = 0;
+  if (plain.empty() && is_established() && bytes.size() > SSL3_RT_MAX_PLAIN_LENGTH)
+    plain.reserve(bytes.size() + SSL3_RT_MAX_PLAIN_LENGTH);
   std::array<char, SSL3_RT_MAX_PLAIN_LENGTH> record;
   for (input_ = bytes; !input_.empty() && problem_.empty();) {
     ::ERR_clear_error();
@@ -151,35 +153,31 @@ bool TlsSession::decrypt(std::string_view bytes, std::string& plain) {
     if (error != SSL_ERROR_WANT_READ && problem_.empty())
       problem_ = "does not speak TLS as expected: " + openssl_error();
   }
-  if (!problem_.empty() && !is_handshake_done_ && report_) std::exchange(report_, {})(problem_);
   return problem_.empty();
 }
 
-void TlsSession::encrypt(std::string_view plain) {
+void TlsSession::report_refusal() {
+  if (!problem_.empty() && !peer_ && report_) std::exchange(report_, {})(problem_);
+}
+
+void TlsSession::encrypt(std::string_view plain, std::string& records) {
+  output_.swap(records);
   std::size_t count = 0;
   if (::SSL_write_ex(ssl_.get(), plain.data(), plain.size(), &count) != 1)
     problem_ = "cannot be written to: " + openssl_error();
+  output_.swap(records);
 }
 
 void TlsSession::say_goodbye() {
   if (is_established() && ::SSL_shutdown(ssl_.get()) < 0) ::ERR_clear_error();
 }
 
-Status TlsSession::check_other_is_node(const std::string& host) const {
-  VESPER_CHECK(is_handshake_done_ && ::SSL_get_verify_result(ssl_.get()) == X509_V_OK);
-  return check_is_node(::SSL_get0_peer_certificate(ssl_.get()), host, trust());
-}
-
-Trust TlsSession::trust() const {
-  return trust_of(*::SSL_get_SSL_CTX(ssl_.get()));
-}
-
-const std::string& TlsSession::other_user() {
-  if (!other_user_) {
-    VESPER_CHECK(is_handshake_done_ && ::SSL_get_verify_result(ssl_.get()) == X509_V_OK);
-    other_user_ = user_in(::SSL_get0_peer_certificate(ssl_.get()), trust());
-  }
-  return *other_user_;
+void TlsSession::identify_peer() {
+  const bool is_verified = ::SSL_get_verify_result(ssl_.get()) == X509_V_OK;
+  X509* const certificate = is_verified ? ::SSL_get1_peer_certificate(ssl_.get()) : nullptr;
+  peer_ = std::make_shared<TlsPeer>(std::shared_ptr<X509>(certificate, ::X509_free),
+                                    trust_of(*::SSL_get_SSL_CTX(ssl_.get())), is_other_vesper_);
+  ::ERR_clear_error();  // from an unreadable name; SSL_get_error would take it for a failure
 }
 
 }  // namespace vesper::net

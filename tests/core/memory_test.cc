@@ -3,6 +3,7 @@
 
 #include <fstream>
 
+#include "apps/vesperd/io_threads.h"
 #include "apps/vesperd/memory_limit.h"
 #include "core/base/memory_plan.h"
 #include "core/node/api/steady.h"
@@ -41,7 +42,8 @@ TEST_CASE("the limit of a cgroup is the smallest on its way to the root") {
   write("/proc/self/cgroup", "5:cpu:/other\n4:blkio,memory:/pod/one\n0::/a/b:c\n");
   write("/proc/self/mountinfo",
         "1 0 0:1 / /two rw shared:4 - cgroup2 cgroup2 rw\n"
-        "2 0 0:2 /pod /one rw - cgroup cgroup rw,blkio,memory\n");
+        "2 0 0:2 /pod /one rw - cgroup cgroup rw,blkio,memory\n"
+        "3 0 0:3 / /cpu rw - cgroup cgroup rw,cpu\n");
   write("/two/a/b:c/memory.max", "max\n");
   CHECK(!cgroup_memory_limit(root.path()));
   int limit = 900;
@@ -52,6 +54,25 @@ TEST_CASE("the limit of a cgroup is the smallest on its way to the root") {
   }
   write("/one/memory.stat", "cache 1\nhierarchical_memory_limit 50\n");
   CHECK(cgroup_memory_limit(root.path()).value_or(0) == 50);
+
+  write("/two/a/b:c/cpu.max", "max 100000\n");
+  write("/cpu/other/cpu.cfs_quota_us", "-1\n");
+  write("/cpu/other/cpu.cfs_period_us", "50000\n");
+  CHECK(!cgroup_cpu_limit(root.path()));
+  write("/two/a/cpu.max", "650000 100000\n");
+  CHECK(cgroup_cpu_limit(root.path()).value_or(0) == 6);
+  write("/cpu/other/cpu.cfs_quota_us", "200000\n");
+  CHECK(cgroup_cpu_limit(root.path()).value_or(0) == 4);
+}
+
+TEST_CASE("the default number of I/O threads follows the cores and the memory") {
+  constexpr std::uint64_t kAmple = std::uint64_t{16} << 30;
+  CHECK(default_io_threads(0, kAmple) == 0);
+  CHECK(default_io_threads(2, kAmple) == 0);
+  CHECK(default_io_threads(3, kAmple) == 1);
+  CHECK(default_io_threads(8, kAmple) == 4);
+  CHECK(default_io_threads(96, kAmple) == 8);
+  CHECK(default_io_threads(96, 512 << 20) == 2);
 }
 
 // Three versions of one key, at the revisions 2 to 4. Each counts 100 bytes.

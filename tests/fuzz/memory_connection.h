@@ -63,6 +63,7 @@ struct MemoryConnection : net::Reactor, net::Reactor::Source, net::HttpHandler {
 
   void add(User&) override {}
   Status watch(int, std::uint32_t, Reactor::Source&) override { return {}; }
+  void forget(int) override { watched = 0; }
   void change(int, std::uint32_t events, Reactor::Source&) override { watched = events; }
   net::LoopTime now() const override { return clock; }
   net::LoopTime read_clock() const override { return clock; }

@@ -14,7 +14,7 @@ NODE_LAYERS = ("api", "log", "flow", "members", "health", "driver")  # the files
 SIM_LAYERS = ("world", "service", "check", "clients", "faults", "scenario", "run", "picture", "replay", "search",
               "serve", "remarks", "property")
 NET_LAYERS = ("buffers.", "histogram.", "bolt/", "json/", "loop/", "logger.", "log/", "peer_vitals.", "vitals.",
-              "disk/", "address/", "tls/", "http/",
+              "disk/", "address/", "tls/", "io/", "http/",
               "http1/", "grpc/", "websocket/", "server/", "auth/", "peers/", "page/", "runtime.", "api/")
 # Which includes are allowed: for each folder, the prefixes of the paths in quotes.
 ARROWS = {

@@ -62,6 +62,7 @@ class ServedSocket : public net::Reactor {
  private:
   void add(User& user) override { user_ = &user; }
   Status watch(int descriptor, std::uint32_t events, Source& source) override;
+  void forget(int /*descriptor*/) override { VESPER_UNREACHABLE(); }  // there are no I/O threads
   void change(int /*descriptor*/, std::uint32_t events, Source& /*source*/) override {
     watched_.events = static_cast<short>(events);
   }

@@ -2,7 +2,7 @@
 // loop for them that runs one round when the test says so.
 #pragma once
 
-#include <list>
+#include <map>
 
 #include "net/tls/channel.h"
 #include "tests/net/transport/trial.h"
@@ -18,8 +18,8 @@ struct Pipe {
 
 class MemorySocket final : public net::Socket {
  public:
-  MemorySocket(Trial& trial, Pipe& in, Pipe& out)
-      : Socket(net::FileDescriptor()), trial_(trial), in_(in), out_(out) {}
+  MemorySocket(Trial& trial, Pipe& in, Pipe& out, int descriptor = -1)
+      : Socket(net::FileDescriptor()), trial_(trial), in_(in), out_(out), descriptor_(descriptor) {}
   ~MemorySocket() override { in_.has_reader = out_.has_writer = false; }
 
   std::optional<std::size_t> receive(char* to, std::size_t most, int flags) override {
@@ -39,6 +39,8 @@ class MemorySocket final : public net::Socket {
   }
   void shut_down(int direction) override { (direction == SHUT_WR ? out_ : in_).has_writer = false; }
 
+  int descriptor() const override { return descriptor_; }
+
  private:
   std::size_t part_of(std::size_t size) {
     if (size == 0 || trial_.one_in(2)) return size;
@@ -48,59 +50,73 @@ class MemorySocket final : public net::Socket {
   Trial& trial_;
   Pipe& in_;
   Pipe& out_;
+  const int descriptor_;
 };
+
+struct Wire {
+  Pipe to_server;
+  Pipe to_client;
+  // Who watches the server's end.
+  const net::Reactor* loop = nullptr;
+  net::Reactor::Source* source = nullptr;
+  std::uint32_t watched = 0;
+};
+// By the descriptor of the server's end, which is negative so that it names no real file.
+using Wires = std::map<int, Wire, std::greater<>>;
 
 class MemoryLoop final : public net::Reactor {
  public:
-  struct Wire {
-    Pipe to_server;
-    Pipe to_client;
-    Source* source = nullptr;
-    std::uint32_t watched = 0;
-  };
-  explicit MemoryLoop(const Trial& trial) : trial_(trial), now_(trial.clock) {}
+  MemoryLoop(const Trial& trial, Wires& wires) : trial_(trial), wires_(wires), now_(trial.clock) {}
 
-  // The next watch() is for its server's end.
-  Wire& new_wire() {
-    now_ = trial_.clock;
-    wires_.remove_if(
-        [](const Wire& old) { return !old.to_server.has_reader && !old.to_client.has_reader; });
-    return wires_.emplace_back();
-  }
+  void wake() { is_woken_ = true; }
   LoopTime next_round() const {
-    LoopTime next = net::kNever;
+    LoopTime next = is_woken_ ? trial_.clock : net::kNever;
     for (const User* user : users_) next = std::min(next, user->next_deadline());
-    for (const Wire& wire : wires_) {
+    for (const auto& [descriptor, wire] : wires_) {
       if (events_of(wire) != 0) return trial_.clock;
     }
     return next;
   }
   // Time may pass between these two, as it does on a busy machine.
   void begin_round() { now_ = trial_.clock; }
-  void finish_round() {
-    for (const Wire& wire : wires_) {
+  // `meanwhile` runs before each user's step, and stands for the other threads.
+  void finish_round(const std::function<void()>& meanwhile) {
+    for (const auto& [descriptor, wire] : wires_) {
       if (const std::uint32_t events = events_of(wire)) wire.source->on_ready(events);
     }
-    for (User* user : users_) user->end_round();
+    is_woken_ = false;
+    for (User* user : users_) {
+      meanwhile();
+      user->end_round();
+    }
   }
 
   void add(User& user) override { users_.push_back(&user); }
-  Status watch(int /*descriptor*/, std::uint32_t events, Source& source) override {
-    wires_.back().source = &source;
-    wires_.back().watched = events;
+  Status watch(int descriptor, std::uint32_t events, Source& source) override {
+    require(std::exchange(wires_.at(descriptor).loop, this) == nullptr, kOneThread);
+    change(descriptor, events, source);
     return {};
   }
-  void change(int /*descriptor*/, std::uint32_t events, Source& source) override {
-    for (Wire& wire : wires_) {
-      if (wire.source == &source) wire.watched = events;
-    }
+  void change(int descriptor, std::uint32_t events, Source& source) override {
+    own_wire(descriptor).source = &source;
+    own_wire(descriptor).watched = events;
   }
+  void forget(int descriptor) override { own_wire(descriptor).loop = nullptr; }
   LoopTime now() const override { return now_; }
   LoopTime read_clock() const override { return trial_.clock; }
 
  private:
+  static constexpr const char* kOneThread = "a socket belongs to one thread";
+
+  Wire& own_wire(int descriptor) {
+    const auto found = wires_.find(descriptor);
+    require(found != wires_.end() && found->second.to_server.has_reader,
+            "a closed socket is not used");
+    require(found->second.loop == this, kOneThread);
+    return found->second;
+  }
   std::uint32_t events_of(const Wire& wire) const {
-    if (!wire.to_server.has_reader) return 0;
+    if (wire.loop != this || !wire.to_server.has_reader) return 0;
     if (!wire.to_client.has_reader && !wire.to_client.bytes.empty()) return EPOLLERR;
     std::uint32_t events = wire.to_server.has_writer ? 0 : EPOLLIN | EPOLLRDHUP;
     if (!wire.to_server.bytes.empty()) events |= EPOLLIN;
@@ -109,9 +125,10 @@ class MemoryLoop final : public net::Reactor {
   }
 
   const Trial& trial_;
+  Wires& wires_;
   LoopTime now_;
   std::vector<User*> users_;
-  std::list<Wire> wires_;
+  bool is_woken_ = false;
 };
 
 }  // namespace vesper::transport_test

@@ -38,6 +38,8 @@ bool ModelClient::exchange() {
   const bool has_sent =
       stall_ != Stall::kWriting && channel_.send({output_}, taken).value_or(0) > 0;
   output_.erase(0, taken);
+  if (output_.empty() && channel_.held() == 0 && std::exchange(ends_output_, false))
+    channel_.end_output();
   if (stall_ == Stall::kReading) return has_sent;
   const bool had_input = channel_.has_input();
   std::array<char, 32 * 1024> scratch;
@@ -61,7 +63,9 @@ bool ModelClient::may_be_dropped() const {
 
 Http1Client::Http1Client(Trial& trial, net::Channel channel)
     : ModelClient(trial, std::move(channel)), call_(trial.new_call(kRange)) {
-  output_ = "POST /v3/kv/range HTTP/1.1\r\nHost: node\r\nConnection: close\r\n";
+  output_ = "POST /v3/kv/range HTTP/1.1\r\nHost: node\r\n";
+  ends_output_ = trial.one_in(2);
+  if (!ends_output_) output_ += "Connection: close\r\n";
   for (const auto& [name, value] : trial.metadata_of(call_, "Grpc-Metadata-"))
     output_ += name + ": " + value + "\r\n";
   output_ += "Content-Length: " + std::to_string(call_.request.size()) + "\r\n\r\n" + call_.request;

@@ -34,6 +34,7 @@ class ModelClient {
   Trial& trial_;
   net::Channel channel_;
   std::string output_;
+  bool ends_output_ = false;  // shuts down its sending side when output_ is sent
   Stall stall_ = Stall::kNone;
   LoopTime::duration stalled_{};  // in total
   LoopTime::duration socket_stalled_{};

@@ -1,5 +1,6 @@
 // The real server with nghttp2 and TLS, between model clients and a model handler, over sockets in
-// memory. A seed decides every step and the time. SEEDS and FIRST_SEED choose the seeds.
+// memory. A seed decides every step, the time, and when the I/O threads run. SEEDS and FIRST_SEED choose the seeds.
+#include <malloc.h>
 #include <openssl/ssl.h>
 
 #include <csignal>
@@ -8,12 +9,13 @@
 #include "tests/net/transport/memory_loop.h"
 #include "tests/net/transport/model_clients.h"
 #include "tests/net/transport/model_handler.h"
+#include "tests/net/transport/model_threads.h"
 
 namespace vesper::transport_test {
 
 namespace {
 
-constexpr std::uint64_t kDefaultSeeds = 60;
+constexpr std::uint64_t kDefaultSeeds = 100;
 constexpr int kSteps = 200;
 constexpr std::array kEventNames{"replies",
                                  "repeated calls",
@@ -22,7 +24,9 @@ constexpr std::array kEventNames{"replies",
                                  "GOAWAYs",
                                  "floods",
                                  "dropped connections",
-                                 "replies over HTTP/1.1"};
+                                 "replies over HTTP/1.1",
+                                 "full send windows",
+                                 "full read windows"};
 
 std::array<std::size_t, kEventNames.size()> event_counts;
 std::string failure_prefix;
@@ -55,6 +59,7 @@ class Run {
                                          : net::HttpLimits{.write_time = kWriteTime},
                 handler_) {
     handler_.set_server(server_);
+    server_.use(threads_.dispatchers());
     for (const char* name : {"an address", "ann", "bob", "proxy"})
       accounts_.push_back(server_.clients().find(std::string(name)));
   }
@@ -67,11 +72,20 @@ class Run {
   }
 
  private:
+  void finish_round() {
+    loop_.finish_round([this] { threads_.run_some(); });
+  }
+
   net::Channel connect() {
-    MemoryLoop::Wire& wire = loop_.new_wire();
-    server_.add({std::make_unique<MemorySocket>(trial_, wire.to_server, wire.to_client),
-                 trial_.has_tls ? std::make_unique<net::TlsSession>(tls_) : nullptr},
-                accounts_.front(), net::Seat::kOrdinary);
+    loop_.begin_round();
+    std::erase_if(wires_, [](const auto& old) {
+      return !old.second.to_server.has_reader && !old.second.to_client.has_reader;
+    });
+    Wire& wire = wires_[--last_descriptor_];
+    server_.add(
+        {std::make_unique<MemorySocket>(trial_, wire.to_server, wire.to_client, last_descriptor_),
+         trial_.has_tls ? std::make_unique<net::TlsSession>(tls_) : nullptr},
+        accounts_.front(), net::Seat::kOrdinary);
     return {std::make_unique<MemorySocket>(trial_, wire.to_client, wire.to_server),
             trial_.has_tls ? std::make_unique<net::TlsSession>(tls_, "node", "h2") : nullptr};
   }
@@ -97,7 +111,7 @@ class Run {
     }
     exchange();
     maybe_drain(3 * kSteps);
-    loop_.finish_round();
+    finish_round();
     if (!trial_.is_draining && trial_.one_in(kSteps)) burst();
     if (trial_.one_in(50)) check_progress();
     if (trial_.one_in(25)) wait(trial_.up_to(trial_.pick<Span>({10ms, 1s, 40s, 700s})));
@@ -122,7 +136,7 @@ class Run {
     if (trial_.one_in(4)) return;
     end_stalls();
     maybe_drain(3);
-    loop_.finish_round();
+    finish_round();
     if (!trial_.one_in(4)) check_progress();
   }
 
@@ -154,14 +168,16 @@ class Run {
   void wait(Span time) {
     const LoopTime end = trial_.clock + time;
     for (int silent_rounds = 0; trial_.clock < end;) {
+      threads_.run_some();
       const bool has_moved = exchange();
       const LoopTime next = loop_.next_round();
-      silent_rounds = has_moved || next > trial_.clock ? 0 : silent_rounds + 1;
+      const bool is_at_rest = next > trial_.clock && !threads_.has_work();
+      silent_rounds = has_moved || is_at_rest ? 0 : silent_rounds + 1;
       require(silent_rounds < 10'000, "the server does not spin");
       if (next <= trial_.clock) {
         loop_.begin_round();
-        loop_.finish_round();
-      } else if (!has_moved) {
+        finish_round();
+      } else if (is_at_rest && !has_moved) {
         const LoopTime wakes = std::min(next, end) + trial_.up_to(2ms);
         for (const auto& client : clients_) client->on_time_passed(wakes - trial_.clock);
         trial_.clock = wakes;
@@ -191,11 +207,12 @@ class Run {
     check_progress();
     loop_.begin_round();
     handler_.finish_streams();
-    loop_.finish_round();
+    finish_round();
     wait(1s);
     for (const Call& call : trial_.calls) require(call.has_ended, "each call ends");
     // On each connection, the headers of one call may have been arriving.
     require(handler_.begun_while_draining() <= drained_connections_, "no call begins after GOAWAY");
+    finish_round();  // takes the acknowledgements that wake nobody
     require(server_.unfinished() == 0, "the server keeps no call that has ended");
     for (const auto& of : accounts_)
       require(of->bodies.used + of->long_bodies.used + of->requests.used + of->replies.used == 0,
@@ -204,12 +221,19 @@ class Run {
     wait(1s);
     for (const auto& of : accounts_)
       require(of->connections.used + server_.connections() == 0, "a client that left has no seat");
+    for (const auto& [descriptor, wire] : wires_)
+      require(!wire.to_server.has_reader, "the server closes each socket");
+    for (const net::io::Dispatcher* const thread : threads_.dispatchers())
+      require(thread->connections() + thread->closing() == 0, "a thread keeps no closed socket");
   }
 
   Trial trial_;
   const bool ends_with_flood_ = !trial_.has_small_budgets && trial_.one_in(20);
   SSL_CTX& tls_;
-  MemoryLoop loop_{trial_};
+  Wires wires_;
+  int last_descriptor_ = -1;
+  MemoryLoop loop_{trial_, wires_};
+  ModelThreads threads_{trial_, wires_, loop_};
   ModelHandler handler_{trial_, loop_};
   net::HttpServer server_;
   std::vector<net::Transport::Client> accounts_;
@@ -224,7 +248,8 @@ std::uint64_t setting(const char* name, std::uint64_t usual) {
 }
 
 void run_seeds() {
-  for (const int signal : {SIGABRT, SIGSEGV})
+  ::mallopt(M_PERTURB, 0xa5);  // so that a use of freed memory is likely to crash
+  for (const int signal : {SIGABRT, SIGSEGV, SIGBUS})
     std::signal(signal, [](int) { require(false, "nothing crashes"); });
   const net::TlsContext tls = make_tls_context();
   const std::uint64_t first = setting("FIRST_SEED", 1);

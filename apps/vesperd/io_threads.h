@@ -1,0 +1,31 @@
+// Chooses the default of --io-threads.
+#pragma once
+
+#include <sched.h>
+
+#include <algorithm>
+#include <thread>
+
+#include "apps/vesperd/cgroup.h"
+
+namespace vesper {
+
+// The cores that this process may use, by its affinity and its cgroup's quota.
+inline std::uint64_t usable_cores() {
+  cpu_set_t allowed;
+  const std::uint64_t cores = ::sched_getaffinity(0, sizeof allowed, &allowed) == 0
+                                  ? static_cast<unsigned>(CPU_COUNT(&allowed))
+                                  : std::thread::hardware_concurrency();
+  return std::min(cores, cgroup_cpu_limit().value_or(cores));
+}
+
+// Half of the cores stay for the event loop, the disk's threads and the kernel. On one or two cores
+// an I/O thread would only compete with the event loop.
+inline std::size_t default_io_threads(std::uint64_t cores, std::uint64_t memory_limit) {
+  constexpr std::uint64_t kMost = 8;
+  // A thread's stack, queues and caches take up to about 4 MiB, which no budget counts.
+  constexpr std::uint64_t kMemoryEach = std::uint64_t{256} << 20;
+  return cores <= 2 ? 0 : std::min({cores / 2, kMost, memory_limit / kMemoryEach});
+}
+
+}  // namespace vesper

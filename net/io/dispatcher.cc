@@ -1,0 +1,95 @@
+#include "net/io/dispatcher.h"
+
+#include "net/io/served_channel.h"
+
+namespace vesper::net::io {
+
+// About a millisecond of the thread's work, for which a short reply may have to wait.
+constexpr std::size_t kCongestedBytes = std::size_t{1024} * 1024;
+
+Dispatcher::Dispatcher(Reactor& loop, Mailboxes& mail) : loop_(loop), mail_(mail) {
+  loop.add(*this);
+}
+
+// --- Orders ---
+
+SocketId Dispatcher::adopt(ServedChannel& owner, Adopt order) {
+  const SocketId id{++adopted_};
+  channels_[id].owner = &owner;
+  this->order(id, std::move(order));
+  return id;
+}
+
+void Dispatcher::order(SocketId id, decltype(Order::body) body) {
+  if (const auto* const output = std::get_if<Send>(&body))
+    unacknowledged_ += weight_of(output->bytes);
+  orders_.push_back({id, std::move(body)});
+  is_due_ = true;
+}
+
+void Dispatcher::close(SocketId id, Close order) {
+  channels_.erase(id);
+  ++closing_;
+  this->order(id, order);
+}
+
+bool Dispatcher::is_congested() const {
+  return unacknowledged_ >= kCongestedBytes;
+}
+
+void Dispatcher::send_orders() {
+  std::erase_if(polled_, [this](SocketId id) { return !stays_polled(id); });
+  is_due_ =
+      std::ranges::any_of(polled_, [this](SocketId id) { return due_events(*find(id)) != 0; });
+  if (orders_.empty()) return;
+  mail_.orders.put(orders_);
+  mail_.orders.wake();
+}
+
+// --- Reports and readiness ---
+
+ServedChannel* Dispatcher::find(SocketId id) const {
+  const auto found = channels_.find(id);
+  return found == channels_.end() ? nullptr : found->second.owner;
+}
+
+void Dispatcher::end_round() {
+  for (Report& report : mail_.reports.take()) take(report);
+  // A connection's handler may add to the list, or close any connection.
+  for (std::size_t i = 0, count = polled_.size(); i < count; ++i) {
+    ServedChannel* const channel = find(polled_[i]);
+    if (const std::uint32_t events = channel ? due_events(*channel) : 0) channel->notify(events);
+  }
+}
+
+void Dispatcher::take(Report& report) {
+  if (std::holds_alternative<Closed>(report.body)) --closing_;
+  if (const auto* const sent = std::get_if<Sent>(&report.body)) {
+    VESPER_CHECK(sent->weight <= unacknowledged_);
+    unacknowledged_ -= sent->weight;
+  }
+  ServedChannel* const channel = find(report.socket);
+  if (channel == nullptr) return;
+  poll(report.socket);
+  channel->take(report);
+}
+
+void Dispatcher::poll(SocketId id) {
+  if (!std::exchange(channels_.at(id).is_polled, true)) polled_.push_back(id);
+  is_due_ = true;
+}
+
+std::uint32_t Dispatcher::due_events(const ServedChannel& channel) const {
+  return is_congested() ? channel.ready_events() & ~std::uint32_t{EPOLLOUT}
+                        : channel.ready_events();
+}
+
+bool Dispatcher::stays_polled(SocketId id) {
+  const auto found = channels_.find(id);
+  if (found == channels_.end()) return false;
+  Entry& entry = found->second;
+  entry.owner->acknowledge_input();
+  return entry.is_polled = entry.owner->ready_events() != 0;
+}
+
+}  // namespace vesper::net::io

@@ -1,0 +1,44 @@
+// Passes batches of messages from one thread to another, in order. The senders bound its size
+// (net/io/messages.h).
+#pragma once
+
+#include <algorithm>
+#include <functional>
+#include <iterator>
+#include <mutex>
+#include <vector>
+
+namespace vesper::net::io {
+
+template <class Message>
+class Mailbox {
+ public:
+  using Batch = std::vector<Message>;
+  // `wake`: makes the receiving thread run a round.
+  explicit Mailbox(std::function<void()> wake) : wake_(std::move(wake)) {}
+
+  // Empties `batch`. Without wake(), the receiver gets the messages whenever it runs next.
+  void put(Batch& batch) {
+    const std::lock_guard lock(mutex_);
+    if (waiting_.empty()) return waiting_.swap(batch);
+    std::move(batch.begin(), batch.end(), std::back_inserter(waiting_));
+    batch.clear();
+  }
+  void wake() const { wake_(); }
+
+  // For the receiving thread. The result is valid until the next call.
+  Batch& take() {
+    taken_.clear();
+    const std::lock_guard lock(mutex_);
+    taken_.swap(waiting_);
+    return taken_;
+  }
+
+ private:
+  const std::function<void()> wake_;
+  std::mutex mutex_;
+  Batch waiting_;  // guarded by mutex_
+  Batch taken_;
+};
+
+}  // namespace vesper::net::io

@@ -1,0 +1,106 @@
+// An accepted connection's socket, as the event loop sees it. The Channel is either local, which
+// means that the event loop calls it, or lent to an I/O thread, which then makes the same calls.
+// Either way this class behaves like a non-blocking socket with level-triggered events, so the
+// protocols do not know where the Channel is. Transport owns it.
+#pragma once
+
+#include "net/io/dispatcher.h"
+
+namespace vesper::net::io {
+
+class ServedChannel {
+ public:
+  // `source` gets the events. `on_change` asks the owner to call send() soon: the socket has
+  // refused output that send() had taken, or the Channel has become local again.
+  ServedChannel(Reactor& loop, Reactor::Source& source, std::function<void()> on_change,
+                Channel channel);
+  ~ServedChannel();
+  ServedChannel(const ServedChannel&) = delete;
+  ServedChannel& operator=(const ServedChannel&) = delete;
+
+  // Begins to watch for input. Errors: kIo.
+  Status start() { return loop_.watch(local_.socket(), watched_, source_); }
+  // `events`: EPOLLIN etc.
+  void watch(std::uint32_t events);
+  std::uint32_t watched() const { return watched_; }
+
+  // Requires: nothing has been received or sent, and the Channel has passed its gate.
+  void lend(Dispatcher& thread, std::uint64_t client);
+  // True: the Channel is local. False: it will be after its output is sent; `on_change` follows.
+  bool recall();
+  // Closed while it is lent.
+  Channel& local() { return local_; }
+
+  // As in Channel. Input that an I/O thread has read may be longer than `scratch`.
+  bool receive(std::span<char> scratch, std::string& plain);
+  bool has_input() const { return has_buffered_input() || local_.has_input(); }
+  // After a recall, no event announces such input.
+  bool has_buffered_input() const { return !unread_.empty(); }
+
+  // As in Channel. It copies at most `copied_max` bytes for an I/O thread.
+  std::optional<std::size_t> send(const Socket::Pieces& pieces, std::size_t& taken,
+                                  std::size_t copied_max);
+  // The same without a copy: it may take the memory of `piece`, and leaves the unsent rest there.
+  // Requires: has_room().
+  std::optional<std::size_t> send(std::string& piece);
+  // False: the I/O thread takes no output until the event EPOLLOUT.
+  bool has_room() const;
+  // As in Dispatcher.
+  bool is_congested() const { return loan_ && loan_->thread.is_congested(); }
+  // The memory of output that send() has taken and the socket has refused.
+  std::size_t held() const { return loan_ ? loan_->held : local_.held(); }
+  // Whether an I/O thread has output that it has not offered to the socket yet.
+  bool is_sending() const { return loan_ && loan_->unacknowledged > 0; }
+
+  // `drops_output`: as Channel::drop_output.
+  void close(bool drops_output);
+  bool is_open() const { return loan_ || local_.is_open(); }
+  bool is_established() const { return loan_ ? loan_->is_established : local_.is_established(); }
+  // Nullptr: plain text. Requires: is_established().
+  const TlsPeer* tls_peer() const;
+
+  // --- For the dispatcher, while the Channel is lent ---
+  void take(Report& report);
+  std::uint32_t ready_events() const;
+  void notify(std::uint32_t events) { source_.on_ready(events); }
+  void acknowledge_input();
+
+ private:
+  // What the event loop knows of a lent Channel.
+  struct Loan {
+    Dispatcher& thread;
+    bool is_established = false;  // receive() sets it, as it does for a local Channel
+    SocketId id = {};
+    std::shared_ptr<const TlsPeer> peer = {};
+    std::size_t received = 0;        // the weight of input that is not acknowledged
+    std::size_t unacknowledged = 0;  // the weight of output
+    std::size_t held = 0;
+    std::size_t drained = 0;  // bytes of held output that were sent since the last send()
+    bool has_hung_up = false;
+    bool has_input_ended = false;
+    bool is_broken = false;
+    bool is_recalled = false;
+  };
+
+  void take(Established report) { loan_->peer = std::move(report.peer); }
+  void take(Received report);
+  void take(HungUp /*report*/) { loan_->has_hung_up = true; }
+  void take(InputEnded /*report*/) { loan_->has_input_ended = true; }
+  void take(Sent report);
+  void take(Returned report);
+  void take(Broken /*report*/) { loan_->is_broken = true; }
+  static void take(Closed /*report*/) { VESPER_UNREACHABLE(); }
+  bool shows_end_of_input() const;
+  std::size_t hand_over(std::string bytes);
+  void end_loan(Close order);
+
+  Reactor& loop_;
+  Reactor::Source& source_;
+  const std::function<void()> on_change_;
+  Channel local_;
+  std::unique_ptr<Loan> loan_;
+  std::string unread_;  // input that an I/O thread has read
+  std::uint32_t watched_ = EPOLLIN;
+};
+
+}  // namespace vesper::net::io

@@ -1,0 +1,62 @@
+#include "net/io/worker.h"
+
+namespace vesper::net::io {
+
+Worker::Worker(Reactor& loop, Mailboxes& mail) : mail_(mail), context_{.loop = loop} {
+  loop.add(*this);
+}
+
+void Worker::end_round() {
+  give_turns(context_.reads);
+  send_reports();
+  obey_orders();
+  send_reports();
+  give_turns(context_.handshakes);
+  send_reports();
+}
+
+LoopTime Worker::next_deadline() const {
+  return context_.reads.empty() && context_.handshakes.empty() ? kNever : context_.loop.now();
+}
+
+// The last orders have the last replies of a node that stops.
+void Worker::on_stop() {
+  obey_orders();
+  sockets_.clear();
+}
+
+void Worker::obey_orders() {
+  for (Order& order : mail_.orders.take())
+    std::visit([&](auto& body) { this->obey(order.socket, std::move(body)); }, order.body);
+}
+
+void Worker::obey(SocketId id, Adopt order) {
+  VESPER_CHECK(sockets_.try_emplace(id, context_, id, std::move(order)).second);
+}
+
+void Worker::obey(SocketId id, Close order) {
+  sockets_.at(id).obey(order);
+  sockets_.erase(id);
+}
+
+void Worker::give_turns(WorkerContext::Turns& turns) {
+  if (turns.empty()) return;
+  const LoopTime until = context_.loop.read_clock() + WorkerContext::kTimeSlice;
+  do {
+    const auto next = sockets_.find(turns.pop());
+    if (next != sockets_.end()) next->second.take_turn();
+  } while (!turns.empty() && context_.loop.read_clock() < until);
+}
+
+// The event loop waits for acknowledgements only when a send window is full. Until they add up to
+// one window, they can wait for its next round, which spares it a round for each short reply.
+void Worker::send_reports() {
+  if (context_.reports.empty()) return;
+  mail_.reports.put(context_.reports);
+  if (!context_.has_urgent_report && context_.acknowledged < kSendWindow) return;
+  context_.has_urgent_report = false;
+  context_.acknowledged = 0;
+  mail_.reports.wake();
+}
+
+}  // namespace vesper::net::io

@@ -1,0 +1,80 @@
+// One connection on an I/O thread. It carries out the event loop's orders with the connection's
+// Channel, and reports the results. Worker owns it.
+#pragma once
+
+#include "net/io/fair_queue.h"
+#include "net/io/messages.h"
+#include "net/loop/event_loop.h"
+
+namespace vesper::net::io {
+
+// What all connections of one I/O thread share. Worker works through the queues.
+struct WorkerContext {
+  // In each round, reads get this much time, and so do TLS handshakes.
+  static constexpr std::chrono::milliseconds kTimeSlice{1};
+  static constexpr std::size_t kLongReadBytes = std::size_t{64} * 1024;
+
+  // A client, and whether the connection has had a turn before. Handshakes that have begun thus do
+  // not wait behind all new ones, which could take until their clients give up.
+  using TurnOwner = std::pair<std::uint64_t, bool>;
+  using Turns = FairQueue<TurnOwner, SocketId>;
+
+  Reactor& loop;
+  Turns reads = {};
+  Turns handshakes = {};
+  std::vector<char> scratch = std::vector<char>(kLongReadBytes);
+  std::size_t long_reads = 0;  // that the event loop has not acknowledged
+  Mailbox<Report>::Batch reports = {};
+  // Since the event loop was last woken: whether a report needs its attention, and how much output
+  // has been acknowledged.
+  bool has_urgent_report = false;
+  std::size_t acknowledged = 0;
+};
+
+class WorkerSocket final : private Reactor::Source {
+ public:
+  WorkerSocket(WorkerContext& context, SocketId id, Adopt order);
+  WorkerSocket(const WorkerSocket&) = delete;
+  WorkerSocket& operator=(const WorkerSocket&) = delete;
+
+  void obey(Send order);
+  void obey(Consumed order);
+  void obey(Recall order);
+  void obey(Close order);
+  // Called when the connection leaves one of the context's queues.
+  void take_turn();
+
+ private:
+  void on_ready(std::uint32_t events) override;
+  bool may_read() const;
+  void read();
+  void set_long_read(bool has_one);
+  void send(std::size_t weight);
+  std::size_t held() const { return output_.size() + channel_.held(); }
+  std::uint32_t wanted_events() const;
+  void watch(std::uint32_t events);
+  void watch_more() { watch(watched_ | wanted_events()); }
+  void give_back();
+  void fail();
+  void report(decltype(Report::body) body);
+
+  WorkerContext& context_;
+  const SocketId id_;
+  const std::uint64_t client_;
+  Channel channel_;  // closed after Returned or Broken
+  // An event that is no longer wanted stays here until it occurs, which saves most system calls.
+  std::uint32_t watched_ = EPOLLIN | EPOLLRDHUP;
+  std::string output_;
+  std::size_t taken_ = 0;       // of output_, by the channel
+  std::size_t unconsumed_ = 0;  // the weight of input that is not acknowledged
+  bool is_blocked_ = false;     // the socket has refused output
+  bool is_queued_ = false;
+  bool has_had_turn_ = false;
+  bool expects_long_read_ = false;
+  bool has_long_read_ = false;  // counted in WorkerContext::long_reads
+  bool has_hung_up_ = false;
+  bool has_input_ended_ = false;
+  bool is_recalled_ = false;
+};
+
+}  // namespace vesper::net::io

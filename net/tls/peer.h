@@ -1,0 +1,37 @@
+// What a TLS handshake has proved about the other side of a connection. A TlsPeer never changes, so
+// the event loop may read it while an I/O thread uses the TlsSession that made it.
+#pragma once
+
+#include "net/tls/certificates.h"
+
+namespace vesper::net {
+
+class TlsPeer {
+ public:
+  // `certificate`: verified, or null. `is_vesper`: the peer is one of vesper's own programs.
+  TlsPeer(std::shared_ptr<X509> certificate, Trust trust, bool is_vesper)
+      : certificate_(std::move(certificate)),
+        trust_(trust),
+        user_(user_in(certificate_.get(), trust)),
+        is_vesper_(is_vesper) {}
+
+  // False: TLS only encrypts on this connection.
+  bool is_verified() const { return trust_ != Trust::kNobody; }
+  // As check_is_node.
+  Status check_is_node_at(const std::string& host) const {
+    return check_is_node(certificate_.get(), host, trust_);
+  }
+  // As user_in.
+  const std::string& user() const { return user_; }
+  // Whether that user counts in etcd's JSON API. With etcd's flags it does only for vesper's own
+  // programs: an HTTP proxy would lend its certificate to everybody behind it.
+  bool has_user_for_json() const { return is_vesper_ || trust_ != Trust::kNames; }
+
+ private:
+  const std::shared_ptr<X509> certificate_;
+  const Trust trust_;
+  const std::string user_;
+  const bool is_vesper_;
+};
+
+}  // namespace vesper::net
