@@ -286,7 +286,7 @@ def sanitize(name, sanitizers, suites, usual_build, jobs, report):
     options = f"halt_on_error=1:log_path={findings}/report"
     unit_suites = [suite for suite in suites if suite in UNIT_SUITES]
     build = Build(name, [f"-Db_sanitize={sanitizers}", *SANITIZED], ["vesperd", "vesperctl"], unit_suites, patience=8,
-                  environment={**SAMPLED, "ASAN_OPTIONS": options,
+                  environment={**SAMPLED, "VESPER_IO_THREADS": "2", "ASAN_OPTIONS": options,
                                "UBSAN_OPTIONS": f"{options}:print_stacktrace=1:suppressions={ROOT}/tests/ubsan.supp",
                                "TSAN_OPTIONS": f"{options}:suppressions={ROOT}/tests/tsan.supp"})
     if build.program("vesper-sim").is_symlink():
@@ -361,6 +361,7 @@ def main():
     if subprocess.run([ROOT / "apps" / "install-packages", *groups], check=False).returncode != 0:
         return 1
 
+    os.environ.setdefault("VESPER_IO_THREADS", "0")  # on any machine; the builds with sanitizers have threads
     build = SharedBuild(arguments.ci, {} if arguments.full else SAMPLED)
     if not step(report, build.make(arguments.jobs)):
         report.add("no test has run, because the usual build failed")

@@ -8,6 +8,7 @@
 #include "net/http/message.h"
 #include "net/http/unsent_values.h"
 #include "net/io/dispatcher.h"
+#include "net/io/read_queue.h"
 
 namespace vesper::net {
 
@@ -18,8 +19,6 @@ struct Round {
   static constexpr std::size_t kPieces = 256;
   // After this time, a round postpones reading, except from nodes and once from each client.
   static constexpr std::chrono::milliseconds kReadTime{1};
-  // After this time it postpones all handshakes of TLS: each takes about a millisecond.
-  static constexpr std::chrono::milliseconds kHandshakeTime{4};
 
   bool may_send_bulk() const { return bytes_sent < kBulkBytes; }
   // A short request takes several rounds, and waits for one piece in each. When the round has had
@@ -57,7 +56,8 @@ struct ServerContext {
   bool is_draining = false;
   std::vector<io::Dispatcher*> io_threads;
 
-  std::deque<ConnectionId> postponed;  // they have input for which a round had no time
+  std::deque<ConnectionId> postponed;      // they have input for which a round had no time
+  io::ReadQueue<ConnectionId> handshakes;  // they have input for a TLS handshake
   std::priority_queue<Timer, std::vector<Timer>, std::greater<>> timers;
   std::deque<ConnectionId> flushes;
   std::deque<ConnectionId> closed;  // kept until the round ends (Reactor::Source)

@@ -39,13 +39,10 @@ void Worker::obey(SocketId id, Close order) {
   sockets_.erase(id);
 }
 
-void Worker::give_turns(WorkerContext::Turns& turns) {
-  if (turns.empty()) return;
-  const LoopTime until = context_.loop.read_clock() + WorkerContext::kTimeSlice;
-  do {
-    const auto next = sockets_.find(turns.pop());
-    if (next != sockets_.end()) next->second.take_turn();
-  } while (!turns.empty() && context_.loop.read_clock() < until);
+void Worker::give_turns(ReadQueue<SocketId>& queue) {
+  queue.serve(context_.loop, [this](SocketId id) {
+    if (const auto next = sockets_.find(id); next != sockets_.end()) next->second.take_turn();
+  });
 }
 
 // The event loop waits for acknowledgements only when a send window is full. Until they add up to

@@ -23,7 +23,7 @@ class Worker final : private Reactor::User {
   void obey(SocketId id, Adopt order);
   void obey(SocketId id, Close order);
   void obey(SocketId id, auto order) { sockets_.at(id).obey(std::move(order)); }
-  void give_turns(WorkerContext::Turns& turns);
+  void give_turns(ReadQueue<SocketId>& queue);
   void send_reports();
 
   Mailboxes& mail_;

@@ -58,14 +58,13 @@ void WorkerSocket::on_ready(std::uint32_t events) {
 
   const bool is_handshake = !channel_.is_established();
   const auto used = context_.loop.read_clock() - context_.loop.now();
-  if (!is_handshake && context_.reads.empty() && used < WorkerContext::kTimeSlice) return read();
-  (is_handshake ? context_.handshakes : context_.reads).push({client_, has_had_turn_}, id_);
+  if (!is_handshake && context_.reads.empty() && used < kTimeSlice) return read();
+  (is_handshake ? context_.handshakes : context_.reads).push(id_, client_, channel_);
   is_queued_ = true;
 }
 
 void WorkerSocket::take_turn() {
   is_queued_ = false;
-  has_had_turn_ = true;
   if (may_read()) read();
   watch_more();
 }

@@ -2,26 +2,19 @@
 // Channel, and reports the results. Worker owns it.
 #pragma once
 
-#include "net/io/fair_queue.h"
 #include "net/io/messages.h"
+#include "net/io/read_queue.h"
 #include "net/loop/event_loop.h"
 
 namespace vesper::net::io {
 
 // What all connections of one I/O thread share. Worker works through the queues.
 struct WorkerContext {
-  // In each round, reads get this much time, and so do TLS handshakes.
-  static constexpr std::chrono::milliseconds kTimeSlice{1};
   static constexpr std::size_t kLongReadBytes = std::size_t{64} * 1024;
 
-  // A client, and whether the connection has had a turn before. Handshakes that have begun thus do
-  // not wait behind all new ones, which could take until their clients give up.
-  using TurnOwner = std::pair<std::uint64_t, bool>;
-  using Turns = FairQueue<TurnOwner, SocketId>;
-
   Reactor& loop;
-  Turns reads = {};
-  Turns handshakes = {};
+  ReadQueue<SocketId> reads = {};
+  ReadQueue<SocketId> handshakes = {};
   std::vector<char> scratch = std::vector<char>(kLongReadBytes);
   std::size_t long_reads = 0;  // that the event loop has not acknowledged
   Mailbox<Report>::Batch reports = {};
@@ -69,7 +62,6 @@ class WorkerSocket final : private Reactor::Source {
   std::size_t unconsumed_ = 0;  // the weight of input that is not acknowledged
   bool is_blocked_ = false;     // the socket has refused output
   bool is_queued_ = false;
-  bool has_had_turn_ = false;
   bool expects_long_read_ = false;
   bool has_long_read_ = false;  // counted in WorkerContext::long_reads
   bool has_hung_up_ = false;

@@ -49,21 +49,32 @@ void Connection::on_ready(std::uint32_t events) {
     if (!sends_pieces || ++server_.round.pieces <= Round::kPieces) transport_.schedule_flush();
   }
   if ((events & EPOLLIN) == 0) return;
+  if (http1() && !transport_.channel().local().is_established()) return queue_handshake();
   if (is_trusted() || has_time_to_read()) return dispatch([](auto& to) { to.on_readable(); });
   if (!std::exchange(is_postponed_, true)) server_.postponed.push_back(transport_.id());
 }
 
 bool Connection::has_time_to_read() {
   const LoopTime began = server_.loop.now();
-  const auto used = [&] { return server_.loop.read_clock() - began; };
-  if (std::exchange(transport_.client()->read_at, began) != began)
-    return transport_.channel().is_established() || used() < Round::kHandshakeTime;
-  return server_.postponed.empty() && used() < Round::kReadTime;
+  if (std::exchange(transport_.client()->read_at, began) != began) return true;
+  return server_.postponed.empty() && server_.loop.read_clock() - began < Round::kReadTime;
 }
 
 void Connection::read_postponed() {
   is_postponed_ = false;
   if (transport_.is_reading()) dispatch([](auto& to) { to.on_readable(); });
+}
+
+// Thousands may wait for seconds, so their sockets must not be reported in each round.
+void Connection::queue_handshake() {
+  transport_.pause_input();
+  if (!std::exchange(is_postponed_, true))
+    server_.handshakes.push(transport_.id(), client().hash(), transport_.channel().local());
+}
+
+void Connection::continue_handshake() {
+  if (has_socket() && !transport_.is_blocked()) transport_.watch(EPOLLIN);
+  read_postponed();
 }
 
 void Connection::on_timer(LoopTime time) {

@@ -22,6 +22,7 @@ class Connection : private Reactor::Source {
   void go_away();
   // These functions may replace the protocol, so the protocol's own code must not call them.
   void read_postponed();
+  void continue_handshake();
   void on_timer(LoopTime time);
   void flush();
   void close();
@@ -54,6 +55,7 @@ class Connection : private Reactor::Source {
   GrpcConnection* grpc() { return std::get_if<GrpcConnection>(&protocol_); }
   void on_ready(std::uint32_t events) override;
   bool has_time_to_read();
+  void queue_handshake();
   template <class Event>
   void dispatch(Event event);
   void switch_protocol();

@@ -230,12 +230,16 @@ Http1Connection* HttpServer::find_http1(ConnectionId id) {
 }
 
 LoopTime HttpServer::next_deadline() const {
-  if (!http1_.long_values.empty() || !http1_.pipelined.empty()) return context_.loop.now();
+  if (!http1_.long_values.empty() || !http1_.pipelined.empty() || !context_.handshakes.empty())
+    return context_.loop.now();
   return std::min(context_.timers.empty() ? kNever : context_.timers.top().first, accept_again_);
 }
 
 void HttpServer::end_round() {
   read_postponed();
+  context_.handshakes.serve(context_.loop, [this](ConnectionId id) {
+    if (Connection* const next = find(id)) next->continue_handshake();
+  });
   while (!context_.timers.empty() && context_.timers.top().first <= context_.loop.now()) {
     const auto [time, id] = context_.timers.top();
     context_.timers.pop();

@@ -53,6 +53,7 @@ class TlsSession {
   bool is_established() const { return peer_ && problem_.empty(); }
   // Why it is over, as words that follow the other side's name. Empty: it said goodbye.
   const std::string& problem() const { return problem_; }
+  bool has_heard() const { return has_heard_; }
   // The other side's first byte was not one of TLS.
   bool is_plain_text() const { return is_plain_text_; }
   // Null until the handshake is done.

@@ -4,8 +4,8 @@ alter_snapshot = executable('alter_snapshot', 'alter_snapshot.cc', dependencies:
 faulty_machine = shared_module('faulty_machine', 'faulty_machine.cc')
 # `tests/run` runs these, and `--ci` also under ASan. `--full` runs the second list under TSan.
 over_each_api = ['etcd_start', 'document', 'protocol', 'rest', 'etcd', 'grpc', 'streams', 'tls', 'users', 'memory',
-                 'admission', 'audit', 'certificate_forms', 'etcd_parity']
-with_threads = ['document', 'bench', 'users', 'maintenance', 'audit']
+                 'admission', 'audit', 'certificate_forms', 'etcd_parity', 'io_threads']
+with_threads = ['document', 'bench', 'users', 'maintenance', 'audit', 'tls', 'io_threads']
 foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessions', 'local_cluster',
                 'transfer', 'reads', 'snapshots', 'full_disk', 'backup', 'consistency', 'damage', 'members',
                 'named_members', 'request_limits', 'bench', 'undo', 'audit', 'certificate_forms',
@@ -13,7 +13,7 @@ foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessio
                 'maintenance', 'tls', 'protocol', 'users', 'monitoring', 'doctor', 'page', 'top', 'release_data',
                 'etcd_start', 'hosts', 'input_files', 'interfaces', 'memory', 'admission', 'lost_quorum', 'placement',
                 'watchdog', 'command_line', 'names', 'clones', 'lost_files', 'sick_member', 'reference',
-                'volume', 'etcd_parity']
+                'volume', 'etcd_parity', 'io_threads']
   suites = ['cluster'] + (name in over_each_api ? ['api'] : []) + (name in with_threads ? ['threads'] : [])
   suites += name == 'failover' ? ['failover'] : []  # `tests/run` runs this one too
   test('cluster_' + name, python,

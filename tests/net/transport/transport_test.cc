@@ -121,9 +121,18 @@ class Run {
     if (trial_.one_in(2)) begin(any_method());
     if (trial_.one_in(15)) grpc().cancel_any();
     if (trial_.one_in(80)) clients_.push_back(std::make_shared<Http1Client>(trial_, connect()));
+    if (trial_.one_in(10)) replace_visitor();
     if (trial_.repeats.empty()) return;
     begin(*trial_.repeats.back());
     trial_.repeats.pop_back();
+  }
+
+  // A visitor leaves in the middle of its calls, often while messages are between two threads.
+  void replace_visitor() {
+    if (visitor_) return std::exchange(visitor_, {})->leave();
+    clients_.push_back(visitor_ = std::make_shared<GrpcClient>(trial_, connect()));
+    for (auto left = trial_.random.below(200); left > 0; --left)
+      visitor_->begin(trial_.new_call(kRange));
   }
 
   void burst() {
@@ -239,6 +248,7 @@ class Run {
   std::vector<net::Transport::Client> accounts_;
   std::vector<std::shared_ptr<ModelClient>> clients_;
   std::shared_ptr<GrpcClient> grpc_;  // gets the new calls
+  std::shared_ptr<GrpcClient> visitor_;
   std::size_t drained_connections_ = 0;
 };
 
