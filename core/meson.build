@@ -14,7 +14,7 @@ core_sources = files(
   'snapshot/verify.cc', 'storage/verify.cc',
   # The state machine.
   'store/alarms.cc', 'store/change_reader.cc', 'store/command.cc', 'store/cost.cc', 'store/execution.cc',
-  'store/expiry_order.cc',
+  'store/count_history.cc', 'store/expiry_order.cc', 'store/key_counts.cc',
   'store/key_tree.cc', 'store/operation.cc', 'store/operation_bytes.cc', 'store/operation_words.cc', 'store/origins.cc',
   'store/record.cc', 'store/rights.cc', 'store/sessions.cc', 'store/state_machine.cc', 'store/store.cc',
   'store/table.cc', 'store/table_image.cc', 'store/users.cc', 'store/verifier.cc', 'store/version_1.cc',

@@ -16,13 +16,13 @@ std::uint64_t scan_cost(const Compare& compare, const Table& keys) {
   return keys_in(compare.keys, keys) * (1 + compared / Work::kBytesOfKey);
 }
 
+// Pages at an earlier revision or in descending order take less work than this. But the cost
+// decides whether an entry fails, so only a new cluster version may lower it.
 std::uint64_t scan_cost(const Range& range, const Table& keys) {
   const std::uint64_t all = keys_in(range.keys, keys);
   if (range.revision > 0 && range.revision != keys.revision()) return all;
   if (range.count_only) return 0;
-  const auto filters = [](Range::Bounds bounds) { return bounds.least != 0 || bounds.most != 0; };
-  const bool stops_at_limit = range.limit > 0 && !range.needs_sorting() &&
-                              !filters(range.modified) && !filters(range.created);
+  const bool stops_at_limit = range.limit > 0 && !range.needs_sorting() && !range.has_bounds();
   return stops_at_limit ? std::min(all, static_cast<std::uint64_t>(range.limit)) : all;
 }
 

@@ -162,9 +162,8 @@ bool Execution::scan(const Table& keys, const KeyRange& range, Revision at, Work
                      Visit visit) {
   if (scan_.is_over) return true;
   if (!work.is_left()) return false;
-  const bool skips_deleted = at == keys.newest() && !range.end.empty();
   for (auto place = keys.resume(scan_.passed, range.key);; place.advance()) {
-    if (skips_deleted) place = keys.skip_deleted(place);
+    if (!range.end.empty()) place = keys.skip_deleted(place, at, work);
     if (place.get() == nullptr || !range.reaches(place.get()->key())) break;
     if (!visit(place) || range.end.empty()) break;
     work.spend();
@@ -293,6 +292,18 @@ std::uint64_t Execution::growth_in(const Store& store) const {
 
 // --- The steps ---
 
+// A count needs no key of the range, and a page in descending order needs only the last keys.
+void Execution::skip_unwanted(const Range& range, const Table& keys, Revision at, Work& work) {
+  const bool wants_last =
+      range.sort_by == Target::kKey && range.descending && range.limit > 0 && !range.has_bounds();
+  if (scan_.total || range.keys.end.empty() || !(range.count_only || wants_last)) return;
+  scan_.total = keys.count(range.keys, at, work);
+  scan_.is_over = range.count_only;
+  // One key beyond the limit shows that there are more.
+  if (!range.count_only && *scan_.total - 1 > range.limit)
+    scan_.passed = keys.nth_key(range.keys, *scan_.total - range.limit - 2, at, work).newest();
+}
+
 // Records that need sorting are kept as a heap with the last one on top. So a limit bounds the
 // memory, and the sorting can stop at any time.
 void Execution::collect(const Range& range, const Record& record, Work& work) {
@@ -301,6 +312,8 @@ void Execution::collect(const Range& range, const Record& record, Work& work) {
   if (has_bounds && !is_within(record.fields().created, range.created)) return;
   std::vector<Record>& records = scan_.records;
   const bool is_surplus = ++scan_.matches > range.limit && range.limit > 0;
+  if (is_surplus && range.needs_sorting() && !ComesFirst{range, work}(record, records.front()))
+    return;
   records.push_back(record);
   if (range.needs_sorting()) {
     heap_push(records, {range, work});
@@ -316,17 +329,16 @@ std::optional<Part> Execution::take(const Range& range, Store& store, Work& work
   if (!has_outcome_) return Done();
   const Table& keys = store.keys();
   const Revision at = range.revision > 0 ? range.revision : outcome_.revision;
+  skip_unwanted(range, keys, at, work);
   const auto has_more = [&] { return range.limit > 0 && scan_.matches > range.limit; };
   const bool is_over = scan(keys, range.keys, at, work, [&](KeyTree::Place place) {
-    // The tree counts only its newest revision. That may be another one after this turn.
-    if (!scan_.total && at == keys.newest() && !range.keys.end.empty())
-      scan_.total = keys.count(range.keys);
     if (const Record* const record = keys.get(*place.get(), at)) {
       ++scan_.count;
       collect(range, *record, work);
     }
-    const bool has_all = range.count_only || (has_more() && !range.needs_sorting());
-    return !has_all || !scan_.total;
+    const bool has_all = has_more() && !range.needs_sorting();
+    if (has_all) scan_.total = keys.count(range.keys, at, work);
+    return !has_all;
   });
   if (!is_over) return std::nullopt;
   for (auto& all = scan_.records; range.needs_sorting() && scan_.sorted < all.size();
@@ -368,7 +380,7 @@ std::optional<Part> Execution::take(const Delete& erase, Store& store, Work& wor
   const Table& keys = store.keys();
   if (!needs_only_count && !erase.keys.end.empty() && scan_.count == 0)
     scan_.records.reserve(static_cast<std::size_t>(keys.count(erase.keys)));
-  const bool is_over = scan(keys, erase.keys, keys.newest(), work, [&](KeyTree::Place place) {
+  const bool is_over = scan(keys, erase.keys, kLatest, work, [&](KeyTree::Place place) {
     const Record& record = place.get()->newest();
     if (!place.get()->is_live()) return true;
     ++scan_.count;

@@ -45,7 +45,7 @@ class Execution {
     Record passed;
     bool is_over = false;
     std::int64_t count = 0;             // of the keys so far
-    std::optional<std::int64_t> total;  // of the range, if the tree could tell it
+    std::optional<std::int64_t> total;  // of the range, if the scan does not visit all its keys
     std::int64_t matches = 0;           // keys so far within the bounds
     std::vector<Record> records;
     std::size_t sorted = 0;  // so many at the end of `records` are in their places
@@ -60,6 +60,7 @@ class Execution {
   std::uint64_t growth_in(const Store& store) const;
   template <class Visit>
   bool scan(const Table& keys, const KeyRange& range, Revision at, Work& work, Visit visit);
+  void skip_unwanted(const Range& range, const Table& keys, Revision at, Work& work);
   void collect(const Range& range, const Record& record, Work& work);
 
   // Nullopt: not done yet.

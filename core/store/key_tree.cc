@@ -87,34 +87,6 @@ KeyTree::Place KeyTree::find(std::string_view key) const {
   return {node, static_cast<std::size_t>(at - node->keys.begin())};
 }
 
-std::int64_t KeyTree::live_before(std::string_view key) const {
-  const Place place = find(key);
-  std::int64_t sum = 0;
-  for (std::size_t i = 0; i < place.slot_; ++i) sum += live_count(place.leaf_->keys[i]);
-  for (const Node* node = place.leaf_; node->parent != nullptr; node = node->parent) {
-    for (auto child = node->parent->children.begin(); child->node.get() != node; ++child) {
-      sum += child->node->live;
-    }
-  }
-  return sum;
-}
-
-KeyTree::Place KeyTree::next_live(Place place) const {
-  for (; place.slot_ < place.leaf_->keys.size(); ++place.slot_) {
-    if (place.get()->is_live()) return place;
-  }
-  const auto has_live = [](const Child& child) { return child.node->live > 0; };
-  for (const Node* node = place.leaf_; node->parent != nullptr; node = node->parent) {
-    const auto last = node->parent->children.end();
-    auto next = std::find_if(in_parent(*node) + 1, last, has_live);
-    if (next == last) continue;
-    while (!next->node->children.empty())
-      next = std::ranges::find_if(next->node->children, has_live);
-    return next_live({next->node.get(), 0});
-  }
-  return end();
-}
-
 KeyTree::Place KeyTree::end() const {
   Node* node = root_.get();
   while (!node->children.empty()) node = node->children.back().node.get();
@@ -128,25 +100,21 @@ std::vector<KeyTree::Child>::iterator KeyTree::in_parent(const Node& node) {
 
 // --- Growing ---
 
-void KeyTree::count(Node* leaf, std::int64_t change) {
-  for (Node* node = leaf; node != nullptr && change != 0; node = node->parent) node->live += change;
-}
-
 void KeyTree::add_version(Place place, Record record) {
   Versions& versions = place.settle();
   const std::int64_t before = live_count(versions);
   versions.add(std::move(record));
-  count(place.leaf_, live_count(versions) - before);
+  count(place.leaf_, {versions.newest().revision(), live_count(versions) - before});
 }
 
 void KeyTree::mark_deleted(Place place, Revision revision) {
   place.settle().last_.deleted_at = revision;
-  count(place.leaf_, -1);
+  count(place.leaf_, {revision, -1});
 }
 
 void KeyTree::insert(Place place, Record record) {
   Node& leaf = *place.leaf_;
-  count(&leaf, record.is_tombstone() ? 0 : 1);
+  count(&leaf, {record.revision(), record.is_tombstone() ? 0 : 1});
   std::shift_right(leaf.tags.begin() + place.slot_, leaf.tags.end(), 1);
   leaf.tags[place.slot_] = tag_of(record.key());
   leaf.keys.emplace(leaf.keys.begin() + static_cast<std::ptrdiff_t>(place.slot_),
@@ -157,7 +125,6 @@ void KeyTree::insert(Place place, Record record) {
 KeyTree::Child KeyTree::split_leaf(Node& leaf) {
   auto right = std::make_unique<Node>();
   right->keys = take_upper_half(leaf.keys);
-  for (const Versions& each : right->keys) right->live += live_count(each);
   std::copy(leaf.tags.begin() + kFanOut / 2, leaf.tags.end(), right->tags.begin());
   right->previous = &leaf;
   right->next = std::exchange(leaf.next, right.get());
@@ -172,35 +139,41 @@ KeyTree::Child KeyTree::split_leaf(Node& leaf) {
 KeyTree::Child KeyTree::split_inner(Node& node) {
   auto right = std::make_unique<Node>();
   right->children = take_upper_half(node.children);
-  for (const Child& child : right->children) {
-    child.node->parent = right.get();
-    right->live += child.node->live;
-  }
+  right->height = node.height;
+  for (const Child& child : right->children) child.node->parent = right.get();
   return {std::move(right->children.front().least), std::move(right)};
 }
 
 // `right` was split from `node`.
 void KeyTree::add_after(Node& node, Child right) {
-  if (node.parent == nullptr) {
+  split_counts(node, *right.node);
+  const bool was_root = node.parent == nullptr;
+  if (was_root) {
     auto root = std::make_unique<Node>();
-    root->live = node.live;
+    root->height = node.height + 1;
     node.parent = root.get();
     root->children.push_back({{}, std::move(root_)});
     root_ = std::move(root);
   }
   Node& parent = *node.parent;
-  node.live -= right.node->live;
   right.node->parent = &parent;
   parent.children.insert(in_parent(node) + 1, std::move(right));
+  if (was_root) count_new_root();
   if (parent.children.size() == kFanOut) add_after(parent, split_inner(parent));
 }
 
 // --- Shrinking ---
 
+void KeyTree::drop_versions(Place place, Revision revision) {
+  place.settle().drop_before(revision);
+  trim_histories(*place.leaf_);
+}
+
 void KeyTree::erase(Place place) {
   const std::int64_t live = live_count(place.settle());
   Node& leaf = *place.leaf_;
-  count(&leaf, -live);
+  count(&leaf, {oldest_, -live});
+  trim_histories(leaf);
   std::shift_left(leaf.tags.begin() + place.slot_, leaf.tags.end(), 1);
   leaf.keys.erase(leaf.keys.begin() + static_cast<std::ptrdiff_t>(place.slot_));
   if (leaf.keys.size() < leaf.keys.capacity() / 4) leaf.keys.shrink_to_fit();
@@ -212,7 +185,10 @@ void KeyTree::erase(Place place) {
 
 void KeyTree::remove_empty(Node& node) {
   Node* const parent = node.parent;
-  if (parent == nullptr) return;
+  if (parent == nullptr) {
+    node = Node();  // a leaf again
+    return;
+  }
   parent->children.erase(in_parent(node));
   if (parent->children.empty()) remove_empty(*parent);
 }

@@ -1,5 +1,6 @@
 // The keys in order, each with its versions: a B+ tree. Every node knows how many keys below it are
-// live (not deleted), so a range is counted without walking it. Table owns it.
+// live (not deleted), so a range is counted without walking it. That also works at earlier
+// revisions, because the lower inner nodes keep a history of their counts. Table owns the tree.
 #pragma once
 
 #include <array>
@@ -8,9 +9,14 @@
 #include <string>
 #include <vector>
 
+#include "core/store/count_history.h"
 #include "core/store/record.h"
+#include "core/store/work.h"
 
 namespace vesper::kv {
+
+// A read at this revision sees every change, even one that is not committed.
+inline constexpr Revision kLatest = INT64_MAX;
 
 // The records of one key. Most keys have one, which needs no further allocation.
 class Versions {
@@ -35,6 +41,7 @@ class Versions {
   friend class KeyTree;
   void add(Record record);
   void drop_before(Revision revision);
+  void list_deltas(Revision after, Revision last, CountHistory::Deltas& out) const;
 
   struct Older {
     std::vector<Record> records;
@@ -88,13 +95,20 @@ class KeyTree {
   }                                                   // live
   void mark_deleted(Place place, Revision revision);  // of a live key
   // Drops the versions that were replaced at or before this revision.
-  void drop_versions(Place place, Revision revision) { place.settle().drop_before(revision); }
+  void drop_versions(Place place, Revision revision);
   void erase(Place place);
+  // No read will ask for an earlier revision. Call it before dropping what such reads need.
+  void forget_before(Revision revision) { oldest_ = std::max(oldest_, revision); }
 
   std::int64_t live() const { return root_->live; }
-  std::int64_t live_before(std::string_view key) const;
-  // The first live key at or after this place, or end(). Takes logarithmic time.
-  Place next_live(Place place) const;
+  // These four are about the keys that are live at a revision. They spend work only where keys were
+  // created or deleted since then, and finish even if the work is used up.
+  std::int64_t live(Revision at, Work& work) const { return live_below(*root_, at, work); }
+  std::int64_t live_before(std::string_view key, Revision at, Work& work) const;
+  // The key with `rank` keys before it. Requires: there is one.
+  Place nth_live(std::int64_t rank, Revision at, Work& work) const;
+  // The first key at or after this place, or end().
+  Place next_live(Place place, Revision at, Work& work) const;
   Place end() const;
 
   void verify() const;
@@ -107,28 +121,54 @@ class KeyTree {
   // A node with this many keys or children is split. Nodes are not merged: they give back unused
   // memory, and are removed when they are empty.
   static constexpr std::size_t kFanOut = 32;
+  // Inner nodes up to this height have a history, which covers some thousand keys. Splitting the
+  // history of a higher node would take too long for one turn.
+  static constexpr int kHistoryHeight = 2;
   // A leaf has keys, any other node has children. Only the root can be empty.
   struct Node {
     std::vector<Versions> keys;
     std::vector<Child> children;
     // A byte of each key's hash. With it, finding a key reads one record instead of five.
     std::array<std::uint8_t, kFanOut> tags{};
+    int height = 0;  // 0: a leaf
     std::int64_t live = 0;
+    Revision changed_at = 0;                // no key below the node was created or deleted later
+    Revision empty_before = kLatest;        // no key below the node was live earlier
+    std::unique_ptr<CountHistory> history;  // of `live`
     Node* parent = nullptr;
     Node* previous = nullptr;  // leaves
     Node* next = nullptr;
+
+    std::size_t slots() const { return keys.size() + children.size(); }
   };
   static Node* child_for(const Node& node, std::string_view key);
-  static void count(Node* leaf, std::int64_t change);
   static std::vector<Child>::iterator in_parent(const Node& node);
   static Child split_leaf(Node& leaf);
   static Child split_inner(Node& node);
   void add_after(Node& node, Child right);
   void remove_empty(Node& node);
+
+  // In key_counts.cc.
+  static std::optional<std::int64_t> known_live(const Node& node, Revision at, Work& work);
+  static std::int64_t live_in_first(const Node& node, std::size_t slots, Revision at, Work& work);
+  static std::int64_t live_in_slot(const Node& node, std::size_t slot, Revision at, Work& work);
+  static std::int64_t live_below(const Node& node, Revision at, Work& work);
+  static std::size_t slot_of(const Node& node);
+  static std::optional<Place> first_live(Node& node, std::size_t slot, Revision at, Work& work);
+  void count(Node* leaf, CountHistory::Delta delta) const;
+  void trim_histories(const Node& leaf) const;
+  CountHistory::Deltas deltas_below(const Node& node) const;
+  static void recount(Node& node);
+  void split_counts(Node& left, Node& right) const;
+  static std::size_t history_length(const Node& node);
+  void count_new_root();
+
+  void verify_past(const Node& node) const;
   // `last_leaf` is the leaf before `node`, and becomes the last leaf below `node`.
   static void verify_node(const Node& node, const Node*& last_leaf);
 
   std::unique_ptr<Node> root_ = std::make_unique<Node>();
+  Revision oldest_ = 0;  // the counts are right from this revision on
 };
 
 }  // namespace vesper::kv

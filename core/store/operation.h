@@ -59,6 +59,9 @@ struct Range {
   Bounds created;
 
   bool needs_sorting() const { return sort_by != Target::kKey || descending; }
+  bool has_bounds() const {
+    return modified.least != 0 || modified.most != 0 || created.least != 0 || created.most != 0;
+  }
 };
 struct Put {
   std::string_view key;

@@ -13,22 +13,41 @@ const Record* Table::get(std::string_view key, Revision at) const {
   return versions == nullptr ? nullptr : get(*versions, at);
 }
 
-std::int64_t Table::count(KeyRange keys) const {
-  const auto ranks = [this](KeyRange range) {
-    const std::int64_t first = tree_.live_before(range.key);
-    const std::int64_t last = range.end == kNoEnd ? tree_.live() : tree_.live_before(range.end);
-    return std::pair(first, std::max(first, last));
-  };
-  const auto [from, to] = ranks(keys);
-  if (!sweep_) return to - from;
-  const auto [swept_from, swept_to] = ranks({sweep_->key, sweep_->end});
-  return to - from - (std::clamp(swept_to, from, to) - std::clamp(swept_from, from, to));
+Table::Ranks Table::ranks_of(KeyRange keys, Revision at, Work& work) const {
+  const std::int64_t from = tree_.live_before(keys.key, at, work);
+  const std::int64_t to =
+      keys.end == kNoEnd ? tree_.live(at, work) : tree_.live_before(keys.end, at, work);
+  return {from, std::max(from, to)};
 }
 
-KeyTree::Place Table::skip_deleted(KeyTree::Place place) const {
-  place = tree_.next_live(place);
-  if (place.get() == nullptr || !is_swept(place.get()->key())) return place;
-  return sweep_->end == kNoEnd ? tree_.end() : tree_.next_live(tree_.find(sweep_->end));
+// The keys that are deleted at this revision, but that the tree still counts.
+Table::Ranks Table::unswept_among(Ranks all, Revision at, Work& work) const {
+  if (!sees_sweep(at)) return {};
+  const auto [from, to] = ranks_of({sweep_->key, sweep_->end}, at, work);
+  return {std::clamp(from, all.from, all.to), std::clamp(to, all.from, all.to)};
+}
+
+std::int64_t Table::count(KeyRange keys) const {
+  Work work = Work::unlimited();
+  return count(keys, kLatest, work);
+}
+
+std::int64_t Table::count(KeyRange keys, Revision at, Work& work) const {
+  const Ranks all = ranks_of(keys, at, work);
+  return all.size() - unswept_among(all, at, work).size();
+}
+
+const Versions& Table::nth_key(KeyRange keys, std::int64_t rank, Revision at, Work& work) const {
+  const Ranks all = ranks_of(keys, at, work);
+  const Ranks unswept = unswept_among(all, at, work);
+  rank += all.from;
+  return *tree_.nth_live(rank < unswept.from ? rank : rank + unswept.size(), at, work).get();
+}
+
+KeyTree::Place Table::skip_deleted(KeyTree::Place place, Revision at, Work& work) const {
+  place = tree_.next_live(place, at, work);
+  if (!sees_sweep(at) || place.get() == nullptr || !is_swept(place.get()->key())) return place;
+  return sweep_->end == kNoEnd ? tree_.end() : tree_.next_live(tree_.find(sweep_->end), at, work);
 }
 
 KeyTree::Place Table::resume(const Record& passed, std::string_view start) const {
@@ -137,6 +156,7 @@ void Table::skip(Revision revisions) {
 void Table::overwrite(KeyValue fields) {
   VESPER_CHECK(changes_.empty() && !capture_);
   if (revision_ == 1) skip(1);
+  tree_.forget_before(1);
   fields.created = fields.revision = fields.version = 1;
   const KeyTree::Place place = tree_.find(fields.key);
   if (const Versions* const known = place.get(fields.key)) {
@@ -194,6 +214,7 @@ bool Table::free(Revision kept, Work& work) {
   if (freed_ == compacted_) return false;
   const Revision floor = std::min(kept, capture_ ? capture_->compacted : compacted_);
   oldest_ = std::max(oldest_, floor);
+  tree_.forget_before(floor);
   for (; work.is_left(); work.spend()) {
     const Revision done =
         cleared_ < changes_.size() ? std::min(floor, changes_[cleared_].revision() - 1) : floor;
@@ -354,6 +375,7 @@ Result<Record> Table::next_to_load(ByteView& bytes) {
     if (revision_ < 1 || revision_ > INT64_MAX / 2 || compacted_ < 0 || compacted_ > revision_) {
       return Error{ErrorCode::kInvalid, "an impossible revision"};
     }
+    tree_.forget_before(compacted_);
   }
   if (is_loaded()) return Record();
   Result<Record> record = Record::decode(bytes);

@@ -28,12 +28,16 @@ class Table {
   // Nullptr: the key did not exist at this revision.
   const Record* get(std::string_view key, Revision at) const;
   const Record* get(const Versions& key, Revision at) const {
-    return sweep_ && at >= sweep_->revision && is_swept(key.key()) ? nullptr : key.at(at);
+    return sees_sweep(at) && is_swept(key.key()) ? nullptr : key.at(at);
   }
   std::int64_t size() const { return tree_.live() - (sweep_ ? sweep_->keys_left : 0); }
-  // Both are about the keys at newest(), and take logarithmic time. Requires: the range has an end.
+  // At newest(), in logarithmic time. Requires: the range has an end.
   std::int64_t count(KeyRange keys) const;
-  KeyTree::Place skip_deleted(KeyTree::Place place) const;
+  // These three are about the keys at a revision that can be read, and do not walk the range.
+  std::int64_t count(KeyRange keys, Revision at, Work& work) const;
+  // The key with `rank` keys of the range before it. Requires: there is one.
+  const Versions& nth_key(KeyRange keys, std::int64_t rank, Revision at, Work& work) const;
+  KeyTree::Place skip_deleted(KeyTree::Place place, Revision at, Work& work) const;
   // The place after this record's key, or without a record the place of `start`.
   KeyTree::Place resume(const Record& passed, std::string_view start = {}) const;
   // Oldest first. From oldest() on, all revisions can be read: that is compacted(), or less while
@@ -204,6 +208,16 @@ class Table {
     std::size_t older = 0;
   };
 
+  // How many live keys the tree has before the start of a range, and before its end.
+  struct Ranks {
+    std::int64_t from = 0;
+    std::int64_t to = 0;
+    std::int64_t size() const { return to - from; }
+  };
+
+  bool sees_sweep(Revision at) const { return sweep_ && at >= sweep_->revision; }
+  Ranks ranks_of(KeyRange keys, Revision at, Work& work) const;
+  Ranks unswept_among(Ranks all, Revision at, Work& work) const;
   void erase(KeyTree::Place place, Revision at);
   void list(Change change);
   void end_sweep();

@@ -57,6 +57,30 @@ void KeyTree::verify() const {
   const Node* last_leaf = nullptr;
   verify_node(*root_, last_leaf);
   VESPER_CHECK(last_leaf->next == nullptr);
+  verify_past(*root_);
+}
+
+// What a node says about earlier revisions agrees with its keys or children.
+void KeyTree::verify_past(const Node& node) const {
+  VESPER_CHECK((node.height == 0) == node.children.empty());
+  VESPER_CHECK((node.history != nullptr) == (node.height > 0 && node.height <= kHistoryHeight));
+  CountHistory::Deltas deltas;
+  for (const Versions& key : node.keys) {
+    key.list_deltas(std::max(oldest_, node.changed_at), kLatest, deltas);
+    VESPER_CHECK(deltas.empty());
+    VESPER_CHECK(node.empty_before <= oldest_ || key.at(node.empty_before - 1) == nullptr);
+  }
+  for (const Child& child : node.children) {
+    VESPER_CHECK(child.node->height == node.height - 1);
+    VESPER_CHECK(child.node->changed_at <= node.changed_at);
+    VESPER_CHECK(child.node->empty_before >= node.empty_before);
+    verify_past(*child.node);
+  }
+  if (!node.history) return;
+  node.history->verify();
+  node.history->list_after(oldest_, deltas);
+  CountHistory::normalize(deltas);
+  VESPER_CHECK(deltas == deltas_below(node));
 }
 
 void KeyTree::verify_node(const Node& node, const Node*& last_leaf) {
@@ -172,8 +196,9 @@ void Table::verify_dooms() const {
 
 void Table::verify_sweep() const {
   const Sweep& sweep = *sweep_;
-  const std::int64_t end = sweep.end == kNoEnd ? tree_.live() : tree_.live_before(sweep.end);
-  VESPER_CHECK(sweep.keys_left > 0 && sweep.keys_left == end - tree_.live_before(sweep.key));
+  Work work = Work::unlimited();
+  VESPER_CHECK(sweep.keys_left > 0 &&
+               sweep.keys_left == ranks_of({sweep.key, sweep.end}, kLatest, work).size());
   std::uint64_t memory = 0;
   for (const Change& change : sweep.later_changes) {
     VESPER_CHECK(change.revision() > sweep.revision && !is_swept(change.record.key()));

@@ -113,7 +113,8 @@ TEST_CASE("counting and skipping agree with a walk over the keys") {
     for (std::uint64_t i = kKeys; i-- > 0;) {
       if (store.get(key(i)) != nullptr) std::tie(live, next) = std::pair(live + 1, key(i));
       REQUIRE(keys.count({key(i), kNoEnd}) == live);
-      const Versions* const found = keys.skip_deleted(keys.tree().find(key(i))).get();
+      const Versions* const found =
+          keys.skip_deleted(keys.tree().find(key(i)), kLatest, work).get();
       REQUIRE(std::string(found == nullptr ? "" : found->key()) == next);
     }
   }

@@ -157,7 +157,8 @@ TEST_CASE("the keys on both sides of a large gap in the tree are neighbours") {
   const Versions* const next = tree.find(name(2500)).get();
   REQUIRE(next != nullptr);
   CHECK(next->key() == name(4999));
-  CHECK(tree.live_before(name(2500)) == 1);
+  Work work = Work::unlimited();
+  CHECK(tree.live_before(name(2500), kLatest, work) == 1);
 }
 
 TEST_CASE("different contents have different state hashes") {

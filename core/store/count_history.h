@@ -1,0 +1,59 @@
+// How a number of keys has changed from revision to revision. A node of the KeyTree uses it to tell
+// its count at an earlier revision. Each creation or deletion of a key takes about two bytes.
+#pragma once
+
+#include <array>
+#include <vector>
+
+#include "core/store/record.h"
+
+namespace vesper::kv {
+
+class CountHistory {
+ public:
+  struct Delta {
+    Revision revision = 0;
+    std::int64_t keys = 0;  // created minus deleted
+    bool operator==(const Delta&) const = default;
+  };
+  using Deltas = std::vector<Delta>;
+  // Sorts by revision, adds up the deltas of each revision, and removes the sums that are 0.
+  static void normalize(Deltas& deltas);
+
+  // The sum of the deltas after this revision. Takes logarithmic time.
+  std::int64_t sum_after(Revision revision) const;
+  // Appends those deltas, in any order.
+  void list_after(Revision revision, Deltas& out) const;
+  std::size_t blocks() const { return blocks_.size(); }
+
+  void add(Delta delta);
+  // Rewrites the history from the first of these revisions on. Requires: they are normalized.
+  void merge(Deltas deltas);
+  // May drop the deltas up to this revision. Takes amortized constant time.
+  void forget_through(Revision revision);
+
+  void verify() const;
+
+ private:
+  // Has a varint for each created or deleted key: twice the distance from the previous revision,
+  // plus 1 for a deletion. A block is as large as a cache line.
+  struct Block {
+    Delta start;  // the last revision before this block, and the sum of all deltas before it
+    std::uint8_t size = 0;
+    std::array<std::byte, 47> bytes{};
+
+    template <class Visit>
+    void for_each(Visit visit, Revision last = INT64_MAX) const;
+  };
+  // No earlier block has a delta after this revision.
+  std::size_t block_for(Revision revision) const;
+  void append(Delta delta);
+
+  std::vector<Block> blocks_;
+  Delta end_;  // the start of the next block
+  // A sweep (table.h) deletes keys at a revision that is no longer the newest. Its deletions add up
+  // here, so that the later blocks are not rewritten for each key.
+  Delta late_;
+};
+
+}  // namespace vesper::kv
