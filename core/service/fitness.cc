@@ -15,7 +15,17 @@ bool Fitness::run() {
   const bool has_proof = std::exchange(has_read_, false) || before.is_proven;
   state_.is_proven = view.leader == view.id || (has_proof && state_.has_leader && !begins_to_lag);
   if (state_.is_proven || state_.has_leader != before.has_leader) patience_ends_.reset();
+  if (state_.is_proven || !state_.has_leader) is_read_wanted_ = false;
+  if (is_read_wanted_ && !read_) begin_read();
   return state_ != before;
+}
+
+void Fitness::begin_read() {
+  is_read_wanted_ = false;
+  read_ = node_.ask(read_barrier(Wait::kThroughElection), [this](const node::Answer& answer) {
+    read_.reset();
+    has_read_ = is_read(answer);
+  });
 }
 
 bool Fitness::is_sick_for(kv::Access access) const {
@@ -32,12 +42,8 @@ bool Fitness::is_stalled() const {
 
 Duration Fitness::await_proof(Duration time_left) {
   VESPER_CHECK(is_unproven());
-  if (state_.has_leader && !read_ && !has_read_) {
-    read_ = node_.ask(read_barrier(Wait::kThroughElection), [this](const node::Answer& answer) {
-      read_.reset();
-      has_read_ = is_read(answer);
-    });
-  }
+  is_read_wanted_ = state_.has_leader;
+  if (is_read_wanted_ && !read_ && !has_read_) begin_read();
   const Instant now = timers_.now();
   const auto patience = state_.has_leader ? node::policy::kAwaitProof : node::policy::kAwaitLeader;
   if (!patience_ends_) patience_ends_ = now + patience.in(config_);
@@ -54,6 +60,7 @@ Duration Fitness::time_for_renewal() const {
 
 void Fitness::verify() const {
   VESPER_CHECK(!state_.is_proven || (state_.has_leader && !patience_ends_));
+  VESPER_CHECK(!is_read_wanted_ || read_);
   // A read that never ends would keep this member unproven.
   VESPER_CHECK(!read_ || node_.has_stopped() || node_.awaits(*read_));
 }

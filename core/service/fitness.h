@@ -50,12 +50,17 @@ class Fitness {
     bool operator==(const State&) const = default;
   };
 
+  void begin_read();
+
   const Replica& replica_;
   NodeClient& node_;
   const Timers& timers_;
   const raft::RaftConfig config_;
   State state_;
   std::optional<RequestId> read_;
+  // A call has begun to wait since read_ began. If read_ fails, that call gets a read of its own.
+  // A further failure is not repeated, because an overloaded node refuses each read at once.
+  bool is_read_wanted_ = false;
   bool has_read_ = false;  // since the last run
   // When calls stop waiting for the election, or for the read. Not set: no call has waited for it.
   std::optional<Instant> patience_ends_;

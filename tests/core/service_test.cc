@@ -118,6 +118,16 @@ TEST_CASE_FIXTURE(Following,
     CHECK(seen.ending.value().error == try_elsewhere());
     CHECK(seen.ending.value().effect == Effect::kNone);
   }
+  SUBCASE("the read fails, and is repeated once for a call that came later") {
+    Seen later;
+    lone.open(later, any_put(), {.rotates = true});
+    lone.answer(1, node::Rejected());
+    REQUIRE(lone.asked.size() == 2);
+    lone.answer(2, node::Overloaded());
+    lone.pass(Duration::seconds(1));
+    CHECK(lone.asked.size() == 2);
+    CHECK(later.ending.value().error == try_elsewhere());
+  }
   SUBCASE("the member is removed before it forwards the write") {
     lone.answer(1, node::Failed{kv::Failure::kDenied});
     lone.state.leader.reset();
