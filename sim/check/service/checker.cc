@@ -45,6 +45,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     bool must_hand_over = false;
     bool is_prepared = false;              // the node was told of the stop
     std::optional<Duration> ready_uptime;  // when it had first caught up with a leader
+    Duration setback_uptime;               // when it last had no leader, or began to lag
+    bool was_lagging = false;
     std::uint64_t fragmentation = 0;
     // How often it has computed a verifier, for each state of the rules.
     std::map<std::pair<std::uint64_t, std::string>, int> hashed;
@@ -188,6 +190,24 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
       life.led_at = now;
       life.led_uptime = life.uptime;
     }
+    follow_proof(life, facts_.world.view(member));
+  }
+
+  static void follow_proof(Life& life, const node::NodeView& view) {
+    const bool was_lagging = std::exchange(life.was_lagging, view.is_lagging);
+    if (!view.leader || (view.is_lagging && !was_lagging)) {
+      life.is_proven = false;
+      life.setback_uptime = life.uptime;
+    }
+    if (view.leader == view.id) life.is_proven = true;
+  }
+
+  // The call has succeeded. If it needed a proof, the member had one after the call began.
+  static void note_proof(Life& life, const Judge& served) {
+    const auto* execute = served.attempt().call->as<service::Execute>();
+    if (served.attempt().options.rotates && execute && execute->access != kv::Access::kLocalRead &&
+        served.opened().uptime > life.setback_uptime)
+      life.is_proven = true;
   }
 
   void after_run(NodeId member, Instant next_deadline) override {
@@ -261,7 +281,9 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
       if (!attempt.call->as<service::Execute>()) continue;
       ++requests;
       // At a follower, such a call may wait for a leader or a read (core/service/fitness.h).
-      if (attempt.options.rotates && view.leader != view.id) continue;
+      if (attempt.options.rotates && view.leader != view.id &&
+          (!view.leader || !life.waiting.empty()))
+        continue;
       if (life.ready_uptime && judge->opened().uptime > *life.ready_uptime &&
           judge->opened().submitted == life.submitted)
         facts_.report("call-hangs", life.id,
@@ -348,6 +370,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     judge->on_end(ending);
     if (ending.error == service::too_many_requests()) check_limits(attempt);
     if (ending.error) linger(attempt);
+    if (!ending.error) note_proof(life_of(attempt.member), *judge);
     effects_.on_end(attempt, ending);
     close(attempt, ending.error && ending.effect == service::Effect::kPossible);
   }

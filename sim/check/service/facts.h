@@ -43,6 +43,9 @@ struct MemberFacts {
   std::optional<Duration> alone_uptime;  // the same, for the time of a call
   std::optional<Instant> drained_at;
   bool is_stopping = false;
+  // The member has led, or has served a rotating client, and has neither lost its leader nor begun
+  // to lag since. So no call needs to wait for a proof (core/service/fitness.h).
+  bool is_proven = false;
   std::uint64_t lasting_shortages = 0;  // turns after which the node waited for no reader
   Index enforced;                       // it has this entry, and has applied it in an earlier life
 

@@ -223,9 +223,15 @@ void Judge::judge_no_leader() const {
        call_.as<service::CheckHealth>()))
     return report("has-leader", "ends with \"no leader\", and does not wait for the bootstrap");
   if (has_node_failed() || (call_.as<service::GetStatus>() && is_forming)) return;
-  // A rotating client's call may have waited for the member to prove itself.
-  const bool is_new =
-      now == opened_.at || attempt_.options.rotates || opened_.uptime <= facts_.start_time();
+  // A call for events begins again when its wait for the member's proof ends. That wait is
+  // short, but the uptime may be off by one step at each end.
+  const Duration longest_wait =
+      std::max(facts_.config.store.call_timeout / 8, Duration::milliseconds(70)) +
+      Duration::milliseconds(200);
+  const bool begins_again =
+      may_await_proof_ && member_.uptime - opened_.uptime <= longest_wait &&
+      is_any_of<service::OpenWatchStream, service::Campaign, service::GetLeader>(call_.request);
+  const bool is_new = now == opened_.at || begins_again || opened_.uptime <= facts_.start_time();
   if (!attempt_.options.needs_leader || replies_ > 0 || !is_new)
     return report("has-leader", "ends with \"no leader\", although it should wait for one");
   if (is_starting)

@@ -89,6 +89,8 @@ class Judge {
   const Attempt attempt_;
   const ClientCall& call_ = *attempt_.call;
   const Arrival opened_;
+  // Whether the member may hold the call until the member has proved that it keeps up.
+  const bool may_await_proof_ = attempt_.options.rotates && !member_.is_proven;
   Identity identity_;
   // An operation that needs the same rights as the call; none: it needs no login.
   std::optional<kv::Operation> needs_;

@@ -26,8 +26,7 @@ class ExecuteJudge final : public Judge {
     if (!machine || !view.is_current || attempt_.options.needs_leader ||
         kv::changes_rules(call_.as<service::Execute>()->operation))
       return false;
-    // A follower may first prove that it keeps up (core/service/fitness.h).
-    if (attempt_.options.rotates && facts_.world.view(member_.id).leader != member_.id)
+    if (may_await_proof_ && call_.as<service::Execute>()->access != kv::Access::kLocalRead)
       return false;
     const service::Authorization& said = attempt_.options.credentials.authorization;
     if (!machine->store().users().is_enabled()) return is_any_of<std::monostate>(said);
