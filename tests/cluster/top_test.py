@@ -61,7 +61,7 @@ def top(programs, at, *who):
 
 
 def the_scanner_among_fifty_is_named(programs):
-    for kind in ({}, {"keys_only": True}, {"count_only": True}, {"limit": 1, "sort_order": "DESCEND"}):
+    for kind in ({}, {"keys_only": True}, {"count_only": True}, {"limit": 1, "sort_target": "MOD"}):
         with started(programs, 1) as (cluster, _), Crowd(cluster.addresses) as crowd:
             at = cluster.addresses[0]
             fill(at, "/big/", 1000)

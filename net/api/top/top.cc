@@ -24,10 +24,8 @@ bool has_stopped_at_limit(const FinishedCall& call) {
   if (asked == nullptr || call.is_write || kv::decode_operation(asked->operation, operation))
     return false;
   const auto* const range = std::get_if<kv::Range>(&operation.what);
-  if (range == nullptr || range->count_only || range->needs_sorting()) return false;
-  const auto filters = [](kv::Range::Bounds of) { return of.least != 0 || of.most != 0; };
-  return !filters(range->modified) && !filters(range->created) &&
-         (range->revision <= 0 || range->revision == call.reply->revision);
+  return range != nullptr && !range->count_only && range->sort_by == kv::Target::kKey &&
+         !range->has_bounds();
 }
 
 std::uint64_t keys_touched(const FinishedCall& call) {
