@@ -23,7 +23,7 @@ inline std::uint64_t usable_cores() {
 // an I/O thread would only compete with the event loop.
 inline std::size_t default_io_threads(std::uint64_t cores, std::uint64_t memory_limit) {
   constexpr std::uint64_t kMost = 8;
-  // A thread's stack, queues and caches take up to about 4 MiB, which no budget counts.
+  // No budget counts a thread's stack, caches and long messages, which take about 4 MiB.
   constexpr std::uint64_t kMemoryEach = std::uint64_t{256} << 20;
   return cores <= 2 ? 0 : std::min({cores / 2, kMost, memory_limit / kMemoryEach});
 }

@@ -83,8 +83,8 @@ std::string proof_for_change(const Runtime& runtime, std::string_view body) {
 std::optional<HttpReply> PeerAccess::admit(HttpRequest& request) {
   const std::string_view path = path_of(request.target);
   if (path == "/version" || (path == "/members" && request.method == "GET")) return std::nullopt;
-  if (request.tls != nullptr && request.tls->is_verified() && !has_host_of_member(*request.tls) &&
-      !may_have_moved(runtime_, request))
+  if (request.tls != nullptr && request.tls->are_certificates_checked() &&
+      !has_host_of_member(*request.tls) && !may_have_moved(runtime_, request))
     return not_a_member(
         "the caller's certificate is not for the host of any member's peer URL; if it has moved, "
         "run `etcdctl member update` at another member");

@@ -6,7 +6,6 @@ namespace vesper::net {
 
 // Less than the second for which the probes of Kubernetes wait.
 constexpr std::chrono::milliseconds kSilenceOfSickMember{750};
-constexpr std::chrono::milliseconds kPauseOfProcess{100};
 
 GrpcConnection::GrpcConnection(ServerContext& server, Transport& transport, std::string input)
     : server_(server),
@@ -40,8 +39,8 @@ bool GrpcConnection::send_next_piece() {
   constexpr std::size_t kLargestPiece = std::size_t{256} * 1024;
   constexpr std::size_t kLastFrameBytes = std::size_t{17} * 1024;
   if (!transport_.channel().has_room()) return true;
-  const bool has_room = transport_.may_send_large(piece_bytes_);
-  const std::size_t wanted = std::max(server_.round.piece_bytes(), has_room ? piece_bytes_ : 0);
+  const bool may_grow = transport_.may_send_large(piece_bytes_);
+  const std::size_t wanted = std::max(server_.round.piece_bytes(), may_grow ? piece_bytes_ : 0);
   transport_.mark_active();
   server_.frames.clear();
   server_.frames.reserve(wanted + kLastFrameBytes);
@@ -91,10 +90,8 @@ void GrpcConnection::restart_keep_alive() {
 
 bool GrpcConnection::keep_alive() {
   if (server_.loop.now() < keep_alive_at_) return true;
-  // A client does not count as silent while the server is the one that does not read. After a pause
-  // of the process, an I/O thread may not have passed on the client's answer yet.
-  const bool was_paused = has_pinged_ && server_.loop.now() - keep_alive_at_ > kPauseOfProcess;
-  if (was_paused || !transport_.is_reading() || transport_.channel().has_input()) {
+  // A client does not count as silent while the server is the one that does not read.
+  if (!transport_.is_reading() || transport_.channel().has_input()) {
     restart_keep_alive();
     return true;
   }

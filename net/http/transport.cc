@@ -60,8 +60,7 @@ bool Transport::prepare_to_read() {
   if (is_prepared_) return true;
   is_prepared_ = channel_.local().pass_gate([this] { schedule_flush(); });
   // Members and probes must not wait behind the clients of an I/O thread.
-  const bool is_client = has_clients(audience_) && !has_reserved_seat_;
-  if (is_prepared_ && is_client && !server_.io_threads.empty())
+  if (is_prepared_ && serves_clients() && !server_.io_threads.empty())
     channel_.lend(*std::ranges::min(server_.io_threads, {}, &io::Dispatcher::connections),
                   client_->hash());
   return is_prepared_;
@@ -105,8 +104,7 @@ bool Transport::may_send_large(std::size_t bytes) const {
 std::optional<std::size_t> Transport::send() {
   constexpr std::size_t kLargeCopy = std::size_t{128} * 1024;
   const std::size_t copied_max = may_send_large(kLargeCopy) ? kLargeCopy : io::kSendWindow;
-  const auto count =
-      channel_.send({output_, value_ ? value_->bytes.text() : "", rest_}, sent_, copied_max);
+  const auto count = channel_.send(pieces(), sent_, copied_max);
   if (!count || has_output()) return count;
   sent_ = 0;
   value_.reset();
@@ -163,6 +161,10 @@ void Transport::set_read_timeout(std::chrono::milliseconds time) {
 bool Transport::on_timer(LoopTime time) {
   if (time != timer_) return false;
   timer_ = kNever;
+  // After a pause of the whole process, an I/O thread needs a moment to pass on what has arrived.
+  constexpr std::chrono::milliseconds kGrace{100};
+  has_grace_ = !has_grace_ && channel_.is_lent() && deadline_ < server_.loop.now() - kGrace;
+  if (has_grace_) deadline_ = server_.loop.now() + kGrace;
   if (deadline_ <= server_.loop.now()) return true;
   set_deadline(deadline_);
   return false;

@@ -39,6 +39,8 @@ class Transport {
   io::ServedChannel& channel() { return channel_; }
   const Client& client() const { return client_; }
   bool has_reserved_seat() const { return has_reserved_seat_; }
+  // False: only members and probes can use this connection.
+  bool serves_clients() const { return has_clients(audience_) && !has_reserved_seat_; }
   Arrival arrival() const { return {audience_, channel_.tls_peer() != nullptr}; }
   // Builds the request for `head`, without the body.
   HttpRequest request_of(const HttpHead& head) const;
@@ -77,12 +79,18 @@ class Transport {
   // Like send_piece(), but sends `piece`, and copies to output() only what the socket does not
   // take. It may take the memory of `piece`. Requires: no output is pending, and the channel has room.
   bool send_from(std::string& piece);
+  // Before the server stops: sends what the socket takes at once.
+  void send_last() { channel_.send_last(without_prefix(pieces(), sent_)); }
 
   // `events`: EPOLLIN etc.
   void watch(std::uint32_t events) { channel_.watch(events); }
   void pause_input() { watch(channel_.watched() & ~std::uint32_t{EPOLLIN}); }
   bool is_reading() const { return (channel_.watched() & EPOLLIN) != 0; }
   bool is_blocked() const { return channel_.watched() == EPOLLOUT; }
+  // Whether the connection is blocked by its I/O thread, and not by its client.
+  bool waits_for_thread() const {
+    return is_blocked() && channel_.is_lent() && channel_.held() == 0;
+  }
 
   LoopTime deadline() const { return deadline_; }
   void set_deadline(LoopTime time);
@@ -108,6 +116,7 @@ class Transport {
   void leave_seat() { seat_.give_back(); }
 
  private:
+  Socket::Pieces pieces() const { return {output_, value_ ? value_->bytes.text() : "", rest_}; }
   std::optional<std::size_t> send();
   bool count_piece(std::optional<std::size_t> count, std::size_t held);
 
@@ -125,6 +134,7 @@ class Transport {
   std::string rest_;
   std::size_t sent_ = 0;  // of output_, value_ and rest_
   bool is_prepared_ = false;
+  bool has_grace_ = false;  // see on_timer()
   bool is_flush_scheduled_ = false;
   std::optional<Successor> successor_;
   LoopTime active_at_;

@@ -6,6 +6,8 @@ namespace vesper::net::io {
 
 // About a millisecond of the thread's work, for which a short reply may have to wait.
 constexpr std::size_t kCongestedBytes = std::size_t{1024} * 1024;
+// During congestion, only this many connections get EPOLLOUT in a round, in rotation.
+constexpr std::size_t kCongestedWriters = 8;
 
 Dispatcher::Dispatcher(Reactor& loop, Mailboxes& mail) : loop_(loop), mail_(mail) {
   loop.add(*this);
@@ -55,11 +57,16 @@ ServedChannel* Dispatcher::find(SocketId id) const {
 
 void Dispatcher::end_round() {
   for (Report& report : mail_.reports.take()) take(report);
+  const std::size_t favoured = std::min(kCongestedWriters, polled_.size());
   // A connection's handler may add to the list, or close any connection.
   for (std::size_t i = 0, count = polled_.size(); i < count; ++i) {
     ServedChannel* const channel = find(polled_[i]);
-    if (const std::uint32_t events = channel ? due_events(*channel) : 0) channel->notify(events);
+    if (channel == nullptr) continue;
+    if (const std::uint32_t events = i < favoured ? channel->ready_events() : due_events(*channel))
+      channel->notify(events);
   }
+  std::rotate(polled_.begin(), polled_.begin() + static_cast<std::ptrdiff_t>(favoured),
+              polled_.end());
 }
 
 void Dispatcher::take(Report& report) {

@@ -32,7 +32,7 @@ class Dispatcher final : private Reactor::User {
   void close(SocketId id, Close order);
   // Looks at the connection in each round, until it is not ready.
   void poll(SocketId id);
-  // Whether so much output waits for the thread that long replies must pause.
+  // Whether so much output waits for the thread that long replies must slow down.
   bool is_congested() const;
 
  private:

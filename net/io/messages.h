@@ -3,7 +3,8 @@
 //
 // Two windows bound the messages of a connection, as TCP's windows do. The event loop sends output
 // only while less than kSendWindow is unacknowledged, and the I/O thread reads only while less than
-// kReadWindow is unacknowledged. So a client that stalls, or a thread that lags, fills no queue.
+// kReadWindow is unacknowledged. The last message may reach beyond its window, by one piece of output
+// or one read. Those are about 16 KiB, and longer only while the thread's queues are short.
 #pragma once
 
 #include <variant>
@@ -57,6 +58,10 @@ struct Order {
 struct Established {
   std::shared_ptr<const TlsPeer> peer;
 };
+// Whether the socket has input that waits for its turn on the I/O thread.
+struct Queued {
+  bool is_queued = false;
+};
 struct Received {
   std::string bytes;
 };
@@ -81,7 +86,8 @@ struct Closed {};
 
 struct Report {
   SocketId socket{};
-  std::variant<Established, Received, HungUp, InputEnded, Sent, Returned, Broken, Closed> body;
+  std::variant<Established, Queued, Received, HungUp, InputEnded, Sent, Returned, Broken, Closed>
+      body;
 };
 
 // The only state that the two threads share.

@@ -1,8 +1,8 @@
 // The connections that wait to be read, on the event loop or on an I/O thread. Clients take turns,
 // so a client with many connections delays another client by only one read.
 //
-// A client's new TLS handshakes take turns with those that have begun. In a single line, the second
-// step of each handshake would wait behind all first steps, perhaps until its client gives up.
+// New TLS handshakes, those that have begun, and those of members also take turns. In a single line,
+// the second step of each handshake would wait behind all first steps, perhaps until it times out.
 #pragma once
 
 #include <deque>
@@ -16,15 +16,22 @@ namespace vesper::net::io {
 // The time that one queue gets in each round. A step of a handshake takes about as long.
 inline constexpr std::chrono::milliseconds kTimeSlice{1};
 
+enum class ReadKind : std::uint8_t { kFirst, kLater, kOfMember };
+
+inline ReadKind next_read_of(const Channel& channel) {
+  return channel.tls() != nullptr && !channel.tls()->has_heard() ? ReadKind::kFirst
+                                                                 : ReadKind::kLater;
+}
+
 template <class Id>
 class ReadQueue {
  public:
-  bool empty() const { return turns_.empty(); }
+  bool empty() const { return lines_.empty(); }
 
-  void push(Id connection, std::uint64_t client, const Channel& channel) {
-    const Line line{client, channel.tls() != nullptr && channel.tls()->has_heard()};
-    if (!waiting_.contains(line)) turns_.push_back(line);
-    waiting_.emplace(line, connection);
+  void push(Id connection, std::uint64_t client, ReadKind kind) {
+    Line& line = lines_[kind];
+    if (!line.waiting.contains(client)) line.turns.push_back(client);
+    line.waiting.emplace(client, connection);
   }
 
   // Passes connections to `read` for one time slice, and at least one.
@@ -37,18 +44,25 @@ class ReadQueue {
   }
 
  private:
-  using Line = std::pair<std::uint64_t, bool>;  // the client, and whether TLS has begun
+  struct Line {
+    std::deque<std::uint64_t> turns;           // of clients
+    std::multimap<std::uint64_t, Id> waiting;  // by client
+  };
 
   Id pop() {
-    const Line line = turns_.front();
-    turns_.pop_front();
-    const Id first = waiting_.extract(waiting_.lower_bound(line)).mapped();
-    if (waiting_.contains(line)) turns_.push_back(line);
+    const auto next = lines_.upper_bound(served_last_);
+    served_last_ = (next == lines_.end() ? lines_.begin() : next)->first;
+    Line& line = lines_[served_last_];
+    const std::uint64_t client = line.turns.front();
+    line.turns.pop_front();
+    const Id first = line.waiting.extract(line.waiting.lower_bound(client)).mapped();
+    if (line.waiting.contains(client)) line.turns.push_back(client);
+    if (line.turns.empty()) lines_.erase(served_last_);
     return first;
   }
 
-  std::multimap<Line, Id> waiting_;
-  std::deque<Line> turns_;
+  std::map<ReadKind, Line> lines_;  // none is empty
+  ReadKind served_last_ = ReadKind::kFirst;
 };
 
 }  // namespace vesper::net::io

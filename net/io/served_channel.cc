@@ -112,7 +112,8 @@ void ServedChannel::acknowledge_input() {
 // --- Output ---
 
 bool ServedChannel::has_room() const {
-  return !loan_ || (loan_->unacknowledged < kSendWindow && held() == 0 && !loan_->is_recalled);
+  const std::size_t window = is_congested() ? 1 : kSendWindow;
+  return !loan_ || (loan_->unacknowledged < window && held() == 0 && !loan_->is_recalled);
 }
 
 std::optional<std::size_t> ServedChannel::send(const Socket::Pieces& pieces, std::size_t& taken,
@@ -142,7 +143,16 @@ std::optional<std::size_t> ServedChannel::send(std::string& piece) {
   return count;
 }
 
-// Returns the progress that send() reports.
+void ServedChannel::send_last(const Socket::Pieces& pieces) {
+  std::size_t taken = 0;
+  // A shared value is not copied for each of its readers.
+  if (loan_ && pieces[1].empty() && held() == 0)
+    taken = hand_over(std::string(pieces[0]).append(pieces[2]));
+  if (taken == 0) send(pieces, taken, kSendWindow);
+}
+
+// Returns the count for send(). Bytes that the socket refuses at first count again when it accepts
+// them, so that a slow reader still shows progress.
 std::size_t ServedChannel::hand_over(std::string bytes) {
   const std::size_t count = bytes.size() + std::exchange(loan_->drained, 0);
   if (bytes.empty()) return count;

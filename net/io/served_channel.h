@@ -28,13 +28,16 @@ class ServedChannel {
   void lend(Dispatcher& thread, std::uint64_t client);
   // True: the Channel is local. False: it will be after its output is sent; `on_change` follows.
   bool recall();
+  bool is_lent() const { return loan_ != nullptr; }
   // Closed while it is lent.
   Channel& local() { return local_; }
 
   // As in Channel. Input that an I/O thread has read may be longer than `scratch`.
   bool receive(std::span<char> scratch, std::string& plain);
-  bool has_input() const { return has_buffered_input() || local_.has_input(); }
-  // After a recall, no event announces such input.
+  bool has_input() const {
+    return has_buffered_input() || (loan_ ? loan_->is_queued : local_.has_input());
+  }
+  // Whether input that an I/O thread has read waits here. After a recall, that input causes no event.
   bool has_buffered_input() const { return !unread_.empty(); }
 
   // As in Channel. It copies at most `copied_max` bytes for an I/O thread.
@@ -43,6 +46,8 @@ class ServedChannel {
   // The same without a copy: it may take the memory of `piece`, and leaves the unsent rest there.
   // Requires: has_room().
   std::optional<std::size_t> send(std::string& piece);
+  // Before a stop: offers all of the pieces to the socket once, whatever the window.
+  void send_last(const Socket::Pieces& pieces);
   // False: the I/O thread takes no output until the event EPOLLOUT.
   bool has_room() const;
   // As in Dispatcher.
@@ -76,6 +81,7 @@ class ServedChannel {
     std::size_t unacknowledged = 0;  // the weight of output
     std::size_t held = 0;
     std::size_t drained = 0;  // bytes of held output that were sent since the last send()
+    bool is_queued = false;
     bool has_hung_up = false;
     bool has_input_ended = false;
     bool is_broken = false;
@@ -83,6 +89,7 @@ class ServedChannel {
   };
 
   void take(Established report) { loan_->peer = std::move(report.peer); }
+  void take(Queued report) { loan_->is_queued = report.is_queued; }
   void take(Received report);
   void take(HungUp /*report*/) { loan_->has_hung_up = true; }
   void take(InputEnded /*report*/) { loan_->has_input_ended = true; }

@@ -45,14 +45,14 @@ void Worker::give_turns(ReadQueue<SocketId>& queue) {
   });
 }
 
-// The event loop waits for acknowledgements only when a send window is full. Until they add up to
-// one window, they can wait for its next round, which spares it a round for each short reply.
+// Acknowledgements of less than one send window cannot open a full window. So they wait for the
+// event loop's next round, which spares it a round for each short reply.
 void Worker::send_reports() {
   if (context_.reports.empty()) return;
   mail_.reports.put(context_.reports);
-  if (!context_.has_urgent_report && context_.acknowledged < kSendWindow) return;
+  if (!context_.has_urgent_report && context_.quiet_weight < kSendWindow) return;
   context_.has_urgent_report = false;
-  context_.acknowledged = 0;
+  context_.quiet_weight = 0;
   mail_.reports.wake();
 }
 

@@ -41,7 +41,7 @@ void WorkerSocket::obey(Recall /*order*/) {
 }
 
 void WorkerSocket::obey(Close order) {
-  if (channel_.is_open() && (order.drops_output || is_blocked_)) channel_.drop_output();
+  if (channel_.is_open() && order.drops_output) channel_.drop_output();
   channel_.close();
   set_long_read(false);
   report(Closed{});
@@ -59,12 +59,18 @@ void WorkerSocket::on_ready(std::uint32_t events) {
   const bool is_handshake = !channel_.is_established();
   const auto used = context_.loop.read_clock() - context_.loop.now();
   if (!is_handshake && context_.reads.empty() && used < kTimeSlice) return read();
-  (is_handshake ? context_.handshakes : context_.reads).push(id_, client_, channel_);
-  is_queued_ = true;
+  (is_handshake ? context_.handshakes : context_.reads).push(id_, client_, next_read_of(channel_));
+  set_queued(true);
+}
+
+void WorkerSocket::set_queued(bool is_queued) {
+  is_queued_ = is_queued;
+  context_.reports.push_back({id_, Queued{is_queued}});
+  context_.quiet_weight += weight_of({});
 }
 
 void WorkerSocket::take_turn() {
-  is_queued_ = false;
+  set_queued(false);
   if (may_read()) read();
   watch_more();
 }
@@ -124,7 +130,7 @@ void WorkerSocket::send(std::size_t weight) {
   if (taken_ >= output_.size() / 2) output_.substr(std::exchange(taken_, 0)).swap(output_);
   const bool was_blocked = std::exchange(is_blocked_, held() > 0);
   context_.reports.push_back({id_, Sent{weight, *accepted, held()}});
-  context_.acknowledged += weight;
+  context_.quiet_weight += weight;
   context_.has_urgent_report |= was_blocked || is_blocked_ || has_input_ended_;
   if (is_recalled_ && !is_blocked_) return give_back();
   watch_more();

@@ -18,10 +18,10 @@ struct WorkerContext {
   std::vector<char> scratch = std::vector<char>(kLongReadBytes);
   std::size_t long_reads = 0;  // that the event loop has not acknowledged
   Mailbox<Report>::Batch reports = {};
-  // Since the event loop was last woken: whether a report needs its attention, and how much output
-  // has been acknowledged.
+  // Since the event loop was last woken: whether a report needs its attention, and the weight of
+  // the other reports and of the output that they acknowledge.
   bool has_urgent_report = false;
-  std::size_t acknowledged = 0;
+  std::size_t quiet_weight = 0;
 };
 
 class WorkerSocket final : private Reactor::Source {
@@ -39,6 +39,7 @@ class WorkerSocket final : private Reactor::Source {
 
  private:
   void on_ready(std::uint32_t events) override;
+  void set_queued(bool is_queued);
   bool may_read() const;
   void read();
   void set_long_read(bool has_one);

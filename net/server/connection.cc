@@ -49,7 +49,8 @@ void Connection::on_ready(std::uint32_t events) {
     if (!sends_pieces || ++server_.round.pieces <= Round::kPieces) transport_.schedule_flush();
   }
   if ((events & EPOLLIN) == 0) return;
-  if (http1() && !transport_.channel().local().is_established()) return queue_handshake();
+  if (http1() && !transport_.channel().is_lent() && !transport_.channel().is_established())
+    return queue_handshake();
   if (is_trusted() || has_time_to_read()) return dispatch([](auto& to) { to.on_readable(); });
   if (!std::exchange(is_postponed_, true)) server_.postponed.push_back(transport_.id());
 }
@@ -69,7 +70,10 @@ void Connection::read_postponed() {
 void Connection::queue_handshake() {
   transport_.pause_input();
   if (!std::exchange(is_postponed_, true))
-    server_.handshakes.push(transport_.id(), client().hash(), transport_.channel().local());
+    server_.handshakes.push(transport_.id(), client().hash(),
+                            transport_.serves_clients()
+                                ? io::next_read_of(transport_.channel().local())
+                                : io::ReadKind::kOfMember);
 }
 
 void Connection::continue_handshake() {
@@ -100,12 +104,12 @@ void Connection::shed(LoopTime stalled_since) {
   if (grpc()) grpc()->shed(stalled_since);
   const bool is_stalled =
       transport_.is_blocked() && transport_.has_output() && transport_.active_at() <= stalled_since;
-  if (is_stalled && server_.budgets.has_many_replies()) close();
+  if (is_stalled && !transport_.waits_for_thread() && server_.budgets.has_many_replies()) close();
 }
 
 void Connection::send_last() {
   if (grpc()) grpc()->produce_last();
-  transport_.send_piece();
+  transport_.send_last();
 }
 
 void Connection::close() {
@@ -128,7 +132,8 @@ bool Connection::is_trusted() const {
 }
 
 bool Connection::is_idle_for(std::chrono::milliseconds time) {
-  if (transport_.has_reserved_seat() || server_.loop.now() - transport_.active_at() < time)
+  if (transport_.has_reserved_seat() || transport_.waits_for_thread() ||
+      server_.loop.now() - transport_.active_at() < time)
     return false;
   return http1() ? http1()->is_idle() : transport_.is_blocked() || (grpc() && grpc()->is_idle());
 }

@@ -84,7 +84,7 @@ Status HttpServer::listen(Listener& listener) {
 
 void HttpServer::accept(Listener& listener) {
   for (int i = 0; i < kAcceptsARound; ++i) {
-    if (awaits_descriptors()) return pause(listener);
+    if (has_clients(listener.audience) && awaits_descriptors()) return pause(listener);
     sockaddr_storage from{};
     socklen_t size = sizeof from;
     FileDescriptor socket(::accept4(listener.socket.get(), reinterpret_cast<sockaddr*>(&from),
@@ -119,7 +119,7 @@ void HttpServer::pause(Listener& listener) {
 void HttpServer::take_in(const Listener& listener, FileDescriptor socket,
                          const sockaddr_storage& from) {
   Transport::Client client = context_.clients.find(from);
-  const Seat seat = make_room(*client) ? Seat::kOrdinary : Seat::kReserved;
+  const Seat seat = !awaits_descriptors() && make_room(*client) ? Seat::kOrdinary : Seat::kReserved;
   const bool has_reserve = has_peers(listener.audience) || listener.audience == Audience::kMonitors;
   if (seat == Seat::kReserved && !(has_reserve && make_peer_room(*client))) {
     context_.handler.on_refusal(kTooManyConnections, ClientAddress::of_socket(socket.get()));

@@ -15,8 +15,8 @@ namespace {
 
 // A slow reader keeps one such part in memory, encrypted.
 constexpr std::size_t kEncryptedAtOnce = 64 * 1024;
-// The same for output without a shared value, whose plain text a slow reader would keep otherwise.
-// Each send wakes the reader, so fewer sends are much cheaper.
+// Output without a shared value is encrypted in larger parts, because each send wakes the reader.
+// The largest piece of a gRPC connection fits.
 constexpr std::size_t kOwnedAtOnce = 288 * 1024;
 // An empty buffer with more capacity than this is freed.
 constexpr std::size_t kKeptEncryptedBytes = 4 * 1024;
@@ -143,6 +143,8 @@ bool Channel::send_encrypted(std::string_view plain, std::size_t& count) {
 bool Channel::send_held(std::size_t& count) {
   const auto sent = socket_->send({tls_->output()});
   tls_->output().erase(0, sent.value_or(0));
+  // Budgets count held(), so the buffer must not be much larger.
+  if (tls_->output().capacity() > held() + kEncryptedAtOnce / 2) tls_->output().shrink_to_fit();
   count += sent.value_or(0);
   return sent.has_value();
 }

@@ -16,7 +16,7 @@ class TlsPeer {
         is_vesper_(is_vesper) {}
 
   // False: TLS only encrypts on this connection.
-  bool is_verified() const { return trust_ != Trust::kNobody; }
+  bool are_certificates_checked() const { return trust_ != Trust::kNobody; }
   // As check_is_node.
   Status check_is_node_at(const std::string& host) const {
     return check_is_node(certificate_.get(), host, trust_);

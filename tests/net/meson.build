@@ -4,7 +4,7 @@ net_test = executable('net_test',
   'http_replies_test.cc', 'http_server_test.cc', 'logger_test.cc', 'long_bodies_test.cc', 'own_names_test.cc',
   'json_test.cc', 'peer_client_test.cc', 'peer_link_test.cc', 'top_test.cc',
   'posix_disk_test.cc', 'record_file_test.cc', '../../apps/vesperctl/cluster/ports.cc',
-  'raw_client.cc', 'rest_members_test.cc',
+  'raw_client.cc', 'read_queue_test.cc', 'rest_members_test.cc',
   'rest_test.cc', 'database_test.cc', 'test_main.cc', 'unread_replies_test.cc',
   'loop_watchdog_test.cc', '../../apps/vesperd/loop_watchdog.cc', '../../apps/vesperd/stop.cc',
   dependencies: [doctest, net, threads], override_options: cold)
