@@ -36,9 +36,10 @@ void Window::on_acknowledged(Instant now, std::uint64_t end) {
 }
 
 void Window::adapt(const Request& request, Duration took) {
-  // A long request also measures its own transmission, so it counts only if there is no short one.
-  // A longer route looks like a queue at first: the window shrinks until the round trip is measured
-  // anew.
+  // A request measures the round trip if few bytes were in flight ahead of it. The time of a large
+  // request includes its own transmission, so a large request counts only when the window is at its
+  // minimum. If the link's latency rises, the delay looks like queueing at first, and the window
+  // shrinks until a request measures the round trip again.
   const bool measures = request.ahead < kLeastWindowBytes &&
                         (request.bytes < kLeastWindowBytes || limit_ == kLeastWindowBytes);
   if (measures || took < round_trip_ || round_trip_ == Duration()) round_trip_ = took;
@@ -48,7 +49,8 @@ void Window::adapt(const Request& request, Duration took) {
         std::clamp<std::uint64_t>(bytes * microseconds_above(target) / microseconds_above(took),
                                   kLeastWindowBytes, limits::kInflightBytes));
   };
-  // There may have been little to send, so only a late acknowledgement lowers the limit.
+  // Only a late acknowledgement lowers the limit. A timely acknowledgement of few bytes may only
+  // mean that the leader had little to send.
   limit_ = took > target ? scaled(request.ahead)
                          : std::max(limit_, scaled(request.ahead + request.bytes));
 }

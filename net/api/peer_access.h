@@ -28,8 +28,8 @@ class PeerAccess {
  public:
   PeerAccess(Runtime& runtime, PeerClient& client) : runtime_(runtime), client_(client) {}
 
-  // Returns a refusal, or nullopt if the request may be served. A request with a valid Vesper-Proof
-  // gets root as the certificate in its credentials.
+  // Returns a refusal, or nullopt if the request may be served. If the request has a valid
+  // Vesper-Proof, admit() authenticates it as root by setting `request.credentials.certificate`.
   std::optional<HttpReply> admit(HttpRequest& request);
 
  private:

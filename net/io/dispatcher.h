@@ -1,6 +1,6 @@
-// The event loop's end of one I/O thread. It collects a round's orders into one batch, and passes
-// the thread's reports to their connections. For these connections it also takes the place of
-// epoll: in each round it notifies those that are ready.
+// Connects the event loop to one I/O thread. The dispatcher sends the thread one batch of orders in
+// each round of the loop, and passes the thread's reports to their connections. The dispatcher also
+// replaces epoll for the thread's connections: in each round it notifies the ready connections.
 #pragma once
 
 #include <unordered_map>
@@ -14,8 +14,9 @@ class ServedChannel;
 
 class Dispatcher final : private Reactor::User {
  public:
-  // Adds itself to the event loop. Create it before the users that process requests, so that they
-  // get the input in the same round. Both arguments must outlive the dispatcher.
+  // Registers the dispatcher with the event loop. Create the dispatcher before any Reactor::User
+  // that processes requests, so that input is processed in the round in which it arrives. Both
+  // arguments must outlive the dispatcher.
   Dispatcher(Reactor& loop, Mailboxes& mail);
 
   // --- For the server ---
@@ -28,9 +29,9 @@ class Dispatcher final : private Reactor::User {
   // --- For a ServedChannel ---
   SocketId adopt(ServedChannel& owner, Adopt order);
   void order(SocketId id, decltype(Order::body) body);
-  // The owner gets no further call.
+  // After close(), the dispatcher never calls the connection's ServedChannel again.
   void close(SocketId id, Close order);
-  // Looks at the connection in each round, until it is not ready.
+  // Checks the connection for ready events in each round, until a round ends with none.
   void poll(SocketId id);
   // Whether so much output waits for the thread that long replies must slow down.
   bool is_congested() const;
@@ -57,7 +58,7 @@ class Dispatcher final : private Reactor::User {
   std::vector<SocketId> polled_;
   std::uint64_t adopted_ = 0;
   std::size_t closing_ = 0;
-  std::size_t unacknowledged_ = 0;  // the weight of output, of all connections
+  std::size_t unacknowledged_ = 0;  // weight_of() all output that awaits a Sent report
   bool is_due_ = false;
 };
 

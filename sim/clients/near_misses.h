@@ -1,7 +1,7 @@
 // Generates requests for boundary testing. A request consists of details, such as a key, a revision
 // or the length of a list, and each detail is only just valid. A near miss is the same request with
-// exactly one detail spoiled. The generator predicts no reply: the checkers' models judge both.
-// All keys begin with "n/".
+// exactly one detail spoiled. The generator does not predict replies: the checkers' models judge
+// the replies to valid requests and to near misses. All keys begin with "n/".
 #pragma once
 
 #include "core/base/random.h"
@@ -9,9 +9,10 @@
 
 namespace vesper::sim::near_miss {
 
-// Has only a certificate, and the permissions of set_up_requests.
+// This user has a certificate but no password, and gets its permissions from set_up_requests().
 inline constexpr std::string_view kUser = "near";
-// kUser may read all keys of the first lease, and write all keys of the second, but not vice versa.
+// kUser may read all keys of kReadableLease, but may not write all of them. kUser may write all
+// keys of kWritableLease, but may not read all of them.
 inline constexpr kv::LeaseId kReadableLease = INT64_MIN;
 inline constexpr kv::LeaseId kWritableLease = INT64_MAX;
 // The key of Proclaim and Resign.
@@ -38,7 +39,8 @@ struct Drawn {
   std::size_t details = 0;  // at least 1
 };
 
-// Equal streams give equal requests, except for the detail with the number `spoiled`.
+// Generates a request. Two calls with equal `draws` and `state` return the same request, except for
+// the detail with the number `spoiled`.
 Drawn draw(RandomStream& draws, const State& state, std::optional<std::size_t> spoiled = {});
 
 }  // namespace vesper::sim::near_miss

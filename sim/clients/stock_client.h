@@ -27,7 +27,8 @@ class StockClient {
 
   void call() {
     client_.after(kInterval, [this] { call(); });
-    // Drawn, because a pattern could match the rotation, and spare one member all puts.
+    // The choice is random, because the client calls the members in rotation: with a fixed pattern,
+    // one member might never get a put.
     const bool is_put = client_.draws().below(4) != 0;
     const std::string value = unique_value(client_.cluster());
     client_.call(is_put ? service::Execute({kv::Put{kKey, value}})

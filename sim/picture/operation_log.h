@@ -34,20 +34,20 @@ class OperationLog : public WorldObserver {
     std::uint64_t event = 0;
   };
   enum class Outcome : std::uint8_t { kDone, kFailed, kUnknown };
-  // An operation, a call, or a watcher or a keep-alive of a stream.
+  // One item of the log: an operation, a call, or a part of a stream (a watcher or a keep-alive).
   struct Logged {
     std::string client;
     std::optional<NodeId> node;  // the node that was asked last
     Summary asked;
     Stamp start;
-    bool is_internal = false;  // a service or the leader asks
+    bool is_internal = false;  // the request comes from a node, not from a client
     std::string caller;        // " as 'ann'"
     std::optional<Stamp> end;
     Outcome outcome = Outcome::kUnknown;
-    std::string answer;  // before the end: what is on its way to the client
+    std::string answer;  // until `end` is set: the reply that is on its way to the client
     std::vector<std::pair<Stamp, std::string>> notes;   // replies of a stream, and further attempts
     std::vector<std::pair<Stamp, std::string>> faults;  // that were aimed at it
-    const Logged* newest_part = nullptr;  // of a stream: the witness in the stream's place
+    const Logged* newest_part = nullptr;  // find() returns this part instead of its stream
     Duration lasts;                       // of a mark
   };
   struct Change {
@@ -100,11 +100,11 @@ class OperationLog : public WorldObserver {
   }
 
  protected:
-  // Before each step of a client, a request or the store.
+  // Called before the log records a step of a client, a request or the store.
   virtual void on_moment(Instant /*at*/) {}
 
   const std::uint64_t begin_;
-  std::uint64_t event_ = 0;  // the last one that is over
+  std::uint64_t event_ = 0;  // the number of the last finished simulator event
 
  private:
   Stamp stamp(Instant at) const { return {at, event_ + 1}; }
@@ -121,7 +121,7 @@ class OperationLog : public WorldObserver {
 
   std::deque<Logged> operations_;
   std::map<OperationRef, Logged*> names_;
-  std::map<OperationRef, Index> entries_;  // of revisions and changes of the rules
+  std::map<OperationRef, Index> entries_;  // the entry that made each revision or RBAC change
   std::map<std::string, Logged*> puts_;    // of /request, by their text
   Logged* service_put_ = nullptr;          // a service's put, about to get its OperationId
   CallRef replied_;  // the part of a stream that has got a reply in this event

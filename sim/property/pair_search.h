@@ -1,8 +1,9 @@
-// The systematic part of a property test, with the planner that `vesper-sim serve` uses too
-// (sim/search/planner.h). Small plans without faults show the sites of the user's program. Each
-// later plan repeats one of those up to a site, strikes there, and lets rivals act during and after
-// the fault. Cases are deterministic, so the strike usually meets that very call. Sites that appear
-// only in such a case are recovery code, and get a further fault in the same way.
+// Chooses the cases for the systematic part of a property test, with sim/search/planner.h. A *site*
+// is a place where the user's program makes a call, and a *pair* is a site with one kind of fault.
+// The search first finds sites with small plans that have no faults. Each later plan repeats an
+// earlier plan up to a site, injects a fault there, and adds competing operations (*rivals*) during
+// and after the fault. Cases are deterministic, so the fault usually hits the intended call. Sites
+// that appear only after a fault are recovery code, and get a further fault in the same way.
 //
 // This class only proposes cases and learns from their reports; apps/property runs them.
 #pragma once
@@ -30,16 +31,16 @@ class PairSearch {
   // `limits` are those of the random plans.
   PairSearch(PlanLimits limits, std::uint64_t seed);
 
-  // Nothing: every pair has had all its attempts.
+  // Returns nullopt when every pair has had all its attempts.
   std::optional<Attempt> next();
-  // For a case that has passed.
+  // Collects the sites that the case has visited. Requires: the case has passed.
   void learn(const Attempt& attempt, const CaseReport& report);
   // Gives all pairs further attempts, with other rivals.
   void begin_again() { planner_.begin_again(); }
   sim::Planner::Coverage coverage() const { return planner_.coverage(); }
 
  private:
-  // Where a site was seen, and the move that is to strike there.
+  // One visit to a site, and the fault to inject there. `move` is an index into kPairMoves.
   struct Place {
     std::shared_ptr<const Attempt> seen_in;
     History::Visit visit;

@@ -1,4 +1,4 @@
-// The parts of a node that serve clients, each without a node.
+// Tests the parts of a node that serve clients. Each part runs on its own, without a Node.
 #include <doctest/doctest.h>
 
 #include "core/node/driver/auto_compactor.h"
@@ -12,7 +12,7 @@ namespace {
 
 constexpr Duration kTimeout = Duration::seconds(1);
 
-// The inputs of parts at n0, which follows n1.
+// The dependencies of the part under test. The part runs at n0, a follower of the leader n1.
 struct Ports : Clock, Proposer, FrameSink, Reporter {
   Ports() { follow(NodeId(1), Term(1)); }
   void follow(NodeId leader, Term term) {
@@ -178,7 +178,8 @@ TEST_CASE_FIXTURE(Ports, "only the limits of voters go into a call") {
   CHECK(budget.with_limits({.memory_max = 500}).memory_max == 500);
 }
 
-// And what Reads needs: an empty log, which has a fence at index 0.
+// Adds the dependencies of Reads: an empty WAL, and a fence at index 0. The fence lets the node
+// serve local reads without asking a quorum first (core/node/log/freshness.h).
 struct ReadPorts : Ports {
   storage::Wal empty_log() {
     const storage::WalOptions small{.segment_bytes = storage::kSegmentBytesMin};

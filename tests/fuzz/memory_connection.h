@@ -1,5 +1,5 @@
-// The surroundings of one protocol: a server's budgets, a socket in memory, and a clock that only
-// the test moves.
+// Lets a fuzz test run one protocol without a network. Provides a server's budgets, a socket in
+// memory, and a clock that only the test advances.
 #pragma once
 
 #include "net/http/server_stream.h"

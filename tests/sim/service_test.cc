@@ -1,5 +1,5 @@
-// The simulated clients and their connections, and that the service's rules notice wrong replies.
-// The planted bugs of the kind "service" test the rules against wrong services.
+// Tests the simulated clients and their connections, and tests that the service checker notices
+// wrong replies. The planted bugs of the kind "service" test the checker against a faulty service.
 #include <doctest/doctest.h>
 
 #include "sim/check/service/checker.h"
@@ -12,7 +12,7 @@
 namespace vesper::sim::service_test {
 namespace {
 
-// One member that leads.
+// A cluster with one member, which is already the leader.
 struct Single {
   Single() {
     cluster.servers = {&server};
@@ -22,7 +22,7 @@ struct Single {
   }
   void run(std::int64_t ms) { world.run_until(world.now() + Duration::milliseconds(ms)); }
   std::string broken() const { return violations.first() ? violations.first()->invariant : ""; }
-  // Only the rules hear of it.
+  // Tells the checker that a call has begun, without sending the request to the server.
   Attempt pretend(const service::Request& request, const service::CallOptions& options = {}) {
     Attempt attempt{1000, std::make_shared<ClientCall>(ClientCall{1000, request}), options};
     rules->on_open(attempt);
@@ -142,7 +142,7 @@ TEST_CASE_FIXTURE(Single, "a new watcher's time counts from its own request") {
   rules->on_long_lived(stream);
   rules->on_message(stream, service::CreateWatch{.key = "k", .from = 100});
   rules->on_reply(stream, {1, service::WatchCreated()});
-  rules->on_message(stream, service::RequestProgress());  // it waits for that revision
+  rules->on_message(stream, service::RequestProgress());  // the reply waits for revision 100
   run(60'000);
 
   rules->on_message(stream, service::CreateWatch{"k"});

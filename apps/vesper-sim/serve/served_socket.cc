@@ -7,7 +7,8 @@ namespace vesper::app {
 static_assert(POLLIN == EPOLLIN && POLLOUT == EPOLLOUT && POLLERR == EPOLLERR &&
               POLLHUP == EPOLLHUP && POLLRDHUP == EPOLLRDHUP);
 
-// After the client has closed its side. The server itself would wait for a lost reply for ever.
+// How long a connection may stay open after the client has closed its side. Without this limit, the
+// HTTP server would wait for ever for a reply that the simulation has lost.
 constexpr std::chrono::seconds kHalfClosedTime{10};
 
 void ServedSocket::start(net::HttpHandler& handler, net::Channel channel) {

@@ -30,9 +30,9 @@ struct Repair {
   kv::LeaseId lease = 0;  // the lease that the restored key gets
   kv::Record found;       // in the cluster
   Fate fate = Fate::kPending;
-  bool has_existed = false;     // at any time in this run
+  bool has_existed = false;     // this undo has seen the key in the cluster
   kv::Revision deleted_at = 0;  // the key's first deletion after `until`
-  kv::Revision created_at = 0;  // by this run
+  kv::Revision created_at = 0;  // the revision at which this undo created the key again
 
   bool is_pending() const { return fate == Fate::kPending; }
 };
@@ -42,7 +42,7 @@ using Repairs = std::span<Repair* const>;
 // What an interrupted run has left (plan_file.h).
 struct SavedPlan {
   struct Key {
-    kv::Record wanted;  // or a tombstone
+    kv::Record wanted;  // a tombstone if the key should not exist
     Fate fate = Fate::kPending;
     bool has_existed = false;
   };
@@ -65,21 +65,22 @@ class Plan {
   // return_to() restores the keys as they were at the revision `to`.
   Status take_back(Past& source);
   Status return_to(Past& source, kv::Revision to);
-  // Replaces those two functions if the history that they need has been compacted.
+  // Call this instead of take_back() or return_to() if the history that they need is compacted.
   Status resume(const SavedPlan& saved);
 
   kv::Revision until() const { return until_; }
   // The revision up to which all deletions are known.
   kv::Revision checked() const { return has_warned_ ? until_ : checked_; }
   bool may_lose_json_types() const;
-  // False: a key may return although another client has deleted it since.
+  // If false, the undo may restore a key that another client has deleted after `until`.
   bool knows_all_deletions() const { return !has_warned_; }
 
   // The repairs of the keys that differ from their wanted state, or did when the plan was made.
   Repairs repairs() const { return order_; }
   // Decides again about pending keys, after their write has failed.
   Status review(Repairs some);
-  // Learns of the deletions up to now. Warns if some may have been compacted.
+  // Searches the history for deletions after `until`. Prints a warning if compaction may have
+  // hidden the deletion of a key that the undo restores.
   Status check_deletions();
 
  private:

@@ -26,8 +26,9 @@ std::optional<BackupOpened> Backups::offered() const {
   return newest;
 }
 
-// Two open backups always fit: their references need no more memory than the table's list of
-// changes needed before compaction.
+// Returns whether another backup may open, and closes a finished or stalled backup if necessary.
+// Two backups are always allowed, because their references to records need no more memory than the
+// table's list of changes needed before compaction.
 bool Backups::make_room() {
   constexpr std::uint64_t kBackupsMax = 16;
   const kv::Store& store = in_.machine.store();
@@ -89,7 +90,8 @@ void Backups::take(RequestId id, const ReadBackup& request) {
   if (open->is_done()) open_.erase(open);
 }
 
-// Backups that end at the same entry have the same bytes, so it does not matter who reads which.
+// Backups of the same log index have the same bytes, so any such backup that is at the requested
+// offset can serve the request.
 bool Backups::take(RequestId id, const ReadSnapshot& request) {
   Open* found = nullptr;
   for (Open& each : open_) {
@@ -134,7 +136,7 @@ std::uint64_t Backups::excess_memory() const {
   return kept - std::min(kept, MemoryPlan(in_.options.memory_limit).buffers());
 }
 
-// --- Ends ---
+// --- Closing ---
 
 void Backups::expire(Instant now, bool is_memory_tight) {
   open_.remove_if([&](const Open& each) {
@@ -151,7 +153,7 @@ void Backups::expire(Instant now, bool is_memory_tight) {
       slowest = each;
   }
   if (slowest == open_.end()) return on_write_admitted();
-  // The writes that have waited must still succeed.
+  // Close the slowest backup early enough that the delayed writes can finish before their timeout.
   const bool is_late =
       delayed_since_ <= now && now - delayed_since_ >= in_.options.call_timeout / 3;
   if (is_late || now - slowest->read_at >= in_.waits.of(kBackupStalled)) open_.erase(slowest);
@@ -193,7 +195,7 @@ void Backups::verify() const {
     VESPER_CHECK(!each.opened || !each.backup || each.backup->is_collected());
     if (each.backup) each.backup->verify();
     VESPER_CHECK(each.last_part.size() <= each.offset);
-    // Only a backup that is read by offset can be found without its id, or is read again.
+    // Only a backup that is read by offset may lack an id, or stay open after its last part.
     VESPER_CHECK(each.form == OpenBackup::Form::kByOffset || (each.id && !each.is_done()));
   }
 }

@@ -27,8 +27,9 @@ std::uint64_t MemoryBudget::cluster_limit() const {
   return least;
 }
 
-// These two convert a SizeLimit to memory, which entries carry. They add what the present records
-// need beyond their size.
+// keys_within() and history_within() convert a limit on the size of records (SizeLimit) to a limit
+// on memory, because log entries state their limits as memory. Both functions add the memory
+// overhead of the current records.
 std::uint64_t MemoryBudget::keys_within(std::uint64_t size) const {
   const kv::Store& store = in_.machine.store();
   return std::max<std::uint64_t>(size, 1) + (store.memory() - store.live_bytes());
@@ -47,7 +48,8 @@ std::uint64_t MemoryBudget::keys_max() const {
                    keys_within(std::min(quota_, disk_.keys))});
 }
 
-// A delete needs no room: its values stay where they were, until new writes need the space.
+// A delete moves values into the history without allocating them again. The history's limit
+// therefore grows by the deleted values, until new writes need the space.
 std::uint64_t MemoryBudget::history_max() const {
   const std::uint64_t deleted = table().deleted_memory();
   const std::uint64_t quota = quota_ + std::min(deleted, quota_ / 16);  // for the tombstones
@@ -56,7 +58,8 @@ std::uint64_t MemoryBudget::history_max() const {
                    history_within(std::min(quota, disk_.all))});
 }
 
-// The call has the limit of the member that took it, which may have other options than the leader.
+// `call.memory_max` arrives with the limit of the member that received the client's request. That
+// member's options may differ from the leader's.
 kv::CallCommand MemoryBudget::with_limits(kv::CallCommand call) const {
   call.memory_max =
       std::min({call.memory_max, MemoryPlan(cluster_limit()).keys(), keys_within(disk_.keys)});
@@ -113,14 +116,17 @@ void MemoryBudget::note_shortage(Instant now, Index applied) {
   if (shortage_ == Shortage::kNone) short_since_ = now;
   shortage_ = now - short_since_ < in_.raft.config().waits.of(kBlockingTime) ? Shortage::kBrief
                                                                              : Shortage::kLasting;
-  // No lease is renewed until a new leader has applied its log, so it pauses for no reader.
+  // A new leader renews no lease until it has applied its log, so it must not wait for readers to
+  // release memory.
   const auto* leader = std::get_if<raft::Leader>(&in_.raft.role());
   if (leader && applied < leader->first_of_term && excess() > MemoryPlan(usable()).buffers())
     shortage_ = Shortage::kLasting;
   if (unfreed() == 0 || excess() == 0) shortage_ = Shortage::kNone;
 }
 
-// The tombstones of a large delete would copy its keys, while a reply still has its records.
+// Freeing up to exactly the revision of a large delete allocates a tombstone for each deleted key.
+// If a long reply still holds the deleted records, the keys would be in memory twice, so freeing
+// stops before such a revision.
 kv::Revision MemoryBudget::freeing_limit(kv::Revision kept) const {
   if (!pressure_.has_long_replies) return kept;
   kept = std::min(kept, table().compacted());

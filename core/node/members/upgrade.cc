@@ -11,7 +11,7 @@ void Upgrade::take(RequestId id, const RaiseVersion& request, Instant now) {
   in_.waiters.add(Pending::kRaise, id, now + in_.request_timeout);
   const bool is_highest = request.to == 0 || request.to > in_.highest.value();
   raise_to_ = is_highest ? in_.highest : ClusterVersion(static_cast<std::uint32_t>(request.to));
-  // A node leads a term in only one of its runs, so the id is new even after a restart.
+  // A node never leads the same term again after a restart, so the term makes the poll's id unique.
   poll_ = Poll{.id = mix64(in_.raft.term().value(), id.value()),
                .deadline = now + in_.request_timeout / 2,
                .confirmed = {in_.raft.id()}};
@@ -53,8 +53,10 @@ void Upgrade::run_poll(Instant now) {
   }
 }
 
-// A leader whose directory is ahead of the cluster appends the raise before any other command. So a
-// raise goes on after a lost entry, and a migrated cluster leaves version 1 with its first leader.
+// If the format of the leader's data directory is newer than the cluster version, the leader
+// appends an entry that raises the version before any other command. An upgrade therefore continues
+// even if an earlier such entry was lost, and the first leader of a migrated cluster raises the
+// version above 1.
 std::optional<Answer> Upgrade::append_raise(Instant now) {
   if (in_.machine.version() >= format() || raise_term_ == in_.raft.term()) return std::nullopt;
   std::vector<std::byte> command;

@@ -1,5 +1,5 @@
-// Measures which prefixes take the most memory. It walks the keys in short slices, and only after
-// somebody has asked.
+// Measures which key prefixes take the most memory. RoomMeter scans the keys in short slices, and
+// starts a scan only when ask() is called.
 #pragma once
 
 #include <string>
@@ -29,7 +29,8 @@ class RoomMeter {
  public:
   static constexpr std::uint64_t kSliceRecords = 2048;
 
-  // Nullptr: it is measuring, so ask again. A result serves for much longer than it took.
+  // Returns nullptr while a scan is in progress; ask again later. A result is cached for much
+  // longer than its scan took.
   const Room* ask(LoopTime now);
   LoopTime next_slice() const { return walk_ ? walk_->next_slice : kNever; }
   // Requires: next_slice() <= now. The table may change or be replaced between two slices.

@@ -1,5 +1,6 @@
-// Remembers the last vote and the last requests that a node has refused, with the reasons.
-// Explainer owns it. It runs in every run, so it makes text only when it is asked.
+// Remembers the most recent refusals of votes and requests in the cluster, with their reasons.
+// Explainer owns this class. The class observes every run, so to save time it formats text only in
+// describe_last().
 #pragma once
 
 #include <array>
@@ -16,9 +17,10 @@ class Refusals final : public WorldObserver {
  public:
   // When the node last asked for votes or pre-votes, since its start.
   std::optional<Instant> campaigned(NodeId node) const;
-  // Oldest first: the last refused vote, the last request that failed for lack of a leader or of
-  // time, and the last one that a limit or the store refused. The first two are usual during any
-  // election, so they are left out if they were before `since`.
+  // Describes up to three refusals, sorted by time: the last refused vote, the last request that
+  // timed out or found no leader, and the last request that a limit or the store refused. Refused
+  // votes, timeouts and a missing leader are usual during any election, so they are left out if
+  // they happened before `since`.
   std::vector<std::string> describe_last(Instant since) const;
 
   void on_world(const WorldConfig& config) override { peers_.resize(config.all_nodes()); }
@@ -46,7 +48,8 @@ class Refusals final : public WorldObserver {
     const node::Node* node = nullptr;  // while it is up
     std::optional<Ballot> ballot;
   };
-  // The message has no reason, so this keeps the voter's state, from which the reason follows.
+  // A reply that refuses a vote does not say why. reason_of() derives the reason from this copy of
+  // the voter's state.
   struct RefusedVote {
     Instant at;
     NodeId voter;
@@ -58,7 +61,7 @@ class Refusals final : public WorldObserver {
     LogPosition last_log;
     bool is_in_doubt = false;
   };
-  // A request, in a fixed size.
+  // A fixed-size summary of a request.
   struct Asked {
     static constexpr std::size_t kSubjectBytes = 64;
     RequestId id;
@@ -67,7 +70,7 @@ class Refusals final : public WorldObserver {
     bool needs_quorum = false;
     bool is_pointless = false;      // a transfer to the node itself, whose refusal explains nothing
     bool is_call = false;           // the subject is an encoded operation, instead of a key
-    std::uint8_t subject_size = 0;  // 0: it has no subject, or a longer one
+    std::uint8_t subject_size = 0;  // 0: the subject is missing or exceeds kSubjectBytes
     std::array<char, kSubjectBytes> subject{};
   };
   struct RefusedRequest {
@@ -86,7 +89,7 @@ class Refusals final : public WorldObserver {
   static std::string text_of(const RefusedRequest& refused);
 
   std::vector<Peer> peers_;
-  std::vector<Asked> asked_ = std::vector<Asked>(kAskedKept);  // by id; a newer one replaces it
+  std::vector<Asked> asked_ = std::vector<Asked>(kAskedKept);  // indexed by id % kAskedKept
   std::optional<RefusedVote> vote_;
   std::optional<RefusedRequest> unavailable_;
   std::optional<RefusedRequest> declined_;

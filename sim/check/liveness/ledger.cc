@@ -43,7 +43,7 @@ bool FaultLedger::explains_stop(const World& world, NodeId node) const {
   if (of.stop->follows_fault) return true;
   if (of.stop->reason.code == ErrorCode::kLimit)
     return world.config().extra_memory(of.life) < world.config().memory_swing;
-  // An empty node finds no place in a cluster that has removed its member.
+  // A node with an empty data directory cannot rejoin after the cluster has removed its member.
   return of.stop->reason.code == ErrorCode::kMismatch && !world.had_disaster() &&
          world.members().find(node) == nullptr;
 }
@@ -71,7 +71,7 @@ bool FaultLedger::follows_fault(const Node& of, ErrorCode reason) const {
 
 void FaultLedger::on_altered(Instant at, NodeId node) {
   is_any_altered_ = true;
-  nodes_[node.value()].damaged = at;  // its log shares the changed bytes
+  nodes_[node.value()].damaged = at;  // the node's store shares the altered bytes with its log
 }
 
 void FaultLedger::on_fault(Instant at, const Fault& fault) {

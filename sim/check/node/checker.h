@@ -1,6 +1,7 @@
-// Checks that a node acts exactly when it has a cause. It refuses, repeats, compacts and hands over
-// only for a present reason, and it does the work that is due. These invariants go by the node's
-// own inputs and clock, so they also hold during faults. Each file of this folder lists its own.
+// Checks that a node does the work that is due, and does nothing without a cause. For example, a
+// node must have a current reason to refuse a request, resend a message, compact or hand over.
+// These invariants depend on the node's own inputs and clock, so they also hold during faults. The
+// files of this folder list the invariants that they check.
 #pragma once
 
 #include <memory>

@@ -1,5 +1,6 @@
-// The compactions that a leader proposes by itself (core/STORE.md).
-//   auto-compaction  it compacts exactly if the history is too large, too old or too long;
+// Checks the compactions that a leader proposes by itself (core/STORE.md).
+//   auto-compaction  the leader compacts if and only if the history takes too much memory, is too
+//                    old, or has too many revisions;
 //                    the age does not count while a client compacts regularly
 #include "sim/check/node/facts.h"
 
@@ -89,7 +90,7 @@ class CompactionInvariants final : public NodeInvariants {
   bool has_other_compactor_ = facts_.table().compacted() > 0;
   Instant must_pause_until_;
   Overdue too_large_{facts_, "auto-compaction", "compact a history that is too large"};
-  // A node that was paused dates a revision by its next turn.
+  // The time is doubled because a paused node measures a revision's age only from its next turn.
   Overdue too_old_{facts_, "auto-compaction", "compact a history that is too old",
                    options_.history_time * 2};
   Overdue too_many_{facts_, "auto-compaction", "compact surplus revisions",

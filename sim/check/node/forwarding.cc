@@ -1,6 +1,6 @@
-// How a member passes writes, keep-alives and reads on to its leader.
-//   forwarding        it does so at once, and again after a new election or a silence
-//   needless-message  it repeats them only after a pause, and only while a client waits
+// Checks how a member forwards writes, keep-alives and reads to its leader.
+//   forwarding        the member forwards at once, and again after an election or a timeout
+//   needless-message  the member resends only after a pause, and only while a client waits
 //   needless-entry    a leader appends a repeated write only once
 #include "core/node/flow/write_window.h"
 #include "sim/check/node/facts.h"
@@ -12,13 +12,14 @@ namespace {
 class ForwardingInvariants final : public NodeInvariants {
   using NodeInvariants::NodeInvariants;
 
-  // The requests of one kind.
+  // The state of forwarding for either writes or keep-alives. `epoch` is 0 if nothing has been
+  // forwarded since `waiting` last rose from 0.
   struct Flow {
     std::uint64_t waiting = 0;
-    std::uint64_t epoch = 0;   // in which the leader last got one; 0: not since the first arrived
-    std::uint64_t steps = 0;   // messages and results
+    std::uint64_t epoch = 0;   // NodeFacts::epoch when a request last went to the leader
+    std::uint64_t steps = 0;   // counts messages and results, as a measure of progress
     std::uint64_t number = 0;  // of the newest message
-    Instant round_at;          // no repetition is timed from an earlier instant
+    Instant round_at;          // the earliest possible start of the node's resend timer
   };
 
   Flow* flow_of(const OpenRequest& asked) {
@@ -67,7 +68,7 @@ class ForwardingInvariants final : public NodeInvariants {
         "needless-message", "repeats a {} before it can be taken for lost",
         &flow == &writes_ ? "write" : "keep-alive");
     if (is_first || is_repeated) flow.round_at = facts_.now();
-    // The timer may already run for a put that this node took as a leader.
+    // The resend timer may already be running for a put that this node accepted as a leader.
     if (is_first && facts_.has_open<node::Put, node::Register>()) flow.round_at = {};
     ++flow.steps;
   }
@@ -95,7 +96,7 @@ class ForwardingInvariants final : public NodeInvariants {
       facts_.require(facts_.node.view().follower_reads > read->second, "forwarding",
                      "does not ask its leader for a read index");
     if (facts_.raft.is_leader()) led_at_ = facts_.last_turn;
-    // A former leader may still pause, because its own log was full.
+    // A former leader may still be delaying writes, because its own log was full.
     if (!facts_.raft.leader() || facts_.last_turn - led_at_ < facts_.heartbeat) return;
     facts_.require(!is_held(writes_), "forwarding", "does not send a write to its leader");
     facts_.require(!is_held(keep_alives_), "forwarding",
@@ -122,12 +123,13 @@ class ForwardingInvariants final : public NodeInvariants {
   Flow writes_;
   Flow keep_alives_;
   std::optional<std::pair<std::uint64_t, std::uint64_t>>
-      new_read_;  // the epoch, and the reads before
+      new_read_;  // the epoch and `follower_reads` when a read arrived in this turn
   Instant led_at_;
   std::map<NodeId, std::pair<Term, kv::Origin>> proposed_;
   Overdue lost_write_{facts_, "forwarding", "repeat a write",
                       facts_.wait(WaitKind::kWriteRepeat, facts_.config.raft.election_timeout_min)};
-  // The spare samples of an Overdue cover the real pause of two heartbeats.
+  // Overdue adds three heartbeat intervals of tolerance, which cover the default resend delay of
+  // two intervals. So only the part of the delay beyond two intervals is passed here.
   Overdue lost_keep_alive_{
       facts_, "forwarding", "repeat a keep-alive",
       std::max(Duration(), facts_.wait(WaitKind::kKeepAliveRepeat, facts_.heartbeat * 2) -

@@ -1,5 +1,5 @@
-// Checks the rules for locks and elections that span several calls. A winner is a client that has
-// got the lock or won the election.
+// Checks locks and elections, with rules that each span several calls. A winner is a client that
+// has got the lock or won the election.
 //   lock-holder   a winner is the first in its queue, until it lets go or its lease ends
 //   lock-fencing  a write that is guarded by a winner's key succeeds only while the winner is
 //                 the first in the queue
@@ -29,13 +29,13 @@ class LockChecker {
   void on_release(const std::string& key, kv::Revision created) { released_.emplace(key, created); }
   // A client has sent this operation, which may delete the key of a lock like any other key.
   void on_execute(const kv::Operation& operation);
-  // The attempt has ended without a win, and may have put its key.
+  // The attempt has ended without a win, but may have left its candidate's key in the queue.
   void on_abandoned(const Attempt& attempt, const Arrival& opened, bool has_waited);
   void on_start(NodeId member) { abandoned_.erase(member); }
   // The model of the store has just carried out this operation.
   void on_write(const kv::Operation& operation, const kv::Outcome& outcome);
   void check_queues(const MemberFacts& member);
-  // The call that the first key of a queue belongs to.
+  // Returns the call that owns `first`, the first key of a queue, for the report of a violation.
   Witnesses owner_of(const kv::KeyValue& first) const;
 
  private:
@@ -54,7 +54,7 @@ class LockChecker {
   std::map<std::string, Winner, std::less<>> winners_;  // by key
   std::map<std::string, CallRef> campaigns_;            // the last for each key
   std::set<std::pair<std::string, kv::Revision>> released_;
-  std::set<std::pair<std::string, std::string>> deleted_;  // ranges
+  std::set<std::pair<std::string, std::string>> deleted_;  // key ranges of clients' deletes
   std::map<NodeId, std::vector<Abandoned>> abandoned_;
 };
 
