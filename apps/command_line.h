@@ -1,6 +1,6 @@
 // What all three programs add to CLI11: the layout of --help, messages that name a mistyped word,
-// and stricter values. CLI11 would read 0100 as 64, an empty number as 0, and `--flag=`, which an
-// unset variable leaves, as true.
+// and stricter values. By itself, CLI11 would read 0100 as 64, an empty number as 0, and `--flag=`
+// as true. A shell produces `--flag=` from `--flag=$X` if X is unset.
 #pragma once
 
 #include <CLI/CLI.hpp>

@@ -1,5 +1,6 @@
-// The syntax of the file for --config: lines `name = value`, as in TOML, but quotes and the
-// brackets of a list are optional, which a TOML library would refuse. It knows no options. Pure.
+// Parses the file for --config, which has lines `name = value`. The syntax is like TOML, but quotes
+// and the brackets of a list are optional, so a TOML library cannot read it. The parser does not
+// know which options exist. Pure.
 #pragma once
 
 #include <cstddef>

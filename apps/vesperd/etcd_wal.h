@@ -6,8 +6,8 @@
 //   a hard state of term 1 with a vote, and commit N
 //   a snapshot at entry N
 //
-// etcd itself never votes in term 1: members begin in it, and a campaign raises it. It serves only
-// in a later term, and appends that term to the WAL first.
+// A running etcd never votes in term 1, because members begin in that term and every election
+// raises the term. So etcd serves clients only in a later term, which it first appends to the WAL.
 #pragma once
 
 #include <optional>

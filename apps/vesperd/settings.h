@@ -1,5 +1,5 @@
-// Gives the settings of the file for --config to the options that the command line has not set, and
-// remembers their lines for later errors. It refuses a value that could be meant in two ways.
+// Applies the file for --config to vesperd's options, except those that the command line has set.
+// Settings refuses ambiguous values, and remembers each setting's line for later error messages.
 #pragma once
 
 #include <CLI/CLI.hpp>

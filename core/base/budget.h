@@ -1,6 +1,6 @@
-// Limits what all clients use together: connections, requests in progress, or bytes. The less is
-// free, the less one client may use. So a single client can have nearly everything, but it can
-// never keep the others out.
+// Limits what all clients use together: connections, requests in progress, or bytes. The limit for
+// one client falls as the budget fills up. So a single client can use most of the budget, but can
+// never lock the other clients out.
 #pragma once
 
 #include <cstddef>

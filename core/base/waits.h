@@ -2,9 +2,9 @@
 // "buggify" does. Scaling provokes races that need an unusual ratio of two waits, and lets waits
 // expire that would outlast a simulated run. A real node scales nothing.
 //
-// Safety must not depend on the length of any wait here. The times behind a promise, such as that
-// of a read lease, follow Raft's timeouts directly and have no kind. Nor do the times that only
-// size a window or limit the rate of log lines.
+// Safety must not depend on the length of any wait here. A duration on which a guarantee depends,
+// such as a read lease, is derived directly from Raft's timeouts and has no WaitKind. Durations
+// that only size a window or limit the rate of log lines have no WaitKind either.
 #pragma once
 
 #include <array>

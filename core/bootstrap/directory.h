@@ -1,7 +1,7 @@
-// What must happen to a data directory before a node opens it. Each call of next_batch looks at the
-// disk and returns the next step, so that a start after a crash at any point goes on correctly:
+// Prepares a data directory before a node opens it. Each call of next_batch looks at the disk and
+// returns the next step, so that a start after a crash at any point goes on correctly:
 //
-//   - A restoration that has its plan is completed, and one without is undone or refused.
+//   - An interrupted restore is completed if its plan is on disk, and otherwise undone or refused.
 //   - A backup that another program has restored here is converted.
 //   - A forced new cluster is made from the directory's own state.
 //   - A restored directory that has never run takes its id from the initial cluster.

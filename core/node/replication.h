@@ -1,6 +1,6 @@
 // The half of a running node that keeps the Raft log equal on all members: Raft, the WAL,
-// snapshots, membership and the cluster version. It knows nothing of the store's clients. Running
-// calls the phases of a turn, and says why they have their order.
+// snapshots, membership and the cluster version. It knows nothing of the store's clients. The class
+// Running calls the phases of a turn, and its comments explain their order.
 #pragma once
 
 #include "core/node/flow/admission.h"

@@ -1,5 +1,6 @@
 // The replicated state as plain lists, for file formats that keep keys in the order of their
-// revisions. It has all that a new cluster needs, so no members and no alarms.
+// revisions. A FlatState holds only what a new cluster takes over, so it omits the members and the
+// alarms.
 #pragma once
 
 #include <vector>

@@ -1,7 +1,8 @@
 // Finds out who sends a request: by a token, a password or a certificate. What that user may do
 // with keys is decided by the store (core/store/rights.h), at the request's place in the log.
 //
-// This node's copy of the rules may be old. So nobody is refused before a read barrier.
+// This node's copy of the access rules may be out of date. So before the node refuses a client, it
+// brings that copy up to date with a read barrier.
 #pragma once
 
 #include "core/service/answers.h"

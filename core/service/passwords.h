@@ -2,13 +2,13 @@
 //
 //   key       a slow hash of the password and a salt; stored nowhere
 //   verifier  the salt, and a digest of the key. It is in the log, in snapshots and in recordings
-//   token     the user, its time of expiry, and the key masked by an HMAC of both with the verifier
-//             and the token epoch (core/store/users.h)
+//   token     the claims (the user and the time of expiry), and the key masked by an HMAC of the
+//             claims. The HMAC's secret is the verifier plus the token epoch (core/store/users.h)
 //
 // So every node can check a token, and nodes share no secret for that. Somebody who has only the
 // verifier cannot make a token. Somebody who has only a token cannot change its time, and learns
-// nothing about the password. A bcrypt hash cannot give that, so it only admits the login that
-// completes its verifier (core/store/verifier.h).
+// nothing about the password. A bcrypt hash cannot support such tokens, so it is used only to check
+// a user's first login, which adds the salt and the digest to the verifier (core/store/verifier.h).
 #pragma once
 
 #include <array>

@@ -1,7 +1,8 @@
 // Accounts for the long results that transports still send, such as lists. A result shares its
 // records with the store, and **pins** those that the store frees meanwhile. When memory is short,
-// the results of stalled clients are dropped. For steady ones (core/node/api/steady.h), long reads
-// and writes wait instead. Service owns it.
+// the results of stalled clients are dropped. The results of steady clients
+// (core/node/api/steady.h) are dropped only as a last resort; first, writes and long reads wait.
+// Service owns this class.
 #pragma once
 
 #include <list>

@@ -1,6 +1,6 @@
-// Remembers the latest campaigns for a lock or an election that have won at this member, by the
-// revision of their put. Such a call is over, so it can no longer give up and delete its key.
-// Service owns it.
+// Remembers which recent calls have won a lock or an election at this member. Each call is
+// identified by the revision at which it put its key. A call that has won can no longer give up and
+// delete that key, so a later call may reuse the key without another put. Service owns this class.
 #pragma once
 
 #include <set>

@@ -1,5 +1,6 @@
-// Whether the keys and their history can fit into a node's memory at all. Writes are refused long
-// before that, so this concerns data that was written under a higher limit.
+// Decides whether the keys and their history can fit into a node's memory at all. A cluster refuses
+// writes long before the store is that large, so this check matters only for data that was written
+// under a higher memory limit.
 #pragma once
 
 #include <algorithm>

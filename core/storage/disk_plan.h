@@ -1,5 +1,5 @@
 // How a node divides its volume (apps/manual/DISK.md): between the newest snapshot, the next one,
-// and the WAL. All are bytes.
+// and the WAL. Sizes are in bytes.
 #pragma once
 
 #include <algorithm>

@@ -1,5 +1,6 @@
-// How a number of keys has changed from revision to revision. A node of the KeyTree uses it to tell
-// its count at an earlier revision. Each creation or deletion of a key takes about two bytes.
+// Records how a key count has changed from revision to revision, so that a node of the KeyTree can
+// tell how many keys it had at an earlier revision. Each creation or deletion of a key takes about
+// two bytes.
 #pragma once
 
 #include <array>

@@ -1,8 +1,9 @@
 // What the store needs to take over the data of cluster version 1 (core/FORMATS.md).
 //
-// That version had no revisions, and its members stopped at different snapshots. So a revision that
-// counted its puts would differ between them. Instead, until the entry that raises the version, a
-// put replaces its key without history (Table::overwrite), and a snapshot gives the same state.
+// Version 1 had no revisions, and each member upgrades from a snapshot at a different index. If
+// every put of version 1 raised the revision, the members would reach different revisions. So until
+// the entry that raises the cluster version, a put replaces its key without history
+// (Table::overwrite). Loading a snapshot then gives the same state as applying its entries.
 #pragma once
 
 #include <optional>

@@ -1,6 +1,7 @@
-// Watches the path of a data directory whose files have vanished, and judges the node's files that
-// appear there. It leaves a note (last_writes.h) among outdated ones. All calls block, so PosixDisk
-// makes them on the background lane.
+// Watches the path of a data directory whose files have vanished, and decides whether the node's
+// files that reappear there are complete or outdated. Beside outdated files, ReturnedFiles writes a
+// note (last_writes.h) that keeps a node from starting on them. All calls block, so PosixDisk makes
+// them on the background lane.
 #pragma once
 
 #include <string>

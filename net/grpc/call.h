@@ -1,5 +1,5 @@
-// The states and timeouts of one gRPC call. Its public part is for the handler. GrpcSession makes
-// it, and passes it the events of its stream.
+// Tracks the state and the timeouts of one gRPC call. The handler uses the public methods.
+// GrpcSession creates each GrpcCall, and forwards the events of the call's HTTP/2 stream.
 #pragma once
 
 #include "net/grpc/call_head.h"

@@ -1,8 +1,9 @@
 // The connections that wait to be read, on the event loop or on an I/O thread. Clients take turns,
 // so a client with many connections delays another client by only one read.
 //
-// New TLS handshakes, those that have begun, and those of members also take turns. In a single line,
-// the second step of each handshake would wait behind all first steps, perhaps until it times out.
+// There are three queues, which also take turns: for the first step of a TLS handshake, for later
+// reads, and for connections from members. In a single queue, the second step of each handshake
+// would wait behind all first steps, perhaps until it times out.
 #pragma once
 
 #include <deque>

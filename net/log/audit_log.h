@@ -1,5 +1,6 @@
-// The file of --audit-log. Its caller never waits for it: a thread writes the queued lines. Those
-// that find no room in the queue or in the file are dropped, and a line with their count follows.
+// Writes the file of --audit-log. The caller only queues a line and never waits for the disk,
+// because a separate thread does the writing. Lines that do not fit into the queue or the file are
+// dropped, and a later line says how many were dropped.
 #pragma once
 
 #include <cstdint>

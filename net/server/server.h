@@ -1,6 +1,6 @@
-// The server of all ports of a node. It accepts connections, limits their number, and gives each
-// its turn in the rounds of the loop, on whose thread it runs. A handler replies at once or later;
-// replies are sent together at the end of a round, with one send per connection.
+// The server of all ports of a node. It runs on the event loop's thread, accepts connections,
+// limits their number, and serves them in turn in the rounds of the loop. A handler replies at once
+// or later; replies are sent together at the end of a round, with one send per connection.
 //
 // The server of cpp-httplib is not used (vesperctl uses its client): it executes parts of bodies as
 // requests, delays a stop and needs a thread for each connection.

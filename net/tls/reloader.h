@@ -1,6 +1,7 @@
 // Reads a node's certificate, key, authorities and CRL, at the start and when a file has changed.
-// The authorities, the certificate with its key, and the CRL do not wait for one another. Its calls
-// block, so NodeTls gives it a thread.
+// Three parts are reloaded independently, so an error in one does not hold back the others: the
+// authorities, the certificate with its key, and the CRL. TlsReloader's calls block, so NodeTls
+// makes them on a separate thread.
 #pragma once
 
 #include <array>

@@ -1,5 +1,6 @@
-// Tells whether a WebSocket's message ends inside a JSON request. As in etcd, the messages are the
-// lines of one text. This only counts brackets: the parser finds all errors later.
+// Tells whether a WebSocket's message ends inside a JSON request. As in etcd, a request may span
+// several messages, each of which counts as one line of text. JsonNesting only counts braces, and
+// leaves syntax errors to the parser.
 #pragma once
 
 #include <cstdint>

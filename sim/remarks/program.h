@@ -1,5 +1,5 @@
-// The calls of one program. It translates each step of a client into what the rules for watches,
-// leases and refusals need to know.
+// Follows the calls of one program for the judge (judge.h). The class Program translates each
+// ClientStep into inputs for the rules about watches, leases and refusals.
 #pragma once
 
 #include "sim/remarks/leases.h"

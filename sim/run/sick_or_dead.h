@@ -1,8 +1,9 @@
 // Checks that sick machines do little more harm than dead ones. The check needs no formula for what
 // a cluster can serve, because it compares the run with a control: a second run that is the same up
 // to the end of its steps, and then has the sick machines crashed.
-//   worse-than-dead  the clients get a quarter of their successes in the control, and a stock
-//                    client that the control serves well gets nearly all
+//   worse-than-dead  the clients have at least a quarter as many successes as in the control. If
+//                    nearly all calls of the StockClient succeed in the control, nearly as many
+//                    succeed with the sick machines
 #pragma once
 
 #include "sim/clients/crowd.h"

@@ -1,8 +1,9 @@
-// Controls keep the cause of a failure while a scenario shrinks. A scenario that expects something
-// good still fails if the shrinker removes what would make it happen, such as the clients or a
-// restart. So the same violation does not prove the same cause. A control is an edit that might
-// cure the scenario: one step has no effect, one setting has its default, a deadline is longer. If
-// such an edit cures the original, it must cure every smaller scenario too (same_failure.h).
+// Provides the controls (control experiments) that keep the shrinker from changing the cause of a
+// failure. The same violation does not prove the same cause: for example, an expected write also
+// fails to happen once the shrinker has removed the clients or a restart. A control is an edit that
+// might cure the scenario: one step has no effect, one setting has its default, a deadline is
+// longer. If such an edit cures the original, it must cure every smaller scenario too
+// (same_failure.h).
 #pragma once
 
 #include <functional>

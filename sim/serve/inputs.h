@@ -1,4 +1,5 @@
-// What real clients do in a live run. They number their connections and calls from 1.
+// The inputs of a live run: the actions of real clients, such as connecting or opening a call.
+// Connections and calls are numbered from 1.
 #pragma once
 
 #include "core/service/requests.h"

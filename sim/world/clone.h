@@ -1,6 +1,6 @@
-// A copy of a member's machine, which runs at another address with the same id. It has no clients
-// and no faults of its own, and no checker looks at it: if the members ever count its votes or its
-// acknowledgements, their own invariants fail.
+// Simulates a copy of a member's machine, which runs at another address with the same id. The clone
+// has no clients and no faults of its own. No checker needs to look at the clone: if the real
+// members ever count its votes or acknowledgements, the checks of those members fail.
 #pragma once
 
 #include <functional>

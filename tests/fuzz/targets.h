@@ -1,5 +1,6 @@
-// What must hold for the parsers of the network and of the configuration, whatever bytes they get.
-// libFuzzer (parsers.cc) and the property tests (targets_test.cc) both begin with the examples.
+// The fuzz targets: each checks what must hold for a parser of network input or configuration,
+// whatever bytes the parser gets. Both libFuzzer (parsers.cc) and the property tests
+// (targets_test.cc) derive their inputs from Target::examples.
 #pragma once
 
 #include <stdexcept>

@@ -1,5 +1,5 @@
-// A visitor of the scenario parser's keys that puts the type, the limits and the default of each
-// into words. A key without a KeyWord, or with a new type, does not compile.
+// Describes each key of a scenario file in words: its type, its limits and its default. KeyList is
+// a visitor of the parser's keys. A key without a KeyWord, or with a new type, does not compile.
 #pragma once
 
 #include <fmt/format.h>

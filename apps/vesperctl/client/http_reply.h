@@ -1,4 +1,4 @@
-// Parses the reply to an HTTP/1 request, from a node or from a proxy before it. Pure.
+// Parses the reply to an HTTP/1 request, from a node or from a proxy in front of a node. Pure.
 #pragma once
 
 #include <optional>

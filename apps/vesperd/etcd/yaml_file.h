@@ -1,5 +1,5 @@
-// Reads the file for --config-file, with libyaml. etcd skips a key that it does not know. Here that
-// is a warning, and an error if the key may have been meant as a protection. Pure.
+// Reads the file for --config-file, with libyaml. etcd ignores an unknown key. vesperd warns about
+// such a key, and refuses the file if the key may have been meant as a security setting. Pure.
 #pragma once
 
 #include "apps/vesperd/etcd/values.h"

@@ -1,5 +1,5 @@
-// A leader compacts history that is too old or too large. Only its clock decides, and the other
-// nodes learn the result from the log. StoreDriver owns it.
+// Compacts history that is too old or too large. Only the leader decides when to compact, by its
+// own clock; the other nodes apply the compaction from the Raft log. StoreDriver owns this class.
 #pragma once
 
 #include <deque>

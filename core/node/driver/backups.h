@@ -1,6 +1,7 @@
-// The backups that clients read from this node's memory (core/snapshot/backup.h). They use neither
-// the disk nor the node's own snapshots. What they keep alive counts in the MemoryBudget, so writes
-// wait for a reader when memory is short; but not for long. StoreDriver owns it.
+// Serves backups to clients from this node's memory (core/snapshot/backup.h), without using the
+// disk or the node's own snapshots. Records that only a backup still needs count in the
+// MemoryBudget. So when memory is short, writes wait for the backup's reader, and the backup is
+// closed if they wait too long. StoreDriver owns this class.
 #pragma once
 
 #include <functional>

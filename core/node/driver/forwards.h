@@ -1,6 +1,6 @@
 // The leader's side of the writes that other members forward. The leader appends each write once. A
-// write that finds no room for now waits here, because its member would notice a loss only after a
-// long silence. StoreDriver owns it.
+// write for which the leader has no room yet is queued here, because the forwarding member would
+// notice a dropped write only after a long timeout. StoreDriver owns this class.
 #pragma once
 
 #include <map>

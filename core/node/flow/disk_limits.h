@@ -1,9 +1,11 @@
 // Keeps the store so small that every voter's disk has room for its snapshot. From cluster version
-// 4 on, members tell each other that room; a voter that has not reported is assumed to have as much
-// room as this node. Replication owns it, and MemoryBudget enforces the limits of keys and history.
+// 4 on, members tell each other how much room they have; a voter that has not reported is assumed
+// to have as much room as this node. Replication owns this class, and MemoryBudget enforces the
+// limits of keys and history.
 //
-// A voter whose disk is crowded, or too small for the present keys, has failed, and must not stop
-// the others. Its room counts only if a quorum needs it.
+// A voter counts as failed if other files have nearly filled its disk, or if the disk is too small
+// for the present keys. Such a voter must not stop the others, so its room limits the store only if
+// the other voters are too few for a quorum.
 #pragma once
 
 #include <map>

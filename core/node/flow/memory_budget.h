@@ -1,7 +1,8 @@
 // Keeps the store within the memory of every voter, the quota and the disks. Members tell each
-// other their limits. A leader compacts by the smallest limit, and writes the resulting limits of
-// the store into each call. A node's own memory decides only when it takes or applies a write,
-// never the result. StoreDriver owns it.
+// other their limits. The leader compacts the history to fit the smallest limit, and writes the
+// resulting limits of the store into each call that it appends to the Raft log. So a node's own
+// memory affects when the node accepts or applies a write, but never the result of applying the
+// write. StoreDriver owns this class.
 #pragma once
 
 #include <functional>

@@ -1,6 +1,6 @@
 // Keeps one sick machine from stopping its cluster's clients. A sick leader transfers leadership
 // (succession.h). A sick follower reports its ailment, so that the service sends its clients to
-// another member. A healthy cluster sends nothing for either.
+// another member. Neither mechanism sends any message while the cluster is healthy.
 #pragma once
 
 #include "core/node/health/succession.h"

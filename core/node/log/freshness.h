@@ -1,8 +1,9 @@
-// Keeps a restarted node from answering with a state older than one that it has shown. Its store
-// begins at the last snapshot, and its log does not tell how far it had applied: an entry may be
-// applied before it is durable here. The node is current again when it has applied one of these:
+// Keeps a restarted node from answering with a state older than one that it has shown. After a
+// restart, the store begins at the last snapshot. The WAL does not tell how far the node had
+// applied, because a node may apply an entry before the entry is on its own disk. The node is
+// current again when it has applied the log up to one of these indexes:
 //
-//   - A read index that it got in this run. That needs a quorum.
+//   - A read index that the node has obtained since the restart, which needs a quorum.
 //   - A fence in its log (storage::LogRecord::Commit). The node writes one when it is idle and when
 //     it stops, and applies no later entry until a plain commit record is durable. That record goes
 //     with the next entries, so it costs no sync of its own.

@@ -1,6 +1,7 @@
-// Asks Raft for read indexes: by the lease, by a round of heartbeats, or from the leader. Their ids
-// rise with time, and every part of the node hears every result. A read index needs no owner: it is
-// valid for all reads that arrived before it was asked for.
+// Asks Raft for read indexes: by the lease, by a round of heartbeats, or from the leader. The
+// requests have increasing ids, and every part of the node hears every result. It does not matter
+// which part has asked, because a read index is valid for all reads that arrived before the
+// request.
 #pragma once
 
 #include "core/node/api/environment.h"

@@ -1,13 +1,14 @@
 // Keeps two restores of one backup apart. Members that are restored one by one derive the same
 // cluster id each time, and their logs go on with the same terms and indexes. So Raft cannot tell
-// a member of an earlier restore from one of its own.
+// a member of an earlier restore from a member of the current restore.
 //
-// What differs are the incarnations. A lineage is the list of the initial members' incarnations, as
-// far as they are known, and a restored member begins with its own. Members merge their lists
-// unless two incarnations claim one id. They exchange Raft messages only while their durable lists
-// are equal, because their frames carry a hash of the list as the cluster id. So all that a
-// member's state depends on comes from one directory for each id, which is what Raft assumes. Two
-// quorums share an id, so the members of two restores that have both elected a leader never merge.
+// The restores differ in their incarnations, the random ids of their data directories. A lineage
+// lists the incarnations of the initial members, as far as they are known; a restored member at
+// first knows only its own. Two members merge their lists, unless the lists give different
+// incarnations for one member id. Frames carry a hash of the durable list as the cluster id, so
+// members exchange Raft messages only while their durable lists are equal. A member therefore works
+// with only one data directory for each member id, as Raft assumes. Any two quorums have a member
+// id in common, so two restores that have both elected a leader never merge.
 //
 // A member that lags behind such a merge loses frames until it has the longer list too.
 // Membership owns this class.

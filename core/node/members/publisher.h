@@ -1,7 +1,7 @@
 // Brings the members' names and client URLs into the configuration, from cluster version 3 on. A
-// member tells the leader its profile for as long as its log has another one. So a lost entry, or a
-// late frame from before a restart, is corrected, and an unchanged profile writes nothing.
-// Membership owns this class.
+// member keeps sending this profile to the leader until the configuration in the member's own log
+// has the same profile. So a lost entry, or a late frame from before a restart, is corrected, and
+// an unchanged profile writes nothing. Membership owns this class.
 #pragma once
 
 #include <map>

@@ -1,11 +1,12 @@
-// Decides which process counts as a member. A copy of a member's machine has its id, its
-// incarnation and its secret, so only its address tells them apart, and two processes that vote
-// under one id can form two quorums. The node's Network owns a Roster, in the runtime and in the
+// Decides which process counts as a member. Two processes that vote under one id could form two
+// quorums. A copy of a member's machine has the same id, incarnation and secret as the original, so
+// only the address tells the two apart. The node's Network owns a Roster, in the runtime and in the
 // simulator.
 //
 // Frames go only to an address that the cluster has recorded, or that this node's operator has
-// written. They count only from the process that answers there. A node that has missed a change of
-// the members learns of it from its callers, who pass on what their logs record.
+// written. Frames are accepted only from the process that answers at that address. If a node has
+// missed a membership change, the peers that connect to the node tell it the addresses in their own
+// logs.
 #pragma once
 
 #include <map>

@@ -1,5 +1,6 @@
-// The result of one range as the messages of KV.RangeStream, in protobuf. Only the last has the
-// header, `more` and `count`. The keys are read once, so a later compaction does not end it.
+// Encodes the result of one range request as the messages of KV.RangeStream, in protobuf. Only the
+// last message has the header, `more` and `count`. All keys are read before the stream begins, so a
+// later compaction does not end the stream.
 #pragma once
 
 #include "net/api/etcd/response.h"

@@ -2,8 +2,8 @@
 //   load-election  the leader stays
 //   load-lease     a lease whose renewals are at most half its time to live apart does not expire,
 //                  and a renewal is answered before the client has to give the lease up
-//   catch-up       a member gets the log no later than a transfer at half of the possible speed,
-//                  and needs at most one snapshot to catch up
+//   catch-up       a lagging member catches up at no less than half of the possible speed, and
+//                  needs at most one snapshot to do so
 // These invariants apply only while nothing but load can explain a failure: there was no recent
 // fault, no message is lost, and the machines can carry the heartbeats (capacity.h).
 #pragma once

@@ -1,4 +1,4 @@
-// What leaders do for the time of leases. (sim/check/clients/leases.h checks that none ends early.)
+// Checks how leaders time the leases. (sim/check/clients/leases.h checks that none ends early.)
 //   lease-abandoned  a lease that nobody renews ends, however often the leader changes
 //   lease-clock      the lease clock runs only while a node leads
 //   needless-entry   a leader gives a lease no deadline while it is renewed, and stores the clock

@@ -1,7 +1,7 @@
-// Checks the safety of a world with several clusters. A lineage is one history: it begins with a
-// leader, and a directory belongs to it when it takes that leader's entries. Two restores of one
-// backup have the same cluster id, so this checker goes by who votes for whom and who takes whose
-// entries, and not by what nodes say about themselves.
+// Checks the safety of a world with several clusters. A lineage is one history of the Raft log,
+// begun by one leader. A data directory joins a lineage by taking entries from a leader of that
+// lineage. Two restores of one backup have the same cluster id, so this checker goes by who votes
+// for whom and who takes whose entries, and not by what nodes say about themselves.
 //   lineages-mix          a directory takes entries or votes only within its cluster id, from only
 //                         one directory of each node, and once it has applied an entry, only within
 //                         its lineage
@@ -9,8 +9,9 @@
 //                         cluster with at least the revision that its node had on its disk
 //   election-safety, leader-completeness, state-machine-safety
 //                         as in safety.h, within each lineage
-// A directory that is restored again has lost its votes and entries, and a member that never met
-// the earlier one cannot know that. Such a lineage has forked, and the last three rules excuse it.
+// A node that is restored again loses its votes and entries, and a member that never met the node's
+// earlier directory cannot know that. A lineage that has worked with both directories has forked,
+// and is exempt from the last three rules.
 #pragma once
 
 #include <deque>
