@@ -58,8 +58,8 @@ class Fitness {
   const raft::RaftConfig config_;
   State state_;
   std::optional<RequestId> read_;
-  // A call has begun to wait since read_ began. If read_ fails, that call gets a read of its own.
-  // A further failure is not repeated, because an overloaded node refuses each read at once.
+  // A call has begun to wait since read_ began. If read_ fails, another read begins for that call.
+  // Nothing else repeats a read, because an overloaded node refuses each read at once.
   bool is_read_wanted_ = false;
   bool has_read_ = false;  // since the last run
   // When calls stop waiting for the election, or for the read. Not set: no call has waited for it.

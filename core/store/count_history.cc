@@ -56,7 +56,7 @@ void CountHistory::list_after(Revision revision, Deltas& out) const {
 
 void CountHistory::add(Delta delta) {
   if (delta.revision >= end_.revision) return append(delta);
-  if (late_.keys != 0 && late_.revision != delta.revision) merge({std::exchange(late_, {})});
+  if (rewrites_for(delta)) merge({std::exchange(late_, {})});
   late_ = {delta.revision, late_.keys + delta.keys};
 }
 

@@ -28,6 +28,10 @@ class CountHistory {
   std::size_t blocks() const { return blocks_.size(); }
 
   void add(Delta delta);
+  // Whether add() would have to merge.
+  bool rewrites_for(Delta delta) const {
+    return delta.revision < end_.revision && late_.keys != 0 && late_.revision != delta.revision;
+  }
   // Rewrites the history from the first of these revisions on. Requires: they are normalized.
   void merge(Deltas deltas);
   // May drop the deltas up to this revision. Takes amortized constant time.
@@ -46,7 +50,7 @@ class CountHistory {
     template <class Visit>
     void for_each(Visit visit, Revision last = INT64_MAX) const;
   };
-  // No earlier block has a delta after this revision.
+  // The index of the first block that may have a delta after this revision.
   std::size_t block_for(Revision revision) const;
   void append(Delta delta);
 

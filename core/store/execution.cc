@@ -299,7 +299,7 @@ void Execution::skip_unwanted(const Range& range, const Table& keys, Revision at
   if (scan_.total || range.keys.end.empty() || !(range.count_only || wants_last)) return;
   scan_.total = keys.count(range.keys, at, work);
   scan_.is_over = range.count_only;
-  // One key beyond the limit shows that there are more.
+  // One key beyond the limit shows that there are more. The scan begins after `passed`.
   if (!range.count_only && *scan_.total - 1 > range.limit)
     scan_.passed = keys.nth_key(range.keys, *scan_.total - range.limit - 2, at, work).newest();
 }

@@ -5,18 +5,24 @@
 
 namespace vesper::kv {
 
+// One change rewrites at most this many blocks of a history, and reads at most this many old
+// versions of keys for that. Each takes a few milliseconds.
+constexpr std::size_t kRewrittenBlocksMax = 2048;
+constexpr std::size_t kRereadVersionsMax = 32'768;
+
 // --- Counting ---
 
 // Nullopt: only the node's keys or children can tell.
 std::optional<std::int64_t> KeyTree::known_live(const Node& node, Revision at, Work& work) {
   if (at >= node.changed_at) return node.live;
   if (at < node.empty_before) return 0;
-  if (!node.history) return std::nullopt;
+  if (!node.history || at < node.history_from) return std::nullopt;
   work.spend();
   return node.live - node.history->sum_after(at);
 }
 
-// Among the node's first `slots` keys or children. Counts the others instead, if they are fewer.
+// Among the node's first `slots` keys or children. If the others are fewer, subtracts them from the
+// node's total.
 std::int64_t KeyTree::live_in_first(const Node& node, std::size_t slots, Revision at, Work& work) {
   const auto sum_of = [&](std::size_t from, std::size_t to) {
     std::int64_t sum = 0;
@@ -102,7 +108,22 @@ void KeyTree::count(Node* leaf, CountHistory::Delta delta) const {
     node->live += delta.keys;
     node->changed_at = std::max(node->changed_at, delta.revision);
     node->empty_before = std::min(node->empty_before, delta.revision);
-    if (node->history && delta.revision > oldest_) node->history->add(delta);
+    if (!node->history || delta.revision <= history_start(*node)) continue;
+    if (node->history->rewrites_for(delta) && node->history->blocks() > kRewrittenBlocksMax) {
+      restart_history(*node);
+    } else {
+      node->history->add(delta);
+    }
+  }
+}
+
+// Drops a history that is too long to rewrite. For revisions before the restart, the node's
+// children are counted instead. A parent's history is computed from its children's, so it restarts
+// too.
+void KeyTree::restart_history(Node& node) {
+  for (Node* each = &node; each != nullptr && each->history; each = each->parent) {
+    each->history_from = std::max({each->history_from, each->changed_at, node.history_from});
+    *each->history = {};
   }
 }
 
@@ -111,7 +132,8 @@ void KeyTree::trim_histories(const Node& leaf) const {
     node->history->forget_through(oldest_);
 }
 
-// Appends the key's creations and deletions after one revision. Requires: none is after `last`.
+// Appends the key's creations and deletions after one revision. Requires: the key was neither
+// created nor deleted after `last`.
 void Versions::list_deltas(Revision after, Revision last, CountHistory::Deltas& out) const {
   bool was_live = at(after) != nullptr;
   const auto offer = [&](Revision revision, bool exists) {
@@ -128,12 +150,13 @@ void Versions::list_deltas(Revision after, Revision last, CountHistory::Deltas& 
 
 // Computes a node's history from its children.
 CountHistory::Deltas KeyTree::deltas_below(const Node& node) const {
+  const Revision start = history_start(node);
   CountHistory::Deltas deltas;
   for (const Child& each : node.children) {
     const Node& child = *each.node;
-    if (child.changed_at <= oldest_) continue;
-    if (child.history) child.history->list_after(oldest_, deltas);
-    for (const Versions& key : child.keys) key.list_deltas(oldest_, child.changed_at, deltas);
+    if (child.changed_at <= start) continue;
+    if (child.history) child.history->list_after(start, deltas);
+    for (const Versions& key : child.keys) key.list_deltas(start, child.changed_at, deltas);
   }
   CountHistory::normalize(deltas);
   return deltas;
@@ -172,6 +195,12 @@ void KeyTree::split_counts(Node& left, Node& right) const {
   Node& shorter = is_left_shorter ? left : right;
   Node& longer = is_left_shorter ? right : left;
   right.history = std::make_unique<CountHistory>();
+  right.history_from = left.history_from;
+  if (left.history->blocks() > kRewrittenBlocksMax || is_costly_to_compute(shorter)) {
+    right.parent = left.parent;
+    restart_history(left);
+    return restart_history(right);
+  }
   if (is_left_shorter) std::swap(left.history, right.history);
   CountHistory::Deltas deltas = deltas_below(shorter);
   shorter.history->merge(deltas);
@@ -190,10 +219,17 @@ std::size_t KeyTree::history_length(const Node& node) {
   return length;
 }
 
+bool KeyTree::is_costly_to_compute(const Node& node) {
+  return history_length(node) > (node.height == 1 ? kRereadVersionsMax : kRewrittenBlocksMax);
+}
+
 void KeyTree::count_new_root() {
   recount(*root_);
   if (root_->height > kHistoryHeight) return;
   root_->history = std::make_unique<CountHistory>();
+  for (const Child& child : root_->children)
+    root_->history_from = std::max(root_->history_from, child.node->history_from);
+  if (is_costly_to_compute(*root_)) return restart_history(*root_);
   root_->history->merge(deltas_below(*root_));
 }
 

@@ -132,9 +132,10 @@ class KeyTree {
     std::array<std::uint8_t, kFanOut> tags{};
     int height = 0;  // 0: a leaf
     std::int64_t live = 0;
-    Revision changed_at = 0;                // no key below the node was created or deleted later
-    Revision empty_before = kLatest;        // no key below the node was live earlier
+    Revision changed_at = 0;          // after this, no key below the node was created or deleted
+    Revision empty_before = kLatest;  // before this, no key below the node was live
     std::unique_ptr<CountHistory> history;  // of `live`
+    Revision history_from = 0;              // see restart_history()
     Node* parent = nullptr;
     Node* previous = nullptr;  // leaves
     Node* next = nullptr;
@@ -161,7 +162,10 @@ class KeyTree {
   static void recount(Node& node);
   void split_counts(Node& left, Node& right) const;
   static std::size_t history_length(const Node& node);
+  static bool is_costly_to_compute(const Node& node);
   void count_new_root();
+  static void restart_history(Node& node);
+  Revision history_start(const Node& node) const { return std::max(oldest_, node.history_from); }
 
   void verify_past(const Node& node) const;
   // `last_leaf` is the leaf before `node`, and becomes the last leaf below `node`.

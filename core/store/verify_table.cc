@@ -74,11 +74,12 @@ void KeyTree::verify_past(const Node& node) const {
     VESPER_CHECK(child.node->height == node.height - 1);
     VESPER_CHECK(child.node->changed_at <= node.changed_at);
     VESPER_CHECK(child.node->empty_before >= node.empty_before);
+    VESPER_CHECK(!node.history || child.node->history_from <= node.history_from);
     verify_past(*child.node);
   }
   if (!node.history) return;
   node.history->verify();
-  node.history->list_after(oldest_, deltas);
+  node.history->list_after(history_start(node), deltas);
   CountHistory::normalize(deltas);
   VESPER_CHECK(deltas == deltas_below(node));
 }

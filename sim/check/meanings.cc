@@ -164,7 +164,7 @@ constexpr Meaning kMeanings[] = {
      "A lease must not end before its TTL has passed since its grant or an answered keep-alive. "
      "Its holder would lose keys and locks that it still relies on."},
     {Area::kClients, "lease-answer",
-     "The answer to a keep-alive must be true at some moment of the request. The holder is misled "
+     "The answer to a keep-alive must be true at some moment of the request. The holder is wrong "
      "about its lease."},
     {Area::kClients, "lease-late",
      "In a calm cluster, a lease that nobody renews must end soon after its TTL. The keys and "

@@ -156,6 +156,20 @@ TEST_CASE("the work of a page follows neither the range nor the changes since it
   }
 }
 
+TEST_CASE("counts stay exact when a history is too long to rewrite") {
+  for (const std::uint64_t busy : {20U, 300U, 700U}) {  // trees of one to three levels
+    Store store;
+    for (std::uint64_t i = 0; i < busy; ++i) toggle(store, key(i * 100));
+    for (std::uint64_t i = 0; i < 150'000; ++i)
+      toggle(store, key(i % std::min<std::uint64_t>(busy, 200) * 100));
+    for (std::uint64_t i = 0; i < 3'000; ++i) toggle(store, key(i * 7919 % 20'000));
+    store.verify();
+    for (Revision back = 1; back < store.keys().revision(); back = back * 3 / 2 + 1)
+      check_against_walk({.keys = kAll, .limit = 5, .revision = store.keys().revision() - back},
+                         store);
+  }
+}
+
 TEST_CASE("the search for the owner of a lock compares each waiter once") {
   Store store;
   for (std::uint64_t i = 0; i < 1'000; ++i) toggle(store, key(i * 7919 % 1'000));
