@@ -249,6 +249,20 @@ void tell_ready(const vesper::VesperdOptions& options, vesper::net::Logger& logg
   vesper::notify_supervisor("READY=1");
 }
 
+// Returns the exit status.
+int report_end(const std::optional<vesper::Error>& failure, const vesper::VesperdOptions& options,
+               vesper::net::Logger& logger) {
+  if (failure) {
+    logger.line(LogLevel::kError, "ended: " + failure->message);
+    if (options.identity && failure->code == vesper::ErrorCode::kRemoved)
+      logger.line(LogLevel::kError,
+                  "to join as a new member, first delete all of " + options.data_directory + "/*");
+    return exit_status_of(*failure);
+  }
+  logger.line(LogLevel::kInfo, "ended by a signal");
+  return 0;
+}
+
 // The exit status; or the peer URL of a cluster that has called this empty node.
 using Ending = std::variant<int, std::string>;
 
@@ -313,15 +327,7 @@ Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::
   if (by_signal) failure.reset();
   if (failure) stop.end_with(exit_status_of(*failure), failure->code);
   loop.stop();
-  if (failure) {
-    logger.line(LogLevel::kError, "ended: " + failure->message);
-    if (options.identity && failure->code == vesper::ErrorCode::kRemoved)
-      logger.line(LogLevel::kError,
-                  "to join as a new member, first delete all of " + options.data_directory + "/*");
-    return exit_status_of(*failure);
-  }
-  logger.line(LogLevel::kInfo, "ended by a signal");
-  return 0;
+  return report_end(failure, options, logger);
 }
 
 int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {

@@ -25,7 +25,11 @@ class GrpcConnection {
   HttpStreams* http() const { return session_.http(); }
   void go_away() { session_.go_away(); }
   void shed(LoopTime stalled_since) { session_.shed(stalled_since); }
-  void produce_last() { session_.produce(Round::kBulkBytes, transport_.output()); }
+  // An I/O thread gets a copy, for all of its connections at once, so that must be short.
+  void produce_last() {
+    session_.produce(transport_.channel().is_lent() ? 2 * io::kSendWindow : Round::kBulkBytes,
+                     transport_.output());
+  }
   bool is_idle() const { return !session_.is_busy() && !transport_.channel().has_input(); }
   bool is_unfinished() const { return session_.has_calls() || transport_.has_output(); }
 

@@ -163,8 +163,9 @@ bool Transport::on_timer(LoopTime time) {
   timer_ = kNever;
   // After a pause of the whole process, an I/O thread needs a moment to pass on what has arrived.
   constexpr std::chrono::milliseconds kGrace{100};
-  has_grace_ = !has_grace_ && channel_.is_lent() && deadline_ < server_.loop.now() - kGrace;
-  if (has_grace_) deadline_ = server_.loop.now() + kGrace;
+  if (channel_.is_lent() && grace_until_ < deadline_ && deadline_ < server_.loop.now() - kGrace)
+    grace_until_ = server_.loop.now() + kGrace;
+  deadline_ = std::max(deadline_, grace_until_);
   if (deadline_ <= server_.loop.now()) return true;
   set_deadline(deadline_);
   return false;

@@ -54,7 +54,8 @@ class Transport {
   }
 
   // Call before receive(). At the first input, it waits for the gate of TLS, and lends a client's
-  // socket to an I/O thread, if there is one. False: the protocol's flush() will run after the wait.
+  // socket to an I/O thread, if there is one. False: the protocol's flush() will run after the
+  // wait.
   bool prepare_to_read();
   // Appends what has arrived, and returns its size. Closes if the connection has ended.
   std::size_t receive(std::string& input, std::size_t most = kSocketReadBytes);
@@ -77,7 +78,8 @@ class Transport {
   // the connection has closed.
   bool send_piece(std::size_t held = 0);
   // Like send_piece(), but sends `piece`, and copies to output() only what the socket does not
-  // take. It may take the memory of `piece`. Requires: no output is pending, and the channel has room.
+  // take. It may take the memory of `piece`. Requires: no output is pending, and the channel has
+  // room.
   bool send_from(std::string& piece);
   // Before the server stops: sends what the socket takes at once.
   void send_last() { channel_.send_last(without_prefix(pieces(), sent_)); }
@@ -134,7 +136,7 @@ class Transport {
   std::string rest_;
   std::size_t sent_ = 0;  // of output_, value_ and rest_
   bool is_prepared_ = false;
-  bool has_grace_ = false;  // see on_timer()
+  LoopTime grace_until_;  // see on_timer()
   bool is_flush_scheduled_ = false;
   std::optional<Successor> successor_;
   LoopTime active_at_;

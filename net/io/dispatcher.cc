@@ -23,8 +23,10 @@ SocketId Dispatcher::adopt(ServedChannel& owner, Adopt order) {
 }
 
 void Dispatcher::order(SocketId id, decltype(Order::body) body) {
-  if (const auto* const output = std::get_if<Send>(&body))
+  if (auto* const output = std::get_if<Send>(&body)) {
     unacknowledged_ += weight_of(output->bytes);
+    output->is_awaited = is_congested();  // then a connection may have only one Send in flight
+  }
   orders_.push_back({id, std::move(body)});
   is_due_ = true;
 }

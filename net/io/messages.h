@@ -3,8 +3,8 @@
 //
 // Two windows bound the messages of a connection, as TCP's windows do. The event loop sends output
 // only while less than kSendWindow is unacknowledged, and the I/O thread reads only while less than
-// kReadWindow is unacknowledged. The last message may reach beyond its window, by one piece of output
-// or one read. Those are about 16 KiB, and longer only while the thread's queues are short.
+// kReadWindow is unacknowledged. The last message may reach beyond its window, by one piece of
+// output or one read. Those are about 16 KiB, and longer only while the thread's queues are short.
 #pragma once
 
 #include <variant>
@@ -35,6 +35,7 @@ struct Adopt {
 };
 struct Send {
   std::string bytes;
+  bool is_awaited = false;  // its acknowledgement must wake the event loop
 };
 // Acknowledges input.
 struct Consumed {

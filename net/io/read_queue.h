@@ -17,7 +17,8 @@ namespace vesper::net::io {
 // The time that one queue gets in each round. A step of a handshake takes about as long.
 inline constexpr std::chrono::milliseconds kTimeSlice{1};
 
-enum class ReadKind : std::uint8_t { kFirst, kLater, kOfMember };
+// kReserved: on a port or in a seat that only members and probes can use.
+enum class ReadKind : std::uint8_t { kFirst, kLater, kReserved };
 
 inline ReadKind next_read_of(const Channel& channel) {
   return channel.tls() != nullptr && !channel.tls()->has_heard() ? ReadKind::kFirst

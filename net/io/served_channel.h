@@ -37,7 +37,8 @@ class ServedChannel {
   bool has_input() const {
     return has_buffered_input() || (loan_ ? loan_->is_queued : local_.has_input());
   }
-  // Whether input that an I/O thread has read waits here. After a recall, that input causes no event.
+  // Whether input that an I/O thread has read waits here. After a recall, that input causes no
+  // event.
   bool has_buffered_input() const { return !unread_.empty(); }
 
   // As in Channel. It copies at most `copied_max` bytes for an I/O thread.
@@ -46,7 +47,7 @@ class ServedChannel {
   // The same without a copy: it may take the memory of `piece`, and leaves the unsent rest there.
   // Requires: has_room().
   std::optional<std::size_t> send(std::string& piece);
-  // Before a stop: offers all of the pieces to the socket once, whatever the window.
+  // Before a stop: like send(), but a full window does not hold back short replies.
   void send_last(const Socket::Pieces& pieces);
   // False: the I/O thread takes no output until the event EPOLLOUT.
   bool has_room() const;

@@ -45,8 +45,8 @@ void Worker::give_turns(ReadQueue<SocketId>& queue) {
   });
 }
 
-// Acknowledgements of less than one send window cannot open a full window. So they wait for the
-// event loop's next round, which spares it a round for each short reply.
+// Unless a report is urgent, acknowledgements wait for the event loop's next round until they add
+// up to a send window. That spares the event loop a round for each short reply.
 void Worker::send_reports() {
   if (context_.reports.empty()) return;
   mail_.reports.put(context_.reports);

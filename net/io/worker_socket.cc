@@ -19,6 +19,7 @@ WorkerSocket::WorkerSocket(WorkerContext& context, SocketId id, Adopt order)
 void WorkerSocket::obey(Send order) {
   const std::size_t weight = weight_of(order.bytes);
   if (!channel_.is_open()) return report(Sent{.weight = weight});
+  context_.has_urgent_report |= order.is_awaited;
   if (output_.empty()) {
     output_ = std::move(order.bytes);
   } else {

@@ -18,9 +18,9 @@ struct WorkerContext {
   std::vector<char> scratch = std::vector<char>(kLongReadBytes);
   std::size_t long_reads = 0;  // that the event loop has not acknowledged
   Mailbox<Report>::Batch reports = {};
-  // Since the event loop was last woken: whether a report needs its attention, and the weight of
-  // the other reports and of the output that they acknowledge.
+  // Whether a report since the last wake-up needs the event loop's attention.
   bool has_urgent_report = false;
+  // The weight of the other reports since then, including the output that they acknowledge.
   std::size_t quiet_weight = 0;
 };
 

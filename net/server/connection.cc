@@ -73,7 +73,7 @@ void Connection::queue_handshake() {
     server_.handshakes.push(transport_.id(), client().hash(),
                             transport_.serves_clients()
                                 ? io::next_read_of(transport_.channel().local())
-                                : io::ReadKind::kOfMember);
+                                : io::ReadKind::kReserved);
 }
 
 void Connection::continue_handshake() {

@@ -37,7 +37,8 @@ class HttpServer : private Reactor::User {
   void allow_plain_text() { listeners_.back().allows_plain_text = true; }
   // From now on these I/O threads take the sockets of clients. They must outlive the server.
   void use(std::vector<io::Dispatcher*> threads) { context_.io_threads = std::move(threads); }
-  // For each I/O thread, this many descriptors beyond HttpLimits::connections may wait to be closed.
+  // For each I/O thread, this many descriptors beyond HttpLimits::connections may wait to be
+  // closed.
   static constexpr std::size_t kClosingPerThread = 16;
   // Starts to listen. Clients are served while the loop runs. Requires: bound, and the loop's
   // thread is not running. Call once. Errors: kIo.

@@ -48,7 +48,8 @@ class Channel {
   // It speaks plain text unless pass_gate() finds that the first byte begins a TLS handshake.
   void make_tls_optional() { offered_tls_ = std::move(tls_); }
 
-  // For the side that answers, when it has its first input: see TlsSession::pass_gate. Plain text passes.
+  // For the side that answers, when it has its first input: see TlsSession::pass_gate. Plain text
+  // passes.
   bool pass_gate(TlsSession::Resume resume);
   // Reads once from the socket, through `scratch`, and appends to `plain`: perhaps nothing. With
   // TLS, this may make output. False: the connection has ended, after what was appended.

@@ -12,7 +12,7 @@ TEST_CASE("kinds of reads take turns, and so do the clients of each kind" *
   queue.push('x', 2, ReadKind::kFirst);
   queue.push('1', 3, ReadKind::kLater);
   queue.push('2', 3, ReadKind::kLater);
-  queue.push('M', 1, ReadKind::kOfMember);
+  queue.push('M', 1, ReadKind::kReserved);
   const EventLoop loop;
   std::string order;
   while (!queue.empty()) queue.serve(loop, [&](char each) { order += each; });

@@ -124,7 +124,8 @@ struct Trial {
   const std::size_t window = pick<std::size_t>({16, 1000, 65'535});
   const std::size_t socket_bytes = pick<std::size_t>({500, 20'000, 300'000});
   const std::size_t io_threads = pick<std::size_t>({0, 1, 2});
-  // The chance, in per cent, that an I/O thread with work runs a round before the event loop's next step.
+  // The chance, in per cent, that an I/O thread with work runs a round before the event loop's next
+  // step.
   const std::uint64_t thread_speed = pick<std::uint64_t>({3, 40, 90});
   LoopTime clock = LoopTime() + 1h;
   bool is_draining = false;
