@@ -97,8 +97,12 @@ void Transport::schedule_flush() {
 
 bool Transport::may_send_large(std::size_t bytes) const {
   const Budget& budget = server_.budgets.replies;
-  return server_.round.may_send_bulk() && !channel_.is_congested() &&
-         budget.used() + bytes < budget.bound() / 4;
+  // With an I/O thread, each piece costs a round trip between the threads. So a client that reads
+  // keeps its large pieces while stalled clients hold half of the budget, as shedding allows them
+  // to.
+  const bool is_favoured = channel_.is_lent() && client_->replies.used < budget.bound() / 64;
+  const std::size_t limit = is_favoured ? budget.bound() / 8 * 5 : budget.bound() / 4;
+  return server_.round.may_send_bulk() && !channel_.is_congested() && budget.used() + bytes < limit;
 }
 
 std::optional<std::size_t> Transport::send() {
