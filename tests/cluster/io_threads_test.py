@@ -32,7 +32,8 @@ def write_and_read(client, key):
 
 
 def watch_all(client):
-    replies = client.watch.Watch(iter([pb.WatchRequest(create_request={"start_revision": 2, **ALL})]), timeout=4 * PATIENCE)
+    request = pb.WatchRequest(create_request={"start_revision": 2, **ALL})
+    replies = client.watch.Watch(iter([request]), timeout=4 * PATIENCE)
     revisions = (event.kv.mod_revision for reply in replies for event in reply.events)
     check_equal([*itertools.islice(revisions, WRITERS * ROUNDS)], [*range(2, 2 + WRITERS * ROUNDS)], "the events")
 
@@ -74,7 +75,7 @@ def clients_use_the_threads_and_members_do_not(programs):
             return held["io-0"] + held["io-1"] == WRITERS + 1 and held["loop"] >= 2
         wait_until(are_in_place, "the threads have the clients and this request, and the event loop has the members")
         times = by_thread(at, "vesper_thread_cpu_seconds_total")
-        check_equal([thread for thread in times if times[thread] > 0], ["loop", "io-0", "io-1"], "threads that have run")
+        check_equal([thread for thread in times if times[thread] > 0], ["loop", "io-0", "io-1"], "busy threads")
         for node in range(3):
             check_equal(cluster.terminate(node), 0, "the exit status")
 
@@ -86,7 +87,8 @@ def the_option_overrides_the_variable(programs):
             cluster.wait_leader()
             check_equal([*by_thread(cluster.addresses[0], "vesper_thread_cpu_seconds_total")], threads, "the threads")
             cluster.kill(0)
-        done = run([programs.vesperd, "0", cluster.ip_list], env={**os.environ, "VESPER_IO_THREADS": "many"}, cwd=cluster.dir)
+        done = run([programs.vesperd, "0", cluster.ip_list], env={**os.environ, "VESPER_IO_THREADS": "many"},
+                   cwd=cluster.dir)
         check(done.returncode == 2 and "VESPER_IO_THREADS: " in done.stderr, f"a wrong variable: {done}")
 
 
