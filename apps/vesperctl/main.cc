@@ -53,18 +53,21 @@ int refuse_usage(const std::string& why) {
   return kBadUsage;
 }
 
-std::string connection_help() {
-  return std::string(kEndpointsUsage) + "\n\n" + kCredentialsUsage;
+std::string common_help() {
+  return fmt::format("{}\n\n{}\n\n{}", vesper::app::kUnitsUsage, kEndpointsUsage,
+                     kCredentialsUsage);
 }
 
 int print_request_help(const std::string& command) {
   vesper::app::Help help{
-      .description = kRequestRules, .usage = kRequestUsage, .footer = connection_help()};
-  help.items.push_back({"Options",
-                        "--timeout",
-                        "How long to retry, for example during an election, in ms",
-                        "N",
-                        {"default: " + std::to_string(RequestOptions().timeout.count())}});
+      .description = kRequestRules, .usage = kRequestUsage, .footer = common_help()};
+  help.items.push_back(
+      {"Options",
+       "--timeout",
+       "How long to retry, for example during an election, in ms",
+       "TIME",
+       {range_text(kTimeouts),
+        "default: " + amount_text(RequestOptions().timeout.count(), kTimeouts.unit)}});
   if (command == "get") {
     CLI::App app;
     Work unused;
@@ -114,7 +117,7 @@ bool omits_address(CLI::App& command) {
 }
 
 int report(CLI::App& app, const CLI::ParseError& error) {
-  app.footer(connection_help());
+  app.footer(common_help());
   if (CLI::Option* const address = address_argument(vesper::app::chosen_command(app)))
     address->required(false)->default_str("from VESPER_ENDPOINTS, or else ETCDCTL_ENDPOINTS");
   return vesper::app::report_parsing(app, error, misplaced_options());

@@ -8,6 +8,7 @@
 #include <map>
 
 #include "apps/command_line.h"
+#include "apps/quantity_option.h"
 #include "apps/version.h"
 #include "apps/vesperd/allocator.h"
 #include "apps/vesperd/etcd/adapter.h"
@@ -26,7 +27,9 @@ namespace vesper {
 
 namespace {
 
-constexpr int kMostMib = 1024 * 1024;  // of --max-store-size, and its default
+constexpr std::int64_t kOneMib = app::kMebibytes.factor;
+constexpr std::int64_t kOneGib = app::kGibibytes.factor;
+constexpr std::int64_t kOneTib = 1024 * kOneGib;
 
 // Options that need more than one value, or a check against others.
 struct RawOptions {
@@ -34,53 +37,35 @@ struct RawOptions {
   std::uint32_t id = 0;
   std::string ip_list;
   std::string config;
-  std::uint64_t record_gib = 64;
 };
 
-// An option in another unit than the program's. `set` takes the value, at first the usual one.
+// `set` takes the value in quantity.unit, at first the usual one.
 template <class Set>
-void add_number(CLI::App& app, const char* name, std::int64_t usual, CLI::Range range, Set set,
-                const char* what) {
+CLI::Option* add_quantity(CLI::App& app, const char* name, std::int64_t usual,
+                          const app::Quantity& quantity, Set set, const char* what) {
   set(usual);
-  app.add_option_function<std::int64_t>(name, set, what)
-      ->check(range)
-      ->default_str(std::to_string(usual));
+  return app::with_unit(app.add_option_function<std::int64_t>(name, set, what), quantity)
+      ->default_str(app::amount_text(usual, quantity.unit));
 }
 
 void add_ms(CLI::App& app, const char* name, std::int64_t usual, Duration& to, const char* what) {
   const auto set = [&to](std::int64_t ms) { to = Duration::milliseconds(ms); };
-  add_number(app, name, usual, CLI::Range(1, 3'600'000), set, what);
+  add_quantity(app, name, usual, {app::kMilliseconds, 1, 3'600'000}, set, what);
 }
 
-void add_mib(CLI::App& app, const char* name, std::int64_t usual, int most, std::uint64_t& to,
+void add_mib(CLI::App& app, const char* name, std::int64_t usual_bytes, std::uint64_t& to,
              const char* what) {
-  const auto set = [&to](std::int64_t mib) { to = static_cast<std::uint64_t>(mib) * 1024 * 1024; };
-  add_number(app, name, usual, CLI::Range(1, most), set, what);
+  const auto set = [&to](std::int64_t bytes) { to = static_cast<std::uint64_t>(bytes); };
+  add_quantity(app, name, usual_bytes, {app::kBytes, kOneMib, kOneTib, app::kMebibytes}, set, what);
 }
 
-// Like add_number, but 0 and the word off both give 0.
+// Like add_quantity, but 0 and the word off both give 0.
 template <class Set>
-void add_limit(CLI::App& app, const char* name, std::int64_t usual, int most, Set set,
-               const char* what) {
-  add_number(app, name, usual, CLI::Range(0, most), set, what);
-  app.get_option(name)->transform(
-      [](const std::string& text) { return ascii_lower_case(text) == "off" ? "0" : text; });
-}
-
-// A number of MiB, or a number with a unit.
-std::optional<std::uint64_t> bytes_in(const std::string& text) {
-  const std::map<std::string, double> units{
-      {"", 0x1p20},   {"b", 1},        {"k", 0x1p10},   {"ki", 0x1p10},  {"kib", 0x1p10},
-      {"kb", 1e3},    {"m", 0x1p20},   {"mi", 0x1p20},  {"mib", 0x1p20}, {"mb", 1e6},
-      {"g", 0x1p30},  {"gi", 0x1p30},  {"gib", 0x1p30}, {"gb", 1e9},     {"t", 0x1p40},
-      {"ti", 0x1p40}, {"tib", 0x1p40}, {"tb", 1e12}};
-  char* end = nullptr;
-  const double number = std::strtod(text.c_str(), &end);
-  const auto unit = units.find(ascii_lower_case(trim_blanks(end)));
-  const double bytes = unit == units.end() ? 0 : number * unit->second;
-  // The upper bound finds a number of bytes without its unit.
-  if (bytes >= 1 && bytes <= 0x1p45) return static_cast<std::uint64_t>(bytes);
-  return std::nullopt;
+void add_limit(CLI::App& app, const char* name, std::int64_t usual, const app::Quantity& quantity,
+               Set set, const char* what) {
+  add_quantity(app, name, usual, quantity, set, what)->transform([](const std::string& text) {
+    return ascii_lower_case(text) == "off" ? "0" : text;
+  });
 }
 
 void add_cluster_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) {
@@ -94,8 +79,8 @@ void add_cluster_options(CLI::App& app, RawOptions& raw, VesperdOptions& options
          "members, separated by commas. The node gets the list of all members from them and stores "
          "it. After it has joined, it also starts if none of them answers")
       ->delimiter(',');
-  add_number(
-      app, "--join-timeout", 60'000, CLI::Range(0, 86'400'000),
+  add_quantity(
+      app, "--join-timeout", 60'000, {app::kMilliseconds, 0, 86'400'000},
       [&](std::int64_t ms) { options.join_timeout = std::chrono::milliseconds(ms); },
       "How long to keep retrying if no member answers, in ms");
   app.add_option(
@@ -139,9 +124,11 @@ void add_tls_options(CLI::App& app, net::NodeTls::Options& tls) {
 }
 
 void add_log_options(CLI::App& app, node::NodeConfig& node) {
-  add_mib(app, "--segment-size", 16, 1024, node.wal.segment_bytes, "Size of a WAL segment, in MiB");
-  add_mib(app, "--snapshot-size", limits::kSnapshotBytesDue / (1024 * 1024), 1024 * 1024,
-          node.snapshots.bytes,
+  add_quantity(
+      app, "--segment-size", 16, {app::kMebibytes, 1, 1024},
+      [&](std::int64_t mib) { node.wal.segment_bytes = static_cast<std::uint64_t>(mib * kOneMib); },
+      "Size of a WAL segment, in MiB");
+  add_mib(app, "--snapshot-size", limits::kSnapshotBytesDue, node.snapshots.bytes,
           "Write a snapshot each time the Raft log has grown by this size, in MiB");
   app.add_option("--snapshot-entries", node.snapshots.entries, "... or by this many entries")
       ->check(CLI::Range(1, 1'000'000'000))
@@ -155,32 +142,33 @@ void add_log_options(CLI::App& app, node::NodeConfig& node) {
 }
 
 void add_store_options(CLI::App& app, node::StoreOptions& store) {
-  app.add_option_function<std::string>(
-         "--memory-limit", [&](const std::string& text) { store.memory_limit = *bytes_in(text); },
-         "The memory that this node may use, in MiB or with a unit, as in 4GiB. Keys get about "
-         "half of it (default, and at most: the limit of the cgroup, of ulimit or of the machine)")
-      ->type_name("SIZE")
-      ->check([](const std::string& text) {
-        return bytes_in(text) ? "" : text + " is not a size; write for example 512 or 4GiB";
-      });
-  add_mib(app, "--max-store-size", kMostMib, kMostMib, store.memory_max,
+  CLI::Option* const memory = app.add_option(
+      "--memory-limit", store.memory_limit,
+      "The memory that this node may use, in MiB. Keys get about half of it (default, and at "
+      "most: the limit of the cgroup, of ulimit or of the machine)");
+  // The upper bound finds a number of bytes without its unit.
+  app::with_unit(memory, {app::kBytes, 1, 32 * kOneTib, app::kMebibytes}, app::BareNumber::kDecimal)
+      ->get_validator(0)
+      ->description("");
+  add_mib(app, "--max-store-size", kOneTib, store.memory_max,
           "Refuse writes that would make the current keys and values larger than this, in MiB. "
           "Deletes continue (default, and at most: their share of --memory-limit)");
   app.get_option("--max-store-size")->default_str("");
-  const auto set_size = [&](std::int64_t mib) {
-    store.history_memory_max = mib == 0 ? UINT64_MAX : static_cast<std::uint64_t>(mib) << 20;
+  const auto set_size = [&](std::int64_t bytes) {
+    store.history_memory_max = bytes == 0 ? UINT64_MAX : static_cast<std::uint64_t>(bytes);
   };
-  add_limit(app, "--history-size", limits::kHistoryMemory >> 20, 1024 * 1024, set_size,
+  add_limit(app, "--history-size", limits::kHistoryMemory,
+            {app::kBytes, 0, kOneTib, app::kMebibytes}, set_size,
             "Compact old revisions when they take more memory than this, in MiB; off: only when "
             "memory is short");
   add_limit(
-      app, "--history-time", 600, 1'000'000'000,
+      app, "--history-time", 600, {app::kSeconds, 0, 1'000'000'000},
       [&](std::int64_t seconds) { store.history_time = Duration::seconds(seconds); },
       "... or when they are older than this, in seconds; off: no limit. Suspended while a client "
       "compacts regularly");
-  app.add_option("--max-request-bytes", store.request_bytes_max,
-                 "Maximum size of a write of etcd's API, in bytes")
-      ->check(CLI::Range(std::size_t{1}, limits::kRequestBytesMax))
+  app::with_unit(app.add_option("--max-request-bytes", store.request_bytes_max,
+                                "Maximum size of a write of etcd's API, in bytes"),
+                 {app::kBytes, 1, limits::kRequestBytesMax})
       ->capture_default_str();
   app.add_option("--max-txn-ops", store.transaction_operations_max,
                  "Maximum number of operations in a transaction")
@@ -202,8 +190,8 @@ void add_timing_options(CLI::App& app, node::NodeConfig& node) {
          "Time between a leader's heartbeats, in ms");
   add_ms(app, "--request-timeout", 800, node.request_timeout,
          "Any other request is answered within this time, in ms");
-  add_number(
-      app, "--check-interval", 10'000, CLI::Range(0, 86'400'000),
+  add_quantity(
+      app, "--check-interval", 10'000, {app::kMilliseconds, 0, 86'400'000},
       [&](std::int64_t ms) { node.check_interval = Duration::milliseconds(ms); },
       "Time between two comparisons of the states of all nodes, in ms; 0: never. A node stops if "
       "its state differs from that of a quorum");
@@ -238,7 +226,8 @@ void add_logging_options(CLI::App& app, VesperdOptions& options) {
       ->default_str("text");
   net::RequestLogOptions& requests = options.service.request_log;
   add_limit(
-      app, "--slow-request", requests.slow_time / std::chrono::milliseconds(1), 3'600'000,
+      app, "--slow-request", requests.slow_time / std::chrono::milliseconds(1),
+      {app::kMilliseconds, 0, 3'600'000},
       [&requests](std::int64_t ms) { requests.slow_time = std::chrono::milliseconds(ms); },
       "Log a warning for a request that takes longer than this, in ms; off: never");
   app.add_option("--audit-log", requests.audit_file,
@@ -255,13 +244,14 @@ void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) 
   app.add_flag("--no-fsync", options.skips_syncs,
                "Do not fsync. Only for tests: a power failure may lose acknowledged "
                "writes and votes");
-  app.add_option("--max-body", options.service.body_bytes_max,
-                 "Maximum size of the body of an HTTP request, in bytes; a longer one gets 413. "
-                 "Not for gRPC (default: 1 MiB, and more for etcd's API)")
-      ->check(CLI::Range(1024, 1024 * 1024));
-  add_number(
+  CLI::Option* const body = app.add_option(
+      "--max-body", options.service.body_bytes_max,
+      "Maximum size of the body of an HTTP request, in bytes; a longer one gets 413. "
+      "Not for gRPC (default: 1 MiB, and more for etcd's API)");
+  app::with_unit(body, {app::kBytes, 1024, kOneMib});
+  add_quantity(
       app, "--idle-timeout", options.http.idle_time / std::chrono::seconds(1),
-      CLI::Range(1, 86'400),
+      {app::kSeconds, 1, 86'400},
       [&](std::int64_t seconds) { options.http.idle_time = std::chrono::seconds(seconds); },
       "Close an idle connection after this time, in seconds");
   app.add_option("--max-connections", options.http.connections,
@@ -275,8 +265,8 @@ void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) 
                  "this process may use: none on one or two cores, at most 8, and at most one for "
                  "each 256 MiB of --memory-limit")
       ->check(CLI::Range(0, 64));
-  add_number(
-      app, "--token-time", options.service.token_time.count(), CLI::Range(1, 1'000'000'000),
+  add_quantity(
+      app, "--token-time", options.service.token_time.count(), {app::kSeconds, 1, 1'000'000'000},
       [&](std::int64_t seconds) { options.service.token_time = std::chrono::seconds(seconds); },
       "How long a token stays valid after its last use, in seconds. A new password ends it "
       "earlier");
@@ -305,10 +295,10 @@ void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) 
          "reads from its data directory, and grows with the traffic. It contains all keys and "
          "values. If it cannot be written, the node logs an error and continues")
       ->type_name("FILE");
-  app.add_option("--record-size", raw.record_gib,
-                 "Stop recording when the file has this size, in GiB")
-      ->check(CLI::Range(1, 4096))
-      ->capture_default_str();
+  add_quantity(
+      app, "--record-size", 64 * kOneGib, {app::kBytes, kOneGib, 4 * kOneTib, app::kGibibytes},
+      [&](std::int64_t bytes) { options.record.bytes_max = static_cast<std::uint64_t>(bytes); },
+      "Stop recording when the file has this size, in GiB");
 }
 
 void group_options(CLI::App& command) {
@@ -509,7 +499,7 @@ Status complete_memory(const Settings& settings, VesperdOptions& options) {
   return {};
 }
 
-Status complete_limits(Settings& settings, const RawOptions& raw, VesperdOptions& options) {
+Status complete_limits(Settings& settings, VesperdOptions& options) {
   VESPER_TRY(complete_memory(settings, options));
   VESPER_TRY(settings.apply_variable("io-threads", "VESPER_IO_THREADS"));
   if (!settings.has("io-threads"))
@@ -527,7 +517,6 @@ Status complete_limits(Settings& settings, const RawOptions& raw, VesperdOptions
   options.http.requests = options.node.waiting_requests_max;
   options.http.answer_time = std::chrono::duration_cast<std::chrono::milliseconds>(
       std::chrono::nanoseconds(options.node.request_timeout.nanoseconds()));
-  options.record.bytes_max = raw.record_gib * 1024 * 1024 * 1024;
   return {};
 }
 
@@ -546,7 +535,7 @@ Status complete(CLI::App& app, const RawOptions& raw, VesperdOptions& options) {
     options.data_directory = "vesper-data-" + std::to_string(raw.id);
   }
   VESPER_TRY(locate_data(raw.directories, options.data_directory));
-  VESPER_TRY(complete_limits(settings, raw, options));
+  VESPER_TRY(complete_limits(settings, options));
   return place(raw, settings, options);
 }
 
@@ -583,7 +572,7 @@ Status complete_as_etcd(CLI::App& app, const etcd_start::Input& input, const Raw
   VESPER_TRY(complete_secret(settings, options.secret));
   VESPER_TRY(read_secret_variable(options.secret));
   VESPER_TRY(etcd_start::check_peer_protection(input.values, options));
-  return complete_limits(settings, raw, options);
+  return complete_limits(settings, options);
 }
 
 ParsedVesperdOptions outcome_of(const Status& completed, VesperdOptions& options) {
@@ -627,6 +616,7 @@ ParsedVesperdOptions parse_vesperd_options(int argc, const char* const* argv) {
   add_logging_options(app, options);
   add_other_options(app, raw, options);
   group_options(app);
+  app.footer(app::kUnitsUsage);
   try {
     const etcd_start::Invocation invocation = invocation_of(app, argc, argv);
     if (etcd_start::is_meant_for_etcd(invocation))

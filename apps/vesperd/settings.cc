@@ -35,10 +35,13 @@ Result<Values> values_for(const CLI::Option& option, const Setting& setting) {
   if (option.get_expected_min() == 0) return flag_values(setting);
   if (!setting.has_equals_sign) return invalid("needs = and a value");
   if (takes_list(option)) return setting.values;
-  if (setting.values.size() > 1)
-    return invalid("takes one value: a number without a unit or separators, or text in quotes");
-  const std::string value = setting.values.empty() ? "" : setting.values[0];
   const std::string type = option.get_type_name();
+  const bool has_spaced_unit = (type.starts_with("TIME") || type.starts_with("SIZE")) &&
+                               setting.values.size() == 2 && is_letter(setting.values[1][0]);
+  if (has_spaced_unit) return Values{setting.values[0] + ' ' + setting.values[1]};
+  if (setting.values.size() > 1)
+    return invalid("takes one value: a number without separators, or text in quotes");
+  const std::string value = setting.values.empty() ? "" : setting.values[0];
   if (setting.touches_comment && (type == "TEXT" || type == "FILE"))
     return invalid("write a value with # in quotes, or put a space before the comment");
   if ((value.starts_with('~') || value.starts_with('$') || value.find("${") != std::string::npos) &&

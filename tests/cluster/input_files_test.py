@@ -55,7 +55,7 @@ def a_doubtful_setting_is_refused_with_its_line(programs):
             "id = 1": "also set in line 1", 'data-dir = "a': "not closed", 'data-dir = a"': "both ends",
             "data-dir = “a”": "plain quote", "data-dir = a#1": "in quotes", "data-dir = a b": "one value",
             "data-dir = ~/a": "not expanded", 'data-dir = "a\\tb"': "backslash", "data-dir = a;": "remove the ;",
-            "heartbeat = 0100": "octal", "heartbeat = 50ms": "50ms", "heartbeat = 1,000": "one value",
+            "heartbeat = 0100": "octal", "heartbeat = 50MiB": "not a time", "heartbeat = 1,000": "one value",
             "heartbeat = 400": "less than", 'check-interval = ""': "needs a number", 'host-name = ["a"': "not closed",
             "DATA_DIR = a": "write data-dir", "data-dir: a": "name = value", "[vesperd]": "no sections",
             "bind = 127.0.0.1:80": "not a host", "config = other": "unknown option"}

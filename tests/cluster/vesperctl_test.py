@@ -118,7 +118,7 @@ def statuses_tell_success_fail_usage_and_no_node(programs):
             (["put", at, "k", "--timeout", "9000"], 2), ([at, "k", "v", "--timeout"], 2),
             (["--timeout", "9000"], 2), (["--timeout", "9000", "status", at], 2),
             *[([at, "k", "--timeout", bad], 2)
-              for bad in ("-1", "1e16", "18446744073709551615", "86400001", "", "5 ", "five")],
+              for bad in ("-1", "1e16", "18446744073709551615", "86400001", "", "5 5", "five")],
             *[([at, *words], 2) for words in (("\udcff",), ("\udcff", "v"), ("k", "\udcc3("))],
         ]:
             done = run([ctl, *command])

@@ -6,15 +6,18 @@
 #include <memory>
 
 #include "apps/command_line.h"
+#include "apps/quantity_option.h"
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/cluster/status.h"
 #include "apps/vesperctl/commands.h"
+#include "apps/vesperctl/keys/words.h"
 #include "core/base/limits.h"
 #include "net/address/ip_list.h"
 
 namespace vesper::ctl {
 
 using app::group;
+using app::with_unit;
 
 inline std::string check_address(const std::string& text) {
   if (Api::is_address(text)) return {};
@@ -44,9 +47,8 @@ inline void add_address(CLI::App& app, std::string& address, const char* name = 
 
 inline void add_timeout(CLI::App& app, std::chrono::milliseconds& timeout, const char* what) {
   const auto set = [&timeout](std::int64_t ms) { timeout = std::chrono::milliseconds(ms); };
-  app.add_option_function<std::int64_t>("--timeout", set, what)
-      ->check(CLI::Range(0, 86'400'000))
-      ->default_str(std::to_string(timeout.count()));
+  with_unit(app.add_option_function<std::int64_t>("--timeout", set, what), kTimeouts)
+      ->default_str(app::amount_text(timeout.count(), kTimeouts.unit));
 }
 
 inline const CLI::Range kIds(std::uint32_t{0}, vesper::limits::kNodeIds - 1);

@@ -15,6 +15,14 @@ std::string sibling(const char* name) {
   return error ? name : (self.parent_path() / name).string();
 }
 
+void add_bench_time(CLI::App& bench, const char* name, double& seconds, const char* help) {
+  const auto set = [&seconds](std::int64_t ns) { seconds = static_cast<double>(ns) / 1e9; };
+  with_unit(bench.add_option_function<std::int64_t>(name, set, help),
+            {app::kNanoseconds, 100 * app::kMilliseconds.factor, app::kDays.factor, app::kSeconds},
+            app::BareNumber::kDecimal)
+      ->default_str(fmt::format("{}s", seconds));
+}
+
 CLI::App& add_member_command(CLI::App& member, Work& work, const char* name, const char* help,
                              int (*run)(const MemberOptions&),
                              const std::shared_ptr<MemberOptions>& options) {
@@ -140,16 +148,13 @@ void add_bench(CLI::App& app, Work& work) {
                   "Number of clients at the same time, each with its own connection")
       ->check(CLI::Range(1, 4096))
       ->capture_default_str();
-  bench.add_option("--seconds", options->seconds, "How long to measure, in seconds")
-      ->check(CLI::Range(0.1, 86400.0))
-      ->capture_default_str();
+  add_bench_time(bench, "--seconds", options->seconds, "How long to measure, in seconds");
   bench.add_option("--op", options->op, "What the clients do; mixed: half puts, half gets")
       ->check(CLI::IsMember({"put", "get", "mixed"}))
       ->capture_default_str();
-  bench
-      .add_option("--value-size", options->value_bytes,
-                  "Minimum length of a value as JSON text, in bytes")
-      ->check(CLI::Range(1, 1'000'000))
+  with_unit(bench.add_option("--value-size", options->value_bytes,
+                             "Minimum length of a value as JSON text, in bytes"),
+            {app::kBytes, 1, 1'000'000})
       ->capture_default_str();
   bench
       .add_option("--keys", options->keys,
@@ -157,11 +162,8 @@ void add_bench(CLI::App& app, Work& work) {
                   "the measurement")
       ->check(CLI::Range(1, 100'000'000))
       ->capture_default_str();
-  bench
-      .add_option("--fill-seconds", options->fill_seconds,
-                  "With --op get: time limit for these puts, in seconds")
-      ->check(CLI::Range(0.1, 86400.0))
-      ->capture_default_str();
+  add_bench_time(bench, "--fill-seconds", options->fill_seconds,
+                 "With --op get: time limit for these puts, in seconds");
   bench.add_flag("--sessions", options->sessions,
                  "Each client registers a session and retries a put until its outcome is known");
   bench.add_flag("--json", options->json, "Print one JSON object instead of text");
@@ -212,8 +214,9 @@ void add_certs(CLI::App& app, Work& work) {
     const auto options = std::make_shared<CertsOptions>(CertsOptions{.kind = kind, .days = days});
     CLI::App& command = add_command(certs, work, name, help, run_certs, options);
     command.add_option("DIR", options->directory, "The CA's folder")->required();
-    command.add_option("--days", options->days, "How long the certificate is valid")
-        ->check(CLI::Range(1, 36'500))
+    with_unit(
+        command.add_option("--days", options->days, "How long the certificate is valid, in days"),
+        {app::kDays, 1, 36'500})
         ->capture_default_str();
     if (kind == kAuthority) return;
     command.add_option("NAME", options->name, "Writes DIR/NAME.crt and DIR/NAME.key")->required();

@@ -89,7 +89,11 @@ void add_lease(CLI::App& app, Work& work) {
         .add_option_function<std::string>(action == kGrant ? "--id" : "ID", set_id,
                                           "The lease, in hexadecimal")
         ->required(action != kGrant);
-    if (action == kGrant) command.add_option("SECONDS", options->seconds, "The TTL")->required();
+    if (action == kGrant) {
+      with_unit(command.add_option("SECONDS", options->seconds, "The TTL, such as 90 or 5m"),
+                {app::kSeconds})
+          ->required();
+    }
     if (action == kKeepAlive) command.add_flag("--once", options->once, "Renew it once, and end");
     if (action != kPut) return;
     command.add_option("KEY", options->key, "The key")->required();

@@ -4,7 +4,6 @@
 #include <array>
 
 #include "apps/vesperctl/client/api.h"
-#include "core/base/text.h"
 #include "net/address/ip_list.h"
 
 namespace vesper::ctl {
@@ -16,7 +15,6 @@ using Words = std::span<const std::string>;
 constexpr std::string_view kTimeout = "--timeout";
 constexpr std::string_view kTimeoutIs = "--timeout=";
 constexpr std::string_view kFollower = "--follower";
-constexpr std::uint64_t kTimeoutMsMax = 86'400'000;  // a day
 
 Form form_of(Words words) {
   if (words.empty()) return Form::kAny;
@@ -27,13 +25,10 @@ bool is_timeout(const std::string& word) {
   return word == kTimeout || word.starts_with(kTimeoutIs);
 }
 
-Status read_timeout(std::string_view digits, RequestOptions& options) {
-  const auto ms = parse_integer<std::uint64_t>(digits);
-  if (!ms || *ms > kTimeoutMsMax) {
-    return invalid("--timeout takes whole milliseconds from 0 to " + std::to_string(kTimeoutMsMax) +
-                   ", not '" + app::escape_typed(digits) + "'");
-  }
-  options.timeout = std::chrono::milliseconds(*ms);
+Status read_timeout(std::string_view text, RequestOptions& options) {
+  const auto ms = app::parse_quantity(text, kTimeouts);
+  if (!ms.ok()) return invalid("--timeout: " + ms.error().message);
+  options.timeout = std::chrono::milliseconds(ms.value());
   return {};
 }
 
@@ -47,8 +42,7 @@ Status take_leading(Words& words, Form form, RequestOptions& options) {
       continue;
     }
     const bool is_one_word = words[0] != kTimeout;
-    if (!is_one_word && words.size() == 1)
-      return invalid("--timeout needs a number of milliseconds");
+    if (!is_one_word && words.size() == 1) return invalid("--timeout needs a time, such as 30s");
     VESPER_TRY(read_timeout(is_one_word ? std::string_view(words[0]).substr(kTimeoutIs.size())
                                         : std::string_view(words[1]),
                             options));

@@ -1,4 +1,4 @@
-// Parses the command line of a get or a put: [get|put] ADDRESS KEY [VALUE] [--timeout N]. KEY and
+// Parses the command line of a get or a put: [get|put] ADDRESS KEY [VALUE] [--timeout TIME]. KEY and
 // VALUE are recognized by position, whatever they contain: otherwise a put of the value `--help` or
 // `--timeout=5` would never be sent. Pure.
 #pragma once
@@ -6,6 +6,7 @@
 #include <span>
 #include <string>
 
+#include "apps/quantity.h"
 #include "apps/spelling.h"
 #include "apps/vesperctl/keys/request.h"
 #include "core/base/result.h"
@@ -14,11 +15,14 @@ namespace vesper::ctl {
 
 enum class Form { kAny, kGet, kPut };  // kAny: a put if there is a VALUE
 
+// The values of --timeout, in every command.
+inline constexpr app::Quantity kTimeouts{app::kMilliseconds, 0, 86'400'000};
+
 inline constexpr const char* kRequestUsage =
-    "vesperctl ADDRESS KEY [VALUE] [--timeout N]\n"
-    "       vesperctl get [--follower] [ADDRESS] KEY [--timeout N]\n"
-    "       vesperctl get [ADDRESS] KEY [RANGE OPTIONS] [--timeout N]\n"
-    "       vesperctl put [ADDRESS] KEY VALUE [--timeout N]";
+    "vesperctl ADDRESS KEY [VALUE] [--timeout TIME]\n"
+    "       vesperctl get [--follower] [ADDRESS] KEY [--timeout TIME]\n"
+    "       vesperctl get [ADDRESS] KEY [RANGE OPTIONS] [--timeout TIME]\n"
+    "       vesperctl put [ADDRESS] KEY VALUE [--timeout TIME]";
 
 inline constexpr const char* kRequestRules =
     "ADDRESS is any node, as http://host:port. KEY and VALUE may be any UTF-8 text; VALUE is\n"

@@ -1,0 +1,49 @@
+// Reads the sizes and times that people give to vesperd and vesperctl, such as 4GiB or 1h30m. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "core/base/result.h"
+
+namespace vesper::app {
+
+inline constexpr const char* kUnitsUsage =
+    "A TIME or SIZE takes a unit, as in 500ms, 1h30m, 7d, 64KiB or 1.5GB. A number without a\n"
+    "unit has the unit that the option's description names.";
+
+struct Unit {
+  enum class Kind : std::uint8_t { kTime, kSize };
+  Kind kind;
+  std::string_view symbol;
+  std::int64_t factor;  // in nanoseconds or bytes
+};
+
+inline constexpr Unit kNanoseconds{Unit::Kind::kTime, "ns", 1};
+inline constexpr Unit kMilliseconds{Unit::Kind::kTime, "ms", 1'000'000};
+inline constexpr Unit kSeconds{Unit::Kind::kTime, "s", 1'000'000'000};
+inline constexpr Unit kDays{Unit::Kind::kTime, "d", 86'400 * kSeconds.factor};
+inline constexpr Unit kBytes{Unit::Kind::kSize, "B", 1};
+inline constexpr Unit kMebibytes{Unit::Kind::kSize, "MiB", 1 << 20};
+inline constexpr Unit kGibibytes{Unit::Kind::kSize, "GiB", 1 << 30};
+
+// The values that an option accepts.
+struct Quantity {
+  Unit unit;  // of the limits and of the result
+  std::int64_t min = INT64_MIN;
+  std::int64_t max = INT64_MAX;
+  std::optional<Unit> default_unit;  // of a number without a unit, if that differs from `unit`
+};
+
+// Rounds only to bytes and nanoseconds: 500ms in whole seconds could become 0, which often means
+// "never". Errors: kInvalid, which quotes the text and says what to write instead.
+Result<std::int64_t> parse_quantity(std::string_view text, const Quantity& quantity);
+
+// In the largest unit that divides the amount, such as "5m" for 300 seconds.
+std::string amount_text(std::int64_t amount, const Unit& unit);
+// Such as "1ms to 1h".
+std::string range_text(const Quantity& quantity);
+
+}  // namespace vesper::app
