@@ -3,12 +3,14 @@
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <csignal>
 #include <filesystem>
 #include <string>
 #include <vector>
 
 #include "apps/command_line.h"
+#include "apps/typed_address.h"
 #include "apps/version.h"
 #include "apps/vesperctl/arguments/arguments.h"
 #include "apps/vesperctl/client/credentials.h"
@@ -21,6 +23,19 @@
 namespace {
 
 using namespace vesper::ctl;
+using vesper::app::is_host_and_port;
+
+// These arguments name a node or a file. A file that exists wins over host:port.
+void accept_host_and_port(CLI::App& command) {
+  const auto complete = [](const std::string& word) {
+    std::error_code ignored;
+    const bool is_node = is_host_and_port(word) && !std::filesystem::exists(word, ignored);
+    return is_node ? full_address(word) : word;
+  };
+  for (const char* const name : {"PLACE", "SOURCE"}) {
+    if (CLI::Option* const found = command.get_option_no_throw(name)) found->transform(complete);
+  }
+}
 
 void add_commands(CLI::App& app, Work& work) {
   app.name("vesperctl");
@@ -39,6 +54,7 @@ void add_commands(CLI::App& app, Work& work) {
                          add_export, add_recover,     add_raise_version, add_history, add_undo}) {
     add(app, work);
   }
+  for (CLI::App* const command : app.get_subcommands({})) accept_host_and_port(*command);
   group(app, "Key-value commands", {"get", "put", "del", "txn", "compact", "watch", "lease"});
   group(app, "Cluster commands",
         {"status", "doctor", "top", "move-leader", "member", "bench", "cluster", "certs",
@@ -83,12 +99,39 @@ int print_request_help(const std::string& command) {
   return kSuccess;
 }
 
+// For a command without an address. If its first argument is host:port, the user may instead have
+// forgotten the last argument.
+vesper::Result<Endpoints> endpoints_before(const std::string& first) {
+  auto endpoints = read_endpoints();
+  if (!is_host_and_port(first)) return endpoints;
+  const std::string doubt =
+      fmt::format("'{}' is not used as ADDRESS, because an argument would then be missing", first);
+  if (!endpoints.ok()) return vesper::invalid(endpoints.error().message + ". " + doubt);
+  if (std::ranges::count(endpoints.value().addresses, full_address(first)) > 0)
+    fail("warning: " + doubt);
+  return endpoints;
+}
+
+// The short form takes any key, so `ADDRESS del name` writes the key del.
+void warn_if_command(const RequestOptions& request) {
+  CLI::App app;
+  Work unused;
+  add_commands(app, unused);
+  if (app.get_subcommands([&](CLI::App* each) { return each->get_name() == request.key; }).empty())
+    return;
+  fail(
+      fmt::format("warning: this {1} the key '{0}'. To run the command {0}, write it before the "
+                  "address. For the key without this warning, use vesperctl {2}",
+                  request.key, request.value ? "writes" : "reads", request.value ? "put" : "get"));
+}
+
 int run_get_or_put(const std::vector<std::string>& words) {
   if (is_request_help(words)) return print_request_help(words[0]);
   auto options = parse_request(words);
   if (!options.ok()) return refuse_usage(options.error().message + "\n\nUsage: " + kRequestUsage);
+  if (words[0] != "get" && words[0] != "put") warn_if_command(options.value());
   if (options.value().address.empty()) {
-    const auto endpoints = read_endpoints();
+    const auto endpoints = endpoints_before(options.value().key);
     if (!endpoints.ok()) return refuse_usage(endpoints.error().message);
     options.value().address = choose_endpoint(endpoints.value());
   }
@@ -103,8 +146,23 @@ CLI::Option* address_argument(CLI::App& command) {
   return nullptr;
 }
 
+// The word that was parsed as the address, if that word is host:port and could also be the next
+// argument, such as the key user:1. Otherwise empty.
+std::string ambiguous_address(CLI::App& command, const std::vector<std::string>& words) {
+  const auto arguments =
+      command.get_options([](CLI::Option* each) { return each->get_positional(); });
+  if (arguments.size() != 2 || arguments[0] != address_argument(command) ||
+      arguments[0]->count() == 0 || arguments[1]->get_type_name() != "TEXT")
+    return {};
+  const std::string parsed = full_address(arguments[0]->results()[0]);
+  for (const std::string& word : words) {
+    if (is_host_and_port(word) && full_address(word) == parsed) return word;
+  }
+  return {};
+}
+
 // Whether the arguments of a command that failed to parse leave room for an address, and have none.
-bool omits_address(CLI::App& command) {
+bool omits_address(CLI::App& command, const std::vector<std::string>& words) {
   const CLI::Option* const address = address_argument(command);
   if (address == nullptr) return false;
   if (address->count() == 0) return true;
@@ -113,7 +171,9 @@ bool omits_address(CLI::App& command) {
     if (each->get_positional()) has_room = each->count() == 0 || each->get_expected_max() > 1;
   }
   // The only argument of member add is NEW_ADDRESS.
-  return has_room && (command.get_name() == "add" || !looks_like_address(address->results()[0]));
+  return has_room &&
+         (command.get_name() == "add" || !looks_like_address(completed(address->results()[0])) ||
+          !ambiguous_address(command, words).empty());
 }
 
 int report(CLI::App& app, const CLI::ParseError& error) {
@@ -125,7 +185,7 @@ int report(CLI::App& app, const CLI::ParseError& error) {
 
 // Parses the words as if the command had no address argument, and fills it from the environment.
 int run_with_endpoints(const std::vector<std::string>& words, CLI::App& failed) {
-  const auto endpoints = read_endpoints();
+  const auto endpoints = endpoints_before(ambiguous_address(failed, words));
   if (!endpoints.ok())
     return refuse_usage(endpoints.error().message +
                         "\nUsage: " + vesper::app::help_of(failed).usage);
@@ -172,7 +232,7 @@ int run_subcommand(const std::vector<std::string>& words) {
   } catch (const CLI::ParseError& error) {
     // Only an incomplete command line uses the environment, so a valid one keeps its meaning.
     CLI::App& command = vesper::app::chosen_command(app);
-    const bool is_incomplete = error.get_exit_code() != 0 && omits_address(command) &&
+    const bool is_incomplete = error.get_exit_code() != 0 && omits_address(command, words) &&
                                vesper::app::find_mistyped(app, {}).empty();
     return is_incomplete ? run_with_endpoints(words, command) : report(app, error);
   }

@@ -9,6 +9,7 @@
 
 #include "apps/command_line.h"
 #include "apps/quantity_option.h"
+#include "apps/typed_address.h"
 #include "apps/version.h"
 #include "apps/vesperd/allocator.h"
 #include "apps/vesperd/etcd/adapter.h"
@@ -347,7 +348,8 @@ Status place(const RawOptions& raw, const Settings& settings, VesperdOptions& op
   if (!options.join.empty()) {
     if (options.node.form) return settings.error("form", "--form and --join cannot be combined");
     if (!raw.ip_list.empty()) return settings.error("join", "excludes an ip-list-file; remove one");
-    for (const std::string& address : options.join) {
+    for (std::string& address : options.join) {
+      address = app::with_scheme(address, options.is_tls() ? "https" : "http");
       const auto parsed = net::parse_address(address);
       const Status valid = parsed.ok() ? check_scheme(parsed.value(), options) : parsed.error();
       if (!valid.ok()) return settings.error("join", valid.error().message);

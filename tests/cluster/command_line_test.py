@@ -135,7 +135,7 @@ def the_environment_overrides_no_address_and_makes_no_mistake_a_put(programs):
                 expect(programs, "vesperctl " + line, 0, "", VESPER_ENDPOINTS=value)
         check_equal(get(at, elsewhere).code, "success", "a key that looks like an address")
         for line in (f"stauts {at}", "gte key", "httpd value", "--timeout 900 key value", f"put {at} key", "put '' key",
-                     f"put {at[7:]} key value", "put --timout=5 key", f"del {at}", f"backup {at}", f"export {at}"):
+                     "put host:x key value", "put --timout=5 key", f"del {at}", f"backup {at}", f"export {at}"):
             expect(programs, "vesperctl " + line, 2, "", other.dir, VESPER_ENDPOINTS=elsewhere)
         check_equal(must([programs.vesperctl, "get", elsewhere, "", "--prefix", "--count-only"]), "0\n", "keys")
 

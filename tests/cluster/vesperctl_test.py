@@ -105,7 +105,7 @@ def statuses_tell_success_fail_usage_and_no_node(programs):
             (["get", at, "k"], 0), (["get", at, "nobody"], 1), (["status", at], 0),
             ([at, "get", "a value"], 0), ([at, "get"], 0), ([at, "status"], 1), ([at, ""], 2),
             ([], 2), ([at], 2), ([at, "k", "v", "more"], 2), (["put", at, "k"], 2),
-            (["127.0.0.1:1", "k"], 2), (["get", "nowhere", "k"], 2), (["dance"], 2),
+            ([at[7:], "k"], 0), (["get", "nowhere", "k"], 2), (["dance"], 2),
             (["http://127.0.0.1:99999", "k"], 2), (["http://127.0.0.1:0", "k"], 2),
             (["http://127.0.0.1/x:5000", "k"], 2), (["http://127.0.0.1 :5000", "k"], 2),
             (["http://a b:5000", "k"], 2), (["httpx://127.0.0.1:5000", "k"], 2),

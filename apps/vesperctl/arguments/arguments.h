@@ -7,7 +7,9 @@
 
 #include "apps/command_line.h"
 #include "apps/quantity_option.h"
+#include "apps/typed_address.h"
 #include "apps/vesperctl/client/api.h"
+#include "apps/vesperctl/client/endpoints.h"
 #include "apps/vesperctl/cluster/status.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/words.h"
@@ -21,11 +23,17 @@ using app::with_unit;
 
 inline std::string check_address(const std::string& text) {
   if (Api::is_address(text)) return {};
-  return "'" + text + "' is not an address of the form http://host:port or https://host:port";
+  return "'" + text +
+         "' is not an address of the form host:port, http://host:port or https://host:port";
 }
 
 inline std::string tidied(const std::string& address) {
   return net::tidy_address(address);
+}
+
+// Leaves a word that is not an address as it is, for the error message.
+inline std::string completed(const std::string& address) {
+  return app::is_host_and_port(address) ? full_address(address) : tidied(address);
 }
 
 // Executes the command and returns the exit status.
@@ -42,7 +50,7 @@ CLI::App& add_command(CLI::App& app, Work& work, const char* name, const char* h
 
 inline void add_address(CLI::App& app, std::string& address, const char* name = "ADDRESS",
                         const char* what = "Any node, as http://host:port") {
-  app.add_option(name, address, what)->required()->transform(tidied)->check(check_address);
+  app.add_option(name, address, what)->required()->transform(completed)->check(check_address);
 }
 
 inline void add_timeout(CLI::App& app, std::chrono::milliseconds& timeout, const char* what) {

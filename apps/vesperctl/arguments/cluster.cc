@@ -23,6 +23,14 @@ void add_bench_time(CLI::App& bench, const char* name, double& seconds, const ch
       ->default_str(fmt::format("{}s", seconds));
 }
 
+// A missing scheme stays missing: the command takes it from the other members.
+void add_new_address(CLI::App& command, std::string& address, const char* help) {
+  command.add_option("NEW_ADDRESS", address, help)
+      ->required()
+      ->transform(tidied)
+      ->check([](const std::string& text) { return check_address(completed(text)); });
+}
+
 CLI::App& add_member_command(CLI::App& member, Work& work, const char* name, const char* help,
                              int (*run)(const MemberOptions&),
                              const std::shared_ptr<MemberOptions>& options) {
@@ -99,11 +107,11 @@ void add_member(CLI::App& app, Work& work) {
       .add_flag("--json", options->json, "Print the JSON reply of GET /members");
 
   options = std::make_shared<MemberOptions>();
-  add_address(
+  add_new_address(
       add_member_command(member, work, "add",
                          "Add a learner. Prints its id, and the command that starts the new node",
                          run_member_add, options),
-      options->new_address, "NEW_ADDRESS", "Address of the new node, as http://host:port");
+      options->new_address, "Address of the new node, as http://host:port");
 
   options = std::make_shared<MemberOptions>();
   options->timeout = std::chrono::minutes(1);
@@ -133,9 +141,9 @@ void add_member(CLI::App& app, Work& work) {
   replace.add_option("OLD_ID", options->ids.front(), "Id of the member to remove")
       ->required()
       ->check(kIds);
-  add_address(replace, options->new_address, "NEW_ADDRESS",
-              "Address of the new node, as http://host:port. It may be the address of the old "
-              "member, which is then removed first");
+  add_new_address(replace, options->new_address,
+                  "Address of the new node, as http://host:port. It may be the address of the old "
+                  "member, which is then removed first");
 }
 
 void add_bench(CLI::App& app, Work& work) {

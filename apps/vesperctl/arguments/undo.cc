@@ -63,7 +63,7 @@ void add_undo(CLI::App& app, Work& work) {
   undo.add_option("ADDRESS", options->members, "Nodes, as http://host:port, separated by commas")
       ->required()
       ->delimiter(',')
-      ->transform(tidied)
+      ->transform(completed)
       ->check(check_address);
   CLI::Option* const one =
       add_revision(undo, "--rev", options->revision, "Take back the changes of this revision");

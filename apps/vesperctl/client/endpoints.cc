@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "apps/spelling.h"
+#include "apps/typed_address.h"
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/commands.h"
 #include "net/address/ip_list.h"
@@ -20,11 +21,9 @@ Result<Endpoints> endpoints_in(const std::string& variable) {
   for (std::string_view rest = value == nullptr ? "" : value; !rest.empty();) {
     const std::string_view typed = rest.substr(0, rest.find_first_of(", \t\n"));
     rest.remove_prefix(std::min(typed.size() + 1, rest.size()));
-    std::string address = net::tidy_address(typed);
+    const std::string address = net::tidy_address(typed);
     if (address.empty()) continue;
-    if (address.find("://") == std::string::npos)
-      address.insert(0, Api::has_tls_files() ? "https://" : "http://");
-    const auto parsed = net::parse_address(net::tidy_address(address));
+    const auto parsed = net::parse_address(full_address(address));
     if (!parsed.ok())
       return Error{ErrorCode::kInvalid,
                    variable + ": " + app::escape_typed(parsed.error().message)};
@@ -34,6 +33,10 @@ Result<Endpoints> endpoints_in(const std::string& variable) {
 }
 
 }  // namespace
+
+std::string full_address(const std::string& typed) {
+  return app::with_scheme(typed, Api::has_tls_files() ? "https" : "http");
+}
 
 Result<Endpoints> read_endpoints() {
   for (const char* const variable : {"VESPER_ENDPOINTS", "ETCDCTL_ENDPOINTS"}) {

@@ -10,8 +10,12 @@
 namespace vesper::ctl {
 
 inline constexpr const char* kEndpointsUsage =
+    "An address may be host:port. That means http://, or https:// with --cacert or --cert.\n"
     "After a command, you can omit ADDRESS if VESPER_ENDPOINTS, or else ETCDCTL_ENDPOINTS, lists\n"
     "members, separated by commas. vesperctl uses the first member that knows a leader.";
+
+// Adds the scheme if the address has none: https if this process has certificates, or else http.
+std::string full_address(const std::string& typed);
 
 struct Endpoints {
   std::string variable;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "apps/typed_address.h"
 #include "apps/vesperctl/client/operator.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
@@ -93,6 +94,12 @@ void print_command(const MemberList& list, const MemberLine& added) {
                   is_tls ? " --cacert FILE --cert FILE --key FILE" : ""));
 }
 
+// Peers may use another scheme than clients, so the certificates of this process do not decide.
+std::string with_scheme_of_peers(const std::string& address, const MemberList& list) {
+  const auto has_tls = [](const MemberLine& each) { return each.address.starts_with("https:"); };
+  return app::with_scheme(address, std::ranges::any_of(list.members, has_tls) ? "https" : "http");
+}
+
 // Adds a learner at this address unless a member is there. Sets its id, and returns the list.
 Result<MemberList> with_learner(Operator& cluster, const std::string& address, NodeId& id) {
   auto before = cluster.list();
@@ -165,14 +172,15 @@ int run_member_add(const MemberOptions& options) {
   Operator cluster(options.address, options.timeout);
   const auto before = cluster.list();
   if (!before.ok()) return fail_with(before.error());
-  if (const MemberLine* there = before.value().find_at(options.new_address)) {
-    return fail_with({ErrorCode::kInvalid,
-                      name_of(there->id) + " is already a member at " + options.new_address});
+  const std::string new_address = with_scheme_of_peers(options.new_address, before.value());
+  if (const MemberLine* there = before.value().find_at(new_address)) {
+    return fail_with(
+        {ErrorCode::kInvalid, name_of(there->id) + " is already a member at " + new_address});
   }
   NodeId id;
-  const auto list = with_learner(cluster, options.new_address, id);
+  const auto list = with_learner(cluster, new_address, id);
   if (!list.ok()) return fail_with(list.error());
-  say(fmt::format("{} is a learner at {}", name_of(id), options.new_address));
+  say(fmt::format("{} is a learner at {}", name_of(id), new_address));
   print_command(list.value(), *list.value().find(id));
   return kSuccess;
 }
@@ -209,15 +217,16 @@ int run_member_replace(const MemberOptions& options) {
     return fail_with(
         {ErrorCode::kInvalid, name_of(old) + " is not a member of this cluster, and never was"});
   }
+  const std::string new_address = with_scheme_of_peers(options.new_address, list.value());
   // If both use the same address, the old node must leave first, to tell them apart.
   const MemberLine* leaving = list.value().find(old);
-  if (leaving != nullptr && leaving == list.value().find_at(options.new_address)) {
+  if (leaving != nullptr && leaving == list.value().find_at(new_address)) {
     const Status removed = remove(cluster, {old.value()});
     if (!removed.ok()) return fail_with(removed.error());
     say(name_of(old) + " is removed");
   }
   NodeId id;
-  list = with_learner(cluster, options.new_address, id);
+  list = with_learner(cluster, new_address, id);
   if (!list.ok()) return fail_with(list.error());
   const MemberLine added = *list.value().find(id);
   const bool leaves = list.value().find(old) != nullptr;

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <array>
 
+#include "apps/typed_address.h"
 #include "apps/vesperctl/client/api.h"
+#include "apps/vesperctl/client/endpoints.h"
 #include "net/address/ip_list.h"
 
 namespace vesper::ctl {
@@ -84,18 +86,29 @@ Error unknown_request_option(const std::string& word, Form form) {
 }
 
 Status read_address(const std::string& word, RequestOptions& options) {
-  const auto address = net::parse_address(net::tidy_address(word));
+  const auto address = net::parse_address(full_address(word));
   if (!address.ok()) return invalid("ADDRESS " + app::escape_typed(address.error().message));
   options.address = address.value().line;
   return {};
+}
+
+// After get or put, host:port may be a KEY such as user:1. That word is the address only if there
+// would be too many words otherwise.
+bool begins_with_address(Words words, Form form) {
+  if (looks_like_address(words[0])) return true;
+  if (!app::is_host_and_port(words[0])) return false;
+  RequestOptions unused;
+  return take_trailing(words, form, unused).ok() && words.size() > (form == Form::kGet ? 1U : 2U) &&
+         !app::looks_like_option(words[1]);
 }
 
 // Explains why there are more words than KEY and VALUE.
 Error excess_words(Words words, Form form, RequestOptions options) {
   const auto option = std::find_if(words.begin(), words.end(), app::looks_like_option);
   if (option != words.end()) return unknown_request_option(*option, form);
-  if (options.address.empty() && words[0].find(':') != std::string::npos)
-    return read_address(words[0], options).error();
+  if (options.address.empty() && words[0].find(':') != std::string::npos) {
+    if (const Status read = read_address(words[0], options); !read.ok()) return read.error();
+  }
   if (words.size() == 2) return invalid("get takes no VALUE");
   return invalid("'" + app::escape_typed(words[2]) + "' is an unexpected argument");
 }
@@ -125,8 +138,8 @@ bool is_request(Words words) {
   if (form_of(words) == Form::kGet && std::any_of(words.begin(), words.end(), is_range_option)) {
     return parse_request(words).ok();  // then that word is the KEY
   }
-  return form_of(words) != Form::kAny || words[0].starts_with("http") || is_timeout(words[0]) ||
-         words[0] == kFollower;
+  return form_of(words) != Form::kAny || words[0].starts_with("http") ||
+         app::is_host_and_port(words[0]) || is_timeout(words[0]) || words[0] == kFollower;
 }
 
 bool is_request_help(Words words) {
@@ -144,7 +157,7 @@ Result<RequestOptions> parse_request(Words words) {
                                       : "KEY is missing");
   if (app::looks_like_option(words[0])) return unknown_request_option(words[0], form);
   // Without get or put, the address is required: a mistyped command must not become a KEY.
-  if (form == Form::kAny || looks_like_address(words[0])) {
+  if (form == Form::kAny || begins_with_address(words, form)) {
     VESPER_TRY(read_address(words[0], options));
     words = words.subspan(1);
   }

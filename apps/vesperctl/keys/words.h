@@ -28,7 +28,7 @@ inline constexpr const char* kRequestRules =
     "ADDRESS is any node, as http://host:port. KEY and VALUE may be any UTF-8 text; VALUE is\n"
     "stored as a JSON string. Except after get, a single word after KEY is always the VALUE,\n"
     "even if it looks like an option. A KEY that looks like an option, or begins with http://\n"
-    "or https://, needs ADDRESS before it.";
+    "or https://, needs an ADDRESS with its scheme before it.";
 
 const app::MisplacedOptions& misplaced_options();
 
