@@ -34,6 +34,7 @@ struct RangeOptions : KeysOptions {
   std::int64_t limit = 0;
   bool keys_only = false;
   bool count_only = false;
+  bool value_only = false;
 };
 struct TransactionOptions : StoreCommand {
   // Lines in etcdctl's syntax. If there is none, they come from the standard input.
@@ -72,12 +73,14 @@ int run_doctor(const DoctorOptions& options);
 struct MoveLeaderOptions {
   std::string address;
   std::optional<std::uint32_t> to;  // nullopt: the leader chooses
+  bool json = false;
   std::chrono::milliseconds timeout{5000};
 };
 int run_move_leader(const MoveLeaderOptions& options);
 
 struct RaiseVersionOptions {
   std::string address;
+  bool json = false;
   std::chrono::milliseconds timeout{5000};
 };
 int run_raise_version(const RaiseVersionOptions& options);
@@ -86,7 +89,7 @@ struct MemberOptions {
   std::string address;             // any member
   std::vector<std::uint32_t> ids;  // promote, remove: the members; replace: the old one
   std::string new_address;         // add, replace
-  bool json = false;               // list
+  bool json = false;
   std::chrono::milliseconds timeout{5000};
 };
 // Retries are safe: an address gets only one id, and ids are never reused, so a change with an

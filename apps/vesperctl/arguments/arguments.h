@@ -59,6 +59,10 @@ inline void add_timeout(CLI::App& app, std::chrono::milliseconds& timeout, const
       ->default_str(app::amount_text(timeout.count(), kTimeouts.unit));
 }
 
+inline void add_json(CLI::App& app, bool& json) {
+  app.add_flag("--json", json, "Print JSON instead of text, one object in each line");
+}
+
 inline const CLI::Range kIds(std::uint32_t{0}, vesper::limits::kNodeIds - 1);
 
 // In keys.cc.

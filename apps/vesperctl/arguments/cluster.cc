@@ -36,6 +36,7 @@ CLI::App& add_member_command(CLI::App& member, Work& work, const char* name, con
                              const std::shared_ptr<MemberOptions>& options) {
   CLI::App& command = add_command(member, work, name, help, run, options);
   add_address(command, options->address, "ADDRESS", "Any member, as http://host:port");
+  add_json(command, options->json);
   add_timeout(command, options->timeout, "Time limit for the whole command, in ms");
   return command;
 }
@@ -44,10 +45,12 @@ CLI::App& add_member_command(CLI::App& member, Work& work, const char* name, con
 
 void add_status(CLI::App& app, Work& work) {
   const auto options = std::make_shared<StatusOptions>();
-  add_address(
+  CLI::App& status =
       add_command(app, work, "status", "Show the role, term and log of every node, and the leader",
-                  run_status, options),
-      options->address);
+                  run_status, options);
+  add_json(status, options->json);
+  add_timeout(status, options->timeout, "How long to wait for each node, in ms");
+  add_address(status, options->address);
 }
 
 void add_doctor(CLI::App& app, Work& work) {
@@ -83,6 +86,7 @@ void add_move_leader(CLI::App& app, Work& work) {
   move.add_option("NODE", options->to,
                   "Id of the new leader. Default: the node with the most complete log")
       ->check(kIds);
+  add_json(move, options->json);
   add_timeout(move, options->timeout, "How long to look for a leader, in ms");
 }
 
@@ -94,6 +98,7 @@ void add_raise_version(CLI::App& app, Work& work) {
                   "releases cannot take part afterwards",
                   run_raise_version, options);
   add_address(raise, options->address);
+  add_json(raise, options->json);
   add_timeout(raise, options->timeout, "How long to look for a leader, in ms");
 }
 
@@ -104,7 +109,8 @@ void add_member(CLI::App& app, Work& work) {
   add_member_command(member, work, "list",
                      "List the members, and how many log entries each of them lacks",
                      run_member_list, options)
-      .add_flag("--json", options->json, "Print the JSON reply of GET /members");
+      .get_option("--json")
+      ->description("Print the JSON reply of GET /members");
 
   options = std::make_shared<MemberOptions>();
   add_new_address(

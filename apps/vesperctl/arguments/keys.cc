@@ -30,8 +30,12 @@ void add_keys(CLI::App& app, Work& work) {
   get.add_option("--limit", range->limit, "Print at most this many keys");
   get.add_flag("--keys-only", range->keys_only, "Print no values");
   get.add_flag("--count-only", range->count_only, "Print only the number of keys");
+  get.add_flag("--value-only", range->value_only,
+               "Print only the value. The exit status is 1 only if the key does not exist, "
+               "and 3 if the key could not be read")
+      ->excludes("--json", "--keys-only", "--count-only");
   group(get, "Range options",
-        {"--prefix", "--json", "--rev", "--limit", "--keys-only", "--count-only"});
+        {"--prefix", "--json", "--rev", "--limit", "--keys-only", "--count-only", "--value-only"});
   app.add_subcommand("put", "Put one key");  // only for --help: run_get_or_put handles it
   add_store_command(app, work, "del", "Delete keys, and print how many", run_delete,
                     std::make_shared<KeysOptions>());

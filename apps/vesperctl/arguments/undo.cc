@@ -19,6 +19,7 @@ CLI::Option* add_revision(CLI::App& command, const char* name, std::int64_t& rev
 }
 
 void add_past_options(CLI::App& command, PastOptions& options) {
+  command.add_flag("--json", options.json, "Print a JSON object a line; bytes are in base64");
   command.add_flag("--keys-only", options.keys_only, "Print no values");
   command.add_flag("--skip-hash-check", options.skips_hash,
                    "Accept a file of etcd without a valid SHA-256, such as member/snap/db");
@@ -45,7 +46,6 @@ void add_history(CLI::App& app, Work& work) {
   history.add_flag("--prefix", options->is_prefix, "All keys that begin with KEY");
   add_revision(history, "--from-rev", options->from, "Begin at this revision");
   add_revision(history, "--until-rev", options->until, "End with this revision");
-  history.add_flag("--json", options->json, "Print a JSON object a line; bytes are in base64");
   add_past_options(history, *options);
   history.footer("The exit status is 4 if changes since --from-rev are compacted.");
   history.callback([options, &work] {

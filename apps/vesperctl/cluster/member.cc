@@ -69,20 +69,19 @@ bool are_voters(const MemberList& list, const std::vector<std::uint32_t>& ids) {
   return std::all_of(ids.begin(), ids.end(), [&](std::uint32_t id) { return is_voter(list, id); });
 }
 
-void print_flags(const MemberList& list, const MemberLine& added) {
+std::string start_flags(const MemberList& list, const MemberLine& added) {
   raft::Urls pairs;
   for (const MemberLine& member : list.members) {
     const std::string known = member.profile.is_named() ? member.profile.name : name_of(member.id);
     pairs.push_back((member.id == added.id ? "NAME" : known) + "=" + member.address);
   }
-  say(
-      fmt::format("start it like the others, with: --name NAME --initial-advertise-peer-urls {} "
-                  "--initial-cluster {} --initial-cluster-state existing",
-                  added.address, raft::joined(pairs)));
+  return fmt::format(
+      "--name NAME --initial-advertise-peer-urls {} --initial-cluster {} "
+      "--initial-cluster-state existing",
+      added.address, raft::joined(pairs));
 }
 
-void print_command(const MemberList& list, const MemberLine& added) {
-  if (list.has_names()) return print_flags(list, added);
+std::string start_command(const MemberList& list, const MemberLine& added) {
   std::vector<std::string> named;
   for (const MemberLine& member : list.members) {
     if (named.size() < kNamedMembers && member.has_joined() && member.id != added.id) {
@@ -90,8 +89,29 @@ void print_command(const MemberList& list, const MemberLine& added) {
     }
   }
   const bool is_tls = added.address.starts_with("https:");
-  say(fmt::format("start it with: vesperd {} --join {}{}", added.id.value(), fmt::join(named, ","),
-                  is_tls ? " --cacert FILE --cert FILE --key FILE" : ""));
+  return fmt::format("vesperd {} --join {}{}", added.id.value(), fmt::join(named, ","),
+                     is_tls ? " --cacert FILE --cert FILE --key FILE" : "");
+}
+
+// Also says how to start the node, unless the node has joined.
+void report_added(const MemberOptions& options, const MemberList& list, const MemberLine& added) {
+  const std::string start =
+      list.has_names() ? start_flags(list, added) : start_command(list, added);
+  if (options.json) {
+    net::JsonBody json;
+    json.add("id", added.id).add("standing", added.standing).add("address", added.address);
+    if (!added.has_joined()) json.add(list.has_names() ? "start_flags" : "start_command", start);
+    return say(json.finish());
+  }
+  say(fmt::format("{} is a {} at {}", name_of(added.id), added.standing, added.address));
+  if (!added.has_joined())
+    say((list.has_names() ? "start it like the others, with: " : "start it with: ") + start);
+}
+
+// `standing` is "voter" or "removed".
+void report_standing(const MemberOptions& options, NodeId id, std::string_view standing) {
+  say(options.json ? JsonObject().add("id", id).add("standing", standing).finish()
+                   : name_of(id) + (standing == "voter" ? " is a voter" : " is removed"));
 }
 
 // Peers may use another scheme than clients, so the certificates of this process do not decide.
@@ -180,8 +200,7 @@ int run_member_add(const MemberOptions& options) {
   NodeId id;
   const auto list = with_learner(cluster, new_address, id);
   if (!list.ok()) return fail_with(list.error());
-  say(fmt::format("{} is a learner at {}", name_of(id), new_address));
-  print_command(list.value(), *list.value().find(id));
+  report_added(options, list.value(), *list.value().find(id));
   return kSuccess;
 }
 
@@ -195,7 +214,7 @@ int run_member_promote(const MemberOptions& options) {
     const Status promoted = promote(cluster, learners, {});
     if (!promoted.ok()) return fail_with(promoted.error());
   }
-  for (const std::uint32_t id : options.ids) say(name_of(NodeId(id)) + " is a voter");
+  for (const std::uint32_t id : options.ids) report_standing(options, NodeId(id), "voter");
   return kSuccess;
 }
 
@@ -203,7 +222,7 @@ int run_member_remove(const MemberOptions& options) {
   Operator cluster(options.address, options.timeout);
   const Status removed = remove(cluster, options.ids);
   if (!removed.ok()) return fail_with(removed.error());
-  for (const std::uint32_t id : options.ids) say(name_of(NodeId(id)) + " is removed");
+  for (const std::uint32_t id : options.ids) report_standing(options, NodeId(id), "removed");
   return kSuccess;
 }
 
@@ -223,15 +242,14 @@ int run_member_replace(const MemberOptions& options) {
   if (leaving != nullptr && leaving == list.value().find_at(new_address)) {
     const Status removed = remove(cluster, {old.value()});
     if (!removed.ok()) return fail_with(removed.error());
-    say(name_of(old) + " is removed");
+    report_standing(options, old, "removed");
   }
   NodeId id;
   list = with_learner(cluster, new_address, id);
   if (!list.ok()) return fail_with(list.error());
   const MemberLine added = *list.value().find(id);
   const bool leaves = list.value().find(old) != nullptr;
-  say(fmt::format("{} is a {} at {}", name_of(id), added.standing, added.address));
-  if (!added.has_joined()) print_command(list.value(), added);
+  report_added(options, list.value(), added);
 
   const std::vector<std::uint32_t> to_remove =
       leaves ? std::vector<std::uint32_t>{old.value()} : std::vector<std::uint32_t>{};
@@ -242,7 +260,9 @@ int run_member_replace(const MemberOptions& options) {
     changed = remove(cluster, to_remove);
   }
   if (!changed.ok()) return fail_with(changed.error());
-  say(fmt::format("{} is a voter, {} is removed", name_of(id), name_of(old)));
+  say(options.json
+          ? JsonObject().add("id", id).add("standing", "voter").add("replaces", old).finish()
+          : fmt::format("{} is a voter, {} is removed", name_of(id), name_of(old)));
   return kSuccess;
 }
 

@@ -16,6 +16,10 @@ int report(const Reply& reply, const std::string& asked, const MoveLeaderOptions
     return unreachable(
         fmt::format("no node could be reached at {} within {} ms", asked, options.timeout.count()));
   }
+  if (reply.is_success && options.json) {
+    say(reply.body);
+    return kSuccess;
+  }
   if (reply.is_success) {
     fmt::print("leader: n{} {}\n", text_of(reply.body, "leader"),
                text_of(reply.body, "leader_address"));

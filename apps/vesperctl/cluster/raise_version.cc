@@ -12,7 +12,7 @@ int run_raise_version(const RaiseVersionOptions& options) {
   while (true) {
     const Reply reply = client.send("POST", "/raise-version", "{}");
     if (reply.is_success) {
-      fmt::print("cluster version: {}\n", text_of(reply.body, "cluster_version"));
+      say(options.json ? reply.body : "cluster version: " + text_of(reply.body, "cluster_version"));
       return kSuccess;
     }
     if (reply.delivery == Delivery::kAnswered && reply.status != 200 && reply.status != 503) {

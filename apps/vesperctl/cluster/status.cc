@@ -9,6 +9,7 @@
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
 #include "net/json/fields.h"
+#include "net/peers/member_list.h"
 
 namespace vesper::ctl {
 
@@ -45,20 +46,59 @@ NodeStatus::Memory memory_in(JsonFields json) {
   return memory;
 }
 
-void print_row(const NodeStatus& node) {
+// A member in the report. An unreachable member has an id only if the asked node has told it.
+struct StatusRow {
+  NodeStatus node;
+  std::optional<std::uint64_t> id;
+};
+
+std::string shown_role(const NodeStatus& node) {
+  if (node.phase != "running") return node.phase;
+  return node.is_learner && node.role == "follower" ? "learner" : node.role;
+}
+
+void print_row(const StatusRow& row) {
+  const NodeStatus& node = row.node;
+  const std::string name = row.id ? fmt::format("n{}", *row.id) : "-";
   if (!node.is_reachable) {
-    fmt::print("{:<5} {:<28} unreachable\n", "-", node.address);
+    fmt::print("{:<5} {:<28} unreachable\n", name, node.address);
     return;
   }
-  const bool is_learner = node.is_learner && node.role == "follower";
-  const std::string role = node.phase != "running" ? node.phase
-                           : is_learner            ? "learner"
-                                                   : node.role;
   const std::string leader = node.leader ? fmt::format("n{}", *node.leader) : "-";
   const std::string lost = node.lost.empty() ? "" : "  in doubt: " + node.lost;
-  fmt::print("{:<5} {:<28} {:<13} {:>6} {:>9} {:>9} {:>9} {:>8} {:>8}{}{}\n",
-             fmt::format("n{}", node.id), node.address, role, node.term, node.commit, node.applied,
-             node.last, node.keys, leader, node.is_disk_full ? "  disk full" : "", lost);
+  fmt::print("{:<5} {:<28} {:<13} {:>6} {:>9} {:>9} {:>9} {:>8} {:>8}{}{}\n", name, node.address,
+             shown_role(node), node.term, node.commit, node.applied, node.last, node.keys, leader,
+             node.is_disk_full ? "  disk full" : "", lost);
+}
+
+void print_status_table(const std::vector<StatusRow>& all, const NodeStatus* leader) {
+  fmt::print("{:<5} {:<28} {:<13} {:>6} {:>9} {:>9} {:>9} {:>8} {:>8}\n", "node", "address", "role",
+             "term", "commit", "applied", "last", "keys", "follows");
+  for (const StatusRow& row : all) print_row(row);
+  if (leader == nullptr) return fmt::print("no leader\n");
+  fmt::print("leader: n{} {} in term {}\n", leader->id, leader->address, leader->term);
+}
+
+void print_status_json(const std::vector<StatusRow>& all, const NodeStatus* leader) {
+  net::JsonBody json;
+  if (leader == nullptr) {
+    json.add("leader", RawJson{"null"});
+  } else {
+    json.object("leader").add("id", leader->id).add("address", leader->address);
+    json.add("term", leader->term).end();
+  }
+  json.array("nodes");
+  for (const auto& [node, id] : all) {
+    json.object().add("id", id).add("address", node.address).add("reachable", node.is_reachable);
+    if (node.is_reachable) {
+      json.add("role", shown_role(node)).add("term", node.term).add("commit", node.commit);
+      json.add("applied", node.applied).add("last", node.last).add("keys", node.keys);
+      json.add("follows", node.leader).add("disk_full", node.is_disk_full);
+      json.add("in_doubt", null_if_empty(node.lost));
+    }
+    json.end();
+  }
+  say(json.finish());
 }
 
 // Null: there is no such reply.
@@ -121,14 +161,31 @@ NodeStatus node_status_in(const rapidjson::Value& value, const std::string& addr
   return status;
 }
 
+// GET /status lists only the addresses of the members.
+void add_missing_ids(std::vector<StatusRow>& all, const NodeStatus& asked,
+                     std::chrono::milliseconds timeout) {
+  if (std::ranges::all_of(all, [](const StatusRow& row) { return row.id.has_value(); })) return;
+  const auto list =
+      net::parse_member_list(Api(timeout).send(asked.address, "GET", "/members", "").body);
+  if (!list.ok()) return;
+  for (const net::MemberLine& member : list.value().members) {
+    for (auto& [node, id] : all) {
+      if (!id && node.address == member.client_address()) id = member.id.value();
+    }
+  }
+}
+
 // Client URLs may not lead to their members from here, as when all advertise 127.0.0.1. Then the
 // asked node collects the statuses through the peer URLs.
-std::vector<NodeStatus> statuses_of_all(const NodeStatus& asked,
-                                        std::chrono::milliseconds timeout) {
-  std::vector<NodeStatus> all;
-  for (const std::string& address : asked.nodes) all.push_back(ask_status(address, timeout));
-  const auto is_asked = [&](const NodeStatus& node) {
-    return node.is_reachable && node.id == asked.id;
+std::vector<StatusRow> statuses_of_all(const NodeStatus& asked, std::chrono::milliseconds timeout) {
+  std::vector<StatusRow> all;
+  for (const std::string& address : asked.nodes) {
+    const NodeStatus node = ask_status(address, timeout);
+    all.push_back({node, node.is_reachable ? std::optional(node.id) : std::nullopt});
+  }
+  add_missing_ids(all, asked, timeout);
+  const auto is_asked = [&](const StatusRow& row) {
+    return row.node.is_reachable && row.id == asked.id;
   };
   if (std::ranges::count_if(all, is_asked) == 1) return all;
   const std::int64_t asked_at = ms_since_1970();
@@ -138,9 +195,10 @@ std::vector<NodeStatus> statuses_of_all(const NodeStatus& asked,
   if (members.empty()) return all;
   all.clear();
   for (const JsonFields each : members) {
-    all.push_back(each.whole("id") == asked.id
-                      ? asked
-                      : node_status_in(each["status"], each.text("address"), asked_at));
+    const std::uint64_t id = each.whole("id");
+    all.push_back(
+        {id == asked.id ? asked : node_status_in(each["status"], each.text("address"), asked_at),
+         id});
   }
   return all;
 }
@@ -162,21 +220,14 @@ int run_status(const StatusOptions& options) {
     return unreachable(fmt::format("no node could be reached at {} within {} ms", options.address,
                                    options.timeout.count()));
   }
-  fmt::print("{:<5} {:<28} {:<13} {:>6} {:>9} {:>9} {:>9} {:>8} {:>8}\n", "node", "address", "role",
-             "term", "commit", "applied", "last", "keys", "follows");
   const NodeStatus* leader = nullptr;
-  const std::vector<NodeStatus> all = statuses_of_all(asked, options.timeout);
-  for (const NodeStatus& node : all) {
-    print_row(node);
+  const std::vector<StatusRow> all = statuses_of_all(asked, options.timeout);
+  for (const auto& [node, id] : all) {
     const bool leads = node.is_reachable && node.role == "leader";
     if (leads && (leader == nullptr || node.term > leader->term)) leader = &node;
   }
-  if (leader == nullptr) {
-    fmt::print("no leader\n");
-    return kFail;
-  }
-  fmt::print("leader: n{} {} in term {}\n", leader->id, leader->address, leader->term);
-  return kSuccess;
+  options.json ? print_status_json(all, leader) : print_status_table(all, leader);
+  return leader == nullptr ? kFail : kSuccess;
 }
 
 }  // namespace vesper::ctl

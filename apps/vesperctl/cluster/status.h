@@ -88,8 +88,9 @@ NodeStatus ask_status(const std::string& address, std::chrono::milliseconds time
 struct StatusOptions {
   std::string address;
   std::chrono::milliseconds timeout{1000};
+  bool json = false;
 };
-// Prints the table. The exit status: kSuccess if a leader was found, kFail if not, kUnreachable if
+// Prints the table, or JSON. The exit status: kSuccess if a leader was found, kFail if not, kUnreachable if
 // the given node did not answer.
 int run_status(const StatusOptions& options);
 

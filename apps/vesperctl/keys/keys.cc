@@ -89,6 +89,11 @@ void print_keys(JsonFields range, bool keys_only) {
   }
 }
 
+void print_values(JsonFields range) {
+  for (const JsonFields each : range.list("kvs"))
+    std::cout << net::from_base64(each.text("value")).value_or("") << '\n';
+}
+
 void print_transaction(JsonFields reply) {
   std::cout << (reply["succeeded"].IsTrue() ? "SUCCESS\n" : "FAILURE\n");
   for (const JsonFields each : reply.list("responses")) {
@@ -259,9 +264,11 @@ int run_range(const RangeOptions& options) {
   fields.add("revision", options.revision).add("limit", options.limit);
   fields.add("keys_only", options.keys_only).add("count_only", options.count_only);
   rapidjson::Document reply;
-  if (const int status = ask_store(options, "kv/range", fields, reply)) return status;
+  if (const int status = ask_store(options, "kv/range", fields, reply))
+    return options.value_only ? kUnreachable : status;  // kFail would claim that the key is absent
   const std::string count = JsonFields(reply).text("count", "0");
-  if (!options.json) print_keys(reply, options.keys_only);
+  if (!options.json)
+    options.value_only ? print_values(reply) : print_keys(reply, options.keys_only);
   if (!options.json && options.count_only) std::cout << count << '\n';
   return count == "0" && !options.is_prefix && !options.count_only ? kFail : kSuccess;
 }

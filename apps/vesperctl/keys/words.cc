@@ -72,8 +72,8 @@ Status check_text(const char* name, const std::string& text) {
   return {};
 }
 
-constexpr std::array kRangeOptions{"--prefix",    "--rev",        "--limit",
-                                   "--keys-only", "--count-only", "--json"};
+constexpr std::array kRangeOptions{"--prefix",     "--rev",  "--limit",     "--keys-only",
+                                   "--count-only", "--json", "--value-only"};
 
 bool is_range_option(const std::string& word) {
   return std::count(kRangeOptions.begin(), kRangeOptions.end(), word.substr(0, word.find('='))) > 0;

@@ -15,6 +15,7 @@ struct PastOptions {
   std::string key;
   bool is_prefix = false;
   bool keys_only = false;
+  bool json = false;
   bool skips_hash = false;
   std::chrono::milliseconds timeout{30'000};
 };
@@ -24,7 +25,6 @@ struct HistoryOptions : PastOptions {
   std::string source;  // an address, or a backup
   std::int64_t from = 0;
   std::int64_t until = 0;
-  bool json = false;
 };
 int run_history(const HistoryOptions& options);
 

@@ -10,7 +10,9 @@
 #include "apps/vesperctl/undo/output.h"
 #include "apps/vesperctl/undo/plan_file.h"
 #include "apps/vesperctl/undo/writer.h"
+#include "core/base/json_object.h"
 #include "core/base/text.h"
+#include "net/json/base64.h"
 
 namespace vesper::ctl::undoing {
 
@@ -55,14 +57,38 @@ std::string line_of_repair(const Repair& repair, bool keys_only) {
   return line;
 }
 
-Status show_difference(Repairs all, bool keys_only) {
+std::string json_of_repair(const Repair& repair, bool keys_only) {
+  JsonObject json;
+  json.add("type", action_of(repair)).add("key", net::to_base64(repair.key));
+  if (!repair.is_pending()) return json.add("reason", why_skipped(repair)).finish();
+  if (repair.wanted && !keys_only) json.add("value", net::to_base64(repair.wanted.value()));
+  if (repair.found && !keys_only) json.add("current_value", net::to_base64(repair.found.value()));
+  if (repair.lease != 0) json.add("lease", fmt::format("{:x}", repair.lease));
+  return json.finish();
+}
+
+void show_repair(const Repair& repair, const UndoOptions& options) {
+  std::cout << (options.json ? json_of_repair : line_of_repair)(repair, options.keys_only) << '\n';
+}
+
+void show_summary(const UndoOptions& options, const std::string& text, JsonObject& json) {
+  std::cout << (options.json ? json.finish() : text) << '\n';
+}
+
+Status show_difference(Repairs all, const UndoOptions& options) {
   std::map<std::string_view, std::size_t> counts;
   for (const Repair* each : all) {
-    std::cout << line_of_repair(*each, keys_only) << '\n';
+    show_repair(*each, options);
     ++counts[action_of(*each)];
   }
-  std::cout << fmt::format("{} to create, {} to update, {} to delete, {} to skip\n",
-                           counts["create"], counts["update"], counts["delete"], counts["skip"]);
+  std::string text;
+  JsonObject json;
+  json.add("type", "plan");
+  for (const char* const action : {"create", "update", "delete", "skip"}) {
+    text += fmt::format("{}{} to {}", text.empty() ? "" : ", ", counts[action], action);
+    json.add(action, counts[action]);
+  }
+  show_summary(options, text, json);
   return flush_output();
 }
 
@@ -93,7 +119,7 @@ Status save_plan(const Plan& plan, PlanFile& file, const UndoOptions& options) {
 Result<int> carry_out_plan(LiveCluster& cluster, Plan& plan, PlanFile& file,
                            const UndoOptions& options) {
   const Repairs all = plan.repairs();
-  VESPER_TRY(show_difference(all, options.keys_only));
+  VESPER_TRY(show_difference(all, options));
   std::vector<const Repair*> planned;
   std::ranges::copy_if(all, std::back_inserter(planned), &Repair::is_pending);
   if (options.is_dry_run || planned.empty())
@@ -102,16 +128,20 @@ Result<int> carry_out_plan(LiveCluster& cluster, Plan& plan, PlanFile& file,
   VESPER_TRY(save_plan(plan, file, options));
   const Status written = Writer(cluster.client(), plan).run();
   for (const Repair* each : planned) {
-    if (!each->is_pending() && each->fate != Fate::kRestored)
-      std::cout << line_of_repair(*each, options.keys_only) << '\n';
+    if (!each->is_pending() && each->fate != Fate::kRestored) show_repair(*each, options);
   }
   const auto restored = std::ranges::count(all, Fate::kRestored, &Repair::fate);
   if (!written.ok()) {
-    std::cout << fmt::format("stopped after {} of {} keys: run the command again to continue\n",
-                             restored, planned.size());
+    show_summary(
+        options,
+        fmt::format("stopped after {} of {} keys: run the command again to continue", restored,
+                    planned.size()),
+        JsonObject().add("type", "stopped").add("undone", restored).add("planned", planned.size()));
     return written.error();
   }
-  std::cout << fmt::format("{} undone, {} skipped\n", restored, std::ssize(all) - restored);
+  const auto skipped = std::ssize(all) - restored;
+  show_summary(options, fmt::format("{} undone, {} skipped", restored, skipped),
+               JsonObject().add("type", "result").add("undone", restored).add("skipped", skipped));
   return restored == std::ssize(all) && plan.knows_all_deletions() ? int{kSuccess} : kIncomplete;
 }
 
@@ -155,9 +185,12 @@ Result<int> plan_and_write(LiveCluster& cluster, Past& source, const UndoOptions
   const bool may_lose_types = plan.may_lose_json_types();
   if (may_lose_types)
     fail("warning: this member runs an earlier release, so JSON values return as strings");
-  if (is_range)
-    std::cout << fmt::format("back to revision {}, keeping changes after revision {}\n", to,
-                             plan.until());
+  if (is_range) {
+    show_summary(
+        options,
+        fmt::format("back to revision {}, keeping changes after revision {}", to, plan.until()),
+        JsonObject().add("type", "range").add("to_rev", to).add("until_rev", plan.until()));
+  }
   auto status = carry_out_plan(cluster, plan, file, options);
   if (!status.ok()) return status;
   if (has_last_copies(plan, source, is_range ? to : options.revision - 1) && !file.path().empty()) {
