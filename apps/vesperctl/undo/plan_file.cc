@@ -67,13 +67,16 @@ Status write_plan(const Plan& plan, const std::filesystem::path& path) {
 
 }  // namespace
 
-// In a container, the home folder is often read-only.
+// In a container, the home folder is often read-only. A system service may have none.
 PlanFile::PlanFile(std::int64_t cluster, kv::KeyRange keys, const std::string& goal) {
   const std::string name =
       fmt::format("undo-{:016x}-{}-{:016x}", static_cast<std::uint64_t>(cluster), goal,
                   kv::Record({.key = keys.key, .value = keys.end}).hash());
-  places_ = {folder_in("XDG_STATE_HOME", folder_in("HOME", "") / ".local/state") / "vesper" / name,
-             folder_in("TMPDIR", "/tmp") / fmt::format("vesper-{}-{}", ::geteuid(), name)};
+  const std::filesystem::path home = folder_in("HOME", "");
+  const std::filesystem::path state =
+      folder_in("XDG_STATE_HOME", home.empty() ? home : home / ".local/state");
+  if (!state.empty()) places_.push_back(state / "vesper" / name);
+  places_.push_back(folder_in("TMPDIR", "/tmp") / fmt::format("vesper-{}-{}", ::geteuid(), name));
 }
 
 Result<std::optional<SavedPlan>> PlanFile::read() {
