@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "apps/shell_word.h"
 #include "apps/vesperctl/bench/bench_crew.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
@@ -165,6 +166,15 @@ std::string why_not_filled(const BenchOptions& options, const std::vector<Tally>
       result.ok(), options.keys, options.fill_seconds);
 }
 
+// Before the run, which may be interrupted.
+void announce_keys(const Run& run) {
+  fmt::print(stderr,
+             "vesperctl: bench writes keys from {} to {}, and leaves them in the store.\n"
+             "To delete every key with that prefix: vesperctl del {} {} --prefix\n",
+             run.key_name(0), run.key_name(run.options.keys - 1),
+             app::shell_word(run.options.address), run.key_prefix());
+}
+
 int measure(const BenchOptions& options) {
   Run run;
   run.options = options;
@@ -177,6 +187,7 @@ int measure(const BenchOptions& options) {
   const std::string unwritten = options.history_file + " could not be written";
   if (!history.good()) return fail(unwritten);  // now, not after the whole run
 
+  announce_keys(run);
   raise_file_limit(options.clients);
   Crew crew(run);
   if (const Status started = crew.start(); !started.ok()) return fail(started.error().message);

@@ -62,10 +62,8 @@ struct Run {
   std::string name;  // of this run; part of its values and, with a history, of its keys
   std::atomic<bool> is_over{false};  // no client begins another operation in this phase
 
-  std::string key_name(std::uint64_t key) const {
-    return options.history_file.empty() ? fmt::format("bench{}", key)
-                                        : fmt::format("{}-{}", name, key);
-  }
+  std::string key_prefix() const { return options.history_file.empty() ? "bench" : name + '-'; }
+  std::string key_name(std::uint64_t key) const { return key_prefix() + std::to_string(key); }
 };
 
 // One line of the history; sim/check/clients/history.h describes the format. Both times are from
