@@ -43,7 +43,7 @@ def the_limit_comes_from_the_option_or_from_the_system(programs):
             cluster.kill(0)
         check(cluster.status(cluster.start_all("--memory-limit", "30TiB"))["memory"]["limit"] < 30 << 40,
               "the machine's")
-        for text, words in (("much", "not a size"), ("0", "not a size"), ("536870912", "not a size"),
+        for text, words in (("much", "not a size"), ("0", "not in the range"), ("536870912", "default unit is MiB"),
                             ("8", "at least 64")):
             result = run([programs.vesperd, 0, cluster.ip_list, "--memory-limit", text], cwd=cluster.dir)
             check(result.returncode == 2 and words in result.stderr, f"{text}: {result.stderr}")

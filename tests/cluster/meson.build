@@ -8,7 +8,7 @@ over_each_api = ['etcd_start', 'document', 'protocol', 'rest', 'etcd', 'grpc', '
 with_threads = ['document', 'bench', 'users', 'maintenance', 'audit', 'tls', 'io_threads']
 foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessions', 'local_cluster',
                 'transfer', 'reads', 'snapshots', 'full_disk', 'backup', 'consistency', 'damage', 'members',
-                'named_members', 'request_limits', 'bench', 'undo', 'audit', 'certificate_forms',
+                'named_members', 'request_limits', 'bench', 'undo', 'audit', 'certificate_forms', 'conventions',
                 'members_refused', 'record', 'recover', 'large_values', 'documents', 'etcd', 'grpc', 'streams',
                 'maintenance', 'tls', 'protocol', 'users', 'monitoring', 'doctor', 'page', 'top', 'release_data',
                 'etcd_start', 'hosts', 'input_files', 'interfaces', 'memory', 'admission', 'lost_quorum', 'placement',
