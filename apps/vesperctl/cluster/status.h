@@ -90,8 +90,8 @@ struct StatusOptions {
   std::chrono::milliseconds timeout{1000};
   bool json = false;
 };
-// Prints the table, or JSON. The exit status: kSuccess if a leader was found, kFail if not, kUnreachable if
-// the given node did not answer.
+// Prints the table, or JSON. The exit status: kSuccess if a leader was found, kFail if not,
+// kUnreachable if the given node did not answer.
 int run_status(const StatusOptions& options);
 
 }  // namespace vesper::ctl

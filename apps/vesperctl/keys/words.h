@@ -1,6 +1,6 @@
-// Parses the command line of a get or a put: [get|put] ADDRESS KEY [VALUE] [--timeout TIME]. KEY and
-// VALUE are recognized by position, whatever they contain: otherwise a put of the value `--help` or
-// `--timeout=5` would never be sent. Pure.
+// Parses the command line of a get or a put: [get|put] ADDRESS KEY [VALUE] [--timeout TIME]. KEY
+// and VALUE are recognized by position, whatever they contain: otherwise a put of the value
+// `--help` or `--timeout=5` would never be sent. Pure.
 #pragma once
 
 #include <span>
