@@ -46,9 +46,9 @@ def every_size_and_time_takes_a_unit(programs):
             if command.startswith("vesper-sim") or meaning.startswith("Ignored") or option in WITHOUT_UNIT:
                 continue
             if kind in ("TIME", "SIZE"):
-                too_much, other_kind = ("99999d", "1KiB") if kind == "TIME" else ("99TiB", "1s")
+                too_much, wrong = ("99999d", "1KiB") if kind == "TIME" else ("99TiB", "1s")
                 expect(programs, f"{option} {too_much}", 2, f"{flag}: '{too_much}' is not in the range", **unused)
-                expect(programs, f"{option} {other_kind}", 2, f"{flag}: '{other_kind}' is not a {kind.lower()}", **unused)
+                expect(programs, f"{option} {wrong}", 2, f"{flag}: '{wrong}' is not a {kind.lower()}", **unused)
                 tried.add(option)
             else:
                 check(not re.search(r"-(size|bytes|time|timeout|interval|seconds|days)$", flag) and
