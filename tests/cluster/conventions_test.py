@@ -12,12 +12,8 @@ from command_line_test import expect
 from harness import PATIENCE, Cluster, check, check_equal, free_ports, get, main, run, wait_until
 from help_texts import help_texts, listed_flags
 
-WITHOUT_UNIT = {"vesperctl import --until-quiet", "vesperctl restore --segment-size",
-                "vesperctl recover-with-data-loss --segment-size"}
 # put always prints JSON. The others make files, or guide a person through a long task.
-WITHOUT_JSON = {"put", "cluster", "certs authority", "certs node", "certs client", "import", "restore",
-                "recover-with-data-loss"}
-WITHOUT_JSON |= {"doctor", "wal verify", "backup", "export"}
+WITHOUT_JSON = {"put", "cluster", "certs authority", "certs node", "certs client", "import"}
 
 
 def commands(programs):
@@ -43,7 +39,7 @@ def every_size_and_time_takes_a_unit(programs):
     for command, text in help_texts(programs).items():
         for flag, kind, meaning in re.findall(r"^  (--[\w-]+) ([A-Z]+)(.*(?:\n {4}.*)*)", text, re.MULTILINE):
             option, meaning = f"{command} {flag}", " ".join(meaning.split())
-            if command.startswith("vesper-sim") or meaning.startswith("Ignored") or option in WITHOUT_UNIT:
+            if command.startswith("vesper-sim") or meaning.startswith("Ignored"):
                 continue
             if kind in ("TIME", "SIZE"):
                 too_much, wrong = ("99999d", "1KiB") if kind == "TIME" else ("99TiB", "1s")
