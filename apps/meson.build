@@ -53,6 +53,7 @@ vesper_sim = executable('vesper-sim',
 
 vesperctl_commands = static_library('vesperctl_commands',
   'vesperctl/arguments/backup.cc', 'vesperctl/arguments/cluster.cc', 'vesperctl/arguments/keys.cc',
+  'vesperctl/arguments/doctor.cc',
   'vesperctl/arguments/undo.cc', 'vesperctl/backup/backup.cc', 'vesperctl/cluster/certs.cc',
   'vesperctl/cluster/cluster.cc', 'vesperctl/client/credentials.cc', 'vesperctl/doctor/doctor.cc',
   'vesperctl/doctor/doctor_cluster.cc', 'vesperctl/doctor/doctor_directory.cc', 'vesperctl/client/endpoints.cc',

@@ -65,11 +65,6 @@ int run_delete(const KeysOptions& options);
 int run_transaction(const TransactionOptions& options);
 int run_compact(const CompactOptions& options);
 
-struct DoctorOptions {
-  std::string place;  // an address, or a data directory
-};
-int run_doctor(const DoctorOptions& options);
-
 struct MoveLeaderOptions {
   std::string address;
   std::optional<std::uint32_t> to;  // nullopt: the leader chooses
@@ -128,29 +123,6 @@ struct ClusterOptions {
 // Runs local vesperd processes until SIGINT or SIGTERM. Reports when one ends, and never restarts
 // it. If the directory already has a cluster, starts that one again.
 int run_cluster(const ClusterOptions& options);
-
-struct BackupOptions {
-  std::string address;
-  std::string file;
-  std::chrono::milliseconds timeout{60'000};  // without any progress
-  bool is_quiet = false;                      // prints no summary
-  bool is_local = false;                      // only what this node has applied; needs no quorum
-};
-// Asks a node for a snapshot that contains all writes acknowledged before, fetches it in pieces and
-// verifies it. The file gets its name, and replaces an existing one, when it is complete and
-// durable.
-int run_backup(const BackupOptions& options);
-
-struct ExportOptions {
-  std::string source;  // an address, or a backup
-  std::string file;
-  std::string root_password_file;  // optional
-  bool skips_hash = false;
-  std::chrono::milliseconds timeout = BackupOptions().timeout;
-  bool is_local = false;
-};
-// Writes a snapshot of etcd.
-int run_export(const ExportOptions& options);
 
 struct ImportOptions {
   std::vector<std::string> source;  // members of the old cluster

@@ -76,7 +76,6 @@ void add_undo(CLI::App& app, Work& work);
 
 // In cluster.cc.
 void add_status(CLI::App& app, Work& work);
-void add_doctor(CLI::App& app, Work& work);
 void add_top(CLI::App& app, Work& work);
 void add_move_leader(CLI::App& app, Work& work);
 void add_raise_version(CLI::App& app, Work& work);
@@ -84,6 +83,9 @@ void add_member(CLI::App& app, Work& work);
 void add_bench(CLI::App& app, Work& work);
 void add_cluster(CLI::App& app, Work& work);
 void add_certs(CLI::App& app, Work& work);
+
+// In doctor.cc.
+void add_doctor(CLI::App& app, Work& work);
 
 // In backup.cc.
 void add_wal(CLI::App& app, Work& work);

@@ -4,6 +4,7 @@
 #include <sstream>
 
 #include "apps/vesperctl/arguments/arguments.h"
+#include "apps/vesperctl/backup/backup.h"
 
 namespace vesper::ctl {
 

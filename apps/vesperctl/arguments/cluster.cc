@@ -53,17 +53,6 @@ void add_status(CLI::App& app, Work& work) {
   add_address(status, options->address);
 }
 
-void add_doctor(CLI::App& app, Work& work) {
-  const auto options = std::make_shared<DoctorOptions>();
-  add_command(app, work, "doctor",
-              "Say what is wrong and what to do. Exit status 0: nothing is wrong", run_doctor,
-              options)
-      .add_option("PLACE", options->place,
-                  "Any node, as http://host:port, or the data directory of a stopped node")
-      ->transform(tidied)
-      ->required();
-}
-
 void add_top(CLI::App& app, Work& work) {
   const auto options = std::make_shared<TopOptions>();
   CLI::App& top = add_command(app, work, "top",

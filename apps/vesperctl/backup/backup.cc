@@ -4,6 +4,7 @@
 #include <memory>
 #include <thread>
 
+#include "apps/vesperctl/backup/backup.h"
 #include "apps/vesperctl/backup/part_file.h"
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/cluster/status.h"

@@ -2,6 +2,7 @@
 
 #include <filesystem>
 
+#include "apps/vesperctl/backup/backup.h"
 #include "apps/vesperctl/backup/backup_file.h"
 #include "apps/vesperctl/backup/part_file.h"
 #include "apps/vesperctl/client/api.h"

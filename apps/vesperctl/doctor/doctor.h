@@ -8,6 +8,11 @@
 
 namespace vesper::ctl {
 
+struct DoctorOptions {
+  std::string place;  // an address, or a data directory
+};
+int run_doctor(const DoctorOptions& options);
+
 struct Finding {
   std::string problem;  // what is wrong, and where
   std::string remedy;
