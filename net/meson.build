@@ -37,6 +37,7 @@ net_lib = static_library('vesper_net', cluster_page,
   'api/memory.cc', 'api/metrics.cc', 'api/move_leader.cc', 'api/observed_responder.cc', 'api/own_names.cc',
   'api/peer_access.cc', 'api/relay.cc', 'api/replies.cc', 'api/request.cc', 'api/request_log.cc', 'api/router.cc',
   'api/routes.cc', 'api/snapshot.cc', 'api/status.cc', 'api/survey.cc', 'api/initial_cluster_check.cc',
+  'api/backup_schedule.cc',
   'api/top/load.cc', 'api/top/prefix.cc', 'api/top/report.cc', 'api/top/room.cc', 'api/top/top.cc',
   dependencies: [core, openssl, libcrypt, httplib, nghttp2, protozero, rapidjson, threads, wslay, zlib],
   cpp_pch: '../apps/pch/net.h')

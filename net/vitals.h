@@ -66,6 +66,13 @@ class Vitals {
   std::uint64_t leases_revoked = 0;
   std::uint64_t leases_expired = 0;
 
+  // Set by net/api/backup_schedule.h.
+  struct LastBackup {
+    std::int64_t time = 0;               // in seconds since 1970; 0: no backup was reported
+    std::uint32_t interval_seconds = 0;  // 0: no further backup is expected
+  };
+  LastBackup last_backup;
+
  private:
   void time_commits(LoopTime now, const raft::Raft& raft);
 

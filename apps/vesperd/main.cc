@@ -300,6 +300,7 @@ Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::
                                 .on_ready = on_ready,
                                 .why_alone = secret.value().why_alone},
                                loop, logger);
+  options.service.data_directory = options.data_directory;
   vesper::net::Router router(runtime, options.service);
   vesper::net::HttpServer server(loop, within(descriptors, options, logger), router);
   server.use(io_threads.dispatchers());

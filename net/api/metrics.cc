@@ -253,6 +253,10 @@ void add_machine_metrics(const Runtime& runtime, MetricsText& to) {
   to.sample("", "", static_cast<double>(std::clock()) / CLOCKS_PER_SEC);
   to.number("vesper_disk_free_bytes", free_bytes(runtime.disk_room()),
             "Free space for the data directory.");
+  to.number("vesper_backup_timestamp_seconds", runtime.vitals().last_backup.time,
+            "When a scheduled backup was last reported to this node; 0 if never.");
+  to.number("vesper_backup_interval_seconds", runtime.vitals().last_backup.interval_seconds,
+            "How soon the next scheduled backup must follow the last; 0 without a schedule.");
   const auto ends = runtime.certificate_ends();
   if (!ends) return;
   to.number("vesper_certificate_expiry_timestamp_seconds", std::min(ends->own, ends->authority),

@@ -63,6 +63,7 @@ Router::Router(Runtime& runtime, RouterOptions options)
                 runtime.own().secret),
       runtime_(runtime),
       request_log_(runtime, options.request_log),
+      backup_schedule_(runtime, options.data_directory),
       names_(std::move(options.names)),
       cors_origins_(std::move(options.cors_origins)),
       has_http_api_(options.has_http_api),
@@ -168,6 +169,7 @@ std::optional<HttpReply> Router::handle(HttpTicket ticket, HttpRequest request) 
   if (path == "/") return page_reply();
   if (path == "/cluster") return on_cluster(ticket, request);
   if (path == "/top" || path == top::kMemberPath) return on_top(ticket, request);
+  if (path == api::BackupSchedule::kPath) return on_backup_schedule(ticket, request);
   if (path == "/metrics") return on_metrics(request);
   if (path == "/peer") return on_peer(request);
   return serve(*server_, ticket, std::move(request));
@@ -230,17 +232,34 @@ bool Router::is_known_as_root(const service::Credentials& credentials) {
 
 std::optional<HttpReply> Router::on_top(HttpTicket ticket, const HttpRequest& request) {
   if (path_of(request.target) == top::kMemberPath) return top_.member_reply();
-  if (!server_->may_wait(ticket)) return overloaded_reply("too many requests in progress");
   const auto answer = [this, ticket](const HttpReply& reply) { server_->answer(ticket, reply); };
-  const auto go_on = [this, answer](const std::optional<service::RpcError>& refusal) {
-    refusal ? answer(api::not_admitted_reply(*refusal)) : top_.ask_cluster(answer);
+  return run_as_root(ticket, request, "GET /top", [this, answer] { top_.ask_cluster(answer); });
+}
+
+std::optional<HttpReply> Router::on_backup_schedule(HttpTicket ticket, const HttpRequest& request) {
+  if (request.method == "GET") return backup_schedule_.reply();
+  if (request.method != "POST") return api::method_not_allowed(request.method, "GET, POST");
+  const auto interval = backup_schedule_.parse_interval(request.target);
+  if (!interval.ok()) return error_reply(400, interval.error().message);
+  return run_as_root(ticket, request, "POST /backup-schedule", [this, ticket, interval] {
+    backup_schedule_.record(interval.value());
+    server_->answer(ticket, backup_schedule_.reply());
+  });
+}
+
+std::optional<HttpReply> Router::run_as_root(HttpTicket ticket, const HttpRequest& request,
+                                             const char* route,
+                                             const std::function<void()>& action) {
+  if (!server_->may_wait(ticket)) return overloaded_reply("too many requests in progress");
+  const auto go_on = [this, ticket, action](const std::optional<service::RpcError>& refusal) {
+    refusal ? server_->answer(ticket, api::not_admitted_reply(*refusal)) : action();
   };
   service::CallOptions options{auth::parse_credentials(request.credentials)};
   if (is_known_as_root(options.credentials)) {
     go_on(std::nullopt);
   } else {
     // Only root may list the roles.
-    const CallOrigin origin{observers(), "GET /top", request.credentials.address};
+    const CallOrigin origin{observers(), route, request.credentials.address};
     open(service::GetRules{service::GetRules::What::kRoles}, std::move(options),
          std::make_unique<EndResponder>(origin, go_on));
   }

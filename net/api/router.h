@@ -3,6 +3,7 @@
 // The HTTP server calls Router on the loop's thread.
 #pragma once
 
+#include "net/api/backup_schedule.h"
 #include "net/api/client_api.h"
 #include "net/api/initial_cluster_check.h"
 #include "net/api/own_names.h"
@@ -64,6 +65,10 @@ class Router : public ClientApi, private service::WallClock, private CallObserve
   HttpReply on_status(const HttpRequest& request);
   std::optional<HttpReply> on_cluster(HttpTicket ticket, const HttpRequest& request);
   std::optional<HttpReply> on_top(HttpTicket ticket, const HttpRequest& request);
+  std::optional<HttpReply> on_backup_schedule(HttpTicket ticket, const HttpRequest& request);
+  // Runs `action`, which must answer the ticket, if the caller is root. Refuses other callers.
+  std::optional<HttpReply> run_as_root(HttpTicket ticket, const HttpRequest& request,
+                                       const char* route, const std::function<void()>& action);
   bool is_known_as_root(const service::Credentials& credentials);
   HttpReply on_metrics(const HttpRequest& request);
   HttpReply on_peer(const HttpRequest& request);
@@ -71,6 +76,7 @@ class Router : public ClientApi, private service::WallClock, private CallObserve
 
   Runtime& runtime_;
   RequestLog request_log_;
+  api::BackupSchedule backup_schedule_;
   OwnNames names_;
   const std::vector<std::string> cors_origins_;
   const bool has_http_api_;

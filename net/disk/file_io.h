@@ -38,6 +38,17 @@ inline Status write_at(int file, const std::string& name, ByteView bytes, std::u
   return {};
 }
 
+// Writes at the current position, so `file` may be a pipe.
+inline Status write_all(int file, const std::string& name, std::string_view bytes) {
+  while (!bytes.empty()) {
+    const ssize_t written = ::write(file, bytes.data(), bytes.size());
+    if (written < 0 && errno == EINTR) continue;
+    if (written < 0) return io_error("write", name);
+    bytes.remove_prefix(static_cast<std::size_t>(written));
+  }
+  return {};
+}
+
 // Waits until the disk has taken what was written so far. It is not durable yet.
 inline Status write_back(int file, const std::string& name) {
   if (::sync_file_range(file, 0, 0, SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER) == 0)

@@ -9,6 +9,7 @@
 #include "net/disk/file_io.h"
 #include "net/disk/input_file.h"
 #include "net/disk/posix_disk.h"
+#include "net/disk/text_file.h"
 
 namespace vesper::net {
 
@@ -100,14 +101,7 @@ std::string LastWrites::text() const {
 }
 
 Status LastWrites::leave_note_in(const std::string& directory) const {
-  const std::string path = directory + kLastWritesNote;
-  const std::string part = path + ".tmp";
-  const FileDescriptor file(::open(part.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  if (!file.is_open()) return io_error("create", part);
-  const std::string note = text();
-  VESPER_TRY(write_at(file.get(), part, as_bytes(note), 0));
-  if (::fdatasync(file.get()) != 0) return io_error("sync", part);
-  return ::rename(part.c_str(), path.c_str()) == 0 ? sync_parent(path) : io_error("rename", part);
+  return replace_text_file(directory + kLastWritesNote, text());
 }
 
 std::optional<Incarnation> incarnation_in(const std::string& directory) {
