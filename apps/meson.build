@@ -13,6 +13,11 @@ etcd_flags = static_library('etcd_flags', 'vesperd/etcd/adapter.cc', 'vesperd/et
   'vesperd/etcd/yaml_file.cc',
   dependencies: [net, openssl, yaml], override_options: cold)
 
+# vesperd and vesperctl doctor share these checks.
+directory_check = static_library('directory_check', 'vesperd/directory_check.cc', 'vesperd/etcd_restore.cc',
+  'vesperd/etcd_wal.cc', 'vesperd/foreign_directory.cc', 'vesperd/member_folder.cc',
+  dependencies: [net, openssl, rapidjson], override_options: cold)
+
 # jemalloc is faster than glibc's allocator, and returns freed memory to the system without stopping a node.
 # Sanitizers bring their own allocator.
 allocator = []
@@ -72,19 +77,19 @@ vesperctl = executable('vesperctl',
   'vesperctl/keys/request.cc', 'vesperctl/cluster/top.cc', 'vesperctl/undo/plan_file.cc', 'vesperctl/undo/history.cc',
   'vesperctl/undo/output.cc', 'vesperctl/undo/past.cc', 'vesperctl/undo/plan.cc', 'vesperctl/undo/undo.cc',
   'vesperctl/undo/writer.cc', 'vesperctl/backup/wal.cc',
-  link_whole: [core_lib, service_lib, net_lib, vesperctl_commands], link_with: [usage, version],
+  link_whole: [core_lib, service_lib, net_lib, vesperctl_commands], link_with: [directory_check, usage, version],
   dependencies: [net, httplib, openssl, nghttp2, rapidjson], install: true)
 
 vesperd_start = static_library('vesperd_start',
-  'vesperd/config_file.cc', 'vesperd/etcd_restore.cc',
-  'vesperd/etcd_wal.cc', 'vesperd/foreign_directory.cc', 'vesperd/loop_watchdog.cc', 'vesperd/main.cc',
+  'vesperd/config_file.cc', 'vesperd/loop_watchdog.cc', 'vesperd/main.cc',
   'vesperd/cgroup.cc',
   'vesperd/memory_limit.cc', 'vesperd/options.cc', 'vesperd/port.cc', 'vesperd/secret.cc', 'vesperd/settings.cc',
-  'vesperd/start.cc', 'vesperd/stop.cc', 'vesperd/member_folder.cc', 'vesperd/notify.cc',
+  'vesperd/start.cc', 'vesperd/stop.cc', 'vesperd/notify.cc',
   'vesperd/wal_directory.cc', 'vesperd/working_directory.cc',
   dependencies: [net, cli11, httplib, openssl, rapidjson], override_options: cold)
 vesperd = executable('vesperd',
-  link_whole: [core_lib, service_lib, net_lib, vesperd_start], link_with: [etcd_flags, source_id, usage, version],
+  link_whole: [core_lib, service_lib, net_lib, vesperd_start],
+  link_with: [directory_check, etcd_flags, source_id, usage, version],
   dependencies: [allocator, net], install: true)
 
 # playground/build compiles it to WebAssembly. A test program includes it, to check that it still fits the simulator.

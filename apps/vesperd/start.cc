@@ -5,9 +5,9 @@
 #include <cstdlib>
 #include <thread>
 
+#include "apps/vesperd/directory_check.h"
 #include "apps/vesperd/etcd_restore.h"
 #include "apps/vesperd/foreign_directory.h"
-#include "apps/vesperd/member_folder.h"
 #include "apps/vesperd/wal_directory.h"
 #include "core/bootstrap/bootstrap.h"
 #include "core/storage/disk_plan.h"
@@ -127,19 +127,13 @@ void warn_of_neighbour(const VesperdOptions& options, net::Logger& logger) {
                           options.data_directory, other));
 }
 
-// Refuses all data that is not a node's, except a restore of etcdutl. That has named members, so
-// it needs etcd's flags.
 Result<std::optional<RestoredWal>> inspect_directory(const VesperdOptions& options,
                                                      net::Logger& logger) {
-  const std::string& directory = options.data_directory;
-  if (options.identity) {
-    auto restored = EtcdRestore::find(directory, options.wal_directory);
-    if (restored.ok() ? restored.value().has_value() : !has_files_of_a_node(directory))
-      return restored;
-  }
-  VESPER_TRY(check_member_folder(directory));
-  VESPER_TRY(refuse_foreign_directory(directory, options.node.id));
-  if (options.identity) VESPER_TRY(refuse_nested_directory(directory));
+  auto restored = check_directory({.path = options.data_directory,
+                                   .node = options.node.id,
+                                   .has_etcd_flags = options.identity.has_value(),
+                                   .wal_directory = options.wal_directory});
+  if (!restored.ok() || restored.value()) return restored;
   VESPER_TRY(check_wal_directory(options, logger));
   warn_of_neighbour(options, logger);
   return std::optional<RestoredWal>();
