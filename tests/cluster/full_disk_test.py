@@ -7,6 +7,7 @@ cannot mount a kind of file system, they are skipped and say so."""
 
 import contextlib
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -371,6 +372,26 @@ def a_backup_needs_no_room(programs, kind):
             run(["umount", disk])
 
 
+def a_full_target_disk_leaves_the_older_backups_intact(programs, kind):
+    with Cluster(programs, 1) as cluster, contextlib.ExitStack() as cleanup:
+        target = pathlib.Path(cluster.dir, "backups")
+        mount(kind, target, f"{target}.image")
+        cleanup.callback(run, ["umount", target])
+        cluster.start_all()
+        cluster.put_done("key", VALUE)
+        command = [programs.vesperctl, "backup", "--keep", 1, cluster.addresses[0], target]
+        check_equal(run(command).returncode, 0, "the first backup")
+        before = {file: file.read_bytes() for file in target.glob("vesper-*")}
+        take_all(target / "ballast")
+
+        done = run([*command, "--next-within", "1h"])
+        check(done.returncode == 1 and "No space left" in done.stderr, done)
+        check({file: file.read_bytes() for file in target.glob("vesper-*")} == before, "the backups have changed")
+        check_equal(ask(cluster.addresses[0], "GET", "/backup-schedule").json["age"], None, "the reported backup")
+        check_equal(run([programs.vesperctl, "restore", *before, f"{cluster.dir}/new", "--nodes", 1]).returncode, 0,
+                    "the restore")
+
+
 def skipping(test, kind):
     def skipped_or_run(programs):
         try:
@@ -406,4 +427,5 @@ if __name__ == "__main__":
              [skipping(a_node_that_joined_starts_on_a_full_disk, "tmpfs"),
               skipping(a_directory_without_a_free_byte_has_a_way_out, "tmpfs"),
               skipping(a_backup_needs_no_room, "tmpfs"),
+              skipping(a_full_target_disk_leaves_the_older_backups_intact, "tmpfs"),
               skipping(a_restart_forgets_what_a_failed_sync_lost, "ext4")])

@@ -5,6 +5,7 @@
 
 #include "apps/vesperctl/arguments/arguments.h"
 #include "apps/vesperctl/backup/backup.h"
+#include "apps/vesperctl/backup/pipe.h"
 
 namespace vesper::ctl {
 
@@ -12,6 +13,23 @@ namespace {
 
 constexpr const char* kLocalHelp =
     "Copy what this node has applied, also without a quorum. It may lack acknowledged writes";
+
+constexpr const char* kSummaryJsonHelp = "Print the summary as one JSON object";
+
+CLI::Option* add_next_within(CLI::App& command, std::optional<std::chrono::seconds>& interval) {
+  const auto set = [&interval](std::string text) {
+    const std::map<std::string, std::uint32_t> units{
+        {"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86'400}};
+    const CLI::AsNumberWithUnit to_seconds(units, CLI::AsNumberWithUnit::UNIT_REQUIRED);
+    if (text != "0" && (text.starts_with('-') || !to_seconds(text).empty()))
+      throw CLI::ValidationError("--next-within", "needs a time such as 90m, 3h or 2d, or 0");
+    interval.emplace(std::stoll(text));
+  };
+  return command.add_option_function<std::string>(
+      "--next-within", set,
+      "Tell the members that the next backup follows within this time, such as 3h. The doctor and "
+      "an alert then report a late backup. 0 ends the schedule");
+}
 
 void add_new_cluster(CLI::App& command, const char* directory, NewCluster& cluster) {
   command
@@ -76,6 +94,7 @@ void add_wal(CLI::App& app, Work& work) {
   for (CLI::App* command : {&verify, &dump}) {
     command->add_option("DIR", options->directory, "The data directory")->required();
   }
+  verify.add_flag("--json", options->as_json, "Print one JSON object");
   dump.add_flag("--json", options->as_json, "Print one JSON object per line");
 }
 
@@ -87,9 +106,23 @@ void add_backup(CLI::App& app, Work& work) {
   add_address(backup, options->address);
   backup
       .add_option("FILE", options->file,
-                  "File to write. It gets this name only when it is complete and verified")
+                  "File to write. It gets this name only when it is complete and verified. With "
+                  "--keep, a directory. Use - for standard output")
       ->required();
   backup.add_flag("--local", options->is_local, kLocalHelp);
+  backup
+      .add_option("--keep", options->keep,
+                  "Write a dated file into the directory FILE, then remove this cluster's oldest "
+                  "backups there until N remain")
+      ->check(CLI::Range(1, 1'000'000))
+      ->excludes("--local");
+  add_next_within(backup, options->next_within)->excludes("--local");
+  group(backup, "Scheduled backups", {"--keep", "--next-within"});
+  backup.add_flag("--json", options->json, kSummaryJsonHelp);
+  backup.parse_complete_callback([options] {
+    if (options->keep > 0 && options->file == kStandardStream)
+      throw CLI::ValidationError("--keep", "needs a directory, not standard output");
+  });
   add_timeout(backup, options->timeout, "Give up after this time without progress, in ms");
 }
 
@@ -136,7 +169,8 @@ void add_restore(CLI::App& app, Work& work) {
                   run_restore, options);
   restore
       .add_option("FILE", options->file,
-                  "File from vesperctl backup, or from etcdctl snapshot save at vesper or etcd")
+                  "File from vesperctl backup, or from etcdctl snapshot save at vesper or etcd. "
+                  "Use - for standard input")
       ->required();
   add_new_cluster(restore, "DIR", cluster);
   CLI::Option* const directory = restore.get_option("DIR")->required(false);
@@ -178,6 +212,7 @@ void add_export(CLI::App& app, Work& work) {
                      "File with the password that root gets in etcd");
   command.add_flag("--skip-hash-check", options->skips_hash, kSkipHashHelp);
   command.add_flag("--local", options->is_local, kLocalHelp);
+  command.add_flag("--json", options->json, kSummaryJsonHelp);
   add_timeout(command, options->timeout,
               "Give up on a node after this time without progress, in ms");
 }

@@ -1,11 +1,16 @@
+#include "apps/vesperctl/backup/backup.h"
+
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <memory>
 #include <thread>
 
-#include "apps/vesperctl/backup/backup.h"
 #include "apps/vesperctl/backup/part_file.h"
+#include "apps/vesperctl/backup/pipe.h"
+#include "apps/vesperctl/backup/schedule.h"
+#include "apps/vesperctl/backup/series.h"
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/cluster/status.h"
 #include "apps/vesperctl/commands.h"
@@ -37,9 +42,10 @@ class Backup {
   explicit Backup(const BackupOptions& options) : options_(options), api_(kPieceTimeout) {}
 
   int run() {
+    if (!open_target()) return exit_status_;
     for (int round = 0; round < kRoundsMax; ++round) {
       if (!ask_for_snapshot() || !wait_for_snapshot()) return exit_status_;
-      if (fetch()) return options_.is_quiet ? kSuccess : report();
+      if (fetch()) return options_.is_quiet ? kSuccess : conclude();
       if (!was_replaced_) return exit_status_;
     }
     fails(
@@ -49,6 +55,17 @@ class Backup {
   }
 
  private:
+  bool is_piped() const { return options_.file == kStandardStream; }
+  bool succeeds(const Status& status) const { return status.ok() || fails(status.error().message); }
+
+  bool open_target() {
+    if (is_piped() && ::isatty(STDOUT_FILENO) != 0)
+      return fails("standard output is a terminal: redirect the output, or name a file");
+    // Otherwise a socket would get the number of a closed standard output.
+    if (is_piped()) return succeeds(sync_standard_output());
+    return options_.keep == 0 || succeeds(series_.open(options_.file));
+  }
+
   // After a failed attempt: pauses and returns true, or returns false after the timeout.
   bool may_go_on(const std::string& why) {
     if (Clock::now() >= until_) return fails(why);
@@ -135,9 +152,21 @@ class Backup {
 
   bool fetch() {
     was_replaced_ = false;
-    PartFile file(options_.file);
-    if (const Status begun = file.begin(); !begun.ok()) return fails(begun.error().message);
     const std::uint64_t cluster = std::strtoull(status_.cluster.c_str(), nullptr, 16);
+    const Result<std::string> path =
+        options_.keep > 0 ? series_.begin_next(cluster) : options_.file;
+    if (!path.ok()) return fails(path.error().message);
+    path_ = path.value();
+    if (is_piped())
+      return download(cluster, write_standard_output) && succeeds(sync_standard_output());
+    PartFile file(path_);
+    const auto append = [&file](std::string_view bytes) { return file.append(bytes); };
+    return succeeds(file.begin()) && download(cluster, append) && succeeds(file.finish());
+  }
+
+  // The last piece is written only when the whole snapshot is verified. So the output of a failed
+  // backup is always too short, and no restore accepts it.
+  bool download(std::uint64_t cluster, const std::function<Status(std::string_view)>& write) {
     loader_ = std::make_unique<node::SnapshotLoader>(bytes_, ClusterId(cluster),
                                                      kv::SessionBounds(), /*memory_max=*/0);
     made_progress();
@@ -146,6 +175,10 @@ class Backup {
       const std::string path = fmt::format("/snapshot?index={}&offset={}", index_, loader_->fed());
       const Reply reply = api_.send(options_.address, "GET", path.c_str(), "");
       if (reply.status == 404) {
+        if (is_piped() && loader_->fed() > 0)
+          return fails(
+              "the node dropped the snapshot before it was read. Discard the output, and try again "
+              "with a faster reader or with a file");
         was_replaced_ = true;
         return false;
       }
@@ -153,38 +186,56 @@ class Backup {
         if (!may_go_on("the node did not send a part of the snapshot")) return false;
         continue;
       }
-      const Status fed = loader_->feed(as_bytes(reply.body));
+      Status fed = loader_->feed(as_bytes(reply.body));
+      if (fed.ok() && loader_->is_complete()) fed = loader_->finish();
       if (!fed.ok()) return fails("the received snapshot is damaged: " + fed.error().message);
-      if (const Status written = file.append(reply.body); !written.ok()) {
-        return fails(written.error().message);
-      }
+      if (!succeeds(write(reply.body))) return false;
       progress.add(reply.body.size());
       made_progress();
     }
-    if (const Status whole = loader_->finish(); !whole.ok()) {
-      return fails("the received snapshot is damaged: " + whole.error().message);
-    }
-    const Status named = file.finish();
-    return named.ok() || fails(named.error().message);
+    return true;
   }
 
   bool fails(const std::string& why) const {
     fail(fmt::format("the backup of {} failed: {}", options_.address, why));
     return false;
   }
-  int report() {
+
+  int conclude() {
+    if (options_.next_within) announce_backup(status_, *options_.next_within);
+    Result<std::vector<std::string>> removed = std::vector<std::string>();
+    if (options_.keep > 0) removed = series_.remove_oldest(options_.keep);
+    if (!removed.ok())
+      return fail(path_ + " is complete, but an old backup remains: " + removed.error().message);
+    fmt::print(is_piped() ? stderr : stdout, "{}\n", summary(removed.value()));
+    return kSuccess;
+  }
+
+  std::string summary(const std::vector<std::string>& removed) {
     const storage::SnapshotHeader header = loader_->header();
     const kv::Table& table = loader_->machine().store().keys();
     const std::int64_t keys = loader_->is_whole() ? table.size() : table.loaded().keys;
     const kv::StateMachine machine = loader_->take_machine();
-    fmt::print("{}: cluster {} up to entry {} of term {}: {} keys, {} sessions, {} bytes\n",
-               options_.file, status_.cluster, header.last.index.value(), header.last.term.value(),
-               keys, machine.sessions().size(), header.file_bytes());
-    return kSuccess;
+    if (options_.json) {
+      net::JsonBody json;
+      json.add("file", path_).add("cluster", status_.cluster).add("index", header.last.index);
+      json.add("term", header.last.term)
+          .add("keys", keys)
+          .add("sessions", machine.sessions().size());
+      return json.add("bytes", header.file_bytes()).add("removed", removed).finish();
+    }
+    std::string text = fmt::format(
+        "{}: cluster {} up to entry {} of term {}: {} keys, {} sessions, {} bytes",
+        is_piped() ? "standard output" : path_, status_.cluster, header.last.index.value(),
+        header.last.term.value(), keys, machine.sessions().size(), header.file_bytes());
+    for (const std::string& path : removed) text += "\nremoved " + path;
+    return text;
   }
 
   const BackupOptions& options_;
   Api api_;
+  BackupSeries series_;
+  std::string path_;  // of the new backup
   Clock::time_point until_;
   std::uint64_t index_ = 0;
   std::uint64_t bytes_ = 0;

@@ -7,6 +7,7 @@
 #include <cstring>
 #include <filesystem>
 
+#include "apps/vesperctl/backup/pipe.h"
 #include "apps/vesperctl/progress.h"
 #include "net/api/etcd/database_loader.h"
 #include "net/api/etcd/saved_snapshot.h"
@@ -69,20 +70,32 @@ bool is_compressed(std::string_view start) {
   return std::ranges::any_of(marks, [&](auto mark) { return start.starts_with(mark); });
 }
 
-}  // namespace
-
-Result<VerifiedBackup> read_backup(const BackupFile& file) {
-  const std::string& path = file.path;
+Result<net::FileDescriptor> open_backup(const std::string& path) {
+  if (path == kStandardStream) return save_standard_input();
   const auto refusal = [&](const char* why) { return Error{ErrorCode::kMismatch, path + why}; };
   // Without O_NONBLOCK, a pipe would wait for its writer.
-  const net::FileDescriptor opened(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+  net::FileDescriptor opened(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
   if (!opened.is_open()) return Error{ErrorCode::kIo, "open " + path + ": " + std::strerror(errno)};
   std::error_code ignored;
   if (std::filesystem::is_directory(path, ignored))
     return refusal(" is a directory. Name a backup, or member/snap/db of a stopped etcd");
   if (!std::filesystem::is_regular_file(path, ignored))
-    return refusal(" is a pipe or a device: save the backup to a file first");
-  const auto source = net::source_of(opened, path);
+    return refusal(" is a pipe or a device: name a file, or - for standard input");
+  return opened;
+}
+
+std::string shown_name(const BackupFile& file) {
+  return file.path == kStandardStream ? "standard input" : file.path;
+}
+
+}  // namespace
+
+Result<VerifiedBackup> read_backup(const BackupFile& file) {
+  const std::string path = shown_name(file);
+  const auto refusal = [&](const char* why) { return Error{ErrorCode::kMismatch, path + why}; };
+  const auto opened = open_backup(file.path);
+  if (!opened.ok()) return opened.error();
+  const auto source = net::source_of(opened.value(), path);
   if (!source.ok()) return source.error();
   const auto start = source.value().read({0, storage::kSectorBytes});
   if (!start.ok()) return start.error();
@@ -90,9 +103,9 @@ Result<VerifiedBackup> read_backup(const BackupFile& file) {
   // A value in vesper's form may look like the second page of a database.
   if (start.value().text().starts_with("VSPKSNAP") || !net::bolt::is_bolt_file(source.value()))
     return read_own_form(source.value(), path);
-  if (::flock(opened.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+  if (::flock(opened.value().get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)
     return refusal(" is in use: stop etcd, or use etcdctl snapshot save");
-  auto backup = read_database(source.value(), file);
+  auto backup = read_database(source.value(), {path, file.skips_hash});
   if (!backup.ok()) return about_file(path, backup.error());
   return backup;
 }
@@ -101,8 +114,8 @@ Result<VerifiedBackup> read_to_restore(const BackupFile& file) {
   auto backup = read_backup(file);
   if (!backup.ok()) return backup;
   const Status usable = net::etcd::database::check_passwords(backup.value().machine.store().users(),
-                                                             warning_about(file.path));
-  if (!usable.ok()) return about_file(file.path, usable.error());
+                                                             warning_about(shown_name(file)));
+  if (!usable.ok()) return about_file(shown_name(file), usable.error());
   return backup;
 }
 

@@ -60,8 +60,9 @@ Status prepare_passwords(const std::string& root_hash, kv::Users& users) {
   return {};
 }
 
-Status export_backup(const BackupFile& source, const std::string& path,
+Status export_backup(const BackupFile& source, const ExportOptions& options,
                      const std::string& root_hash) {
+  const std::string& path = options.file;
   const auto backup = read_backup(source);
   if (!backup.ok()) return backup.error();
   node::FlatState state = node::flatten(backup.value().machine, backup.value().header);
@@ -79,6 +80,13 @@ Status export_backup(const BackupFile& source, const std::string& path,
   };
   VESPER_TRY(database::write_all(state, write));
   VESPER_TRY(file.finish());
+  if (options.json) {
+    net::JsonBody json;
+    json.add("file", path).add("revision", state.head.revision);
+    json.add("keys", backup.value().machine.store().size()).add("leases", state.leases.size());
+    say(json.add("users", state.head.users.users().size()).finish());
+    return {};
+  }
   fmt::print("{}: for etcd, at revision {}: {} keys, {} leases, {} users\n", path,
              state.head.revision, backup.value().machine.store().size(), state.leases.size(),
              state.head.users.users().size());
@@ -104,7 +112,7 @@ int run_export(const ExportOptions& options) {
         {options.source, source.path, options.timeout, /*is_quiet=*/true, options.is_local});
     if (status != kSuccess) return status;
   }
-  const Status exported = export_backup(source, options.file, root_hash.value());
+  const Status exported = export_backup(source, options, root_hash.value());
   if (is_node) std::filesystem::remove(source.path, ignored);
   return exported.ok() ? kSuccess : failed(exported.error());
 }

@@ -37,13 +37,7 @@ Status PartFile::begin() {
 }
 
 Status PartFile::append(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t written = ::write(file_.get(), bytes.data(), bytes.size());
-    if (written < 0 && errno == EINTR) continue;
-    if (written < 0) return net::io_error("write", part_);
-    bytes.remove_prefix(static_cast<std::size_t>(written));
-  }
-  return {};
+  return net::write_all(file_.get(), part_, bytes);
 }
 
 Status PartFile::finish() {

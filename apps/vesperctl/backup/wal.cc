@@ -251,64 +251,82 @@ std::string identity_text(const storage::Identity& identity) {
                      identity.founders.size());
 }
 
-// What earlier runs of the node noted: unrepaired damage, or a state unlike the majority's.
-int verify_notes(const std::string& path, storage::Disk& directory, Incarnation incarnation) {
-  int verdict = kWhole;
-  const auto doubt = storage::read_doubt(directory, incarnation);
-  if (!doubt.ok() || doubt.value()) {
-    fmt::print("damaged: {}\n",
-               doubt.ok() ? storage::describe(*doubt.value()) : doubt.error().message);
-    verdict = kDamaged;
+// The results of `wal verify`: a line for each check at once, or one JSON object at the end.
+class VerifyReport {
+ public:
+  explicit VerifyReport(bool as_json) : as_json_(as_json) { json_.array("checks"); }
+
+  void add(WalVerdict verdict, const std::string& text) { add(verdict, kWords[verdict], text); }
+  void add(WalVerdict verdict, const char* state, const std::string& text) {
+    worst_ = std::max(worst_, verdict);
+    json_.object().add("state", state).add("detail", text).end();
+    if (!as_json_) fmt::print("{}: {}\n", state, text);
   }
+  WalVerdict finish() {
+    if (as_json_) say(json_.end().add("verdict", kWords[worst_]).finish());
+    return worst_;
+  }
+
+ private:
+  static constexpr const char* kWords[] = {"whole", "torn", "damaged"};  // by WalVerdict
+
+  const bool as_json_;
+  net::JsonBody json_;
+  WalVerdict worst_ = kWhole;
+};
+
+// What earlier runs of the node noted: unrepaired damage, or a state unlike the majority's.
+void verify_notes(const std::string& path, storage::Disk& directory, Incarnation incarnation,
+                  VerifyReport& report) {
+  const auto doubt = storage::read_doubt(directory, incarnation);
+  if (!doubt.ok() || doubt.value())
+    report.add(kDamaged, doubt.ok() ? storage::describe(*doubt.value()) : doubt.error().message);
   for (const Status& noted :
        {node::refuse_divergence_note(directory), net::check_last_writes_note(path)}) {
-    if (noted.ok()) continue;
-    fmt::print("damaged: {}\n", noted.error().message);
-    verdict = kDamaged;
+    if (!noted.ok()) report.add(kDamaged, noted.error().message);
   }
-  return verdict;
 }
 
-}  // namespace
-
-int run_wal_verify(const WalCommand& command) {
-  const auto opened = open_directory(command.directory);
+void verify_directory(const std::string& path, VerifyReport& report) {
+  const auto opened = open_directory(path);
   if (!opened.ok()) {
     const bool is_damaged = opened.error().code == ErrorCode::kCorruption;
-    fmt::print("{}: {}\n", is_damaged ? "damaged" : "cannot be read", opened.error().message);
-    return kDamaged;
+    return report.add(kDamaged, is_damaged ? "damaged" : "cannot be read", opened.error().message);
   }
   const auto& [directory, identity] = opened.value();
-  fmt::print("whole: identity: {}\n", identity_text(identity));
-  if (!identity.formed()) return kWhole;
-  int verdict = verify_notes(command.directory, *directory, identity.incarnation);
+  report.add(kWhole, "identity: " + identity_text(identity));
+  if (!identity.formed()) return;
+  verify_notes(path, *directory, identity.incarnation, report);
   LogPosition snapshot;
   for (const SnapshotFile& file : look_at_snapshots(*directory, identity.cluster)) {
     snapshot = file.last;
     if (file.damage) {
-      fmt::print("damaged: {}; this snapshot covers entries 1 to {}\n", file.damage->message,
-                 file.last.index.value());
-      verdict = kDamaged;
+      report.add(kDamaged, fmt::format("{}; this snapshot covers entries 1 to {}",
+                                       file.damage->message, file.last.index.value()));
     } else {
-      fmt::print("whole: {}: entries 1 to {}, {} bytes\n", file.name, file.last.index.value(),
-                 file.bytes);
+      report.add(kWhole, fmt::format("{}: entries 1 to {}, {} bytes", file.name,
+                                     file.last.index.value(), file.bytes));
     }
   }
   EntryRange range;
   const auto log =
       storage::Wal::recover(*directory, identity, storage::kBoundedCache, snapshot, &range);
   if (!log.ok()) {
-    fmt::print("damaged: {}; before the damage, the log has {}\n", log.error().message,
-               range.text());
-    return kDamaged;
+    return report.add(kDamaged, fmt::format("{}; before the damage, the log has {}",
+                                            log.error().message, range.text()));
   }
-  for (const std::string& note : log.value().notes) {
-    fmt::print("torn: {}\n", note);
-    verdict = std::max<int>(verdict, kTorn);
-  }
-  fmt::print("whole: log: {}, term {}, vote {}\n", range.text(),
-             log.value().hard_state.term.value(), vote_text(log.value().hard_state));
-  return verdict;
+  for (const std::string& note : log.value().notes) report.add(kTorn, note);
+  report.add(kWhole,
+             fmt::format("log: {}, term {}, vote {}", range.text(),
+                         log.value().hard_state.term.value(), vote_text(log.value().hard_state)));
+}
+
+}  // namespace
+
+int run_wal_verify(const WalCommand& command) {
+  VerifyReport report(command.as_json);
+  verify_directory(command.directory, report);
+  return report.finish();
 }
 
 int run_wal_dump(const WalCommand& command) {

@@ -1,0 +1,23 @@
+// Passes a backup through standard output and standard input.
+#pragma once
+
+#include <string_view>
+
+#include "core/base/result.h"
+#include "net/loop/file_descriptor.h"
+
+namespace vesper::ctl {
+
+// As a file name, this stands for standard output or standard input.
+inline constexpr std::string_view kStandardStream = "-";
+
+// Errors: kIo.
+Status write_standard_output(std::string_view bytes);
+// Makes the output durable if it is a file. Errors: kIo.
+Status sync_standard_output();
+
+// Copies standard input to a nameless file in TMPDIR, because a restore reads a backup more than
+// once. Errors: kInvalid (a terminal, or no input), kIo.
+Result<net::FileDescriptor> save_standard_input();
+
+}  // namespace vesper::ctl

@@ -1,0 +1,50 @@
+#include "apps/vesperctl/backup/schedule.h"
+
+#include <fmt/format.h>
+
+#include <set>
+
+#include "apps/vesperctl/client/api.h"
+#include "net/api/backup_schedule.h"
+#include "net/json/fields.h"
+
+namespace vesper::ctl {
+
+namespace {
+
+constexpr std::chrono::milliseconds kScheduleTimeout{5000};
+
+std::string why_not_recorded(const Reply& reply) {
+  if (reply.delivery != Delivery::kAnswered) return "the node does not answer";
+  if (reply.status == 404) return "the node needs release 0.5.0";
+  const std::string error = text_of(reply.body, "error");
+  return error.empty() ? "the node cannot serve now" : error;
+}
+
+}  // namespace
+
+void announce_backup(const NodeStatus& source, std::chrono::seconds interval) {
+  const std::string target =
+      fmt::format("{}?cluster={}&interval={}", net::api::BackupSchedule::kPath, source.cluster,
+                  interval.count());
+  std::set<std::string> addresses(source.nodes.begin(), source.nodes.end());
+  addresses.insert(source.address);
+  for (const std::string& address : addresses) {
+    const Reply reply = Api(kScheduleTimeout).send(address, "POST", target.c_str(), "");
+    if (reply.is_success) continue;
+    fmt::print(stderr,
+               "vesperctl: warning: the backup is complete, but {} has not recorded its time: {}\n",
+               address, why_not_recorded(reply));
+  }
+}
+
+std::optional<LastBackup> ask_last_backup(const std::string& address) {
+  const Reply reply =
+      Api(kScheduleTimeout).send(address, "GET", net::api::BackupSchedule::kPath, "");
+  const rapidjson::Document document = net::parse_json(reply.body);
+  const net::JsonFields json(document);
+  if (!json["age"].IsUint64()) return std::nullopt;
+  return LastBackup{.age_seconds = json.whole("age"), .interval_seconds = json.whole("interval")};
+}
+
+}  // namespace vesper::ctl
