@@ -2,9 +2,11 @@
 doctor must find nothing, and no key is lost."""
 
 import contextlib
+import json
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import subprocess
 
@@ -12,7 +14,7 @@ import members
 from certificates import SecureCluster, must
 from consistency_test import OPTIONS as OFTEN_COMPARED, alter_snapshot
 from damage_test import flip_first_record
-from harness import CALM, Cluster, check, check_equal, flip, main, run, wait_until
+from harness import CALM, PATIENCE, Cluster, check, check_equal, flip, main, run, wait_until
 from load import Load
 
 # Other programs of this machine can make its disk slow, or cause elections, at any time.
@@ -22,7 +24,9 @@ REAL_FAULT = re.compile(r"The disk of n\d is slow|There were \d+ leaders")
 def examine(cluster, place):
     """The problems and their remedies."""
     done = run([cluster.programs.vesperctl, *getattr(cluster, "client", []), "doctor", place])
-    found = dict(re.findall(r"^Problem: (.*)\nRemedy:  (.*)$", done.stdout, re.MULTILINE))
+    groups = re.findall(r"^((?:Problem: .*\n)+)Remedy:  (.*)$", done.stdout, re.MULTILINE)
+    check_equal(len({remedy for _, remedy in groups}), len(groups), f"different remedies in {done.stdout}")
+    found = {problem: remedy for lines, remedy in groups for problem in re.findall("Problem: (.*)", lines)}
     check_equal((done.returncode, "Nothing is wrong." in done.stdout), (int(bool(found)), not found), done.stdout + done.stderr)
     return found
 
@@ -37,10 +41,38 @@ def advises(cluster, problem, remedy="", place=None):
     return check(False, f"the doctor does not say {problem!r} and {remedy!r}, but {found}")
 
 
+def last_command(cluster, remedy, **words):
+    """The last vesperctl command in a remedy. `words` has the values of its placeholders."""
+    return [cluster.programs.vesperctl, *(words.get(word, word) for word in shlex.split(remedy.rpartition("vesperctl ")[2]))]
+
+
 def obey(cluster, remedy, **words):
-    """Runs the last command in a remedy."""
-    command = [words.get(word, word) for word in remedy.rpartition("vesperctl ")[2].split()]
-    must([cluster.programs.vesperctl, *command])
+    must(last_command(cluster, remedy, **words))
+
+
+def obey_replace(cluster, remedy, old):
+    """Runs the remedy's `member replace`, and starts the new node as that command says."""
+    cluster.addresses.append(cluster.spare.pop(0))
+    command = last_command(cluster, remedy, ADDRESS=members.at(cluster), ID=old, NEW_ADDRESS=cluster.addresses[-1])
+    process = cluster.spawn(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    *_, new, _, join = next(line for line in process.stdout if "start it with" in line).split()
+    cluster.start(int(new), join=join.split(","))
+    said = process.communicate(timeout=PATIENCE)
+    check_equal(process.returncode, 0, said)
+    cluster.voters = cluster.voters - {old} | {int(new)}
+
+
+class RecordingCluster(Cluster):
+    """Remembers the writes that put_done saw acknowledged."""
+
+    def __init__(self, *arguments, **options):
+        super().__init__(*arguments, **options)
+        self.acknowledged = {}
+
+    def put_done(self, key, value, *arguments, **options):
+        leader = super().put_done(key, value, *arguments, **options)
+        self.acknowledged[key] = value
+        return leader
 
 
 def is_healthy(cluster):
@@ -48,12 +80,14 @@ def is_healthy(cluster):
     for _ in range(8):
         found = [each for each in examine(cluster, members.at(cluster)) if not REAL_FAULT.match(each)]
         if not found:
-            return check_equal(cluster.get_until_answered("kept").json["payload"]["value"], 1, "the key")
+            for key, value in getattr(cluster, "acknowledged", {"kept": 1}).items():
+                check_equal(cluster.get_until_answered(key).json["payload"]["value"], value, f"the key {key}")
+            return None
     return check(False, f"after the remedy: {found}")
 
 
 @contextlib.contextmanager
-def patient(programs, *options, kind=Cluster):
+def patient(programs, *options, kind=RecordingCluster):
     """Three nodes, and a follower for the test to break. The block must leave them healthy."""
     with kind(programs, 3, spare=1) as cluster:
         cluster.start_all(*options)
@@ -95,7 +129,7 @@ def a_node_of_the_list_was_never_started(programs):
         cluster.start(1)
         wait_until(lambda: cluster.status(0) and cluster.status(1), "two nodes")
         advises(cluster, "has not formed yet", "Start the nodes")
-        advises(cluster, "n2 does not answer", "Start it")
+        advises(cluster, "n2 does not answer", "Start each such node")
         cluster.start(2)
         cluster.put_done("kept", 1)
         is_healthy(cluster)
@@ -105,8 +139,48 @@ def a_machine_is_lost(programs):
     with patient(programs) as (cluster, node):
         cluster.kill(node)
         advises(cluster, "One more failure would stop the cluster", "Mend the nodes")
-        check(re.search(rf"member replace http\S+ {node} NEW_ADDRESS", advises(cluster, f"n{node} does not answer")), "remedy")
-        members.replace(cluster, node)
+        cluster.put_done("later", 2)
+        obey_replace(cluster, advises(cluster, f"n{node} does not answer", f" {node} NEW_ADDRESS"), node)
+
+
+def a_wiped_node_was_started_again(programs):
+    with patient(programs) as (cluster, node):
+        cluster.kill(node)
+        cluster.put_done("later", 2)
+        shutil.rmtree(cluster.data_dir(node))
+        advises(cluster, "does not exist", "member replace", cluster.data_dir(node))
+        check_equal(cluster.start(node).wait(PATIENCE), 1, "the exit status of the wiped node")
+        obey_replace(cluster, advises(cluster, "has no log and belongs to no cluster", place=cluster.data_dir(node)), node)
+
+
+def the_doctor_refuses_a_directory_in_the_words_of_vesperd(programs):
+    with Cluster(programs, 1) as cluster:
+        cluster.start_all()
+        cluster.put_done("kept", 1)
+        cluster.terminate(0)
+        for folder, name in (("postgres", "PG_VERSION"), ("interrupted", "restoring.snap"), ("data-0", "has-member-folder")):
+            path = pathlib.Path(cluster.dir, folder)
+            path.mkdir(exist_ok=True)
+            (path / name).touch()
+            (problem, remedy), = examine(cluster, path).items()
+            check_equal(cluster.start(0, data_dir=path).wait(PATIENCE), 1, f"the exit status with {name}")
+            check(f"{problem.partition(': ')[2]} {remedy}" in cluster.log(0), f"{problem} {remedy}")
+        os.remove(remedy.partition("To keep the data, delete only ")[2])
+        check_equal(examine(cluster, path), {}, "problems after the remedy")
+        cluster.start(0)
+        check_equal(cluster.get_until_answered("kept").json["payload"]["value"], 1, "the key")
+
+
+def a_restore_of_etcd_can_start_and_stays_unchanged(programs):
+    with Cluster(programs, 1) as cluster:
+        cluster.start_all()
+        cluster.put_done("kept", 1)
+        folder = pathlib.Path(cluster.dir, "restored")
+        must([programs.vesperctl, "export", cluster.addresses[0], f"{cluster.dir}/etcd.db"])
+        must(["etcdctl", "snapshot", "restore", f"{cluster.dir}/etcd.db", "--data-dir", folder])
+        before = set(folder.rglob("*"))
+        check("etcd's flags" in must([programs.vesperctl, "doctor", folder]), "the note")
+        check_equal(set(folder.rglob("*")), before, "the files")
 
 
 def the_majority_is_down(programs):
@@ -115,6 +189,11 @@ def the_majority_is_down(programs):
         for other in others:
             cluster.kill(other)
         advises(cluster, "There is no majority: it takes 2 of the 3 voters, and 1 can vote", "Bring back the nodes")
+        done = run([programs.vesperctl, "doctor", cluster.addresses[node].removeprefix("http://"), "--json"])
+        said = json.loads(done.stdout)
+        check_equal((done.returncode, said["healthy"], said["notes"]), (1, False, []), done.stdout)
+        check_equal([len(each["problems"]) for each in said["findings"] if "Start each" in each["remedy"]], [2], done.stdout)
+        check("member replace" not in done.stdout, "a remedy needs a quorum")
         for other in others:
             cluster.start(other)
 
@@ -198,6 +277,7 @@ def the_store_is_nearly_full(programs):
             cluster.put_done(f"large/{number}", "x" * 96_000)
         advises(cluster, "The store is nearly full", "Delete keys")
         must([programs.vesperctl, "del", members.at(cluster), "large/", "--prefix"])
+        cluster.acknowledged = {"kept": 1}
 
 
 def a_certificate_expires_soon(programs):
@@ -254,8 +334,7 @@ def the_identity_is_damaged_or_the_disk_is_empty(programs):
         advises(cluster, "A node cannot start here", "member replace", folder)
         shutil.rmtree(folder)
         os.mkdir(folder)
-        advises(cluster, "It has no data of a node", "member replace", folder)
-        members.replace(cluster, node)
+        obey_replace(cluster, advises(cluster, "It has no data of a node", "member replace", folder), node)
 
 
 def a_state_differs(programs):
@@ -297,4 +376,6 @@ if __name__ == "__main__":
           a_node_has_another_secret, a_disk_is_slow, a_member_lags, a_clock_is_wrong, a_disk_has_little_room,
           the_store_is_nearly_full, a_certificate_expires_soon, a_record_of_the_log_is_damaged,
           the_logs_of_a_majority_are_damaged, a_node_of_another_cluster_has_a_members_address,
-          the_identity_is_damaged_or_the_disk_is_empty, a_state_differs, the_only_node_is_damaged])
+          the_identity_is_damaged_or_the_disk_is_empty, a_state_differs, the_only_node_is_damaged,
+          a_wiped_node_was_started_again, the_doctor_refuses_a_directory_in_the_words_of_vesperd,
+          a_restore_of_etcd_can_start_and_stays_unchanged])

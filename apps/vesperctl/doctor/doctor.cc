@@ -2,11 +2,50 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
 
 namespace vesper::ctl {
+
+namespace {
+
+struct Advice {
+  std::vector<std::string> problems;
+  std::string remedy;
+};
+
+std::vector<Advice> group_by_remedy(const std::vector<Finding>& findings) {
+  std::vector<Advice> groups;
+  for (const Finding& each : findings) {
+    auto same = std::ranges::find(groups, each.remedy, &Advice::remedy);
+    if (same == groups.end()) same = groups.insert(same, Advice{.remedy = each.remedy});
+    same->problems.push_back(each.problem);
+  }
+  return groups;
+}
+
+void print_diagnosis(const Diagnosis& found) {
+  fmt::print("{}\n", found.subject);
+  for (const auto& [problems, remedy] : group_by_remedy(found.findings)) {
+    for (const std::string& problem : problems) fmt::print("\nProblem: {}", problem);
+    fmt::print("\nRemedy:  {}\n", remedy);
+  }
+  if (found.findings.empty()) fmt::print("Nothing is wrong.\n");
+  for (const std::string& note : found.notes) fmt::print("\nNote:    {}\n", note);
+}
+
+void print_diagnosis_as_json(const Diagnosis& found) {
+  net::JsonBody json;
+  json.add("subject", found.subject).add("healthy", found.findings.empty()).array("findings");
+  for (const auto& [problems, remedy] : group_by_remedy(found.findings))
+    json.object().add("problems", problems).add("remedy", remedy).end();
+  say(json.end().add("notes", found.notes).finish());
+}
+
+}  // namespace
 
 void check_room(const std::string& whose, std::uint64_t free_bytes, std::uint64_t snapshot_bytes,
                 std::vector<Finding>& findings) {
@@ -27,13 +66,8 @@ int run_doctor(const DoctorOptions& options) {
   if (!found.ok()) {
     return unreachable(found.error().message);
   }
-  const auto& [subject, findings, notes] = found.value();
-  fmt::print("{}\n", subject);
-  for (const auto& [problem, remedy] : findings)
-    fmt::print("\nProblem: {}\nRemedy:  {}\n", problem, remedy);
-  if (findings.empty()) fmt::print("Nothing is wrong.\n");
-  for (const std::string& note : notes) fmt::print("\nNote:    {}\n", note);
-  return findings.empty() ? kSuccess : kFail;
+  options.json ? print_diagnosis_as_json(found.value()) : print_diagnosis(found.value());
+  return found.value().findings.empty() ? kSuccess : kFail;
 }
 
 }  // namespace vesper::ctl

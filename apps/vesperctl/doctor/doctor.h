@@ -10,6 +10,7 @@ namespace vesper::ctl {
 
 struct DoctorOptions {
   std::string place;  // an address, or a data directory
+  bool json = false;
 };
 int run_doctor(const DoctorOptions& options);
 

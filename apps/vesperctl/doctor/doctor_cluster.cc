@@ -5,6 +5,7 @@
 #include <set>
 #include <thread>
 
+#include "apps/vesperctl/backup/schedule.h"
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/cluster/status.h"
 #include "apps/vesperctl/doctor/doctor.h"
@@ -45,6 +46,7 @@ struct Patient {
   NodeStatus before;
   NodeStatus now;
   bool is_foreign = false;  // a node of another cluster answers there, which counts as no answer
+  std::optional<LastBackup> backup = {};
 
   std::string name() const { return name_of(member.id); }
   bool is_voter() const { return member.standing != "learner"; }
@@ -60,6 +62,7 @@ void look(std::vector<Patient>& patients, const net::MemberList& list, const Nod
     node.is_foreign =
         node.now.phase == "running" && !list.cluster.empty() && node.now.cluster != list.cluster;
     if (node.is_foreign) node.now = {.address = node.now.address};
+    node.backup = node.now.is_reachable ? ask_last_backup(at) : std::nullopt;
   };
   for (Patient& each : patients) threads.post([look_at, &each] { look_at(each); });
 }
@@ -99,15 +102,21 @@ Finding tls_fails(const NodeStatus& node) {
                       kRenew)};
 }
 
-Finding explain_silence(const Patient& node, const std::string& cluster_at) {
+// `leader_at` is empty without a leader, when no change of the members can work. `shown_id` stands
+// for the node in a command, so that several nodes can share one remedy.
+Finding explain_silence(const Patient& node, const std::string& leader_at,
+                        const std::string& shown_id) {
   const NodeStatus& now = node.now;
   const auto id = node.member.id.value();
   const std::string replace =
-      fmt::format("vesperctl member replace {} {} NEW_ADDRESS", cluster_at, id);
+      leader_at.empty()
+          ? ""
+          : fmt::format(" If the node's data is lost: vesperctl member replace {} {} NEW_ADDRESS",
+                        leader_at, shown_id);
   if (node.is_foreign) {
     return {fmt::format("The node at {} belongs to another cluster.", now.address),
             fmt::format("Clients may have written to it, so first: vesperctl backup {} FILE. Then "
-                        "start it with the --data-dir of n{}. If that is lost: {}",
+                        "start it with the --data-dir of n{}.{}",
                         now.address, id, replace)};
   }
   if (!now.tls_problem.empty()) return tls_fails(now);
@@ -115,19 +124,25 @@ Finding explain_silence(const Patient& node, const std::string& cluster_at) {
     return {fmt::format("n{} has too many connections, and refuses the doctor's.", id),
             kFewerConnections};
   }
-  if (!node.member.has_joined()) {
+  if (!node.member.has_joined() && !leader_at.empty()) {
     return {fmt::format("n{} was added at {}, but has never started.", id, now.address),
             fmt::format(
                 "Start it: vesperd {0} --join {1}, or by name with this peer URL. Or remove it: "
                 "vesperctl member remove {1} {0}",
-                id, cluster_at)};
+                id, leader_at)};
   }
   return {fmt::format("n{} does not answer at {}.", id,
                       now.address.empty() ? node.member.address : now.address),
-          "Start it on its machine (systemctl start vesperd). If it runs, check the network, "
-          "and whether the process hangs. If it ends again, run vesperctl doctor on its data "
-          "directory. If the machine is lost: " +
+          "Start each such node on its machine (systemctl start vesperd). If the node runs, check "
+          "the network, and whether the process hangs. If the node ends again, run vesperctl "
+          "doctor on its data directory." +
               replace};
+}
+
+std::string describe_seconds(std::uint64_t seconds) {
+  if (seconds < 120) return fmt::format("{} s", seconds);
+  if (seconds < 7200) return fmt::format("{} min", seconds / 60);
+  return fmt::format("{} h", seconds / 3600);
 }
 
 std::string describe_memory(const Patient& node) {
@@ -135,6 +150,8 @@ std::string describe_memory(const Patient& node) {
   std::string accounts;
   for (const auto& [name, bytes] : memory.accounts)
     accounts += fmt::format("{} {} {}", accounts.empty() ? ":" : ",", name, bytes >> 20);
+  if (std::ranges::all_of(memory.accounts, [](auto& each) { return each.second >> 20 == 0; }))
+    accounts.clear();
   return fmt::format("{} uses {} of its {} MiB of memory{}.", node.name(), memory.resident >> 20,
                      memory.limit >> 20, accounts);
 }
@@ -157,8 +174,7 @@ class Examination {
     for (const Patient& each : patients_) {
       if (!each.now.lost_files.empty()) continue;
       if (!each.now.is_reachable) {
-        findings_.push_back(
-            explain_silence(each, leader_ ? leader_->member.client_address() : address_));
+        report_silence(each);
         continue;
       }
       check_membership(each);
@@ -169,6 +185,7 @@ class Examination {
     check_certificates();
     check_memory();
     check_whole();
+    check_backups();
     check_cluster_version();
     const std::string state =
         leader_ ? fmt::format("{} leads in term {}", leader_->name(), leader_->now.term)
@@ -203,6 +220,32 @@ class Examination {
     return !leader_ && !has_hidden_leader() &&
            2 * count([](auto& each) { return each.is_voter() && each.now.lost.empty(); }) <=
                count([](auto& each) { return each.is_voter(); });
+  }
+
+  void report_silence(const Patient& node) {
+    const bool is_one = count([](auto& each) { return !each.now.is_reachable; }) == 1;
+    findings_.push_back(explain_silence(node, leader_ ? leader_->member.client_address() : "",
+                                        is_one ? std::to_string(node.member.id.value()) : "ID"));
+  }
+
+  // A member that was down has missed some backups, so the newest report counts.
+  void check_backups() {
+    const LastBackup* last = nullptr;
+    for (const Patient& each : patients_) {
+      if (each.backup && (last == nullptr || each.backup->age_seconds < last->age_seconds))
+        last = &*each.backup;
+    }
+    if (last == nullptr || last->interval_seconds == 0) return;
+    const std::string age = describe_seconds(last->age_seconds);
+    // No backup can succeed without a leader.
+    if (last->age_seconds <= last->interval_seconds || leader_ == nullptr)
+      return notes_.push_back("The last scheduled backup is " + age + " old.");
+    add(fmt::format("Backups have stopped: the last one is {} old, and the next was due within {}.",
+                    age, describe_seconds(last->interval_seconds)),
+        fmt::format("Read the backup job's log (journalctl -u vesper-backup, or kubectl logs), fix "
+                    "the cause, and run the job again. If you stopped the job on purpose, end the "
+                    "schedule with a last backup: vesperctl backup --next-within 0 {} FILE",
+                    leader_->now.address));
   }
 
   void check_files(const Patient& node) {
@@ -317,7 +360,10 @@ class Examination {
     if (now.disk_wait_ms >= kLongWaitMs && !now.is_disk_full) {
       add(fmt::format("The disk of {} has completed no write for {} s.", node.name(),
                       now.disk_wait_ms / 1000),
-          "Check its volume and the kernel's log. If the disk has failed, replace the member.");
+          std::string("Check its volume and the kernel's log.") +
+              (leader_ && leader_->now.commit_wait_ms < kLongWaitMs
+                   ? " If the disk has failed, replace the member."
+                   : ""));
     } else if (!now.ailment.empty()) {
       add(fmt::format("{} sends its clients away: {}.", node.name(), now.ailment),
           "Check its link to the leader (bandwidth, packet loss, MTU), its disk and its CPU.");
@@ -461,7 +507,8 @@ class Examination {
       }
     }
     const auto fullest = std::ranges::max_element(patients_, {}, permille);
-    if (findings_.size() == before && fullest != patients_.end() && permille(*fullest) > 0)
+    if (leader_ && findings_.size() == before && fullest != patients_.end() &&
+        permille(*fullest) > 0)
       notes_.push_back(describe_memory(*fullest));
   }
 

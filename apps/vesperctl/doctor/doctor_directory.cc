@@ -5,7 +5,9 @@
 
 #include <filesystem>
 
+#include "apps/shell_word.h"
 #include "apps/vesperctl/doctor/doctor.h"
+#include "apps/vesperctl/doctor/dry_start.h"
 #include "core/node/log/divergence_note.h"
 #include "core/node/log/stored_state.h"
 #include "net/api/status.h"
@@ -36,7 +38,7 @@ Finding unusable(const std::string& path, const Error& error, const std::string&
         problem,
         fmt::format("Restore a backup with vesperctl restore. Or keep what is intact: vesperctl "
                     "recover-with-data-loss {} --accept-damaged --into NEWDIR --nodes 1",
-                    path)};
+                    app::shell_word(path))};
   }
   if (error.message.find("format version") != std::string::npos)
     return {problem,
@@ -45,9 +47,32 @@ Finding unusable(const std::string& path, const Error& error, const std::string&
   return {problem, how_to_replace(id)};
 }
 
+// vesperd's refusals have one sentence about the problem, and then say what to do.
+Finding explain_refusal(const std::string& path, const Error& error) {
+  const std::string& text = error.message;
+  const std::size_t end = text.find(". ", text.starts_with(path) ? path.size() : 0);
+  if (end == std::string::npos) return unusable(path, error, "ID");
+  return {"A node cannot start here: " + text.substr(0, end + 1), text.substr(end + 2)};
+}
+
+Finding without_data(const char* problem, const std::string& id) {
+  return {problem,
+          fmt::format("Check the path, and that its disk is mounted. If the node has never been "
+                      "part of a cluster, start the node. If the node's data is lost and the other "
+                      "members have a quorum, replace the node, with an empty data directory: "
+                      "vesperctl member replace ADDRESS {} NEW_ADDRESS",
+                      id)};
+}
+
 void examine_node(storage::Disk& disk, const storage::Identity& identity, const std::string& path,
                   Diagnosis& found) {
   const std::string id = std::to_string(identity.node.value());
+  if (!identity.formed()) {
+    return found.findings.push_back(
+        without_data("The directory has no log and belongs to no cluster. A member that has lost "
+                     "its data cannot start here.",
+                     id));
+  }
   if (const Status noted = node::refuse_divergence_note(disk); !noted.ok())
     return found.findings.push_back(unusable(path, noted.error(), id));
   if (const Status noted = net::check_last_writes_note(path); !noted.ok())
@@ -85,7 +110,7 @@ void check_access(const std::string& path, std::vector<Finding>& findings) {
     return findings.push_back(
         {fmt::format("{} belongs to another user than the directory, so the node cannot use it.",
                      file.path().string()),
-         fmt::format("chown -R --reference={0} {0}", path)});
+         fmt::format("chown -R --reference={0} {0}", app::shell_word(path))});
   }
 }
 
@@ -93,6 +118,8 @@ void check_access(const std::string& path, std::vector<Finding>& findings) {
 
 Diagnosis examine_directory(const std::string& path) {
   Diagnosis found{"The data directory " + path};
+  if (std::error_code error; !std::filesystem::exists(path, error) && !error)
+    return {found.subject, {without_data("The directory does not exist.", "ID")}};
   const auto disk = net::PosixDisk::open({.directory = path, .writes = false});
   if (!disk.ok() && disk.error().code == ErrorCode::kMismatch) {
     return {found.subject,
@@ -101,18 +128,27 @@ Diagnosis examine_directory(const std::string& path) {
               "vesperd)."}}};
   }
   if (!disk.ok()) return {found.subject, {unusable(path, disk.error(), {})}};
+  const Result<FirstStep> step = dry_start(path, *disk.value());
+  if (!step.ok()) return {found.subject, {explain_refusal(path, step.error())}};
+  if (step.value() != FirstStep::kOpen) {
+    check_access(path, found.findings);
+    found.notes.emplace_back(
+        step.value() == FirstStep::kConvert
+            ? "etcdutl has restored this directory. Start the node with etcd's flags to convert "
+              "the data."
+            : "A restore was interrupted. The node completes the restore when it starts.");
+    return found;
+  }
   const auto identity = storage::read_identity(*disk.value());
   if (!identity.ok()) return {found.subject, {unusable(path, identity.error(), "ID")}};
   if (!identity.value()) {
-    return {
-        found.subject,
-        {{"It has no data of a node. Only a node that has never run can start here.",
-          "Check the path, and that its disk is mounted. If the node's data is lost, replace the "
-          "node: vesperctl member replace ADDRESS ID NEW_ADDRESS"}}};
+    return {found.subject,
+            {without_data(
+                "It has no data of a node. Only a node that has never run can start here.", "ID")}};
   }
   check_access(path, found.findings);
   found.subject += " of " + name_of(identity.value()->node);
-  if (identity.value()->formed()) examine_node(*disk.value(), *identity.value(), path, found);
+  examine_node(*disk.value(), *identity.value(), path, found);
   return found;
 }
 

@@ -1,0 +1,19 @@
+// Runs the checks with which vesperd begins in a data directory, but executes no write.
+#pragma once
+
+#include <string>
+
+#include "net/disk/posix_disk.h"
+
+namespace vesper::ctl {
+
+enum class FirstStep : std::uint8_t {
+  kOpen,     // the node reads its identity and log
+  kConvert,  // etcdutl has restored a backup here
+  kCompleteRestore,
+};
+
+// `disk` gives access to `path`. Errors: the error with which vesperd would end.
+Result<FirstStep> dry_start(const std::string& path, net::PosixDisk& disk);
+
+}  // namespace vesper::ctl
