@@ -94,6 +94,7 @@ foreach folder : ['scenarios', 'tests/property/examples', 'tests/serve/examples'
 endforeach
 install_subdir('apps/manual', install_dir: data_dir / 'apps', install_tag: 'doc')
 install_data('README.md',
+  'apps/packaging/backup-cronjob.yaml', 'apps/packaging/etc/backup.conf',
   'apps/packaging/etc/alerts.yml', 'apps/packaging/etc/vesperd.conf', 'apps/packaging/statefulset.yaml',
   'apps/playground/screenshot.png', 'core/CONTRIBUTING.md', 'core/FORMATS.md', 'core/README.md',
   'core/STORE.md', 'net/INTERNALS.md', 'sim/PROPERTIES.md',

@@ -58,3 +58,8 @@ groups:
         expr: vesper_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         for: 1m
         annotations: {summary: "{{ $labels.instance }} has a certificate that expires within 30 days"}
+      # A member that was down has missed some backups, so the newest report of each job counts.
+      - alert: VesperBackupsStopped
+        expr: max by (job) (time() - topk by (job) (1, vesper_backup_timestamp_seconds) > (vesper_backup_interval_seconds > 0))
+        for: 5m
+        annotations: {summary: "the last backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old"}
