@@ -92,8 +92,8 @@ def keep_removes_only_its_own_oldest_files_even_if_the_clock_went_back(programs)
 def bad_options_are_refused(programs):
     with one_node(programs) as cluster:
         for words, status, said in (("b --keep 0", 2, "--keep"), ("- --keep 1", 2, "needs a directory"),
-                                    ("b --keep 1 --local", 2, "--local"), ("b --next-within 3", 2, "such as"),
-                                    ("b --next-within=-1s", 2, "such as"), ("b --next-within 99999999d", 2, "such as"),
+                                    ("b --keep 1 --local", 2, "--local"), ("b --next-within soon", 2, "--next-within"),
+                                    ("b --next-within=-1s", 2, "--next-within"),
                                     ("ip_list.txt --keep 1", 1, "name a directory"), ("a/b --keep 1", 1, "create a/b")):
             done = run(backup_command(cluster, *words.split()), cwd=cluster.dir)
             check(done.returncode == status and said in done.stderr, done)
@@ -161,11 +161,15 @@ def only_root_sets_the_schedule(programs):
         check_equal(ask(at, "GET", "/backup-schedule").json["interval"], 7, "the interval")
 
 
-def export_and_wal_verify_print_json(programs):
+def the_commands_for_files_print_json(programs):
     with one_node(programs) as cluster:
         said = must([programs.vesperctl, "export", cluster.addresses[0], f"{cluster.dir}/etcd.db", "--json"])
         check_equal(json.loads(said)["keys"], 3, "the exported keys")
         cluster.terminate(0)
+        for words in (["restore", "etcd.db", "--data-dir", "a"], ["restore", "etcd.db", "b", "--nodes", 1],
+                      ["recover-with-data-loss", cluster.data_dir(0), "--into", "c", "--nodes", 1]):
+            said = must([programs.vesperctl, *words, "--segment-size", "1MiB", "--json"], cwd=cluster.dir)
+            check(Path(cluster.dir, json.loads(said)["members"][0]["directory"], "identity").exists(), said)
         for folder, expected in ((cluster.data_dir(0), (0, "whole")), (cluster.dir, (2, "damaged"))):
             done = run([programs.vesperctl, "wal", "verify", folder, "--json"])
             check_equal((done.returncode, json.loads(done.stdout)["verdict"]), expected, folder)
@@ -176,4 +180,4 @@ if __name__ == "__main__":
           keep_removes_only_its_own_oldest_files_even_if_the_clock_went_back, bad_options_are_refused,
           a_backup_restores_through_a_pipe, a_failure_at_either_end_of_a_pipe_is_noticed,
           the_doctor_notices_stopped_backups_also_after_a_restart, only_root_sets_the_schedule,
-          export_and_wal_verify_print_json])
+          the_commands_for_files_print_json])

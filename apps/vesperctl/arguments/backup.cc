@@ -14,21 +14,14 @@ namespace {
 constexpr const char* kLocalHelp =
     "Copy what this node has applied, also without a quorum. It may lack acknowledged writes";
 
-constexpr const char* kSummaryJsonHelp = "Print the summary as one JSON object";
-
 CLI::Option* add_next_within(CLI::App& command, std::optional<std::chrono::seconds>& interval) {
-  const auto set = [&interval](std::string text) {
-    const std::map<std::string, std::uint32_t> units{
-        {"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86'400}};
-    const CLI::AsNumberWithUnit to_seconds(units, CLI::AsNumberWithUnit::UNIT_REQUIRED);
-    if (text != "0" && (text.starts_with('-') || !to_seconds(text).empty()))
-      throw CLI::ValidationError("--next-within", "needs a time such as 90m, 3h or 2d, or 0");
-    interval.emplace(std::stoll(text));
-  };
-  return command.add_option_function<std::string>(
-      "--next-within", set,
-      "Tell the members that the next backup follows within this time, such as 3h. The doctor and "
-      "an alert then report a late backup. 0 ends the schedule");
+  const auto set = [&interval](std::int64_t seconds) { interval.emplace(seconds); };
+  return with_unit(
+      command.add_option_function<std::int64_t>(
+          "--next-within", set,
+          "Tell the members that the next backup follows within this time, in seconds. The doctor "
+          "and an alert then report a late backup. 0 ends the schedule"),
+      {app::kSeconds, 0, 366 * 86'400});
 }
 
 void add_new_cluster(CLI::App& command, const char* directory, NewCluster& cluster) {
@@ -42,11 +35,11 @@ void add_new_cluster(CLI::App& command, const char* directory, NewCluster& clust
                   "Number of nodes in the new cluster, and of lines in its ip list")
       ->check(CLI::Range(1, 64))
       ->capture_default_str();
-  command
-      .add_option("--segment-size", cluster.segment_mib,
-                  "Size of the first WAL segment of each node, in MiB")
-      ->check(CLI::Range(1, 1024))
+  with_unit(command.add_option("--segment-size", cluster.segment_mib,
+                               "Size of the first WAL segment of each node, in MiB"),
+            {app::kMebibytes, 1, 1024})
       ->capture_default_str();
+  add_json(command, cluster.json);
 }
 
 constexpr const char* kSkipHashHelp =
@@ -94,7 +87,7 @@ void add_wal(CLI::App& app, Work& work) {
   for (CLI::App* command : {&verify, &dump}) {
     command->add_option("DIR", options->directory, "The data directory")->required();
   }
-  verify.add_flag("--json", options->as_json, "Print one JSON object");
+  add_json(verify, options->as_json);
   dump.add_flag("--json", options->as_json, "Print one JSON object per line");
 }
 
@@ -118,7 +111,7 @@ void add_backup(CLI::App& app, Work& work) {
       ->excludes("--local");
   add_next_within(backup, options->next_within)->excludes("--local");
   group(backup, "Scheduled backups", {"--keep", "--next-within"});
-  backup.add_flag("--json", options->json, kSummaryJsonHelp);
+  add_json(backup, options->json);
   backup.parse_complete_callback([options] {
     if (options->keep > 0 && options->file == kStandardStream)
       throw CLI::ValidationError("--keep", "needs a directory, not standard output");
@@ -154,10 +147,10 @@ void add_import(CLI::App& app, Work& work) {
   command.add_flag("--users", options->copies_users,
                    "Also copy users, roles and permissions, but no passwords");
   const auto set_quiet = [options](int ms) { options->until_quiet.emplace(ms); };
-  command
-      .add_option_function<int>("--until-quiet", set_quiet,
-                                "Finish without Ctrl-C, when etcd has not changed for this many ms")
-      ->check(CLI::Range(0, 86'400'000));
+  with_unit(command.add_option_function<int>(
+                "--until-quiet", set_quiet,
+                "Finish without Ctrl-C, when etcd has not changed for this many ms"),
+            kTimeouts);
   add_timeout(command, options->timeout, "Give up if a cluster does not serve for this many ms");
 }
 
@@ -212,7 +205,7 @@ void add_export(CLI::App& app, Work& work) {
                      "File with the password that root gets in etcd");
   command.add_flag("--skip-hash-check", options->skips_hash, kSkipHashHelp);
   command.add_flag("--local", options->is_local, kLocalHelp);
-  command.add_flag("--json", options->json, kSummaryJsonHelp);
+  add_json(command, options->json);
   add_timeout(command, options->timeout,
               "Give up on a node after this time without progress, in ms");
 }

@@ -12,10 +12,32 @@
 #include "core/snapshot/loader.h"
 #include "core/storage/disk_plan.h"
 #include "net/disk/posix_disk.h"
+#include "net/json/json.h"
 
 namespace vesper::ctl {
 
 namespace {
+
+struct RestoreSummary {
+  ClusterId cluster;
+  std::size_t nodes = 0;
+  std::string source;
+  std::vector<std::pair<std::string, std::string>> members = {};  // names and directories
+
+  void print(bool as_json) const {
+    if (!as_json) {
+      fmt::print("cluster {:016x} of {} nodes, from {}\n", cluster.value(), nodes, source);
+      for (const auto& [name, directory] : members) fmt::print("{}  {}\n", name, directory);
+      return;
+    }
+    net::JsonBody json;
+    json.add("cluster", hash_digits(cluster.value())).add("nodes", nodes).add("source", source);
+    json.array("members");
+    for (const auto& [name, directory] : members)
+      json.object().add("name", name).add("directory", directory).end();
+    fmt::print("{}\n", json.finish());
+  }
+};
 
 // A random number, but not 0, which means "none".
 Result<std::uint64_t> draw() {
@@ -117,9 +139,9 @@ Status restore_into(net::PosixDisk& disk, const NewMember& member,
       member.revision_gap, wal_of(member.segment_mib, disk));
   VESPER_TRY(carry_out(restoration, disk));
   const storage::Identity& identity = restoration.plan().identity;
-  fmt::print("cluster {:016x} of {} nodes, from {}\n{}  {}\n", identity.cluster.value(),
-             identity.founders.size(), source, member.cluster.members()[member.id.value()].name,
-             member.directory);
+  RestoreSummary summary{identity.cluster, identity.founders.size(), source};
+  summary.members.emplace_back(member.cluster.members()[member.id.value()].name, member.directory);
+  summary.print(member.json);
   return {};
 }
 
@@ -170,11 +192,10 @@ Status make_cluster(const NewCluster& options, VerifiedBackup backup) {
     std::filesystem::remove_all(directory, error);
     return synced;
   }
-  fmt::print("cluster {:016x} of {} nodes, from {}\n", identity.cluster.value(), options.nodes,
-             source);
-  for (std::uint32_t id = 0; id < options.nodes; ++id) {
-    fmt::print("n{}  {}/n{}\n", id, directory, id);
-  }
+  RestoreSummary summary{identity.cluster, options.nodes, source};
+  for (std::uint32_t id = 0; id < options.nodes; ++id)
+    summary.members.emplace_back(fmt::format("n{}", id), fmt::format("{}/n{}", directory, id));
+  summary.print(options.json);
   return {};
 }
 

@@ -18,6 +18,7 @@ struct NewCluster {
   std::uint64_t segment_mib = 64;
   // See node::restore_state. Default: kRestorationGap for a backup of vesper, 0 for one of etcd.
   std::optional<kv::Revision> revision_gap;
+  bool json = false;
 };
 
 // Of a cluster whose nodes start by name.
@@ -27,6 +28,7 @@ struct NewMember {
   NodeId id;
   std::uint64_t segment_mib = 0;
   kv::Revision revision_gap = 0;
+  bool json = false;
 };
 
 using VerifiedBackup = node::Backup;

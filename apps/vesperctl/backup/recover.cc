@@ -88,9 +88,12 @@ class Recovery {
                    named.message +
                        "; leave this directory out, or use its intact part with --accept-damaged"};
     }
-    fmt::print("{}: this directory cannot be used\n", named.message);
+    fmt::print(text_output(), "{}: this directory cannot be used\n", named.message);
     return {};
   }
+
+  // With --json, standard output has only the summary of the new cluster.
+  std::FILE* text_output() const { return options_.cluster.json ? stderr : stdout; }
 
   void report() const {
     for (std::size_t i = 0; i < found_.size(); ++i) {
@@ -103,9 +106,9 @@ class Recovery {
                    : "not behind";
         if (found.last.term != best.term) rank += ", of an older term";
       }
-      fmt::print("n{} {}: ends with {}: {}\n", found.node.value(), found.path, text_of(found.last),
-                 rank);
-      if (found.damage) fmt::print("  damaged: {}\n", *found.damage);
+      fmt::print(text_output(), "n{} {}: ends with {}: {}\n", found.node.value(), found.path,
+                 text_of(found.last), rank);
+      if (found.damage) fmt::print(text_output(), "  damaged: {}\n", *found.damage);
     }
   }
 
