@@ -204,6 +204,19 @@ def a_member_was_added_and_forgotten(programs):
         obey(cluster, advises(cluster, "but has never started"))
 
 
+def two_voters_are_too_few(programs):
+    with RecordingCluster(programs, 2, spare=1) as cluster:
+        cluster.start_all()
+        cluster.put_done("kept", 1)
+        cluster.addresses.append(cluster.spare.pop())
+        obey(cluster, advises(cluster, "One more failure", "Add nodes"), NEW_ADDRESS=cluster.addresses[2])
+        cluster.start(2, join=re.findall(r"vesperd 2 --join (\S+),", advises(cluster, "has never started")))
+        members.caught_up(cluster, 2)
+        obey(cluster, advises(cluster, "still a learner"))
+        cluster.voters.add(2)
+        is_healthy(cluster)
+
+
 def a_learner_was_not_promoted(programs):
     with patient(programs) as (cluster, _):
         cluster.voters.add(members.add(cluster))
@@ -378,4 +391,4 @@ if __name__ == "__main__":
           the_logs_of_a_majority_are_damaged, a_node_of_another_cluster_has_a_members_address,
           the_identity_is_damaged_or_the_disk_is_empty, a_state_differs, the_only_node_is_damaged,
           a_wiped_node_was_started_again, the_doctor_refuses_a_directory_in_the_words_of_vesperd,
-          a_restore_of_etcd_can_start_and_stays_unchanged])
+          a_restore_of_etcd_can_start_and_stays_unchanged, two_voters_are_too_few])
