@@ -22,13 +22,10 @@ SocketId Dispatcher::adopt(ServedChannel& owner, Adopt order) {
   return id;
 }
 
-void Dispatcher::order(SocketId id, decltype(Order::body) body) {
-  if (auto* const output = std::get_if<Send>(&body)) {
-    unacknowledged_ += weight_of(output->bytes);
-    output->is_awaited = is_congested();  // then a connection may have only one Send in flight
-  }
-  orders_.push_back({id, std::move(body)});
-  is_due_ = true;
+void Dispatcher::send(SocketId id, std::string bytes) {
+  unacknowledged_ += weight_of(bytes);
+  // During congestion, a connection may have only one Send in flight.
+  order(id, Send{.bytes = std::move(bytes), .is_awaited = is_congested()});
 }
 
 void Dispatcher::close(SocketId id, Close order) {

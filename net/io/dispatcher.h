@@ -28,7 +28,12 @@ class Dispatcher final : private Reactor::User {
 
   // --- For a ServedChannel ---
   SocketId adopt(ServedChannel& owner, Adopt order);
-  void order(SocketId id, decltype(Order::body) body);
+  void send(SocketId id, std::string bytes);
+  // For Consumed and Recall.
+  void order(SocketId id, auto body) {
+    orders_.emplace_back(id, std::move(body));
+    is_due_ = true;
+  }
   // After close(), the dispatcher never calls the connection's ServedChannel again.
   void close(SocketId id, Close order);
   // Checks the connection for ready events in each round, until a round ends with none.

@@ -49,7 +49,9 @@ struct Close {
 };
 
 struct Order {
-  SocketId socket{};
+  Order(SocketId about, auto what) : socket(about), body(std::move(what)) {}
+
+  SocketId socket;
   std::variant<Adopt, Send, Consumed, Recall, Close> body;
 };
 
@@ -86,7 +88,9 @@ struct Broken {};
 struct Closed {};
 
 struct Report {
-  SocketId socket{};
+  Report(SocketId about, auto what) : socket(about), body(std::move(what)) {}
+
+  SocketId socket;
   std::variant<Established, Queued, Received, HungUp, InputEnded, Sent, Returned, Broken, Closed>
       body;
 };

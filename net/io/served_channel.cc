@@ -157,7 +157,7 @@ std::size_t ServedChannel::hand_over(std::string bytes) {
   const std::size_t count = bytes.size() + std::exchange(loan_->drained, 0);
   if (bytes.empty()) return count;
   loan_->unacknowledged += weight_of(bytes);
-  loan_->thread.order(loan_->id, Send{std::move(bytes)});
+  loan_->thread.send(loan_->id, std::move(bytes));
   return count;
 }
 

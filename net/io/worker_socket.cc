@@ -66,8 +66,7 @@ void WorkerSocket::on_ready(std::uint32_t events) {
 
 void WorkerSocket::set_queued(bool is_queued) {
   is_queued_ = is_queued;
-  context_.reports.push_back({id_, Queued{is_queued}});
-  context_.quiet_weight += weight_of({});
+  report_quietly(Queued{is_queued}, weight_of({}));
 }
 
 void WorkerSocket::take_turn() {
@@ -130,8 +129,7 @@ void WorkerSocket::send(std::size_t weight) {
   }
   if (taken_ >= output_.size() / 2) output_.substr(std::exchange(taken_, 0)).swap(output_);
   const bool was_blocked = std::exchange(is_blocked_, held() > 0);
-  context_.reports.push_back({id_, Sent{weight, *accepted, held()}});
-  context_.quiet_weight += weight;
+  report_quietly(Sent{weight, *accepted, held()}, weight);
   context_.has_urgent_report |= was_blocked || is_blocked_ || has_input_ended_;
   if (is_recalled_ && !is_blocked_) return give_back();
   watch_more();
@@ -148,11 +146,6 @@ void WorkerSocket::fail() {
   channel_.close();
   empty(output_, 0);
   report(Broken{});
-}
-
-void WorkerSocket::report(decltype(Report::body) body) {
-  context_.reports.push_back({id_, std::move(body)});
-  context_.has_urgent_report = true;
 }
 
 }  // namespace vesper::net::io

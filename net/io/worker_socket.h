@@ -50,7 +50,15 @@ class WorkerSocket final : private Reactor::Source {
   void watch_more() { watch(watched_ | wanted_events()); }
   void give_back();
   void fail();
-  void report(decltype(Report::body) body);
+  // Does not wake the event loop by itself.
+  void report_quietly(auto body, std::size_t weight) {
+    context_.reports.emplace_back(id_, std::move(body));
+    context_.quiet_weight += weight;
+  }
+  void report(auto body) {
+    report_quietly(std::move(body), 0);
+    context_.has_urgent_report = true;
+  }
 
   WorkerContext& context_;
   const SocketId id_;
