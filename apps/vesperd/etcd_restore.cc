@@ -79,7 +79,7 @@ Result<node::ForeignRestore::Contents> EtcdRestore::read() {
   database_ = open_to_read(path);
   if (!database_.is_open()) return cannot_open(path, errno);
   if (::flock(database_.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)
-    return Error{ErrorCode::kMismatch, path + " is in use: stop etcd, or wait for etcdutl"};
+    return Error{ErrorCode::kMismatch, path + " is in use. Stop etcd, or wait for etcdutl"};
   auto backup = read_database(path);
   if (!backup.ok()) return restore_again(path, backup.error());
   return Contents{std::move(backup.value()), wal_.cluster, wal_.id};

@@ -4,6 +4,7 @@
 
 #include <ctime>
 #include <sstream>
+#include <system_error>
 
 #include "core/base/text.h"
 #include "net/disk/input_file.h"
@@ -51,8 +52,14 @@ Result<std::uint32_t> BackupSchedule::parse_interval(std::string_view target) co
 void BackupSchedule::record(std::uint32_t interval_seconds) {
   const std::int64_t now = std::time(nullptr);
   runtime_.vitals().last_backup = {.time = now, .interval_seconds = interval_seconds};
-  if (file_.empty()) return;
-  if (!writer_) writer_.emplace(std::size_t{1});
+  // A directory whose files have vanished must stay empty, so that a restore can use it.
+  if (file_.empty() || runtime_.is_stranded()) return;
+  try {
+    if (!writer_) writer_.emplace(std::size_t{1});
+  } catch (const std::system_error&) {
+    return runtime_.logger().line(LogLevel::kWarning,
+                                  "cannot start a thread to save the time of the last backup");
+  }
   const std::string text = fmt::format("{}\n{} {}\n", kScheduleHead, now, interval_seconds);
   writer_->post([this, text] { save(text); });
 }

@@ -65,11 +65,13 @@ Result<std::string> BackupSeries::begin_next(std::uint64_t cluster) {
 Result<std::vector<std::string>> BackupSeries::remove_oldest(std::size_t keep) const {
   VESPER_CHECK(keep > 0);
   std::vector<std::string> removed;
+  Status outcome;  // one file that cannot be removed must not keep the others
   for (std::size_t i = 0; i + keep <= older_.size(); ++i) {
     const std::string& path = older_[i].second;
-    if (::unlink(path.c_str()) != 0 && errno != ENOENT) return net::io_error("remove", path);
+    if (::unlink(path.c_str()) != 0 && errno != ENOENT) outcome = net::io_error("remove", path);
     removed.push_back(path);
   }
+  VESPER_TRY(outcome);
   return removed;
 }
 
