@@ -236,6 +236,10 @@ int run_subcommand(const std::vector<std::string>& words) {
                                vesper::app::find_mistyped(app, {}).empty();
     return is_incomplete ? run_with_endpoints(words, command) : report(app, error);
   }
+  if (CLI::App& command = vesper::app::chosen_command(app); command.get_option_no_throw("KEY")) {
+    const vesper::Status clear = refuse_possible_key(ambiguous_address(command, words));
+    if (!clear.ok()) return refuse_usage(clear.error().message);
+  }
   return work();
 }
 

@@ -72,6 +72,13 @@ def units_have_their_values(programs):
         check(report["value_bytes"] == 1024 and 0.3 <= report["seconds"] < PATIENCE, report)
 
 
+def a_key_with_a_surplus_argument_is_not_taken_for_a_host(programs):
+    listed, key = (f"127.0.0.1:{port}" for port in free_ports(2))
+    for words in (f"put {key} a b", f"get {key} b", f"del {key} b", f"{key} b"):
+        done = run([programs.vesperctl, *words.split()], env={**os.environ, "VESPER_ENDPOINTS": "https://" + listed})
+        check(done.returncode == 2 and f"write https://{key}" in done.stderr, f"{words}: {done}")
+
+
 def a_doubtful_quantity_is_refused(programs):
     for text in ("s", "1m30", "1m-5s", "-1s5s", "1,5s", "nan", "infs", "1e99999s", "1 1s", "1ss"):
         expect(programs, f"vesperd '--heartbeat={text}'", 2, "is not a time")
@@ -206,7 +213,8 @@ def undo_runs_in_a_service_without_a_home(programs):
 
 
 if __name__ == "__main__":
-    main([every_size_and_time_takes_a_unit, units_have_their_values, a_doubtful_quantity_is_refused,
+    main([a_key_with_a_surplus_argument_is_not_taken_for_a_host,
+      every_size_and_time_takes_a_unit, units_have_their_values, a_doubtful_quantity_is_refused,
           every_command_takes_host_and_port_and_every_report_has_json, keys_and_files_may_look_like_host_and_port,
           a_script_replaces_a_member_with_tls_and_without_schemes, the_short_form_warns_if_its_key_is_a_command,
           get_and_status_tell_a_script_of_an_outage, bench_prints_the_command_that_deletes_its_keys,

@@ -168,11 +168,12 @@ std::string why_not_filled(const BenchOptions& options, const std::vector<Tally>
 
 // Before the run, which may be interrupted.
 void announce_keys(const Run& run) {
-  fmt::print(stderr,
-             "vesperctl: bench writes keys from {} to {}, and leaves them in the store.\n"
-             "To delete every key with that prefix: vesperctl del {} {} --prefix\n",
-             run.key_name(0), run.key_name(run.options.keys - 1),
-             app::shell_word(run.options.address), run.key_prefix());
+  fmt::print(
+      stderr,
+      "vesperctl: bench writes keys from {} to {}, and leaves them in the store.\n"
+      "If none of your own keys has that prefix, delete them with: vesperctl del {} {} --prefix\n",
+      run.key_name(0), run.key_name(run.options.keys - 1), app::shell_word(run.options.address),
+      run.key_prefix());
 }
 
 int measure(const BenchOptions& options) {

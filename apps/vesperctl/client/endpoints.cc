@@ -8,12 +8,26 @@
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/commands.h"
 #include "net/address/ip_list.h"
+#include "net/json/fields.h"
 
 namespace vesper::ctl {
 
 namespace {
 
 constexpr std::chrono::milliseconds kEndpointTimeout{1000};
+
+// Whether a reply of /status shows a member that may refuse requests although it knows a leader.
+bool is_impaired(const std::string& status) {
+  rapidjson::Document document;
+  document.Parse<rapidjson::kParseIterativeFlag>(status.c_str());
+  const net::JsonFields json(document);
+  return json["disk_full"].IsTrue() || json["current"].IsFalse() ||
+         !json.text("lost_files").empty() || !json.text("ailment").empty();
+}
+
+const char* scheme_by_files() {
+  return Api::has_tls_files() ? "https" : "http";
+}
 
 Result<Endpoints> endpoints_in(const std::string& variable) {
   Endpoints endpoints{.variable = variable};
@@ -23,7 +37,7 @@ Result<Endpoints> endpoints_in(const std::string& variable) {
     rest.remove_prefix(std::min(typed.size() + 1, rest.size()));
     const std::string address = net::tidy_address(typed);
     if (address.empty()) continue;
-    const auto parsed = net::parse_address(full_address(address));
+    const auto parsed = net::parse_address(app::with_scheme(address, scheme_by_files()));
     if (!parsed.ok())
       return Error{ErrorCode::kInvalid,
                    variable + ": " + app::escape_typed(parsed.error().message)};
@@ -35,7 +49,19 @@ Result<Endpoints> endpoints_in(const std::string& variable) {
 }  // namespace
 
 std::string full_address(const std::string& typed) {
-  return app::with_scheme(typed, Api::has_tls_files() ? "https" : "http");
+  const Result<Endpoints> listed = read_endpoints();
+  const bool lists_tls = listed.ok() && listed.value().addresses.front().starts_with("https:");
+  return app::with_scheme(typed, lists_tls ? "https" : scheme_by_files());
+}
+
+Status refuse_possible_key(const std::string& word) {
+  const Result<Endpoints> listed = read_endpoints();
+  if (!app::is_host_and_port(word) || !listed.ok() ||
+      std::ranges::count(listed.value().addresses, full_address(word)) > 0)
+    return {};
+  return invalid("'" + word + "' could be a key or an address, and is not in " +
+                 listed.value().variable + ". For an address, write " + full_address(word) +
+                 ". For a key, check the number of arguments");
 }
 
 Result<Endpoints> read_endpoints() {
@@ -52,11 +78,15 @@ std::string choose_endpoint(const Endpoints& endpoints) {
   if (endpoints.addresses.size() == 1) return first;
   Api api(kEndpointTimeout);
   std::string answering;
+  std::string with_leader;
   for (const std::string& address : endpoints.addresses) {
     const Reply reply = api.send(address, "GET", "/status", "");
-    if (!text_of(reply.body, "leader").empty()) return address;
+    const bool has_leader = !text_of(reply.body, "leader").empty();
+    if (has_leader && !is_impaired(reply.body)) return address;
+    if (has_leader && with_leader.empty()) with_leader = address;
     if (answering.empty() && reply.delivery == Delivery::kAnswered) answering = address;
   }
+  if (!with_leader.empty()) return with_leader;
   if (!answering.empty()) return answering;
   fail("no member in " + endpoints.variable + " answers; retrying " + first);
   return first;

@@ -158,6 +158,7 @@ Result<RequestOptions> parse_request(Words words) {
   if (app::looks_like_option(words[0])) return unknown_request_option(words[0], form);
   // Without get or put, the address is required: a mistyped command must not become a KEY.
   if (form == Form::kAny || begins_with_address(words, form)) {
+    VESPER_TRY(refuse_possible_key(words[0]));
     VESPER_TRY(read_address(words[0], options));
     words = words.subspan(1);
   }
