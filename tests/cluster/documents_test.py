@@ -21,7 +21,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 COMMAND_SECONDS = 300
 END = "\x01"
 # Numbers that are replaced in later commands: ports and process ids, and the ids of clients.
-REPLACED = re.compile(r"\b\d{4,}\b")
+REPLACED = re.compile(r"\b\d{4,}\b|(?<=\bpid )\d+")
 CLIENT = re.compile(r'"client":(\d+)')
 
 
