@@ -238,7 +238,9 @@ int run_subcommand(const std::vector<std::string>& words) {
   }
   if (CLI::App& command = vesper::app::chosen_command(app); command.get_option_no_throw("KEY")) {
     const vesper::Status clear = refuse_possible_key(ambiguous_address(command, words));
-    if (!clear.ok()) return refuse_usage(clear.error().message);
+    // The word may also have named a file.
+    if (!clear.ok() && looks_like_address(address_argument(command)->as<std::string>()))
+      return refuse_usage(clear.error().message);
   }
   return work();
 }

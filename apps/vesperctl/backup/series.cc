@@ -71,7 +71,7 @@ Result<std::vector<std::string>> BackupSeries::remove_oldest(std::size_t keep) c
     if (::unlink(path.c_str()) != 0 && errno != ENOENT) outcome = net::io_error("remove", path);
     removed.push_back(path);
   }
-  VESPER_TRY(outcome);
+  if (!outcome.ok()) return outcome.error();
   return removed;
 }
 
