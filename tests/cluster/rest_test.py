@@ -269,8 +269,14 @@ def an_overloaded_node_says_so_at_once(programs):
         host, port = at.removeprefix("http://").split(":")
         cluster.start(0, "--max-connections", "8")
         cluster.wait_leader()
-        wait_until(lambda: cluster.status(0)["connections"] == 1, "only the one that asks")
-        for _ in range(8):
+        # The asking connection keeps its seat: the node might see its close only after the new connections.
+        asking = idle.enter_context(contextlib.closing(http.client.HTTPConnection(host, int(port), timeout=PATIENCE)))
+
+        def connections():
+            asking.request("GET", "/status")
+            return json.load(asking.getresponse())["connections"]
+        wait_until(lambda: connections() == 1, "only the one that asks")
+        for _ in range(7):
             idle.enter_context(socket.create_connection((host, int(port)), timeout=PATIENCE))
         for method in (lambda: get(at, "k"), lambda: put(at, "k", 1)):
             reply = wait_until(lambda asked=method: overload_of(asked), "a 503 while the others stay connected")
