@@ -37,6 +37,20 @@ class ModelThreads {
     }
   }
 
+  // Call when no loop has work. The event loop must not sleep on a report that opens a window.
+  void check_rest() {
+    for (Thread& thread : threads_) {
+      std::vector<net::io::Report>& waiting = thread.mail.reports.take();
+      std::map<net::io::SocketId, std::size_t> weights;
+      for (const net::io::Report& each : waiting) {
+        if (const auto* const sent = std::get_if<net::io::Sent>(&each.body))
+          require((weights[each.socket] += sent->weight) < net::io::kSendWindow,
+                  "no wake-up is lost");
+      }
+      thread.mail.reports.put(waiting);
+    }
+  }
+
  private:
   struct Thread {
     Thread(const Trial& trial, Wires& wires, MemoryLoop& event_loop)

@@ -182,6 +182,7 @@ class Run {
       const bool has_moved = exchange();
       const LoopTime next = loop_.next_round();
       const bool is_at_rest = next > trial_.clock && !threads_.has_work();
+      if (is_at_rest) threads_.check_rest();
       silent_rounds = has_moved || is_at_rest ? 0 : silent_rounds + 1;
       require(silent_rounds < 10'000, "the server does not spin");
       if (next <= trial_.clock) {
