@@ -66,7 +66,7 @@ class Transport {
   bool attach_value(const SharedBytes& value, std::string_view rest);
   bool has_value() const { return value_ != nullptr; }
   bool has_output() const;
-  // As in io::ServedChannel.
+  // Whether an I/O thread has output that it has not offered to the socket yet.
   bool is_sending() const { return channel_.is_sending(); }
   // The protocol's flush() will run at the end of the round.
   void schedule_flush();

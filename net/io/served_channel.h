@@ -32,7 +32,8 @@ class ServedChannel {
   // Closed while it is lent.
   Channel& local() { return local_; }
 
-  // As in Channel. Input that an I/O thread has read may be longer than `scratch`.
+  // Appends the available input to `plain`. False: the connection has ended. Input that an I/O
+  // thread has read may be longer than `scratch`.
   bool receive(std::span<char> scratch, std::string& plain);
   bool has_input() const {
     return has_buffered_input() || (loan_ ? loan_->is_queued : local_.has_input());
@@ -41,17 +42,19 @@ class ServedChannel {
   // event.
   bool has_buffered_input() const { return !unread_.empty(); }
 
-  // As in Channel. It copies at most `copied_max` bytes for an I/O thread.
+  // Sends the pieces from their byte `taken` on, and increases `taken`. An I/O thread gets a copy
+  // of at most `copied_max` bytes. Returns the bytes sent or handed over; nullopt: the connection
+  // has ended.
   std::optional<std::size_t> send(const Socket::Pieces& pieces, std::size_t& taken,
                                   std::size_t copied_max);
-  // The same without a copy: it may take the memory of `piece`, and leaves the unsent rest there.
+  // Sends `piece`, and leaves the unsent rest there. An I/O thread may take the buffer of `piece`.
   // Requires: has_room().
   std::optional<std::size_t> send(std::string& piece);
   // Before a stop: like send(), but a full window does not hold back short replies.
   void send_last(const Socket::Pieces& pieces);
   // False: the I/O thread takes no output until the event EPOLLOUT.
   bool has_room() const;
-  // As in Dispatcher.
+  // Whether so much output waits for the I/O thread that long replies must slow down.
   bool is_congested() const { return loan_ && loan_->thread.is_congested(); }
   // The memory of output that send() has taken and the socket has refused.
   std::size_t held() const { return loan_ ? loan_->held : local_.held(); }

@@ -1,5 +1,6 @@
 // A connection from another node, after its upgrade from HTTP. All input goes to a ByteStream.
-// Its socket leaves its I/O thread, so that Raft's messages never wait behind clients.
+// The event loop takes the socket back from the I/O thread, so that Raft's messages never wait
+// behind clients.
 #pragma once
 
 #include "net/buffers.h"

@@ -45,7 +45,8 @@ class Channel {
   Channel(std::unique_ptr<Socket> socket, std::unique_ptr<TlsSession> tls)
       : socket_(std::move(socket)), tls_(std::move(tls)) {}
 
-  // It speaks plain text unless pass_gate() finds that the first byte begins a TLS handshake.
+  // The channel speaks plain text unless pass_gate() finds that the first byte begins a TLS
+  // handshake.
   void make_tls_optional() { offered_tls_ = std::move(tls_); }
 
   // For the side that answers, when it has its first input: see TlsSession::pass_gate. Plain text

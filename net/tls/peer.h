@@ -17,11 +17,11 @@ class TlsPeer {
 
   // False: TLS only encrypts on this connection.
   bool are_certificates_checked() const { return trust_ != Trust::kNobody; }
-  // As check_is_node.
+  // Errors: kInvalid, if the peer's certificate is not that of a node at `host`.
   Status check_is_node_at(const std::string& host) const {
     return check_is_node(certificate_.get(), host, trust_);
   }
-  // As user_in.
+  // The user that the peer's certificate names; empty: none.
   const std::string& user() const { return user_; }
   // Whether that user counts in etcd's JSON API. With etcd's flags it does only for vesper's own
   // programs: an HTTP proxy would lend its certificate to everybody behind it.

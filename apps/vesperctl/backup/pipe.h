@@ -8,7 +8,7 @@
 
 namespace vesper::ctl {
 
-// As a file name, this stands for standard output or standard input.
+// The file name that stands for standard output or standard input.
 inline constexpr std::string_view kStandardStream = "-";
 
 // Errors: kIo.
