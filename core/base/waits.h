@@ -51,6 +51,7 @@ enum class WaitKind : std::uint8_t {
   kDeadlineGrace,
   kDrain,
   kNotice,
+  kReplacement,
   kCount,
 };
 

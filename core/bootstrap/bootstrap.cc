@@ -9,6 +9,8 @@ namespace vesper::node {
 namespace {
 
 constexpr FixedWait kAskingPause{WaitKind::kMemberRepeat, Duration::milliseconds(200)};
+// With --auto-replace, a node may wait for hours, so it asks less often.
+constexpr FixedWait kLongAskingPause{WaitKind::kMemberRepeat, Duration::milliseconds(500)};
 // The last answer that counted. With it, a node that has joined starts when no member answers: a
 // new member's log is empty, and with --join it needs its own address before it can get one.
 constexpr const char* kMembersFile = "members";
@@ -26,23 +28,16 @@ void Bootstrap::prepare() {
   auto batch = preparer_.next_batch();
   if (!batch.ok()) return finish(batch.error());
   if (!batch.value().empty()) return submit(std::move(batch.value()));
-  if (!options_.named && options_.join.empty()) return finish(Place{.id = options_.id});
+  const bool has_line = !options_.named && options_.join.empty();
+  if (has_line && options_.ip_list.empty()) return finish(Place{.id = options_.id});
   if (const Status inspected = inspect(); !inspected.ok()) return finish(inspected.error());
-  if (options_.named && stored_ && stored_->formed()) return restart_by_name();
+  const bool has_data = stored_ && stored_->formed();
+  if (options_.named && has_data) return restart_by_name();
+  if (has_line && has_data) return finish(restart_by_line());
+  if (has_line && !options_.auto_replaces) return finish(Place{.id = options_.id});
 
-  gives_up_at_ = environment_.clock.now() + options_.timeout;
-  peers_ = options_.named ? peers_to_ask(*options_.named) : options_.join;
-  if (options_.named && peers_.empty()) {
-    // Nobody calls between `member remove` and `member add`, so an earlier call counts too.
-    if (kept_ && !has_other_token(*kept_, *options_.named, stored_))
-      peers_ = peers_in(*kept_, *options_.named);
-    if (!options_.caller.empty()) peers_ = {options_.caller};
-    is_called_ = !peers_.empty();
-  }
-  if (is_called_) {
-    environment_.log.warn("founds no cluster, because one exists at " + raft::joined(peers_) +
-                          ". To begin a new one, stop its members and empty the data directory");
-  }
+  gives_up_at_ = options_.auto_replaces ? Instant::never() : environment_.clock.now() + options_.timeout;
+  choose_peers();
   begin_round();
 }
 
@@ -81,14 +76,57 @@ void Bootstrap::restart_by_name() {
   finish(std::move(place));
 }
 
+// The directory may belong to a substitute for the member of this node's line. If it belongs to any
+// other member, the node refuses the directory.
+Place Bootstrap::restart_by_line() const {
+  const NodeId id = stored_ ? stored_->node : options_.id;
+  // The file of members shows at which address the directory has joined. That file may be damaged,
+  // or older than a change of addresses, so the flag also admits any id that has no line.
+  const raft::Member* const joined = kept_ ? kept_->find(id) : nullptr;
+  const bool is_substitute = (joined != nullptr && joined->has_peer_url(options_.own_urls().front())) ||
+                             (options_.auto_replaces && id.value() >= options_.ip_list.size());
+  if (id == options_.id || !is_substitute) return {.id = options_.id};
+  return {.id = id, .members = kept_.value_or(PeerAnswer()).members, .is_member = true};
+}
+
 // --- The peers ---
+
+void Bootstrap::choose_peers() {
+  peers_ = options_.named ? peers_to_ask(*options_.named) : options_.join;
+  if (!options_.finds_id_by_url()) return;
+  const raft::Urls own_urls = options_.own_urls();
+  std::ranges::remove_copy(options_.ip_list, std::back_inserter(peers_), own_urls.front());
+  if (!peers_.empty() && !options_.auto_replaces) return;
+
+  // Nobody calls between `member remove` and `member add`, so an earlier call counts too.
+  raft::Urls cluster;
+  if (kept_ && !is_of_other_cluster(*kept_)) cluster = peers_in(*kept_, own_urls);
+  if (!options_.caller.empty()) cluster = {options_.caller};
+  is_called_ = !cluster.empty();
+  if (!is_called_) return;
+  environment_.log.warn("founds no cluster, because one exists at " + raft::joined(cluster) +
+                        ". To begin a new one, stop its members and empty the data directory");
+  add_peers(cluster);
+}
+
+void Bootstrap::add_peers(const raft::Urls& urls) {
+  for (const std::string& url : urls) {
+    if (std::ranges::count(peers_, url) == 0 && peers_.size() < limits::kNodes)
+      peers_.push_back(url);
+  }
+}
+
+bool Bootstrap::is_of_other_cluster(const PeerAnswer& answer) const {
+  return options_.named && has_other_token(answer, *options_.named, stored_);
+}
 
 void Bootstrap::begin_round() {
   step_ = Step::kAsking;
   to_ask_.assign(peers_.begin(), peers_.end());
   why_.clear();
-  // A named node that has once seen its cluster must not bootstrap another one.
-  if (!options_.named) answer_.reset();
+  answered_by_.clear();
+  // A node that has once seen its cluster must not bootstrap another one.
+  if (!options_.finds_id_by_url()) answer_.reset();
   ask_next();
 }
 
@@ -122,9 +160,11 @@ void Bootstrap::take(PeerAnswer answer) {
     return;
   }
   // The initial cluster may be out of date, and this peer may be on its way out.
-  for (const std::string& url : options_.named ? peers_in(answer, *options_.named) : raft::Urls()) {
-    if (std::ranges::count(peers_, url) == 0 && peers_.size() < limits::kNodes)
-      peers_.push_back(url);
+  if (options_.finds_id_by_url()) add_peers(peers_in(answer, options_.own_urls()));
+  // An answer from before this node got its id could make the node give up that id.
+  if (options_.auto_replaces && kept_ && answer.cluster == kept_->cluster && stored_ && stored_->node >= answer.next_id) {
+    why_ = asked_ + " does not know " + name_of(stored_->node) + " yet";
+    return;
   }
   // Only initial members know the token, so the leader's answer is not enough.
   if (answer.token == 0 && answer_ && answer_->cluster == answer.cluster)
@@ -134,6 +174,7 @@ void Bootstrap::take(PeerAnswer answer) {
   if (answer.is_of_leader || !has_leaders_answer_) {
     has_leaders_answer_ = answer.is_of_leader;
     answer_ = std::move(answer);
+    answered_by_ = asked_;
   } else if (answer_ && answer_->cluster == answer.cluster) {
     answer_->token = answer.token;
   }
@@ -141,12 +182,37 @@ void Bootstrap::take(PeerAnswer answer) {
 
 void Bootstrap::end_round() {
   has_leaders_answer_ = false;
-  keep(options_.named ? choose_by_name() : choose_by_id());
+  if (options_.auto_replaces && answer_ && !is_of_other_cluster(*answer_)) {
+    if (answered_by_.empty()) return keep(Error{ErrorCode::kUnavailable, why_});
+    if (const auto lost = lost_member(*answer_, options_.own_urls(), stored_)) {
+      step_ = Step::kReplacing;
+      lost_ = *lost;
+      return environment_.peers.ask_to_replace(answered_by_, *answer_, lost_);
+    }
+  }
+  keep(options_.named ? choose_by_name() : options_.join.empty() ? choose_by_line() : choose_by_id());
+}
+
+// The next round finds the substitute among the members, also if this answer is lost.
+void Bootstrap::on_replacement_answer(const Status& answer) {
+  VESPER_CHECK(step_ == Step::kReplacing);
+  if (!answer.ok()) {
+    return keep(Error{ErrorCode::kUnavailable, "waits to replace " + name_of(lost_) + ": " + answer.error().message});
+  }
+  environment_.log.warn("the data directory is empty, so this node replaces " + name_of(lost_) +
+                        " under a new id (--auto-replace)");
+  begin_round();
+}
+
+Result<Place> Bootstrap::choose_by_line() const {
+  if (answer_) return place_at_line(options_.id, options_.own_urls().front(), stored_, *answer_);
+  if (is_called_) return Error{ErrorCode::kUnavailable, why_};
+  return Place{.id = options_.id};
 }
 
 Result<Place> Bootstrap::choose_by_name() {
   const MemberIdentity& own = *options_.named;
-  if (answer_ && has_other_token(*answer_, own, stored_)) {
+  if (answer_ && is_of_other_cluster(*answer_)) {
     environment_.log.warn(
         "the cluster at " + asked_ +
         " has another token, so this node founds a new one. To join "
@@ -188,7 +254,7 @@ void Bootstrap::keep(Result<Place> result) {
   step_ = Step::kKeeping;
   std::vector<storage::DiskOp> ops;
   // The node refuses the directory of another node, so such a directory must stay as it is.
-  const bool is_own = options_.named || !stored_ || stored_->node == options_.id;
+  const bool is_own = options_.finds_id_by_url() || !stored_ || stored_->node == options_.id;
   if (answer_ && is_own && (result_.ok() || (is_called_ && !kept_))) {
     kept_ = answer_;
     ops = storage::replace_file(kMembersFile, as_bytes(answer_->record));
@@ -225,10 +291,10 @@ void Bootstrap::on_disk_done(const Status& status) {
 void Bootstrap::pause(const std::string& why) {
   if (std::exchange(said_, why) != why) {
     environment_.log.warn(
-        (options_.named ? "has not found its id yet: " : "no list of members yet: ") + why);
+        (options_.finds_id_by_url() ? "has not found its id yet: " : "no list of members yet: ") + why);
   }
   step_ = Step::kPausing;
-  asks_at_ = environment_.clock.now() + options_.waits.of(kAskingPause);
+  asks_at_ = environment_.clock.now() + options_.waits.of(options_.auto_replaces ? kLongAskingPause : kAskingPause);
   if (asks_at_ < gives_up_at_) return;
   const char* const what =
       options_.named ? "join the cluster" : "get a list of members with this node";

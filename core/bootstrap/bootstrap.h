@@ -3,7 +3,9 @@
 //
 //   kPreparing   the directory is completed, converted or forced (directory.h)
 //   kAsking      the peers are asked for their members, one after the other (place.h)
-//   kPausing     no answer has decided: it asks again soon, until its time is over
+//   kReplacing   with --auto-replace: the member at this node's address has lost its data, and
+//                the cluster is asked for a substitute (core/node/members/replacements.h)
+//   kPausing     no answer has decided: the node asks again soon, until the timeout
 //   kKeeping     what a later start will need is written to the directory
 //   kDone
 //
@@ -28,6 +30,7 @@ class Bootstrap {
   void start();
   void on_disk_done(const Status& status);
   void on_answer(Result<PeerAnswer> answer);
+  void on_replacement_answer(const Status& answer);
   // Call it at next_deadline().
   void on_time();
   Instant next_deadline() const { return step_ == Step::kPausing ? asks_at_ : Instant::never(); }
@@ -39,16 +42,21 @@ class Bootstrap {
   void verify() const;
 
  private:
-  enum class Step : std::uint8_t { kPreparing, kAsking, kPausing, kKeeping, kDone };
+  enum class Step : std::uint8_t { kPreparing, kAsking, kReplacing, kPausing, kKeeping, kDone };
 
   void prepare();
   Status inspect();
   void restart_by_name();
+  Place restart_by_line() const;
+  void choose_peers();
+  void add_peers(const raft::Urls& urls);
   void begin_round();
   void ask_next();
   void take(PeerAnswer answer);
   void end_round();
+  bool is_of_other_cluster(const PeerAnswer& answer) const;
   Result<Place> choose_by_name();
+  Result<Place> choose_by_line() const;
   Result<Place> choose_by_id();
   void pause(const std::string& why);
   void keep(Result<Place> result);
@@ -63,14 +71,16 @@ class Bootstrap {
   std::optional<PeerAnswer> kept_;  // the answer that an earlier start, or this one, has stored
 
   raft::Urls peers_;
-  bool is_called_ = false;  // `peers_` are a cluster that has contacted this lone initial member
+  bool is_called_ = false;  // a cluster is known to exist, so the node must not bootstrap one
   std::deque<std::string> to_ask_;
   std::string asked_;
   bool asks_leader_ = false;          // `asked_` comes from an answer
   std::optional<PeerAnswer> answer_;  // the leader's if it has answered, or else the latest
   bool has_leaders_answer_ = false;   // in this round
+  std::string answered_by_;  // the peer that gave `answer_`; empty: in an earlier round
   std::string why_;                   // why no peer has given a usable answer
   std::string said_;                  // the last warning
+  NodeId lost_;  // the member that this node has asked to replace
   Instant asks_at_;
   Instant gives_up_at_;
 

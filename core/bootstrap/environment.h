@@ -15,15 +15,23 @@ namespace vesper::node {
 // With neither `named` nor `join`, the node has an ip list.
 struct BootstrapOptions {
   std::optional<MemberIdentity> named;
-  NodeId id;        // unless it is named
+  NodeId id;        // ignored if the node is named
   raft::Urls join;  // addresses of members
-  // How long Bootstrap retries if it needs an answer from a peer.
+  // How long Bootstrap retries if it needs an answer from a peer. With `auto_replaces`, there is
+  // no limit.
   Duration timeout = Duration::seconds(60);
   bool forces_new_cluster = false;
   std::string caller;  // a peer URL, after Node::was_called
   storage::WalOptions wal;
   kv::SessionBounds sessions;  // those of the node
   WaitScales waits = {};
+  raft::Urls ip_list = {};  // by id; if it is empty, a node with an ip list always keeps `id`
+  bool auto_replaces = false;  // needs `named` or `ip_list`
+
+  // Whether an empty node finds its id by looking for its own peer URLs among the members.
+  bool finds_id_by_url() const { return named || auto_replaces; }
+  // Requires: `named` or `ip_list` is set.
+  raft::Urls own_urls() const { return named ? named->peer_urls : raft::Urls{ip_list[id.value()]}; }
 };
 
 class BootstrapPeers {
@@ -31,6 +39,9 @@ class BootstrapPeers {
   virtual ~BootstrapPeers() = default;
   // Asks for the members. Bootstrap::on_answer gets the result within a bounded time.
   virtual void ask(const std::string& url) = 0;
+  // Sends ReplaceMember, with this node's credentials, to the peer at `url`, whose answer `members`
+  // is. Bootstrap::on_replacement_answer gets the result within a bounded time.
+  virtual void ask_to_replace(const std::string& url, const PeerAnswer& members, NodeId lost) = 0;
   // The inverse of PeerAnswer::record. Errors: any; the file is then ignored.
   virtual Result<PeerAnswer> read_record(std::string_view record) const = 0;
 };

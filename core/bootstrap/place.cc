@@ -31,7 +31,8 @@ bool has_initial_id(const MemberIdentity& own, NodeId id) {
 Place joining_as(NodeId id, const PeerAnswer& answer) {
   Place place{.id = id, .members = answer.members};
   for (const raft::Member& each : answer.members) {
-    if (each.id != id) place.join_by.push_back(each.id);
+    const bool is_here = each.id == id || share_a_url(each.peer_urls(), answer.find(id)->peer_urls());
+    if (!is_here) place.join_by.push_back(each.id);
   }
   return place;
 }
@@ -43,14 +44,26 @@ Place place_as(const raft::Member& member, const MemberIdentity& own, const Peer
   return joining_as(member.id, answer);
 }
 
+bool has_directory(const raft::Member& member, const std::optional<storage::Identity>& stored) {
+  return stored && member.incarnation == stored->incarnation;
+}
+
+// Returns the member that has the `stored` directory: this node stopped after the cluster had taken
+// it, and before it learned of that. Otherwise returns the newest member at `own_urls`, or nullptr.
+const raft::Member* own_member(const PeerAnswer& answer, const raft::Urls& own_urls,
+                               const std::optional<storage::Identity>& stored) {
+  const raft::Member* newest = nullptr;
+  for (const raft::Member& each : answer.members) {
+    if (has_directory(each, stored)) return &each;
+    if (share_a_url(each.peer_urls(), own_urls)) newest = &each;
+  }
+  return newest;
+}
+
 Result<Place> place_among(const PeerAnswer& answer, const MemberIdentity& own,
                           const std::optional<storage::Identity>& stored) {
-  const raft::Member* at_own_url = nullptr;
-  for (const raft::Member& each : answer.members) {
-    // This node stopped after the cluster had taken it, and before it learned of that.
-    if (stored && each.incarnation == stored->incarnation) return place_as(each, own, answer);
-    if (share_a_url(each.peer_urls(), own.peer_urls)) at_own_url = &each;
-  }
+  const raft::Member* const at_own_url = own_member(answer, own.peer_urls, stored);
+  if (at_own_url != nullptr && has_directory(*at_own_url, stored)) return place_as(*at_own_url, own, answer);
   // An addition that is not committed may be undone, and its id given to another node.
   if (!answer.is_committed)
     return Error{ErrorCode::kUnavailable, "a change of the members is in progress"};
@@ -78,10 +91,17 @@ const raft::Member* PeerAnswer::find(NodeId id) const {
   return found == members.end() ? nullptr : &*found;
 }
 
-raft::Urls peers_in(const PeerAnswer& answer, const MemberIdentity& own) {
+std::optional<NodeId> lost_member(const PeerAnswer& answer, const raft::Urls& own_urls,
+                                  const std::optional<storage::Identity>& stored) {
+  const raft::Member* const member = own_member(answer, own_urls, stored);
+  if (member == nullptr || !member->has_joined() || has_directory(*member, stored)) return std::nullopt;
+  return member->id;
+}
+
+raft::Urls peers_in(const PeerAnswer& answer, const raft::Urls& own_urls) {
   raft::Urls urls;
   for (const raft::Member& each : answer.members) {
-    if (!each.address.empty() && !share_a_url(each.peer_urls(), own.peer_urls))
+    if (!each.address.empty() && !share_a_url(each.peer_urls(), own_urls))
       urls.push_back(each.address);
   }
   return urls;
@@ -154,6 +174,27 @@ void take_place(const MemberIdentity& own, const Place& place, NodeConfig& confi
   const std::int64_t heartbeats = 2 * config.raft.heartbeat_interval.nanoseconds() /
                                   std::max<std::int64_t>(config.hello_interval.nanoseconds(), 1);
   config.listen_intervals = std::max({config.listen_intervals, kLoneListenIntervals, heartbeats});
+}
+
+Result<Place> place_at_line(NodeId line, const std::string& url,
+                            const std::optional<storage::Identity>& stored, const PeerAnswer& answer) {
+  const raft::Member* const member = own_member(answer, {url}, stored);
+  if (member == nullptr) {
+    return Error{ErrorCode::kUnavailable,
+                 "the cluster exists, and has no member at " + url + ". Add one with vesperctl member add"};
+  }
+  if (!has_directory(*member, stored) && (member->has_joined() || !answer.is_committed))
+    return Error{ErrorCode::kUnavailable, "a change of the members is in progress"};
+  const bool is_initial = member->id == line && member->standing != raft::Standing::kLearner;
+  return is_initial ? Place{.id = line} : joining_as(member->id, answer);
+}
+
+void take_place_at_line(const Place& place, NodeConfig& config) {
+  if (place.id == config.id && place.join_by.empty()) return;
+  config.id = place.id;
+  config.join_by = place.join_by;
+  config.cluster_size = 0;
+  config.addresses.clear();
 }
 
 Result<Place> place_of_id(NodeId id, const PeerAnswer& answer, const std::string& asked) {

@@ -1,4 +1,4 @@
-// How a node without an ip list finds its id and its peers. A node that is started by name looks in
+// How a starting node finds its id and its peers. A node that is started by name looks in
 // its data directory, among the members of a running cluster, and in the initial cluster, in this
 // order. So the same command bootstraps a cluster, restarts a member, and brings a member back
 // after its removal and addition. Pure: Bootstrap reads the directory and asks the peers. A wrong
@@ -38,12 +38,16 @@ struct Place {
   bool is_member = false;                  // the directory knows its cluster
 };
 
+// The peer URLs of the other members in an answer.
+raft::Urls peers_in(const PeerAnswer& answer, const raft::Urls& own_urls);
+// The member at this node's address, if that member's data directory is not the `stored` one.
+std::optional<NodeId> lost_member(const PeerAnswer& answer, const raft::Urls& own_urls,
+                                  const std::optional<storage::Identity>& stored);
+
 // --- By name ---
 
 // Where to ask, unless the directory belongs to a cluster.
 raft::Urls peers_to_ask(const MemberIdentity& own);
-// The peer URLs of the other members in an answer.
-raft::Urls peers_in(const PeerAnswer& answer, const MemberIdentity& own);
 // Whether the node must bootstrap its own cluster, because the answering cluster has another token.
 bool has_other_token(const PeerAnswer& answer, const MemberIdentity& own,
                      const std::optional<storage::Identity>& stored);
@@ -55,6 +59,14 @@ Result<Place> choose_place(const MemberIdentity& own,
 
 // Sets all in `config` that says who the node is.
 void take_place(const MemberIdentity& own, const Place& place, NodeConfig& config);
+
+// --- With an ip list. After an automatic replacement, the node's id is not its line's number ---
+
+// For a directory that belongs to no cluster yet. Errors: kUnavailable.
+Result<Place> place_at_line(NodeId line, const std::string& url,
+                            const std::optional<storage::Identity>& stored, const PeerAnswer& answer);
+// Makes `config`, which describes the node of a line, describe the node at `place`.
+void take_place_at_line(const Place& place, NodeConfig& config);
 
 // --- By id, with the addresses of some members ---
 

@@ -181,12 +181,16 @@ bool Forming::is_overheard(const Frame& frame) {
   const auto is_formed = [](const auto& identity) { return identity && identity->formed(); };
   const bool has_decided =
       node_->identity().formed() || is_formed(to_write_) || is_formed(in_flight_);
-  if (!config.is_lone_founder() || has_decided) return false;
+  if (!config.yields_to_call_for(frame.to) || has_decided) return false;
+  yield_to(frame.from);
+  return true;
+}
+
+void Forming::yield_to(NodeId caller) {
   was_called_ = true;
   node_->stop({ErrorCode::kUnavailable,
-               name_of(frame.from) + " calls from an existing cluster, so this empty node looks "
+               name_of(caller) + " calls from an existing cluster, so this empty node looks "
                                      "for its id there"});
-  return true;
 }
 
 void Forming::on_frame(const Frame& frame) {
@@ -246,6 +250,7 @@ void Forming::on_form(const Frame& frame, const Form& form_message) {
   const bool is_founder = config.id.value() < form_message.founders.size();
   const Incarnation founder =
       is_founder ? form_message.founders[config.id.value()] : identity.incarnation;
+  if (config.auto_replaces && founder != identity.incarnation) return yield_to(frame.from);
   // Members that were restored one by one do not know each other's directories.
   if (founder == Incarnation() && (config.profile.is_named() || !form_message.lineage.empty()))
     return node_->stop(other_directory(config.id, name_of(frame.from) + " says that "));
@@ -267,6 +272,8 @@ void Forming::on_refusal(const Frame& frame, const Refusal& refusal) {
   const NodeConfig& config = node_->config();
   const storage::Identity& identity = node_->identity();
   if (identity.formed()) return;  // Raft starts in this turn, and the sender will answer again
+  const bool is_for_this_node = refusal.reason == Refusal::Reason::kRemoved || refusal.refused == identity.incarnation;
+  if (config.auto_replaces && is_for_this_node) return yield_to(frame.from);
   const std::string says = name_of(frame.from) + " says that ";
   if (refusal.reason == Refusal::Reason::kOtherDirectory) {
     // It may be a late one, for another directory that used this node's id before.

@@ -5,7 +5,8 @@
 // those members know of the cluster, and they call the founders (Membership::call_founders). So a
 // founder listens first, and neither forms a cluster nor agrees to one while it is called.
 // A lone founder that is started by name may be such a member under another id, so it takes calls
-// for any id, and then stops to look for its own (core/bootstrap/bootstrap.h).
+// for any id, and then stops to look for its own (core/bootstrap/bootstrap.h). With --auto-replace,
+// every empty node does so, and also when the cluster refuses its id.
 #pragma once
 
 #include <optional>
@@ -92,6 +93,7 @@ class Forming {
   void submit_identity();
   void say_hello(Instant now);
   void on_called(const Frame& frame);
+  void yield_to(NodeId caller);
   void on_hello(const Frame& frame, const Hello& hello);
   void on_form(const Frame& frame, const Form& form);
   void on_refusal(const Frame& frame, const Refusal& refusal);

@@ -72,7 +72,7 @@ Status Node::open() {
   if (!stored.ok()) return stored.error();
   // An earlier start has tried another id, and was not taken. So it has promised nothing.
   if (auto& tried = stored.value();
-      tried && !tried->formed() && tried->node != config_.id && config_.profile.is_named())
+      tried && !tried->formed() && tried->node != config_.id && (config_.profile.is_named() || config_.auto_replaces))
     tried.reset();
   const bool has_identity = stored.value().has_value();
   if (has_identity) {
@@ -262,6 +262,10 @@ Result<raft::Log> Node::read_whole_log() const {
 
 NodeCounts Node::counts() const {
   return running_ ? running_->driver().counts() : NodeCounts();
+}
+
+ReplacementReport Node::replacements() const {
+  return running_ ? running_->replication().replacements() : ReplacementReport();
 }
 
 kv::Revision Node::compaction_horizon() const {

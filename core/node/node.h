@@ -24,6 +24,7 @@
 #include "core/snapshot/snapshots.h"
 #include "core/storage/counting_disk.h"
 #include "core/storage/wal.h"
+#include "core/node/api/replacement_report.h"
 
 namespace vesper::node {
 
@@ -67,6 +68,8 @@ struct NodeConfig {
   // What it announces as the highest version that it reads. With a lower one, it bootstraps and
   // answers a raise as an older release does.
   ClusterVersion highest_version = kNewestVersion;
+  // vesperd --auto-replace: an empty node that the cluster refuses goes back to Bootstrap.
+  bool auto_replaces = false;
 
   // The time within which a node answers depends on the kind of the request.
   Duration shorter_timeout() const { return std::min(request_timeout, store.call_timeout); }
@@ -74,6 +77,11 @@ struct NodeConfig {
   bool is_joining() const { return cluster_size == 0; }
   // While it is empty, such a node has nobody to ask whether its cluster exists.
   bool is_lone_founder() const { return cluster_size == 1 && profile.is_named(); }
+  // Whether an empty node stops bootstrapping when a running cluster sends a frame for `member` to
+  // this node's address.
+  bool yields_to_call_for(NodeId member) const {
+    return is_lone_founder() || (auto_replaces && !is_joining() && member != id);
+  }
 };
 
 struct Versions {
@@ -120,7 +128,7 @@ class Node final : public FrameSink, public Reporter {
   // It has stopped because its files are gone, so its memory may be the last copy of the data. Its
   // owner keeps it alive, and it still answers the requests of a local backup.
   bool is_stranded() const;
-  // Whether a lone founder has stopped because a cluster has called it. Its owner starts again, and
+  // Whether an empty node has stopped because a cluster has called it. Its owner starts again, and
   // gives the caller's address to Bootstrap.
   bool was_called() const { return !running_ && forming_.was_called(); }
   // For checkers, right after open: the log with all its entries in memory. Blocking.
@@ -135,6 +143,7 @@ class Node final : public FrameSink, public Reporter {
   MemoryUse memory() const;
   DiskUse disk_use() const;
   NodeCounts counts() const;
+  ReplacementReport replacements() const;
   const ReasonCounts& reasons() const { return reasons_; }
   // Earlier revisions may soon be compacted automatically. Requires: machine().
   kv::Revision compaction_horizon() const;

@@ -48,6 +48,7 @@ class Replication {
   void take(RequestId id, const AddMember& request) { members_.take(id, request); }
   void take(RequestId id, const MoveMember& request) { members_.take(id, request); }
   void take(RequestId id, const ChangeMembers& request) { members_.take(id, request); }
+  void take(RequestId id, const ReplaceMember& request) { members_.take(id, request); }
 
   // --- The phases of a turn ---
 
@@ -91,6 +92,7 @@ class Replication {
 
   const raft::Raft& raft() const { return raft_; }
   ClusterId frame_cluster() const { return members_.frame_cluster(); }
+  ReplacementReport replacements() const { return members_.replacements(); }
   // Tells the node `to` in the next turn that the cluster is formed.
   void tell_formed(NodeId to) { members_.tell_formed(to); }
   ClusterVersion format() const { return upgrade_.format(); }

@@ -9,7 +9,7 @@ enum class Prerequisite : std::uint8_t { kNothing, kRoomToWait, kKnownLeader, kL
 
 Prerequisite prerequisite_of(const Request& request) {
   using enum Prerequisite;
-  if (is_any_of<Call, ReadSnapshot>(request)) return kRoomToWait;
+  if (is_any_of<Call, ReadSnapshot, ReplaceMember>(request)) return kRoomToWait;
   if (const auto* get = std::get_if<Get>(&request))
     return get->at_follower ? kKnownLeader : kLeadership;
   if (const auto* snapshot = std::get_if<MakeSnapshot>(&request))

@@ -91,6 +91,14 @@ bool Configuration::is_voter(NodeId id) const {
   return member != nullptr && member->standing != Standing::kLearner;
 }
 
+std::optional<Replacement> Configuration::replacement() const {
+  for (auto later = members_.begin(); later != members_.end(); ++later) {
+    const auto first = std::ranges::find(members_.begin(), later, later->address, &Member::address);
+    if (first != later && !later->address.empty()) return Replacement{first->id, later->id};
+  }
+  return std::nullopt;
+}
+
 void Configuration::settle_flags() {
   joint_ = std::any_of(members_.begin(), members_.end(), [](const Member& member) {
     return member.standing == Standing::kIncoming || member.standing == Standing::kOutgoing;
@@ -135,6 +143,22 @@ Result<Configuration> Configuration::with_learner(std::string_view address,
   next.members_.push_back({next_id_, Standing::kLearner, Incarnation(), {}, becomes_voter});
   next.members_.back().set_peer_urls(split_urls(address));
   next.next_id_ = next_id_.next();
+  return next;
+}
+
+Result<Configuration> Configuration::with_substitute(NodeId lost, std::string_view url) const {
+  const Member& old = *find(lost);
+  const Urls urls = old.has_peer_url(std::string(url)) ? old.peer_urls() : Urls{std::string(url)};
+  // The voter that the substitute will replace. If `lost` is an earlier substitute, that is the
+  // voter which `lost` was to replace.
+  const std::optional<Replacement> running = replacement();
+  const NodeId voter = running && running->substitute == lost ? running->lost : lost;
+  Configuration vacated = *this;
+  vacated.find(voter)->set_peer_urls({});
+  if (!is_voter(lost))
+    std::erase_if(vacated.members_, [lost](const Member& each) { return each.id == lost; });
+  auto next = vacated.with_learner(joined(urls), is_voter(lost) || old.becomes_voter);
+  if (next.ok() && is_voter(voter)) next.value().find(voter)->set_peer_urls(urls);
   return next;
 }
 

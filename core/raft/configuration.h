@@ -62,6 +62,13 @@ inline bool has(const std::vector<NodeId>& nodes, NodeId node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
+// A voter that has lost its data, and the newer member at the same address that will replace it.
+struct Replacement {
+  NodeId lost;
+  NodeId substitute;
+  bool operator==(const Replacement&) const = default;
+};
+
 class Configuration {
  public:
   Configuration() = default;
@@ -82,6 +89,8 @@ class Configuration {
   bool is_joint() const { return joint_; }
   // The next unused id. Ids are never reused.
   NodeId next_id() const { return next_id_; }
+  // The replacement in progress. No other two members ever share an address.
+  std::optional<Replacement> replacement() const;
 
   // These return the configuration after one change. Requires: this one is not joint. Errors:
   // kInvalid, kLimit; the message says why the change is impossible. `address` may be several,
@@ -89,6 +98,10 @@ class Configuration {
   // Adds a learner with the next id.
   Result<Configuration> with_learner(std::string_view address, bool becomes_voter = false) const;
   Result<Configuration> with_address(NodeId id, std::string_view address) const;
+  // Adds a learner with the next id and the URLs of the member `lost`. If `url` is not among them,
+  // both members get `url` instead. A lost voter stays for now, but a lost learner leaves at once.
+  // Requires: `lost` is a member.
+  Result<Configuration> with_substitute(NodeId lost, std::string_view url) const;
   // The learner has joined: from now on its id belongs to this data directory only.
   Result<Configuration> with_incarnation(NodeId id, Incarnation incarnation) const;
   // Promotes learners and removes members. The result is joint if the voters change.

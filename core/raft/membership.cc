@@ -70,6 +70,32 @@ Result<LogPosition> Raft::move_member(Instant now, NodeId id, std::string_view a
   return append_configuration(std::move(next.value()));
 }
 
+Result<LogPosition> Raft::add_substitute(Instant now, NodeId lost, std::string_view url,
+                                         const std::vector<std::string>& addresses) {
+  now_ = std::max(now_, now);
+  VESPER_TRY(may_change_members());
+  const auto wait = [](std::string why) { return Error{ErrorCode::kUnavailable, std::move(why)}; };
+  const Member* const member = configuration().find(lost);
+  if (member == nullptr || !member->has_joined())
+    return wait(name_of(lost) + " is not a member with a data directory");
+  const std::optional<Replacement> running = configuration().replacement();
+  if (running && (running->substitute != lost || configuration().is_voter(lost)))
+    return wait(name_of(running->lost) + " is being replaced, and one replacement runs at a time");
+  if (!is_silent(lost)) return wait(name_of(lost) + " still answers the leader");
+  VESPER_TRY(can_commit_by(configuration()));
+  Configuration known = configuration();
+  known.fill_addresses(addresses);
+  auto next = known.with_substitute(lost, url);
+  if (!next.ok()) return next.error();
+  return append_configuration(std::move(next.value()));
+}
+
+bool Raft::is_silent(NodeId member) const {
+  const Progress& progress = *progress_of(std::get<Leader>(role_), member);
+  return member != config_.id &&
+         !PeerView(config_, now_).is_heard(progress, Silence::kOverLongestElection);
+}
+
 Result<LogPosition> Raft::set_incarnation(Instant now, NodeId learner, Incarnation incarnation) {
   now_ = std::max(now_, now);
   VESPER_TRY(may_change_members());

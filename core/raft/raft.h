@@ -179,11 +179,15 @@ class Raft {
                                   bool becomes_voter = false);
   Result<LogPosition> move_member(Instant now, NodeId id, std::string_view address,
                                   const std::vector<std::string>& addresses);
+  Result<LogPosition> add_substitute(Instant now, NodeId lost, std::string_view url,
+                                     const std::vector<std::string>& addresses);
   Result<LogPosition> set_incarnation(Instant now, NodeId learner, Incarnation incarnation);
   Result<LogPosition> change_members(Instant now, const Configuration::Change& change,
                                      const std::vector<std::string>& addresses);
   // Errors: kUnavailable.
   Status may_change_members() const;
+  // Whether this leader has not heard from the member for the maximum election timeout.
+  bool is_silent(NodeId member) const;
   // The configuration that change_members would append. Errors: the same.
   Result<Configuration> plan_change(const Configuration::Change& change) const;
   // Sends a round of heartbeats now. Requires: this node is the leader.

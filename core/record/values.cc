@@ -166,7 +166,7 @@ template <class Fields, class Config>
 void config_fields(Fields& to, Config& config) {
   auto& [id, cluster_size, addresses, join_by, raft, wal, snapshots, store, request_timeout,
          waiting, unwritten, sessions, check_interval, scrub_pairs, hello_interval, form,
-         listen_intervals, profile, initial_cluster, other_cluster, highest_version] = config;
+         listen_intervals, profile, initial_cluster, other_cluster, highest_version, auto_replaces] = config;
   fields(to, id, cluster_size, addresses, join_by);
   raft_fields(to, raft);
   auto& [segment_bytes, cache_bytes] = wal;
@@ -186,7 +186,7 @@ void config_fields(Fields& to, Config& config) {
   fields(to, listen_intervals, memory_limit, cache_bytes, request_bytes, operations,
          history_revisions, progress_interval, checkpoint_interval, quota);
   fields(to, count_interval, unapplied, writes, forwarded, keep_alives, lease_batch, long_reads);
-  fields(to, profile.name, profile.client_urls, initial_cluster, other_cluster, highest_version);
+  fields(to, profile.name, profile.client_urls, initial_cluster, other_cluster, highest_version, auto_replaces);
 }
 
 template <class Value, class Of>
@@ -211,6 +211,10 @@ void request_fields(auto& to, Is<AddMember> auto& request) {
 void request_fields(auto& to, Is<MoveMember> auto& request) {
   auto& [id, address] = request;
   fields(to, id, address);
+}
+void request_fields(auto& to, Is<ReplaceMember> auto& request) {
+  auto& [lost, url, has_credentials] = request;
+  fields(to, lost, url, has_credentials);
 }
 void request_fields(auto& to, Is<ChangeMembers> auto& request) {
   auto& [promote, remove] = request.change;
@@ -402,6 +406,9 @@ struct HashEvent {
   }
   void operator()(const MembersInForce& event) const {
     hash.field(hash_of_members(event.configuration));
+  }
+  void operator()(const Replaces& event) const {
+    fields(hash, event.members.lost, event.members.substitute, event.stage);
   }
   void operator()(const HasSnapshot& event) const { fields(hash, event.to, event.why); }
   void operator()(const StateDiffers& event) const { fields(hash, event.node, event.at); }

@@ -66,6 +66,7 @@ struct Declarations {
   Traits operator()(const node::AddMember&) const { return {"MemberAdd", kChangeMembers}; }
   Traits operator()(const node::MoveMember&) const { return {"MemberUpdate", kChangeMembers}; }
   Traits operator()(const node::ChangeMembers&) const { return {"ChangeMembers", kChangeMembers}; }
+  Traits operator()(const node::ReplaceMember&) const { return {"ReplaceMember", kChangeMembers}; }
   Traits operator()(const node::MakeSnapshot&) const { return {"MakeSnapshot", kRead}; }
   Traits operator()(const node::OpenBackup&) const { return {"OpenBackup", kRead}; }
   Traits operator()(const node::ReadSnapshot&) const { return {"ReadSnapshot", kRead}; }

@@ -43,6 +43,12 @@ struct HandOverFailed {};
 struct MembersInForce {
   raft::Configuration configuration;
 };
+// A step of an automatic replacement is committed.
+struct Replaces {
+  enum class Stage : std::uint8_t { kBegun, kCompleted, kAbandoned };
+  raft::Replacement members;
+  Stage stage = Stage::kBegun;
+};
 struct HasSnapshot {
   Index to;
   SnapshotCause why = SnapshotCause::kLoaded;
@@ -86,7 +92,7 @@ struct Refuses {
 
 using EventBody = std::variant<Waiting, Formed, Recovered, RoleChanged, HandsOver, HandOverFailed,
                                MembersInForce, HasSnapshot, StateDiffers, InDoubt, DoubtOver,
-                               Ignored, Stopped, DiskIsFull, DiskHasRoom, CompactsForRoom, Refuses>;
+                               Ignored, Stopped, DiskIsFull, DiskHasRoom, CompactsForRoom, Refuses, Replaces>;
 
 // The text after the event's name, such as "to n1" or "for n0, n2". Empty for RoleChanged.
 std::string describe(const EventBody& event);

@@ -59,6 +59,8 @@ inline constexpr RelativeWait kKeepAliveRepeat{WaitKind::kKeepAliveRepeat, kHear
 inline constexpr RelativeWait kLeaseRetry{WaitKind::kLeaseRetry, kHeartbeats};
 // A member's profile, or a leader's question for versions, may be lost too.
 inline constexpr RelativeWait kMemberRepeat{WaitKind::kMemberRepeat, kHeartbeats};
+// A new member is not replaced automatically for at least this long (members/replacements.h).
+inline constexpr FixedWait kFirstReplacementBackoff{WaitKind::kReplacement, Duration::seconds(10)};
 
 // --- The limits of disks and memory (flow/) ---
 

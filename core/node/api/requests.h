@@ -115,6 +115,13 @@ struct MoveMember {
 struct ChangeMembers {
   raft::Configuration::Change change;
 };
+// An empty node asks for a new id at the address of a member that has lost its data
+// (core/node/members/replacements.h). Any node answers, but only the leader can agree.
+struct ReplaceMember {
+  NodeId lost;
+  std::string_view url;          // at which this node dials `lost`
+  bool has_credentials = false;  // the sender has proved a member's secret or certificate
+};
 // Lists the members as this node knows them; any node answers.
 struct ListMembers {};
 // Makes a snapshot that includes everything acknowledged before; any node can make one.
@@ -155,7 +162,7 @@ using Request =
     std::variant<Get, Put, Register, MoveLeader, AddMember, ChangeMembers, ListMembers,
                  MakeSnapshot, ReadSnapshot, Call, Cancel, KeepAlive, OpenStream, CloseStream,
                  Watch, Unwatch, Poll, WantProgress, MoveMember, RaiseVersion, PrepareStop,
-                 OpenBackup, ReadBackup, CloseBackup, StillReading>;
+                 OpenBackup, ReadBackup, CloseBackup, StillReading, ReplaceMember>;
 
 // --- Results ---
 
@@ -206,7 +213,7 @@ struct VersionRaised {
   ClusterVersion version;
 };
 struct MembersChanged {
-  std::optional<NodeId> added;  // the new member's id, for AddMember
+  std::optional<NodeId> added;  // the new member's id, for AddMember and ReplaceMember
 };
 // The members as one node sees them.
 struct MembersView {

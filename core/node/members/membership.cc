@@ -92,6 +92,32 @@ void Membership::take(RequestId id, const ChangeMembers& request) {
   planned.ok() ? confirm(request.change, id) : await_change(id, planned.error(), {});
 }
 
+void Membership::take(RequestId id, const ReplaceMember& request) {
+  if (!request.has_credentials) {
+    return in_.answers.add(
+        id, Impossible{.why = "the empty node lacks the members' secret or a certificate for its host"});
+  }
+  if (in_.raft.is_leader() && !prepare_change(id, {})) return;
+  const NodeId next = in_.raft.configuration().next_id();
+  const Result<LogPosition> begun = add_substitute(request);
+  if (!begun.ok()) replacements_.note_refusal(in_.clock.now(), request.lost, begun.error().message);
+  await_change(id, begun, next);
+}
+
+Result<LogPosition> Membership::add_substitute(const ReplaceMember& request) {
+  raft::Raft& raft = in_.raft;
+  if (!raft.is_leader()) {
+    return Error{ErrorCode::kUnavailable,
+                 raft.leader() ? "the empty node has not reached the leader"
+                               : "the other members have no leader, and may have lost their quorum"};
+  }
+  const Instant now = in_.clock.now();
+  replacements_.follow(now, committed_members());  // an earlier input of this turn may have changed them
+  if (const raft::Member* const lost = raft.configuration().find(request.lost))
+    VESPER_TRY(replacements_.check_backoff(now, *lost));
+  return raft.add_substitute(now, request.lost, request.url, in_.addresses);
+}
+
 void Membership::confirm(raft::Configuration::Change change, std::optional<RequestId> request) {
   raft::Raft& raft = in_.raft;
   raft::Configuration next = raft.plan_change(change).value();
@@ -171,7 +197,14 @@ void Membership::promote_learners() {
   raft::Raft& raft = in_.raft;
   if (!raft.is_leader() || unconfirmed_) return;
   if (in_.waiters.has(Pending::kChange)) return;  // its answer would wait for this
-  for (const raft::Member& member : raft.configuration().members()) {
+  const raft::Configuration& members = raft.configuration();
+  if (!replacements_.is_running() && std::ranges::none_of(members.members(), &raft::Member::becomes_voter)) return;
+  const std::optional<raft::Replacement> replacement = members.replacement();
+  if (const auto change = replacement ? replacements_.final_change(*replacement) : std::nullopt) {
+    if (raft.plan_change(*change).ok()) return confirm(*change, std::nullopt);
+  }
+  for (const raft::Member& member : members.members()) {
+    if (replacement && member.id == replacement->substitute) continue;
     if (!member.becomes_voter || member.incarnation == Incarnation()) continue;
     if (raft.plan_change({.promote = {member.id}}).ok())
       return confirm({.promote = {member.id}}, std::nullopt);
@@ -216,6 +249,7 @@ void Membership::meet_members() {
   const AddressRecord::Version known{raft.log().last().term, latest, latest <= raft.commit()};
   if (met_ == known) return;
   met_ = known;
+  replacements_.follow(in_.clock.now(), committed_members());
   raft::Configuration members = committed_members();
   members.take_addresses(raft.configuration());
   in_.network.meet({publisher_.completed(std::move(members)), frame_cluster(), known});
@@ -464,6 +498,7 @@ void Membership::say_hello_as_learner(Instant now) {
 
 void Membership::verify() const {
   lineage_.verify();
+  replacements_.verify();
   VESPER_CHECK(!in_.waiters.has(Pending::kChange) || change_.begins.index != Index());
   VESPER_CHECK(!unconfirmed_ || unconfirmed_->term <= in_.raft.term());
 }

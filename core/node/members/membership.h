@@ -20,6 +20,7 @@
 #include "core/node/members/publisher.h"
 #include "core/raft/raft.h"
 #include "core/storage/identity.h"
+#include "core/node/members/replacements.h"
 
 namespace vesper::node {
 
@@ -53,6 +54,7 @@ class Membership {
   // --- Operator requests ---
 
   void take(RequestId id, const ListMembers& request);
+  void take(RequestId id, const ReplaceMember& request);
   // These require that this node is the leader.
   void take(RequestId id, const AddMember& request);
   void take(RequestId id, const MoveMember& request);
@@ -90,10 +92,12 @@ class Membership {
   void on_restored(Index last);
 
   void look(NodeView& view) const;
+  ReplacementReport replacements() const { return replacements_.report(in_.clock.now()); }
   void verify() const;
 
  private:
   bool prepare_change(RequestId id, std::string_view address);
+  Result<LogPosition> add_substitute(const ReplaceMember& request);
   void await_change(RequestId id, const Result<LogPosition>& begun, std::optional<NodeId> added,
                     std::optional<Instant> arrived = std::nullopt);
   void confirm(raft::Configuration::Change change, std::optional<RequestId> request);
@@ -135,6 +139,7 @@ class Membership {
   const Inputs in_;
   Publisher publisher_;
   Lineage lineage_;
+  Replacements replacements_{in_.raft, in_.reporter};
   std::optional<Unconfirmed> unconfirmed_;
   Change change_;
   InForce in_force_;

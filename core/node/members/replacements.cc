@@ -1,0 +1,102 @@
+#include "core/node/members/replacements.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "core/node/api/policy.h"
+
+namespace vesper::node {
+
+namespace {
+
+// Each new member at an address multiplies the backoff there, up to the maximum. The backoff starts
+// again from its first length once a member has lasted for twice the maximum.
+constexpr std::int64_t kBackoffFactor = 4;
+constexpr FixedWait kLongestBackoff{WaitKind::kReplacement, Duration::seconds(3600)};
+// An empty node that still waits asks again within this time.
+constexpr Duration kRefusalLifetime = Duration::seconds(10);
+
+}  // namespace
+
+void Replacements::follow(Instant now, const raft::Configuration& committed) {
+  // A node that restarts or joins passes through old configurations, which are not news.
+  if (raft_.commit() < index_at_start_ || committed.find(raft_.id()) == nullptr) return;
+  for (const raft::Member& member : committed.members()) {
+    if (member.id >= next_id_ && member.id > raft_.id()) extend_backoff(now, member.address);
+  }
+  next_id_ = committed.next_id();
+  std::erase_if(backoffs_, [&](const auto& each) {
+    return std::ranges::count(committed.members(), each.first, &raft::Member::address) == 0;
+  });
+
+  const std::optional<raft::Replacement> before = std::exchange(running_, committed.replacement());
+  std::erase_if(refusals_, [&](const auto& each) {
+    return committed.find(each.first) == nullptr || (running_ && running_->lost == each.first);
+  });
+  if (before == running_) return;
+  using Stage = Replaces::Stage;
+  if (before) {
+    const bool is_complete =
+        committed.find(before->lost) == nullptr && committed.find(before->substitute) != nullptr;
+    completed_ += is_complete ? 1 : 0;
+    reporter_.emit(Replaces{*before, is_complete ? Stage::kCompleted : Stage::kAbandoned});
+  }
+  if (running_) reporter_.emit(Replaces{*running_, Stage::kBegun});
+}
+
+void Replacements::extend_backoff(Instant now, const std::string& address) {
+  const WaitScales& waits = raft_.config().waits;
+  const Duration longest = waits.of(kLongestBackoff);
+  Backoff& backoff = backoffs_[address];
+  const bool is_recent = backoff.length != Duration() && now - backoff.since < longest * 2;
+  backoff = {now, is_recent ? std::min(backoff.length * kBackoffFactor, longest)
+                            : waits.of(policy::kFirstReplacementBackoff)};
+}
+
+Status Replacements::check_backoff(Instant now, const raft::Member& lost) const {
+  const auto found = backoffs_.find(lost.address);
+  if (found == backoffs_.end() || now - found->second.since >= found->second.length) return {};
+  return Error{ErrorCode::kUnavailable,
+               fmt::format("{} was added less than {} s ago, and has already lost its data",
+                           name_of(lost.id),
+                           (found->second.length.nanoseconds() + 999'999'999) / 1'000'000'000)};
+}
+
+void Replacements::note_refusal(Instant now, NodeId lost, std::string why) {
+  if (raft_.configuration().find(lost) != nullptr) refusals_[lost] = {now, std::move(why)};
+}
+
+std::optional<raft::Configuration::Change> Replacements::final_change(
+    raft::Replacement replacement) const {
+  const auto [lost, substitute] = replacement;
+  if (raft_.is_silent(lost)) {
+    raft::Configuration::Change change{.remove = {lost}};
+    // An operator may have promoted the substitute already.
+    if (!raft_.configuration().is_voter(substitute)) change.promote = {substitute};
+    return change;
+  }
+  // A frame may be late, so only storing the latest configuration proves that the member is back.
+  const bool is_back = progress_of(std::get<raft::Leader>(raft_.role()), lost)->match() >=
+                       raft_.configurations().latest_index();
+  if (!is_back || !raft_.is_silent(substitute)) return std::nullopt;
+  return raft::Configuration::Change{.remove = {substitute}};
+}
+
+ReplacementReport Replacements::report(Instant now) const {
+  ReplacementReport report{.running = running_, .completed = completed_};
+  for (const auto& [lost, refused] : refusals_) {
+    if (now - refused.at <= kRefusalLifetime) report.waiting.emplace(lost, refused.why);
+  }
+  return report;
+}
+
+void Replacements::verify() const {
+  VESPER_CHECK(backoffs_.size() <= limits::kNodes);
+  VESPER_CHECK(!running_ ||
+               (running_->lost < running_->substitute && running_->substitute < next_id_));
+  for (const auto& [address, backoff] : backoffs_)
+    VESPER_CHECK(backoff.length <= raft_.config().waits.of(kLongestBackoff));
+}
+
+}  // namespace vesper::node
