@@ -1,19 +1,13 @@
 // Completes the addresses that people give to vesperd and vesperctl, which may omit the scheme.
 #pragma once
 
-#include <string>
 #include <string_view>
 
 #include "net/address/ip_list.h"
 
 namespace vesper::app {
 
-// Tidies the address, and adds the scheme ("http" or "https") if the address has none.
-inline std::string with_scheme(std::string_view typed, const char* scheme) {
-  std::string address = net::tidy_address(typed);
-  if (address.find("://") != std::string::npos) return address;
-  return net::tidy_address(scheme + ("://" + address));
-}
+using net::with_scheme;
 
 // Whether the word is a valid address without a scheme. A key such as user:1 also has this form.
 inline bool is_host_and_port(std::string_view word) {

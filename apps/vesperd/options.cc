@@ -73,7 +73,7 @@ void add_cluster_options(CLI::App& app, RawOptions& raw, VesperdOptions& options
   app.add_option("id", raw.id,
                  "Id of this node: its line in the ip list, counted from 0. With --join: the id "
                  "that vesperctl member add printed. Required");
-  app.add_option("ip-list-file", raw.ip_list, "File with one line http://host:port for each node");
+  app.add_option("ip-list-file", raw.ip_list, "File with one line host:port for each node");
   app.add_option(
          "--join", options.join,
          "Instead of an ip list, for a node that was added with vesperctl member add: addresses of "
@@ -360,7 +360,7 @@ Status place(const RawOptions& raw, const Settings& settings, VesperdOptions& op
     return Error{ErrorCode::kInvalid,
                  "an ip-list-file is required, or --join with addresses of members"};
   }
-  auto list = net::read_ip_list(raw.ip_list);
+  auto list = net::read_ip_list(raw.ip_list, options.is_tls() ? "https" : "http");
   if (!list.ok()) return list.error();
   const std::size_t count = list.value().size();
   if (raw.id >= count) {

@@ -70,7 +70,14 @@ std::string tidy_address(std::string_view typed) {
   return ascii_lower_case(typed.substr(0, scheme)).append(typed.substr(scheme));
 }
 
-Result<std::vector<NodeAddress>> parse_ip_list(std::string_view file, std::string_view text) {
+std::string with_scheme(std::string_view typed, const char* scheme) {
+  std::string address = tidy_address(typed);
+  if (address.find("://") != std::string::npos) return address;
+  return tidy_address(scheme + ("://" + address));
+}
+
+Result<std::vector<NodeAddress>> parse_ip_list(std::string_view file, std::string_view text,
+                                               const char* scheme) {
   std::vector<NodeAddress> addresses;
   std::vector<std::pair<std::string, std::size_t>> seen;
   const auto lines = decode_lines(file, text);
@@ -80,7 +87,7 @@ Result<std::vector<NodeAddress>> parse_ip_list(std::string_view file, std::strin
     if (line.empty()) continue;
 
     const std::string place = std::string(file) + ":" + std::to_string(number) + ": ";
-    auto address = parse_address(line);
+    auto address = parse_address(with_scheme(line, scheme));
     if (!address.ok()) return Error{ErrorCode::kInvalid, place + address.error().message};
     std::string identity = identity_of(address.value());
     for (const auto& [earlier, line_number] : seen) {
@@ -98,17 +105,17 @@ Result<std::vector<NodeAddress>> parse_ip_list(std::string_view file, std::strin
     addresses.push_back(std::move(address.value()));
   }
   if (addresses.empty()) {
-    return Error{ErrorCode::kInvalid,
-                 std::string(file) +
-                     ": no node in the list; it needs one line http://host:port for each node"};
+    return Error{
+        ErrorCode::kInvalid,
+        std::string(file) + ": no node in the list; it needs one line host:port for each node"};
   }
   return addresses;
 }
 
-Result<std::vector<NodeAddress>> read_ip_list(const std::string& file) {
+Result<std::vector<NodeAddress>> read_ip_list(const std::string& file, const char* scheme) {
   const Result<std::string> bytes = read_input_file(file);
   if (!bytes.ok()) return bytes.error();
-  return parse_ip_list(file, bytes.value());
+  return parse_ip_list(file, bytes.value(), scheme);
 }
 
 }  // namespace vesper::net

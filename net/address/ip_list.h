@@ -1,4 +1,4 @@
-// The ip list: one `http://host:port` per line, or with TLS one `https://host:port`. The first
+// The ip list: one `host:port` per line, optionally after `http://` or `https://`. The first
 // address is node 0, the next is node 1, and so on. vesperd and vesperctl read it once, at start.
 #pragma once
 
@@ -14,7 +14,7 @@
 namespace vesper::net {
 
 struct NodeAddress {
-  std::string line;  // as written in the list; redirects contain it
+  std::string line;  // always with the scheme; redirects contain it
   std::string host;  // without the brackets of an IPv6 address
   std::uint16_t port = 0;
   bool is_tls() const { return line.starts_with("https:"); }
@@ -31,11 +31,14 @@ Result<NodeAddress> parse_address(std::string_view text);
 // An address as a person typed it, in the spelling that parse_address and other nodes expect:
 // without blanks around it or a slash after the port, and with the scheme in lower case.
 std::string tidy_address(std::string_view typed);
+// Tidies the address, and adds the scheme ("http" or "https") if the address has none.
+std::string with_scheme(std::string_view typed, const char* scheme);
 
-// Takes the file's bytes (core/base/text.h). Skips comments, which begin with #, and tidies each
-// address. Errors: kInvalid, kLimit; both name `file` and the line.
-Result<std::vector<NodeAddress>> parse_ip_list(std::string_view file, std::string_view text);
+// Takes the file's bytes (core/base/text.h). Skips comments, which begin with #, and passes each
+// address to with_scheme. Errors: kInvalid, kLimit; both name `file` and the line.
+Result<std::vector<NodeAddress>> parse_ip_list(std::string_view file, std::string_view text,
+                                               const char* scheme = "http");
 // Errors: kIo, and those of parse_ip_list.
-Result<std::vector<NodeAddress>> read_ip_list(const std::string& file);
+Result<std::vector<NodeAddress>> read_ip_list(const std::string& file, const char* scheme = "http");
 
 }  // namespace vesper::net

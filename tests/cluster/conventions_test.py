@@ -212,10 +212,23 @@ def undo_runs_in_a_service_without_a_home(programs):
                      {"type": "result", "undone": 1, "skipped": 0}], "the report")
 
 
+def an_ip_list_needs_no_schemes(programs):
+    for kind in (Cluster, SecureCluster):
+        with kind(programs, 2) as cluster:
+            short = pathlib.Path(cluster.dir, "short")
+            short.write_text("".join(address.split("//")[1] + " # a node\n" for address in cluster.addresses))
+            cluster.start(0, ip_list=str(short))
+            cluster.start(1)
+            cluster.wait_leader()
+            report, = objects(cluster, f"status {cluster.addresses[0]} --timeout 1m")
+            check_equal([node["address"] for node in report["nodes"]], cluster.addresses, "the members")
+
+
 if __name__ == "__main__":
     main([a_key_with_a_surplus_argument_is_not_taken_for_a_host,
           every_size_and_time_takes_a_unit, units_have_their_values, a_doubtful_quantity_is_refused,
           every_command_takes_host_and_port_and_every_report_has_json, keys_and_files_may_look_like_host_and_port,
           a_script_replaces_a_member_with_tls_and_without_schemes, the_short_form_warns_if_its_key_is_a_command,
           get_and_status_tell_a_script_of_an_outage, bench_prints_the_command_that_deletes_its_keys,
-          undo_runs_in_a_service_without_a_home], calm=True)
+          undo_runs_in_a_service_without_a_home,
+          an_ip_list_needs_no_schemes], calm=True)

@@ -155,7 +155,7 @@ def comments_and_blank_lines_of_its_list_are_skipped(programs):
         end_of_cluster(local.process, signal.SIGTERM)
         file = os.path.join(folder, "ip_list.txt")
         with open(file, "w") as out:
-            out.write("# ours\n\n" + "\n  # and\n".join(local.addresses) + "\n\n")
+            out.write("# ours\n\n" + "\n  # and\n".join(local.addresses).replace("http://", "", 1) + "\n\n")
         again = RunCluster(place, folder)
         check_equal(again.addresses, local.addresses, "the same nodes")
         check_equal(len(again.pids), 3, f"three nodes: {again.said()}")

@@ -328,10 +328,11 @@ def a_wrong_ip_list_is_named_by_file_and_line(programs):
         first = cluster.addresses[0]
         cases = [
             (f"{first}\nhttp://127.0.0.1\n", 2, "no port"),
-            (f"{first}\n\n# more\n127.0.0.1:5001\n", 4, "no http://"),
+            (f"{first}\n\n# more\nftp://127.0.0.1:5001\n", 4, "another scheme"),
             (f"{first}\nhttp://127.0.0.1:99999\n", 2, "an invalid port"),
             (f"{first}\nhttp://127.0.0.1:0\n", 2, "port 0"),
             (f"{first}\n{first}", 2, "a repeated line"),
+            (f"{first}\n{first.removeprefix('http://')}", 2, "a repeated line without its scheme"),
             (f"https://127.0.0.1:5000\n{first}", 2, "only some with TLS"),
             (f"{first}\nhttp://127.0.0.1:5001/path\n", 2, "a path"),
         ]
