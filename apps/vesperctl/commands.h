@@ -132,6 +132,7 @@ struct ImportOptions {
   std::optional<std::chrono::milliseconds> until_quiet;
   std::chrono::milliseconds timeout{30'000};
   bool copies_users = false;
+  bool json = false;
 };
 int run_import(const ImportOptions& options);
 
@@ -143,6 +144,7 @@ struct CertsOptions {
   std::vector<std::string> hosts;  // of a node
   int days = 0;
   bool renews = false;  // may replace the files
+  bool json = false;
 };
 int run_certs(const CertsOptions& options);
 

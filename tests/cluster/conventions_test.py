@@ -9,11 +9,11 @@ import subprocess
 
 from certificates import SecureCluster, must
 from command_line_test import expect
-from harness import PATIENCE, Cluster, check, check_equal, free_ports, get, main, run, wait_until
+from harness import PATIENCE, Cluster, ask, check, check_equal, free_ports, get, main, run, wait_until
 from help_texts import help_texts, listed_flags
 
-# put always prints JSON. The others make files, or guide a person through a long task.
-WITHOUT_JSON = {"put", "cluster", "certs authority", "certs node", "certs client", "import"}
+# put always prints JSON. cluster runs nodes, on which status reports.
+WITHOUT_JSON = {"put", "cluster"}
 
 
 def commands(programs):
@@ -224,6 +224,31 @@ def an_ip_list_needs_no_schemes(programs):
             check_equal([node["address"] for node in report["nodes"]], cluster.addresses, "the members")
 
 
+def certs_reports_its_files_and_their_expiry(programs):
+    with Cluster(programs, 1) as cluster:
+        for words in ("authority 'a\"b' --days 2", "node 'a\"b' n0 127.0.0.1", "client 'a\"b' ann"):
+            made, = objects(cluster, "certs " + words)
+            check("PRIVATE KEY" in pathlib.Path(cluster.dir, made["key"]).read_text(), made)
+            said = must(["openssl", "x509", "-in", made["certificate"], "-noout", "-enddate", "-dateopt", "iso_8601"],
+                        cwd=cluster.dir)
+            check_equal(f"notAfter={made['valid_until']}\n", said.replace(" ", "T"), words)
+        said = ctl(cluster, f"certs {words} --renew").stdout
+        check(said.endswith(f"valid until {made['valid_until'][:10]}\n"), said)
+
+
+def import_reports_its_steps(programs):
+    with Cluster(programs, 1) as source, Cluster(programs, 1) as target:
+        source.start_all()
+        target.start_all()
+        source.put_done("key", "value")
+        check_equal(ask(source.addresses[0], "POST", "/v3/auth/role/add", '{"name":"reader"}').status, 200, "a role")
+        steps = objects(target, f"import {source.addresses[0]} {target.addresses[0]} --until-quiet 0 --users")
+        check_equal([step for step in steps if step["type"] != "progress"],
+                    [{"type": "copying", "revision": 2, "keys": 1}, {"type": "caught_up", "revision": 2},
+                     {"type": "users", "users": 0, "roles": 1, "auth_enabled": False},
+                     {"type": "result", "revision": 2, "keys": 1, "leases": 0}], "the report")
+
+
 if __name__ == "__main__":
     main([a_key_with_a_surplus_argument_is_not_taken_for_a_host,
           every_size_and_time_takes_a_unit, units_have_their_values, a_doubtful_quantity_is_refused,
@@ -231,4 +256,6 @@ if __name__ == "__main__":
           a_script_replaces_a_member_with_tls_and_without_schemes, the_short_form_warns_if_its_key_is_a_command,
           get_and_status_tell_a_script_of_an_outage, bench_prints_the_command_that_deletes_its_keys,
           undo_runs_in_a_service_without_a_home,
-          an_ip_list_needs_no_schemes], calm=True)
+          an_ip_list_needs_no_schemes,
+          certs_reports_its_files_and_their_expiry,
+          import_reports_its_steps], calm=True)

@@ -151,6 +151,7 @@ void add_import(CLI::App& app, Work& work) {
                 "--until-quiet", set_quiet,
                 "Finish without Ctrl-C, when etcd has not changed for this many ms"),
             kTimeouts);
+  add_json(command, options->json);
   add_timeout(command, options->timeout, "Give up if a cluster does not serve for this many ms");
 }
 

@@ -221,6 +221,7 @@ void add_certs(CLI::App& app, Work& work) {
         command.add_option("--days", options->days, "How long the certificate is valid, in days"),
         {app::kDays, 1, 36'500})
         ->capture_default_str();
+    add_json(command, options->json);
     if (kind == kAuthority) return;
     command.add_option("NAME", options->name, "Writes DIR/NAME.crt and DIR/NAME.key")->required();
     command.add_flag("--renew", options->renews, "Replace NAME.crt by a new one for the same key");

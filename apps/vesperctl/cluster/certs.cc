@@ -1,5 +1,6 @@
 // vesperctl certs: an authority, and the certificates of nodes and clients. All keys are of P-256.
 #include <arpa/inet.h>
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <openssl/pem.h>
@@ -14,6 +15,7 @@
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
 #include "net/address/ip_list.h"
+#include "net/json/json.h"
 #include "net/tls/pem_file.h"
 
 namespace vesper::ctl {
@@ -203,8 +205,13 @@ Status make_certificate(const CertsOptions& options) {
   ::chmod((base + ".crt").c_str(), 0644);  // it holds no secret
   std::tm ends{};
   ::ASN1_TIME_to_tm(::X509_get0_notAfter(own.certificate.get()), &ends);
-  fmt::print("{0}.crt and {0}.key are valid until {1}-{2:02}-{3:02}\n", base, ends.tm_year + 1900,
-             ends.tm_mon + 1, ends.tm_mday);
+  if (options.json) {
+    net::JsonBody json;
+    json.add("certificate", base + ".crt").add("key", base + ".key");
+    say(json.add("valid_until", fmt::format("{:%FT%TZ}", ends)).finish());
+  } else {
+    say(fmt::format("{0}.crt and {0}.key are valid until {1:%F}", base, ends));
+  }
   return {};
 }
 

@@ -16,6 +16,7 @@
 #include "apps/vesperctl/import/import_users.h"
 #include "apps/vesperctl/keys/request.h"
 #include "apps/vesperctl/progress.h"
+#include "core/base/json_object.h"
 #include "core/base/limits.h"
 #include "net/api/etcd/requests.h"
 #include "net/peers/handshake.h"
@@ -112,6 +113,10 @@ class Import {
   bool has_written() const { return steps_ > 0; }
 
  private:
+  void report(const std::string& text, JsonObject& json) const {
+    say(options_.json ? json.finish() : text);
+  }
+
   // --- The source ---
 
   Status check_clusters() {
@@ -141,7 +146,8 @@ class Import {
           read_pages(static_cast<std::uint64_t>(field_of(now.value(), kRangeResponse["count"])));
       if (!is_complete.ok()) return is_complete.error();
       if (is_complete.value()) return {};
-      say(fmt::format("the old cluster has compacted revision {}: reading again", first_));
+      report(fmt::format("the old cluster has compacted revision {}: reading again", first_),
+             JsonObject().add("type", "compacted").add("revision", first_));
       waiting_.clear();
       source_.disconnect({});
     }
@@ -178,7 +184,8 @@ class Import {
     }
     std::stable_sort(waiting_.begin(), waiting_.end(),
                      [](const Change& a, const Change& b) { return a.revision < b.revision; });
-    say(fmt::format("copying the {} keys of revision {}", keys, first_));
+    report(fmt::format("copying the {} keys of revision {}", keys, first_),
+           JsonObject().add("type", "copying").add("revision", first_).add("keys", keys));
     copying_.emplace("copying", keys, Progress::Unit::kKeys);
     return true;
   }
@@ -336,17 +343,22 @@ class Import {
     VESPER_TRY(leases_.follow());
     VESPER_TRY(leases_.revoke_ended(copied));
     if (before != 0 && copied >= before && !std::exchange(has_caught_up_, true)) {
-      say(options_.until_quiet
-              ? "caught up: stop the clients that write to the old cluster"
-              : "caught up: stop the clients that write to the old cluster, then press Ctrl-C");
+      report(options_.until_quiet
+                 ? "caught up: stop the clients that write to the old cluster"
+                 : "caught up: stop the clients that write to the old cluster, then press Ctrl-C",
+             JsonObject().add("type", "caught_up").add("revision", copied));
     }
     const auto quiet = is_asked_to_finish ? 1000ms : options_.until_quiet;
     is_ready_ = quiet && waiting_.empty() && copied == newest_ && began - changed_at_ >= *quiet;
     if (began >= reports_at_ && (copied < newest_ || newest_ != before)) {
       reports_at_ = began + 5s;
-      say(fmt::format(
-          "at revision {} of {}{}", copied, newest_,
-          is_asked_to_finish ? "; waiting for the last write (Ctrl-C again gives up)" : ""));
+      report(fmt::format(
+                 "at revision {} of {}{}", copied, newest_,
+                 is_asked_to_finish ? "; waiting for the last write (Ctrl-C again gives up)" : ""),
+             JsonObject()
+                 .add("type", "progress")
+                 .add("revision", copied)
+                 .add("source_revision", newest_));
     }
     // Listing many leases takes long.
     looks_at_ = began + 200ms + 4 * (GrpcClient::Clock::now() - began);
@@ -364,10 +376,15 @@ class Import {
     const CopiedUsers& all = copied.value();
     for (const std::string& each : all.left_out) fail("warning: left out " + each);
     if (all.users + all.roles == 0) return;
-    say(fmt::format(
-        "copied {} users and {} roles, but no passwords: set them with etcdctl user passwd",
-        all.users, all.roles));
-    if (!all.are_enabled)
+    report(fmt::format(
+               "copied {} users and {} roles, but no passwords: set them with etcdctl user passwd",
+               all.users, all.roles),
+           JsonObject()
+               .add("type", "users")
+               .add("users", all.users)
+               .add("roles", all.roles)
+               .add("auth_enabled", all.are_enabled));
+    if (!all.are_enabled && !options_.json)
       say("the new cluster lets every client do everything until you give root a password or a "
           "certificate, and run etcdctl auth enable");
   }
@@ -399,8 +416,13 @@ class Import {
     } else if (keys != field_of(target.value(), kRangeResponse["count"])) {
       return invalid("the two clusters have different numbers of keys");
     }
-    say(fmt::format("switch now: the new cluster has all {} keys and {} leases of revision {}",
-                    keys, leases_.size(), received_));
+    report(fmt::format("switch now: the new cluster has all {} keys and {} leases of revision {}",
+                       keys, leases_.size(), received_),
+           JsonObject()
+               .add("type", "result")
+               .add("revision", received_)
+               .add("keys", keys)
+               .add("leases", leases_.size()));
     return {};
   }
 
