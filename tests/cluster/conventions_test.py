@@ -249,6 +249,20 @@ def import_reports_its_steps(programs):
                      {"type": "result", "revision": 2, "keys": 1, "leases": 0}], "the report")
 
 
+def import_uses_tls_if_it_has_certificates_for_the_source(programs):
+    with SecureCluster(programs, 1) as source, Cluster(programs, 1) as target:
+        source.start_all()
+        target.start_all()
+        source.put_done("key", "value")
+        old, new = source.addresses[0][8:], target.addresses[0][7:]
+        options = shlex.join(source.authority.options(source.authority.pair("client"), "--etcd-")) + " --until-quiet 0"
+        ctl(target, f"import http://{old} {new} {options} --timeout 300ms", 1)
+        check("'x' is not an address" in ctl(target, f"import {old},x {new} {options}", 2).stderr, "a missing port")
+        ctl(target, f"import {old} {new} {options}", VESPERCTL_CACERT=source.authority.file)
+        check_equal(ctl(target, f"del {new} key").stdout, "1\n", "the imported keys")
+        check("all 1 keys" in ctl(target, f"import {old} {options}", VESPER_ENDPOINTS=new).stdout, "without ADDRESS")
+
+
 if __name__ == "__main__":
     main([a_key_with_a_surplus_argument_is_not_taken_for_a_host,
           every_size_and_time_takes_a_unit, units_have_their_values, a_doubtful_quantity_is_refused,
@@ -258,4 +272,5 @@ if __name__ == "__main__":
           undo_runs_in_a_service_without_a_home,
           an_ip_list_needs_no_schemes,
           certs_reports_its_files_and_their_expiry,
-          import_reports_its_steps], calm=True)
+          import_reports_its_steps,
+          import_uses_tls_if_it_has_certificates_for_the_source], calm=True)
