@@ -175,9 +175,30 @@ def the_commands_for_files_print_json(programs):
             check_equal((done.returncode, json.loads(done.stdout)["verdict"]), expected, folder)
 
 
+def an_export_restores_through_a_pipe(programs):
+    with one_node(programs) as cluster:
+        os.mkdir(temporary := f"{cluster.dir}/temporary")
+
+        def shell(line, status, said):
+            done = run(["bash", "-o", "pipefail", "-c", line, programs.vesperctl, cluster.addresses[0]],
+                       cwd=cluster.dir, env={**os.environ, "TMPDIR": temporary})
+            check(done.returncode == status and said in done.stderr, done)
+            check_equal(os.listdir(temporary) + list(Path(cluster.dir).glob("-*")), [], "leftover files")
+
+        shell('"$0" export $1 - --json | "$0" restore - new --nodes 1', 0, '"keys":3')
+        shell('"$0" backup $1 - | "$0" export - - > etcd.db', 0, "standard output: for etcd")
+        shell('"$0" export etcd.db - | true', 1, "write standard output")
+        shell('"$0" export $1 - >&-', 1, "standard output")
+        shell('TMPDIR=absent "$0" export $1 -', 1, "Set TMPDIR")
+        check_restored(cluster, f"{cluster.dir}/new")
+        cluster.kill(0)
+        shell('"$0" export $1 - --timeout 100ms', 3, "no node could be reached")
+
+
 if __name__ == "__main__":
     main([the_backups_of_the_timer_and_the_cronjob_restore,
           keep_removes_only_its_own_oldest_files_even_if_the_clock_went_back, bad_options_are_refused,
           a_backup_restores_through_a_pipe, a_failure_at_either_end_of_a_pipe_is_noticed,
           the_doctor_notices_stopped_backups_also_after_a_restart, only_root_sets_the_schedule,
-          the_commands_for_files_print_json])
+          the_commands_for_files_print_json,
+          an_export_restores_through_a_pipe])

@@ -216,8 +216,9 @@ void add_export(CLI::App& app, Work& work) {
       ->transform(tidied)
       ->required();
   command
-      .add_option("FILE", options->file,
-                  "File to write. It gets this name only when it is complete")
+      .add_option(
+          "FILE", options->file,
+          "File to write. It gets this name only when it is complete. Use - for standard output")
       ->required();
   command.add_option("--root-password-file", options->root_password_file,
                      "File with the password that root gets in etcd");

@@ -1,7 +1,6 @@
 #include "apps/vesperctl/backup/backup.h"
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <memory>
@@ -59,10 +58,7 @@ class Backup {
   bool succeeds(const Status& status) const { return status.ok() || fails(status.error().message); }
 
   bool open_target() {
-    if (is_piped() && ::isatty(STDOUT_FILENO) != 0)
-      return fails("standard output is a terminal: redirect the output, or name a file");
-    // Otherwise a socket would get the number of a closed standard output.
-    if (is_piped()) return succeeds(sync_standard_output());
+    if (is_piped()) return succeeds(check_standard_output());
     return options_.keep == 0 || succeeds(series_.open(options_.file));
   }
 

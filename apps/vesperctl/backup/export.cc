@@ -5,6 +5,7 @@
 #include "apps/vesperctl/backup/backup.h"
 #include "apps/vesperctl/backup/backup_file.h"
 #include "apps/vesperctl/backup/part_file.h"
+#include "apps/vesperctl/backup/pipe.h"
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
@@ -60,37 +61,47 @@ Status prepare_passwords(const std::string& root_hash, kv::Users& users) {
   return {};
 }
 
-Status export_backup(const BackupFile& source, const ExportOptions& options,
+// The SHA-256 comes last, so a restore refuses the partial output of a failed export.
+Status export_backup(const VerifiedBackup& backup, const ExportOptions& options,
                      const std::string& root_hash) {
   const std::string& path = options.file;
-  const auto backup = read_backup(source);
-  if (!backup.ok()) return backup.error();
-  node::FlatState state = node::flatten(backup.value().machine, backup.value().header);
+  const bool is_piped = path == kStandardStream;
+  node::FlatState state = node::flatten(backup.machine, backup.header);
   VESPER_TRY(prepare_passwords(root_hash, state.head.users));
   PartFile file(path);
-  VESPER_TRY(file.begin());
+  if (!is_piped) VESPER_TRY(file.begin());
   net::etcd::SnapshotWrapper wrapper;
   std::optional<Progress> progress;
   const auto write = [&](const SharedBytes& piece, std::uint64_t left) -> Status {
     if (!progress) progress.emplace("writing", piece.size() + left);
     progress->add(piece.size());
     for (const auto& part : wrapper.wrap({.bytes = piece, .left = left, .is_converted = true}))
-      VESPER_TRY(file.append(part.bytes.text()));
+      VESPER_TRY(is_piped ? write_standard_output(part.bytes.text())
+                          : file.append(part.bytes.text()));
     return {};
   };
   VESPER_TRY(database::write_all(state, write));
-  VESPER_TRY(file.finish());
+  VESPER_TRY(is_piped ? sync_standard_output() : file.finish());
+  std::FILE* const summary = is_piped ? stderr : stdout;
   if (options.json) {
     net::JsonBody json;
     json.add("file", path).add("revision", state.head.revision);
-    json.add("keys", backup.value().machine.store().size()).add("leases", state.leases.size());
-    say(json.add("users", state.head.users.users().size()).finish());
+    json.add("keys", backup.machine.store().size()).add("leases", state.leases.size());
+    fmt::print(summary, "{}\n", json.add("users", state.head.users.users().size()).finish());
     return {};
   }
-  fmt::print("{}: for etcd, at revision {}: {} keys, {} leases, {} users\n", path,
-             state.head.revision, backup.value().machine.store().size(), state.leases.size(),
-             state.head.users.users().size());
+  fmt::print(summary, "{}: for etcd, at revision {}: {} keys, {} leases, {} users\n",
+             is_piped ? "standard output" : path, state.head.revision,
+             backup.machine.store().size(), state.leases.size(), state.head.users.users().size());
   return {};
+}
+
+// Where an export from a node keeps that node's backup.
+Result<std::string> temporary_path_for(const std::string& file) {
+  if (file != kStandardStream) return fmt::format("{}.part-{}", file, ::getpid());
+  const auto created = create_temporary_backup();
+  if (!created.ok()) return created.error();
+  return created.value().path;
 }
 
 }  // namespace
@@ -103,17 +114,27 @@ int run_export(const ExportOptions& options) {
   if (!root_hash.ok()) return failed(root_hash.error());
   BackupFile source{options.source, options.skips_hash};
   std::error_code ignored;
-  if (std::filesystem::equivalent(source.path, options.file, ignored))
+  if (options.file == kStandardStream) {
+    if (const Status usable = check_standard_output(); !usable.ok()) return failed(usable.error());
+  } else if (std::filesystem::equivalent(source.path, options.file, ignored)) {
     return failed({ErrorCode::kInvalid, options.file + " is the source: choose another name"});
+  }
   const bool is_node = Api::is_address(options.source);
   if (is_node) {
-    source.path = fmt::format("{}.part-{}", options.file, ::getpid());
+    const Result<std::string> path = temporary_path_for(options.file);
+    if (!path.ok()) return failed(path.error());
+    source.path = path.value();
     const int status = run_backup(
         {options.source, source.path, options.timeout, /*is_quiet=*/true, options.is_local});
-    if (status != kSuccess) return status;
+    if (status != kSuccess) {
+      std::filesystem::remove(source.path, ignored);
+      return status;
+    }
   }
-  const Status exported = export_backup(source, options, root_hash.value());
+  const auto backup = read_backup(source);
   if (is_node) std::filesystem::remove(source.path, ignored);
+  if (!backup.ok()) return failed(backup.error());
+  const Status exported = export_backup(backup.value(), options, root_hash.value());
   return exported.ok() ? kSuccess : failed(exported.error());
 }
 

@@ -8,6 +8,21 @@
 
 namespace vesper::ctl {
 
+namespace {
+
+Error with_tmpdir_advice(Error why) {
+  why.message += ". Set TMPDIR to a directory with room for the backup";
+  return why;
+}
+
+}  // namespace
+
+Status check_standard_output() {
+  if (::isatty(STDOUT_FILENO) != 0)
+    return invalid("standard output is a terminal: redirect the output, or name a file");
+  return sync_standard_output();
+}
+
 Status write_standard_output(std::string_view bytes) {
   return net::write_all(STDOUT_FILENO, "standard output", bytes);
 }
@@ -18,19 +33,22 @@ Status sync_standard_output() {
   return net::io_error("sync", "standard output");
 }
 
-Result<net::FileDescriptor> save_standard_input() {
-  if (::isatty(STDIN_FILENO) != 0)
-    return Error{ErrorCode::kInvalid,
-                 "standard input is a terminal: pipe a backup in, or name a file"};
-  const auto with_advice = [](Error why) {
-    why.message += ". Set TMPDIR to a directory with room for the backup";
-    return why;
-  };
+Result<TemporaryBackup> create_temporary_backup() {
   const char* const folder = std::getenv("TMPDIR");
   std::string path = folder != nullptr && *folder != '\0' ? folder : "/tmp";
   path += "/vesper-backup-" + std::string(6, 'X');  // mkostemp replaces these
   net::FileDescriptor file(::mkostemp(path.data(), O_CLOEXEC));
-  if (!file.is_open()) return with_advice(net::io_error("create", path));
+  if (!file.is_open()) return with_tmpdir_advice(net::io_error("create", path));
+  return TemporaryBackup{std::move(path), std::move(file)};
+}
+
+Result<net::FileDescriptor> save_standard_input() {
+  if (::isatty(STDIN_FILENO) != 0)
+    return Error{ErrorCode::kInvalid,
+                 "standard input is a terminal: pipe a backup in, or name a file"};
+  auto created = create_temporary_backup();
+  if (!created.ok()) return created.error();
+  auto& [path, file] = created.value();
   ::unlink(path.c_str());
   std::vector<char> piece(std::size_t{256} * 1024);
   while (const ssize_t count = ::read(STDIN_FILENO, piece.data(), piece.size())) {
@@ -38,12 +56,12 @@ Result<net::FileDescriptor> save_standard_input() {
     if (count < 0) return net::io_error("read", "standard input");
     const Status written =
         net::write_all(file.get(), path, {piece.data(), static_cast<std::size_t>(count)});
-    if (!written.ok()) return with_advice(written.error());
+    if (!written.ok()) return with_tmpdir_advice(written.error());
   }
   if (::lseek(file.get(), 0, SEEK_CUR) == 0)
     return Error{ErrorCode::kInvalid,
                  "standard input is empty: check the command that sends the backup"};
-  return file;
+  return std::move(file);
 }
 
 }  // namespace vesper::ctl

@@ -1,6 +1,7 @@
 // Passes a backup through standard output and standard input.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "core/base/result.h"
@@ -11,10 +12,20 @@ namespace vesper::ctl {
 // The file name that stands for standard output or standard input.
 inline constexpr std::string_view kStandardStream = "-";
 
+// Call before opening any file or socket, which would get the number of a closed standard output.
+// Errors: kInvalid (a terminal), kIo.
+Status check_standard_output();
 // Errors: kIo.
 Status write_standard_output(std::string_view bytes);
 // Makes the output durable if it is a file. Errors: kIo.
 Status sync_standard_output();
+
+struct TemporaryBackup {
+  std::string path;
+  net::FileDescriptor file;
+};
+// Creates an empty file in TMPDIR, which the caller must remove. Errors: kIo.
+Result<TemporaryBackup> create_temporary_backup();
 
 // Copies standard input to a nameless file in TMPDIR, because a restore reads a backup more than
 // once. Errors: kInvalid (a terminal, or no input), kIo.
