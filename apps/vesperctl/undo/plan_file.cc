@@ -75,7 +75,10 @@ PlanFile::PlanFile(std::int64_t cluster, kv::KeyRange keys, const std::string& g
   const std::filesystem::path home = folder_in("HOME", "");
   const std::filesystem::path state =
       folder_in("XDG_STATE_HOME", home.empty() ? home : home / ".local/state");
-  if (!state.empty()) places_.push_back(state / "vesper" / name);
+  // Without a home folder, releases before 0.5.0 saved the plan below the working directory.
+  const std::filesystem::path place = (state.empty() ? ".local/state" : state) / "vesper" / name;
+  if (std::error_code ignored; !state.empty() || std::filesystem::exists(place, ignored))
+    places_.push_back(place);
   places_.push_back(folder_in("TMPDIR", "/tmp") / fmt::format("vesper-{}-{}", ::geteuid(), name));
 }
 
