@@ -263,6 +263,15 @@ def import_uses_tls_if_it_has_certificates_for_the_source(programs):
         check("all 1 keys" in ctl(target, f"import {old} {options}", VESPER_ENDPOINTS=new).stdout, "without ADDRESS")
 
 
+def a_timeout_without_a_unit_is_whole_milliseconds(programs):
+    at = f"127.0.0.1:{free_ports(1)[0]}"
+    for text in ("5.0", "0.5", "5.", "1e3", "0x1d", "+5"):
+        for line in (f"put {at} k v --timeout {text}", f"get --timeout={text} {at} k", f"{at} k --timeout {text}"):
+            expect(programs, "vesperctl " + line, 2, "needs a unit")
+    for text in ("100", "0100", "100.0ms"):
+        expect(programs, f"vesperctl get {at} k --timeout {text}", 3, "within 100 ms")
+
+
 if __name__ == "__main__":
     main([a_key_with_a_surplus_argument_is_not_taken_for_a_host,
           every_size_and_time_takes_a_unit, units_have_their_values, a_doubtful_quantity_is_refused,
@@ -273,4 +282,5 @@ if __name__ == "__main__":
           an_ip_list_needs_no_schemes,
           certs_reports_its_files_and_their_expiry,
           import_reports_its_steps,
-          import_uses_tls_if_it_has_certificates_for_the_source], calm=True)
+          import_uses_tls_if_it_has_certificates_for_the_source,
+          a_timeout_without_a_unit_is_whole_milliseconds], calm=True)

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 
 #include "apps/typed_address.h"
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/client/endpoints.h"
+#include "core/base/text.h"
 #include "net/address/ip_list.h"
 
 namespace vesper::ctl {
@@ -27,7 +29,19 @@ bool is_timeout(const std::string& word) {
   return word == kTimeout || word.starts_with(kTimeoutIs);
 }
 
+bool is_bare_number(const std::string& text) {
+  char* end = nullptr;
+  static_cast<void>(std::strtod(text.c_str(), &end));
+  return end != text.c_str() && trim_blanks(end).empty();
+}
+
 Status read_timeout(std::string_view text, RequestOptions& options) {
+  // A user who writes 5.0 probably means seconds.
+  if (is_bare_number(std::string(text)) && !std::ranges::all_of(text, is_digit)) {
+    return invalid("--timeout: '" + app::escape_typed(text) +
+                   "' needs a unit, as in 1.5s, or must be whole milliseconds from 0 to " +
+                   std::to_string(kTimeouts.max));
+  }
   const auto ms = app::parse_quantity(text, kTimeouts);
   if (!ms.ok()) return invalid("--timeout: " + ms.error().message);
   options.timeout = std::chrono::milliseconds(ms.value());
