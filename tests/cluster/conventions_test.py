@@ -1,11 +1,14 @@
 """What all commands have in common: units, host:port and --json. Also what scripts need from get, bench and undo."""
 
+import contextlib
+import http.server
 import json
 import os
 import pathlib
 import re
 import shlex
 import subprocess
+import threading
 
 from certificates import SecureCluster, must
 from command_line_test import expect
@@ -31,6 +34,24 @@ def ctl(cluster, line, status=0, **variables):
 
 def objects(cluster, line, status=0):
     return [json.loads(each) for each in ctl(cluster, line + " --json", status).stdout.splitlines()]
+
+
+@contextlib.contextmanager
+def fake_member(status):
+    """Yields the address of a server that answers every GET with `status` and that address."""
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            body = json.dumps({"code": "success", **status, "address": address}, separators=(",", ":")).encode()
+            self.wfile.write(b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: %d\r\n\r\n" % len(body) + body)
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
+        address = f"127.0.0.1:{server.server_port}"
+        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
+        try:
+            yield address
+        finally:
+            server.shutdown()
 
 
 def every_size_and_time_takes_a_unit(programs):
@@ -272,6 +293,22 @@ def a_timeout_without_a_unit_is_whole_milliseconds(programs):
         expect(programs, f"vesperctl get {at} k --timeout {text}", 3, "within 100 ms")
 
 
+def a_healthy_endpoint_is_preferred(programs):
+    def chosen(*endpoints):
+        said = must([programs.vesperctl, "get", "key"], env={**os.environ, "VESPER_ENDPOINTS": ",".join(endpoints)})
+        return json.loads(said)["address"]
+
+    with Cluster(programs, 1) as cluster:
+        cluster.start_all()
+        cluster.put_done("key", "value")
+        status = cluster.status(0)
+    with fake_member(status) as healthy, fake_member(status | {"leader": None}) as leaderless:
+        for field, value in {"disk_full": True, "current": False, "lost_files": "deleted", "ailment": "slow"}.items():
+            check(field in status, f"a real status has {field}")
+            with fake_member(status | {field: value}) as impaired:
+                check_equal((chosen(impaired, healthy), chosen(leaderless, impaired)), (healthy, impaired), field)
+
+
 if __name__ == "__main__":
     main([a_key_with_a_surplus_argument_is_not_taken_for_a_host,
           every_size_and_time_takes_a_unit, units_have_their_values, a_doubtful_quantity_is_refused,
@@ -283,4 +320,5 @@ if __name__ == "__main__":
           certs_reports_its_files_and_their_expiry,
           import_reports_its_steps,
           import_uses_tls_if_it_has_certificates_for_the_source,
-          a_timeout_without_a_unit_is_whole_milliseconds], calm=True)
+          a_timeout_without_a_unit_is_whole_milliseconds,
+          a_healthy_endpoint_is_preferred], calm=True)

@@ -175,6 +175,23 @@ def a_lone_node_in_a_new_directory_names_the_old_one(programs):
         check(f"--data-dir {cluster.dir}/old-name" in cluster.log(0), cluster.log(0))
 
 
+def a_scheduled_backup_leaves_an_emptied_directory_empty(programs):
+    with Cluster(programs, 3) as cluster:
+        leader = cluster.start_all()
+        node = (leader + 1) % 3
+        cluster.put_done("key", "value")
+        move_away(cluster, node)
+        os.mkdir(cluster.data_dir(node))
+
+        must([programs.vesperctl, "backup", "saved", "--next-within", "1h"], cwd=cluster.dir,
+             env={**os.environ, "VESPER_ENDPOINTS": f"{cluster.addresses[node]},{cluster.addresses[leader]}"})
+
+        check_equal(ask(cluster.addresses[node], "GET", "/backup-schedule").json["interval"], 3600, "the schedule")
+        wait_until(pathlib.Path(cluster.data_dir(leader), "backup-schedule").exists, "the leader saves the schedule")
+        check_equal(cluster.terminate(node), 0, "the exit status")
+        check_equal(os.listdir(cluster.data_dir(node)), [], "the files")
+
+
 if __name__ == "__main__":
     main([a_node_without_its_files_refuses_writes_and_gives_a_backup,
           the_doctors_advice_keeps_a_write_that_moved_files_lack,
@@ -183,4 +200,5 @@ if __name__ == "__main__":
           the_others_go_on_and_the_node_returns_with_its_directory,
           harmless_acts_stop_nothing_and_a_deleted_lock_admits_no_second_process,
           the_member_folder_alone_is_neither_deleted_nor_copied_in_silence,
-          a_lone_node_in_a_new_directory_names_the_old_one])
+          a_lone_node_in_a_new_directory_names_the_old_one,
+          a_scheduled_backup_leaves_an_emptied_directory_empty])
