@@ -16,7 +16,7 @@
 
 namespace vesper::app {
 
-// Empty, or why this whole number could be misread.
+// Returns why the whole number in `text` could be misread, or an empty string if it is unambiguous.
 inline std::string check_whole_number(const std::string& text) {
   const std::size_t first = text.find_first_not_of(" +-");
   if (first == std::string::npos) return "needs a number";
@@ -28,8 +28,8 @@ inline std::string check_whole_number(const std::string& text) {
   return text + " could be octal: write a decimal number without the leading zero";
 }
 
-// Call it after all options and commands are added, with the words that will be parsed.
-// Throws CLI::ParseError.
+// Makes `app` refuse `--flag=`, empty numbers, and numbers that could be octal. Call this after all
+// options and commands are added, with the words that will be parsed. Throws CLI::ParseError.
 inline void refuse_ambiguous_values(CLI::App& app, const std::vector<std::string>& words) {
   const auto end = std::find(words.begin(), words.end(), "--");
   for (CLI::Option* const option : app.get_options()) {
@@ -55,7 +55,7 @@ inline void group(CLI::App& app, const char* title, std::initializer_list<const 
   }
 }
 
-// The innermost command that was parsed, also after an error.
+// The innermost subcommand that the command line names. This also works after a parse error.
 inline CLI::App& chosen_command(CLI::App& app) {
   return app.get_subcommands().empty() ? app : chosen_command(*app.get_subcommands().front());
 }
@@ -100,7 +100,7 @@ inline Help help_of(const CLI::App& command) {
   return help;
 }
 
-// Names the first unknown command or option among the parsed words. Empty: there is none.
+// Returns a message about the first unknown command or option, or an empty string if there is none.
 inline std::string find_mistyped(const CLI::App& command, const MisplacedOptions& misplaced) {
   std::vector<std::string> options;
   for (const CLI::Option* const each : command.get_options()) {
@@ -121,7 +121,8 @@ inline std::string find_mistyped(const CLI::App& command, const MisplacedOptions
 }
 
 // Prints the help, the version or the error that ended the parsing. Returns the exit status, 0 or
-// 2. A mistyped word replaces CLI11's error, which is usually only its consequence.
+// 2. If a word is mistyped, a message about that word is printed instead of CLI11's error, because
+// CLI11 usually reports only a consequence of the typo.
 inline int report_parsing(CLI::App& app, const CLI::ParseError& error,
                           const MisplacedOptions& misplaced = {}) {
   const CLI::App& command = chosen_command(app);

@@ -9,7 +9,7 @@ namespace {
 constexpr std::size_t kColumns = 100;
 constexpr std::size_t kTextColumn = 30;
 
-// The caller has already indented the first line.
+// Wraps `text` and indents each line except the first, which the caller has already indented.
 std::string wrapped(std::string text, std::size_t indent) {
   const std::size_t width = kColumns - indent;
   std::string lines;
@@ -48,7 +48,7 @@ std::string item_lines(const HelpItem& item) {
   head += head.size() + 2 > kTextColumn ? '\n' + std::string(kTextColumn, ' ')
                                         : std::string(kTextColumn - head.size(), ' ');
   if (notes.empty()) return head + wrapped(item.text, kTextColumn);
-  // The notes begin a new line unless they fit into the last one.
+  // The notes begin a new line unless all of them fit into the last line of the text.
   const std::string text = wrapped(item.text + " (" + notes + ')', kTextColumn);
   if (text.ends_with('(' + notes + ")\n")) return head + text;
   return head + wrapped(item.text + "\n(" + notes + ')', kTextColumn);

@@ -1,4 +1,5 @@
-// Lays out the text of --help in 100 columns. packaging/from_help.py reads this layout. Pure.
+// Lays out the text of --help in 100 columns, without any I/O. The script
+// apps/packaging/from_help.py parses this layout.
 #pragma once
 
 #include <string>
@@ -8,7 +9,7 @@ namespace vesper::app {
 
 // An argument, an option or a command.
 struct HelpItem {
-  std::string group;  // that of a command ends with "commands"
+  std::string group;  // the section's title; the title of a list of commands ends with "commands"
   std::string name;
   std::string text;
   std::string type;                // as CLI11 describes it, such as "UINT:INT in [1 - 64]"

@@ -1,4 +1,4 @@
-// Messages about mistyped commands and options, for all three programs. Pure.
+// Builds the messages about mistyped commands and options for vesperd, vesperctl and vesper-sim.
 #pragma once
 
 #include <map>
@@ -11,13 +11,14 @@ namespace vesper::app {
 // Writes each byte that is not printable ASCII as \xNN. This also reveals a typographic dash.
 std::string escape_typed(std::string_view typed);
 
-// Options that are valid only in another place, each with the advice that follows its name.
+// Maps each option that is valid only in another place to the advice to print after its name.
 using MisplacedOptions = std::map<std::string, std::string>;
 
-// Whether it begins with a dash, and is not "-", "--" or a negative number.
+// Whether `word` begins with a dash, and is not "-", "--" or a negative number.
 bool looks_like_option(std::string_view word);
 
-// The message omits what follows a "=", because that may be a password.
+// Returns the error message for the unknown or misplaced option `word`. The message omits any value
+// after "=", because the value may be a password.
 std::string unknown_option(std::string_view word, std::vector<std::string> known,
                            const MisplacedOptions& misplaced);
 

@@ -1,12 +1,13 @@
-// What `--version` prints. The build writes the commit into version.cc.in, so that a new commit
-// compiles only that file again.
+// The text that `--version` prints. The build generates version.cc from version.cc.in and inserts
+// the git commit, so a new commit recompiles only that one file.
 #pragma once
 
 #include <string>
 
 namespace vesper::app {
 
-// Three lines: the program and its release, the commit, and the formats. No last newline.
+// Returns three lines, without a final newline: the program and its release, the git commit, and
+// the supported data formats and cluster versions.
 std::string version_text(const std::string& program);
 
 }  // namespace vesper::app

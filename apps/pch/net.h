@@ -1,4 +1,5 @@
-// Precompiled for net by apps/dev. No source file may rely on it.
+// The precompiled header with which the script apps/dev builds net/. Every source file must also
+// compile without this header.
 #pragma once
 
 #include <fmt/format.h>

@@ -1,4 +1,5 @@
-// Precompiled for the service by apps/dev. No source file may rely on it.
+// The precompiled header with which the script apps/dev builds core/service/. Every source file
+// must also compile without this header.
 #pragma once
 
 #include <fmt/format.h>

@@ -1,6 +1,7 @@
-// check() of sim/property/vesper/property.h: the search, shrinking, replay, and the report.
-// It does not use rc::check, which shrinks to any failure, and replays a case by running all the
-// larger ones before it.
+// Implements check() of sim/property/vesper/property.h: searches for a failing case, shrinks the
+// case, and reports or replays it. RapidCheck's rc::check is not used, for two reasons: its
+// shrinking may end at a different failure, and it replays a shrunk case by first running all
+// larger versions of that case.
 #include <fmt/format.h>
 
 #include <cerrno>
@@ -26,10 +27,11 @@ namespace vesper::property {
 namespace {
 
 constexpr const char* kMaxTimeVariable = "VESPER_MAX_TIME";
-// The planned cases together may take so many events for each random case.
+// Without a time budget, each random case that passes allows this many simulator events for the
+// planned cases (see Search).
 constexpr std::uint64_t kEventsPerRandomCase = 20'000;
-constexpr std::uint64_t kEventsOfSetUp = 300;        // what starting a case costs
-constexpr std::uint64_t kPlannedPerRandomCase = 25;  // within a budget of time
+constexpr std::uint64_t kEventsOfSetUp = 300;        // the cost of starting a case, in events
+constexpr std::uint64_t kPlannedPerRandomCase = 25;  // applies only with a time budget
 constexpr int kShrinkRunsMax = 5000;
 constexpr int kOtherCasesMax = 100;
 constexpr int kOtherFailuresMax = 3;
@@ -68,7 +70,9 @@ class SearchProgress {
 struct Trials {
   const std::string& name;
   const Guard guard{};
-  std::string shrinking;  // a line that replays the first failure, should a later case never return
+  // Set while a failure is being shrunk: a line with the command that replays the original failure.
+  // The guard prints this line if a smaller case never returns.
+  std::string shrinking;
   mutable SearchProgress progress{};
 
   Trial run(Replay replay, const rc::Shrinkable<detail::Case>& input,
@@ -143,10 +147,10 @@ void print_case(const std::string& name, const Trial& trial) {
              history.calls.size(), history.faults, result.hash);
 }
 
-// Runs the case again, and records it.
+// Runs the failed case again to record its picture, and writes the picture to an HTML file.
 void write_picture(const Trials& trials, const Trial& failed) {
   const sim::RunResult& known = failed.report.result;
-  if (known.event == 0) return;  // it has failed before its run
+  if (known.event == 0) return;  // the case failed before its simulation began
   sim::Picture picture(known.event - std::min(known.event, sim::Picture::kEventsMost));
   const CaseReport again = trials.run(failed.replay, failed.input, {&picture}).report;
   if (!again.fails_like(failed.report) || again.result.hash != known.hash) {
@@ -161,8 +165,9 @@ void write_picture(const Trials& trials, const Trial& failed) {
   fmt::print("picture: {}\n", file);
 }
 
-// An operation that ends with an error in a fault may simply be outside of the user's fault model.
-// That excuses no `always`, which must hold even if a client crashes.
+// If a program gave up during a fault, the user may not require it to survive that fault, so this
+// says how to exclude faults. A violated `always` condition gets no such advice, because the
+// condition must hold even if a client crashes.
 void print_advice(const CaseReport& failed) {
   if (failed.history.uncaught.empty() || failed.history.faults == 0) return;
   if (failed.result.violation == "always") return;
@@ -200,7 +205,7 @@ bool replay_case(const std::string& name, const rc::Gen<detail::Case>& cases,
   return report_case(trials, trials.run(replay, *input));
 }
 
-// From VESPER_MAX_TIME; nothing if it is not set.
+// The time budget of the search, from VESPER_MAX_TIME. Nullopt if the variable is not set.
 std::optional<std::chrono::nanoseconds> budget_of_time() {
   const char* const text = std::getenv(kMaxTimeVariable);
   if (text == nullptr || *text == '\0') return std::nullopt;
@@ -211,7 +216,8 @@ std::optional<std::chrono::nanoseconds> budget_of_time() {
   return std::chrono::nanoseconds(time.value().nanoseconds());
 }
 
-// Random cases come first. They also show which faults the planned cases may have.
+// Searches for a failing case. Random cases run first. Then follow "planned" cases, in which
+// PairSearch aims faults at specific calls, within the limits that the random cases have shown.
 class Search {
  public:
   Search(const std::string& name, const rc::Gen<detail::Case>& cases)
@@ -222,7 +228,7 @@ class Search {
       if (!try_random()) return false;
     }
     if (drawn_limits_.clients > 0) pairs_.emplace(drawn_limits_.within(run_limits_), params_.seed);
-    // Without a budget of time, the work is counted in events, so that a seed decides the result.
+    // Without a time budget, the limit counts events, so that the seed alone decides the result.
     const std::uint64_t events_max = kEventsPerRandomCase * static_cast<std::uint64_t>(passed_);
     while (budget_ ? has_time(1) : planned_events_ < events_max) {
       const std::optional<PairSearch::Attempt> attempt = pairs_ ? pairs_->next() : std::nullopt;
@@ -247,7 +253,7 @@ class Search {
   }
 
  private:
-  // Whether less than this part of the budget is used.
+  // Whether less than 1/divisor of the time budget is used. Always true without a budget.
   bool has_time(int divisor) const {
     return !budget_ || (std::chrono::steady_clock::now() - start_) * divisor < *budget_;
   }
@@ -264,7 +270,7 @@ class Search {
                      .size = static_cast<int>(size)});
   }
 
-  // False: the case has failed, and was reported.
+  // Runs one random case. If the case fails, reports it and returns false.
   bool try_random() {
     Trial trial = [this] {
       const LimitsScope scope(drawn_limits_);
@@ -318,7 +324,7 @@ class Search {
     try {
       if (!params_.disableShrinking) make_small();
     } catch (const rc::GenerationFailure&) {
-      // The failure that was found matters more.
+      // A generator gave up during shrinking. Report the smallest failure found so far.
     }
     return report_case(trials_, failed);
   }
@@ -330,8 +336,10 @@ class Search {
   rc::Random seeds_{params_.seed};
   Trials trials_;
   Summary summary_;
-  PlanLimits drawn_limits_;  // of what gen::plan() has drawn; empty if the inputs are others
-  PlanLimits run_limits_;    // of what has reached Simulation::run()
+  // The limits of the plans that gen::plan() has drawn. Empty if the property uses other
+  // generators.
+  PlanLimits drawn_limits_;
+  PlanLimits run_limits_;  // the limits of the plans that were passed to Simulation::run()
   std::optional<PairSearch> pairs_;
   std::int64_t drawn_ = 0;
   std::int64_t passed_ = 0;

@@ -22,7 +22,7 @@ namespace {
 constexpr const char* kCpuVariable = "VESPER_CPU_SECONDS";
 constexpr int kCpuSecondsDefault = 3;
 constexpr int kCpuTicksPerSecond = 4;
-constexpr int kCpuSignal = SIGVTALRM;  // debuggers pass it on without stopping
+constexpr int kCpuSignal = SIGVTALRM;  // debuggers deliver this signal without stopping
 constexpr std::size_t kHandlerStackBytes = 256 << 10;
 constexpr std::size_t kHistoryLinesMax = 60;
 
@@ -82,7 +82,8 @@ void print_place(const GuardedCase& last) {
   }
 }
 
-// Reports a case only once, and not from a child that the user's code has forked.
+// Reports that the running case is ending the process. Does nothing if the case is already
+// reported, or if this is a child process that the user's code has forked.
 void report_end(std::string_view violation, std::string_view cause) {
   const GuardedCase* const last = guarded_case.exchange(nullptr);
   if (last == nullptr || last->process != ::getpid()) return;
@@ -130,7 +131,8 @@ void on_cpu_tick() {
     report_end("loop", "an endless loop");
     std::abort();
   }
-  // A set-up, or a check of the whole history, may really take this long.
+  // No client or condition is running. The set-up of a property, or its check of the whole history,
+  // may really take this long, so only warn.
   if (std::exchange(now->has_warned, true)) return;
   print_out("warning: {} s of CPU time, perhaps an endless loop, in ", now->cpu_seconds);
   print_place(*now);
@@ -167,7 +169,7 @@ void install_handlers() {
   for (HandledSignal& each : handled_signals) ::sigaction(each.number, &action, &each.before);
 }
 
-// A handler that the property itself has installed stays.
+// Restores the earlier signal handlers, except where the property has installed its own handler.
 void remove_handlers() {
   const std::lock_guard lock(handlers_mutex);
   if (--handlers_users > 0) return;
@@ -207,7 +209,8 @@ int allowed_cpu_seconds() {
 
 void print_story(std::string_view input, const History& history) {
   for (const std::string_view text : {{"\n"}, input, {"\n\n"}}) write_out(text);
-  // RapidCheck shows a value in this way if it cannot print its type. The escape avoids a trigraph.
+  // RapidCheck prints this placeholder for a value of an unprintable type. The backslashes avoid a
+  // trigraph.
   if (input.find("<?\?\?>") != std::string_view::npos) {
     write_out(
         "note: to see the values above, add this beside your type: std::ostream& "

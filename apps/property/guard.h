@@ -26,7 +26,7 @@ class Guard {
 
  private:
   const int cpu_seconds_;
-  std::vector<char> stack_;  // for the handlers, because the thread's own may have overflowed
+  std::vector<char> stack_;  // for signal handlers, since the thread's stack may have overflowed
   stack_t stack_before_{};
   std::optional<timer_t> timer_;
 };

@@ -1,4 +1,5 @@
-// The value of VESPER_REPLAY: it names one case of one property.
+// Formats and parses the environment variable VESPER_REPLAY, which selects one case of a property
+// test to run again.
 #pragma once
 
 #include <cstdint>
@@ -13,22 +14,23 @@ namespace vesper::property {
 inline constexpr const char* kReplayVariable = "VESPER_REPLAY";
 
 struct Replay {
-  std::string property;  // as file_name_of gives it
+  std::string property;  // the property's name, converted by file_name_of()
   std::string version;
-  std::uint32_t input_sum = 0;  // to notice that a generator has changed
+  std::uint32_t input_sum = 0;  // a checksum of the input, to detect a changed generator
   std::uint64_t seed = 0;       // of the generator
   int size = 0;
-  std::vector<std::size_t> shrinks;  // which simpler input each step has taken
+  std::vector<std::size_t> shrinks;  // for each shrinking step, the index of the chosen candidate
   std::optional<PlanShape> shape;    // for a case of the systematic search
 };
 
-// Letters, digits and underscores.
+// Converts a property's name into a file name with only letters, digits and underscores.
 std::string file_name_of(const std::string& property);
 // The release, and the hash of the sources that determine a run.
 std::string this_version();
 
 std::optional<Replay> parse_replay(const std::string& text);
-// For a shell: the variable, this program, and its arguments.
+// The shell command that replays the case: it sets VESPER_REPLAY, and runs this program with its
+// current arguments.
 std::string command_for(const Replay& replay);
 
 }  // namespace vesper::property

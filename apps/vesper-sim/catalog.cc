@@ -10,7 +10,7 @@
 #include "apps/vesper-sim/commands.h"
 #include "core/base/text.h"
 
-// Where meson installs. These are its defaults.
+// The installation directories. Unless the build defines them, meson's defaults apply.
 #ifndef VESPER_BINDIR
 #define VESPER_BINDIR "/usr/local/bin"
 #define VESPER_DATADIR "/usr/local/share/vesper"
@@ -24,8 +24,8 @@ namespace fs = std::filesystem;
 
 constexpr const char* kOwnFolder = "scenarios";
 
-// Paths relative to the program come first, so that an installation can be moved, and a build
-// never takes the scenarios of an installed version.
+// Finds the folder of the bundled scenarios. Paths relative to the executable are tried first, so
+// that an installation can be moved, and a development build does not use installed scenarios.
 fs::path bundled_folder() {
   std::error_code error;
   const fs::path program = fs::read_symlink("/proc/self/exe", error).parent_path();
@@ -57,12 +57,12 @@ std::string nearest_scenario(const std::string& typed) {
   const std::string stem = fs::path(typed).stem();
   const std::vector<std::string> names = scenario_names();
   const std::string nearest = suggestion(stem, names);
-  // The page of incidents names them without this prefix.
+  // The documentation names the incident scenarios without this prefix, so users may omit it.
   const std::string incident = "incident_" + stem;
   return std::ranges::binary_search(names, incident) ? suggestion(incident, names) : nearest;
 }
 
-// One line. A file that is invalid shows its error instead.
+// The first line of the scenario's title, or of the error message if the file is invalid.
 std::string scenario_title(const std::string& name) {
   const Result<sim::Scenario> loaded = load_scenario(name);
   const std::string& text = loaded.ok() ? loaded.value().name : loaded.error().message;

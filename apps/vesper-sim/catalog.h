@@ -8,10 +8,12 @@
 
 namespace vesper::app {
 
-// The first that exists: the file NAME, NAME.toml, scenarios/NAME.toml, the bundled NAME.toml.
+// Returns the first of these files that exists: NAME, NAME.toml, scenarios/NAME.toml, and the
+// bundled NAME.toml.
 Result<std::string> find_scenario(const std::string& name);
 
-// What --all runs, sorted: the files of ./scenarios, or the bundled ones if it has none.
+// The sorted files that --all runs: the scenarios in ./scenarios, or the bundled scenarios if that
+// folder has none.
 std::vector<std::string> scenario_files();
 std::vector<std::string> scenario_files_in(const std::string& folder);
 

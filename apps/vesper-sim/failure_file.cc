@@ -20,7 +20,7 @@ bool is_inside_character(char byte) {
 }
 
 bool is_name_taken(const std::string& path) {
-  std::error_code ignored;  // the write reports it
+  std::error_code ignored;  // writing the file will report any error
   return std::filesystem::exists(std::filesystem::symlink_status(path, ignored));
 }
 

@@ -11,8 +11,8 @@ namespace vesper::app {
 
 namespace {
 
-// timeout(1) sends its signal to the command, and then to the process group. Signals within this
-// time are therefore one request.
+// timeout(1) sends its signal twice: to the command, and then to the process group. So signals that
+// arrive within this time count as one interrupt.
 constexpr std::int64_t kSameInterruptMs = 250;
 
 volatile sig_atomic_t first_interrupt = 0;
@@ -59,7 +59,7 @@ int end_if_interrupted(int status) {
   std::fflush(nullptr);
   signal(first_interrupt, SIG_DFL);
   raise(first_interrupt);
-  return status;  // the first process of a container survives its own signal
+  return status;  // reached by PID 1 of a container, which the signal does not kill
 }
 
 }  // namespace vesper::app

@@ -1,6 +1,6 @@
 // Builds the table that --matrix prints: how often each fault was injected, and what the clusters
-// did in the runs with that fault. The counts come from each run's marks (RunResult::marks). A run
-// has several faults, so a row shows what came with a fault, not what the fault caused.
+// did in the runs with that fault. The counts come from each run's event counters
+// (RunResult::marks). A run has several faults, so a row shows correlation, not cause.
 #pragma once
 
 #include <cstdint>

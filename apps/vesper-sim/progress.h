@@ -7,7 +7,7 @@
 
 namespace vesper::app {
 
-// Seldom enough for the log of a CI job.
+// The interval between progress lines. It is long, so that the lines do not flood a CI log.
 inline constexpr double kProgressSeconds = 10;
 
 // Says when the next line of progress is due. The first one is due after one interval.
@@ -16,7 +16,7 @@ class ProgressTimer {
   explicit ProgressTimer(double interval_seconds = kProgressSeconds)
       : interval_(interval_seconds) {}
 
-  // True once in each interval.
+  // Returns true if a line is due, and then starts the next interval.
   bool take_turn();
   double seconds() const { return wall_seconds() - start_; }
 
@@ -29,7 +29,7 @@ class ProgressTimer {
 // The progress of a hunt: a bar on a terminal, and otherwise a line now and then.
 class Progress {
  public:
-  // 0 runs: the number is not known.
+  // `runs` is the total number of runs, or 0 if the total is unknown.
   explicit Progress(std::uint64_t runs);
   void show(std::uint64_t done, std::uint64_t failed);
   // Removes the bar before other output.

@@ -1,5 +1,5 @@
-// Shows how far one step of a long command has come: a line on standard error every two seconds.
-// A shorter step prints nothing.
+// Shows the progress of one step of a long command, as a line on standard error every two seconds.
+// A step that takes less than two seconds prints nothing.
 #pragma once
 
 #include <fmt/format.h>
@@ -15,7 +15,7 @@ class Progress {
  public:
   enum class Unit : std::uint8_t { kBytes, kKeys };
 
-  // A total of 0 is unknown.
+  // `total` is 0 if the amount of work is unknown.
   Progress(std::string step, std::uint64_t total, Unit unit = Unit::kBytes)
       : step_(std::move(step)), total_(total), unit_(unit) {}
 

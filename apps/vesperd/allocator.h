@@ -8,16 +8,16 @@ namespace vesper {
 // `ulimit -d` and `ulimit -v` limit address space, and the allocator keeps free pages mapped. The
 // margin says how much address space such pages may take before they count as fragmentation.
 struct AddressMargin {
-  std::uint64_t spare_bytes = UINT64_MAX;  // by which the ulimit exceeds the node's limit of memory
-  std::uint64_t request_bytes = 0;         // of the longest request
+  std::uint64_t spare_bytes = UINT64_MAX;  // how far the ulimit exceeds the node's memory limit
+  std::uint64_t request_bytes = 0;         // the size of the longest request
 };
 
 // In builds with a sanitizer, the two functions below are not linked, and their addresses are null.
 
 // Call set_address_margin() before other threads start.
 [[gnu::weak]] void set_address_margin(AddressMargin margin);
-// Returns the free bytes in pages that are in use. Runs of free pages that are too short for the
-// longest request count too, as far as their sum exceeds AddressMargin::spare_bytes.
+// Returns the free bytes inside partly used pages, plus the unusable address space beyond
+// AddressMargin::spare_bytes. A run of free pages is unusable if the longest request does not fit.
 [[gnu::weak]] std::uint64_t heap_fragmentation();
 
 }  // namespace vesper

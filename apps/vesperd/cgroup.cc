@@ -14,7 +14,8 @@ bool lists_controller(const std::string& controllers, const std::string& one) {
   return ("," + controllers + ",").find("," + one + ",") != std::string::npos;
 }
 
-// The lines are ID:CONTROLLERS:PATH. That of version 2 has no controllers.
+// Returns the path of this process's cgroup. Each line of the file is ID:CONTROLLERS:PATH, and
+// CONTROLLERS is empty for cgroup version 2.
 std::string own_cgroup(const std::string& root, const std::string& controller, bool is_version_2) {
   std::ifstream in(root + "/proc/self/cgroup");
   std::string id, controllers, path;
@@ -25,14 +26,15 @@ std::string own_cgroup(const std::string& root, const std::string& controller, b
   return "";
 }
 
-// UINT64_MAX: none. A file without a limit has the word max.
+// Returns UINT64_MAX if there is no limit. A file that sets no limit contains "max", and is
+// skipped.
 std::uint64_t memory_limit_in(const std::string& folder) {
   std::uint64_t least = UINT64_MAX;
   for (const char* const name : {"/memory.max", "/memory.high", "/memory.limit_in_bytes"}) {
     if (std::uint64_t bytes = 0; std::ifstream(folder + name) >> bytes)
       least = std::min(least, bytes);
   }
-  // Version 1 also tells the limit of the ancestors that a container does not see.
+  // In version 1, memory.stat also has the limit of ancestor cgroups that a container cannot see.
   std::ifstream figures(folder + "/memory.stat");
   std::string name;
   for (std::uint64_t bytes = 0; figures >> name >> bytes;) {
@@ -41,7 +43,8 @@ std::uint64_t memory_limit_in(const std::string& folder) {
   return least;
 }
 
-// UINT64_MAX: none. Without a limit, the quota is max in version 2, and -1 in version 1.
+// Returns UINT64_MAX if there is no limit. The quota is then "max" in version 2, or -1 in version
+// 1.
 std::uint64_t cpu_limit_in(const std::string& folder) {
   std::int64_t quota = 0;
   std::int64_t period = 0;

@@ -66,7 +66,7 @@ class ValueReader {
 
   Status read_bare() {
     std::size_t end = 0;
-    int brackets = 0;  // of an IPv6 address
+    int brackets = 0;  // open brackets inside the value, as in an IPv6 address
     for (; end < rest_.size() && !is_one_of(rest_[end], " \t,#"); ++end) {
       if (rest_[end] == '[') ++brackets;
       if (rest_[end] == ']' && brackets-- == 0) break;

@@ -1,6 +1,6 @@
 // Parses the file for --config, which has lines `name = value`. The syntax is like TOML, but quotes
 // and the brackets of a list are optional, so a TOML library cannot read it. The parser does not
-// know which options exist. Pure.
+// know which options exist, and does no I/O.
 #pragma once
 
 #include <cstddef>
@@ -17,7 +17,7 @@ struct Setting {
   std::string name;
   bool has_equals_sign = false;
   std::vector<std::string> values;
-  // As in `a#b`, where the # may be meant as a part of the value.
+  // A # directly follows a value, as in `a#b`, so the user may have meant it as part of the value.
   bool touches_comment = false;
 };
 

@@ -18,7 +18,7 @@ constexpr const char* kMemberFolder = "member";
 constexpr const char* kConvertedFolder = "member.converted";
 constexpr const char* kFirstWalFile = "0000000000000000-0000000000000000.wal";
 
-// Without O_NONBLOCK, a pipe would wait for its writer.
+// Without O_NONBLOCK, opening a named pipe would block until the pipe has a writer.
 net::FileDescriptor open_to_read(const std::string& path) {
   return net::FileDescriptor(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
 }
@@ -37,7 +37,8 @@ Error restore_again(const std::string& path, const Error& why) {
   return named;
 }
 
-// The last entry that the database includes. etcdutl sets it last, to the end of its WAL.
+// The index of the last Raft entry that the database includes. As the final step of a restore,
+// etcdutl sets this index to the last entry of the WAL that it wrote.
 Result<std::uint64_t> consistent_index(const storage::FileSource& file) {
   auto reader = net::bolt::Reader::open(file);
   if (!reader.ok()) return reader.error();
@@ -115,7 +116,7 @@ Status EtcdRestore::remove() {
                              renamed.error().message, (directory_ / kMemberFolder).string())};
   }
   database_ = {};
-  ::unlink(wal_.path.c_str());  // if it is in --wal-dir
+  ::unlink(wal_.path.c_str());  // a WAL in --wal-dir is outside the renamed folder
   delete_converted(directory_, log_);
   return {};
 }

@@ -1,6 +1,6 @@
 // Lets a node start from the output of `etcdutl snapshot restore`: reads the folder `member` in the
-// data directory, for Bootstrap to convert. The folder is accepted only if etcd has never served
-// from it. Once etcd has, the members' databases may differ, and may lack writes that are only in
+// data directory, for Bootstrap to convert. The folder is accepted only if etcd has never run on
+// it. After etcd has run, the members' databases may differ, and may lack writes that are only in
 // their WALs.
 #pragma once
 
@@ -14,9 +14,9 @@ namespace vesper {
 
 class EtcdRestore final : public node::ForeignRestore {
  public:
-  // Only reads. Nullopt: there is no folder `member`, or etcd has written to it. If the folder has
-  // no WAL and `wal_directory` is not empty, the WAL is looked for there. Errors: kCorruption, kIo,
-  // kMismatch; they name the file and say what to do.
+  // Looks for a freshly restored WAL, without changing any file. Returns nullopt if there is no
+  // folder `member`, or if etcd has written to it. If the folder has no WAL, `wal_directory` is
+  // searched, if given. Errors: kCorruption, kIo, kMismatch; they name the file and say what to do.
   static Result<std::optional<RestoredWal>> find(const std::filesystem::path& directory,
                                                  const std::filesystem::path& wal_directory);
   // Deletes what an interrupted remove() has left. Requires: the directory is locked.

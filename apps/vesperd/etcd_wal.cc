@@ -12,7 +12,7 @@ namespace {
 
 using net::etcd::field_of;
 
-// The fields that count here, of etcd's walpb, raftpb and etcdserverpb.
+// The protobuf fields that this file reads, from etcd's packages walpb, raftpb and etcdserverpb.
 constexpr net::etcd::Field kRecordType{1, "type"};
 constexpr net::etcd::Field kRecordChecksum{2, "crc"};
 constexpr net::etcd::Field kRecordData{3, "data"};
@@ -32,7 +32,7 @@ constexpr net::etcd::Field kSnapshotIndex{1, "index"};
 constexpr std::int64_t kConfChangeEntry = 1;
 constexpr std::int64_t kAddNodeChange = 0;
 
-// The context of a change is the member, as JSON.
+// Parses the `context` field of a configuration change, which describes the added member in JSON.
 Result<node::InitialMember> member_in(std::string_view json) {
   node::InitialMember member;
   net::JsonReader in(json);
@@ -86,17 +86,18 @@ class RestoredWalReader {
     kEntryOrState,
     kSnapshot,
     kEnd,
-    kOther,  // etcdutl has not written this
+    kOther,  // a record did not match what etcdutl writes
   };
   struct Added {
     std::int64_t id = 0;
     std::string json;
   };
-  // No record of a restore is nearly so long.
+  // This limit is far above the size of any record that a restore writes.
   static constexpr std::uint64_t kRecordBytesMax = std::uint64_t{16} * 1024 * 1024;
 
-  // A frame is a u64, the record, and padding. The u64 has the length of the padding in its top
-  // byte, and that of the record below. The file's unused space is zeros. False: the end.
+  // Reads the next record, or returns false at the end of the WAL. On disk, a record has a u64
+  // before it and padding after it. The top byte of the u64 holds the padding's length, and the
+  // other bytes hold the record's length. The file's unused space is zeros.
   Result<bool> read_record() {
     begins_ = ends_;
     if (begins_ == file_.size) return false;
@@ -188,7 +189,7 @@ class RestoredWalReader {
   std::uint64_t ends_ = 0;
   std::int64_t type_ = 0;
   std::string data_;
-  std::uint32_t checksum_ = 0;  // of its data and that of all before it
+  std::uint32_t checksum_ = 0;  // a running CRC over the data of this and all earlier records
 };
 
 }  // namespace

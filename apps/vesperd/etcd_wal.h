@@ -23,9 +23,10 @@ struct RestoredWal {
   std::string path = {};  // set by EtcdRestore::find
 };
 
-// Blocking. Nullopt: it has other records, so etcd has written to it.
-// Errors: kCorruption (with the offset; also if it ends early), kIo, kMismatch (vesper cannot have
-// such members).
+// Reads the WAL with blocking I/O. Returns nullopt if the records differ from the list above, which
+// means that etcd has written to the WAL.
+// Errors: kCorruption (the file is damaged or truncated; the message has the offset), kIo,
+// kMismatch (the list of members is not valid for vesper).
 Result<std::optional<RestoredWal>> read_restored_wal(const storage::FileSource& file);
 
 }  // namespace vesper

@@ -15,13 +15,14 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// The directory may be a home folder, or the top of a large disk.
+// The search is limited, because the directory may be a home folder or the root of a large disk.
 constexpr int kSearchedLevels = 4;
 constexpr std::size_t kSearchedEntries = 2000;
 
 constexpr std::string_view kIdentityBegins = "VSPIDENT";
 constexpr std::string_view kSnapshotBegins = "VSPKSNAP";
-// etcd's database and its saved snapshots are files of bbolt. This follows their first page header.
+// etcd's database and snapshots are bbolt files, with this magic number after the first page
+// header.
 constexpr std::string_view kBoltMagic = "\xed\xda\x0c\xed";
 constexpr std::size_t kFirstBytes = 16 + kBoltMagic.size();
 
@@ -36,7 +37,7 @@ std::string first_bytes(const fs::path& path) {
 bool is_of_etcd(const fs::path& path, int level) {
   std::error_code error;
   const fs::path name = path.filename();
-  // Only etcd's user can look into it.
+  // An unreadable `member` folder counts too, because usually only etcd's user may read the folder.
   if (name == "member")
     return fs::exists(path / "wal", error) || fs::exists(path / "snap", error) || error;
   if (name == "db" && path.parent_path().filename() == "snap") return true;
@@ -45,7 +46,8 @@ bool is_of_etcd(const fs::path& path, int level) {
          (level == 1 && first_bytes(path).ends_with(kBoltMagic));
 }
 
-// Of PostgreSQL, MySQL, MongoDB, Redis, Consul, ZooKeeper, and RocksDB.
+// Whether `name` is a typical file of PostgreSQL, MySQL, MongoDB, Redis, Consul, ZooKeeper or
+// RocksDB.
 bool is_of_another_database(const std::string& name) {
   const auto known = {"PG_VERSION",    "ibdata1", "WiredTiger", "dump.rdb",
                       "appendonlydir", "raft.db", "version-2"};
@@ -53,7 +55,8 @@ bool is_of_another_database(const std::string& name) {
          name.starts_with("MANIFEST-0");
 }
 
-// What this entry is and what to do; empty if it is harmless. Level 1 is in the directory itself.
+// Describes the foreign data at `path`, with advice for the operator. Returns an empty string if
+// `path` is harmless. `level` is the depth of `path`: 1 means directly in the data directory.
 std::string describe_data(const fs::path& path, int level, NodeId node) {
   if (first_bytes(path / "identity").starts_with(kIdentityBegins)) {
     const fs::path own = path.parent_path() / name_of(node);

@@ -14,16 +14,17 @@ namespace vesper {
 // checks these files itself, and reports a log without an identity as damage.
 bool has_files_of_a_node(const std::string& directory);
 
-// A directory that is missing, or already has a node's identity, passes. Errors: kMismatch; it says
-// what to do.
+// Refuses a directory with foreign data, as described above. A directory that is missing, or
+// already has a node's files, passes. Errors: kMismatch; the message says what to do.
 Status refuse_foreign_directory(const std::string& directory, NodeId node);
 
 // Refuses a new data directory directly inside another one, as after a restore to /var/lib/etcd
 // for a node that uses /var/lib/etcd/default. Errors: kMismatch.
 Status refuse_nested_directory(const std::string& directory);
 
-// A node's directory beside a new one, or "". The default of --data-dir contains --name, so a host
-// that was renamed leaves its data there.
+// If `directory` has no data, returns a sibling directory with a node's data. Otherwise, or if
+// there is no such sibling, returns "". Renaming a node can leave its data in a sibling, because
+// the default of --data-dir contains --name.
 std::string neighbour_with_data(const std::string& directory);
 
 }  // namespace vesper

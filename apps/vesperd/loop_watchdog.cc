@@ -20,13 +20,14 @@ namespace vesper {
 namespace {
 
 enum class ThreadState : std::uint8_t {
-  kRunning,   // or waiting for a CPU, or unknown
+  kRunning,   // running, waiting for a CPU, or in an unknown state
   kLocked,    // waiting for a mutex, a condition or another thread
-  kIdle,      // waiting for an event, a time, or the reader of the log
+  kIdle,      // waiting for an event or a timer, or blocked on writing to standard error
   kInKernel,  // in any other system call, or a page fault: perhaps waiting for a disk
 };
 
-// The file has the word "running", or the number of a system call and its arguments; see proc(5).
+// Reads the thread's `syscall` file in /proc, which holds either the word "running", or the number
+// of the current system call and its arguments; see proc(5).
 ThreadState state_of_thread(pid_t thread) {
   std::array<char, 64> path{};
   fmt::format_to_n(path.data(), path.size() - 1, "/proc/self/task/{}/syscall", thread);
@@ -55,7 +56,8 @@ ThreadState state_of_thread(pid_t thread) {
   }
 }
 
-// Then none of them is on its way to release a lock. opendir() would allocate.
+// Whether every other thread is idle or waits for a lock, so that no thread is about to release a
+// lock. Uses getdents64(), because opendir() allocates and the allocator may be deadlocked too.
 bool all_other_threads_wait() {
   const net::FileDescriptor folder(::open("/proc/self/task", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   alignas(dirent64) std::array<char, 4096> entries{};
@@ -75,7 +77,8 @@ bool all_other_threads_wait() {
   return size == 0;
 }
 
-// Of all threads but this one: the loop may wait for one that spins.
+// The CPU time of all threads except the watchdog's. The event loop's own time would not be enough,
+// because the loop may be waiting for another thread that spins.
 std::chrono::nanoseconds cpu_time_of_other_threads() {
   const auto read = [](clockid_t clock) {
     timespec time{};
@@ -110,7 +113,8 @@ std::optional<Stall> StallDetector::sample() {
   const bool is_locked = state == ThreadState::kLocked;
   deadlocked_samples_ = is_locked && all_other_threads_wait() ? deadlocked_samples_ + 1 : 0;
   if (deadlocked_samples_ >= limits_.deadlocked_samples) return Stall::kDeadlock;
-  // The pause of a virtual machine may be charged to a thread.
+  // Count at most kInterval per sample, because a pause of the virtual machine may show as CPU
+  // time.
   if (is_locked || state == ThreadState::kRunning)
     cpu_time_ += std::min<std::chrono::nanoseconds>(used, kInterval);
   return cpu_time_ >= limits_.cpu_time ? std::optional(Stall::kSpin) : std::nullopt;

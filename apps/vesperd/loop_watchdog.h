@@ -14,36 +14,38 @@ namespace vesper {
 
 enum class Stall : std::uint8_t { kDeadlock, kSpin };
 
-// Tells a stuck loop from a slow one. It counts samples and CPU time, never elapsed time: neither
-// grows while the process is paused or waits for a CPU. It takes no lock and does not allocate.
+// Distinguishes a stuck event loop from a slow one. The detector counts samples and CPU time
+// instead of elapsed time, because only elapsed time grows while the process is paused or waits for
+// a CPU. The detector takes no lock and does not allocate.
 class StallDetector {
  public:
   static constexpr std::chrono::seconds kInterval{1};  // between two samples
 
   struct Limits {
-    // In a row, in which the loop waits for a lock and no thread runs or waits for a disk.
+    // A deadlock is reported after this many consecutive samples in which the loop waits for a
+    // lock, and no thread runs or waits for a disk.
     int deadlocked_samples = 20;
-    // In one round.
+    // A spin is reported when the process uses this much CPU time during one round of the loop.
     std::chrono::nanoseconds cpu_time = std::chrono::minutes(2);
   };
 
   StallDetector(const net::EventLoop& loop, Limits limits) : loop_(loop), limits_(limits) {}
 
-  // Requires: always the same thread calls it, and not the loop's.
+  // Requires: all calls come from one thread, which is not the event loop's thread.
   std::optional<Stall> sample();
 
  private:
   const net::EventLoop& loop_;
   Limits limits_;
-  // At the last sample.
+  // The loop's round count and the CPU clock, as read at the previous sample.
   std::optional<std::uint64_t> rounds_;
   std::chrono::nanoseconds cpu_clock_{0};
-  // Since the loop's last round.
+  // These two counters are reset whenever the loop makes progress.
   int deadlocked_samples_ = 0;
   std::chrono::nanoseconds cpu_time_{0};
 };
 
-// Samples the loop on its own thread, as long as it exists.
+// Runs a StallDetector on a separate thread until the watchdog is destroyed.
 class LoopWatchdog {
  public:
   static constexpr int kExitStatus = 4;

@@ -33,7 +33,8 @@ Status check_member_folder(const std::filesystem::path& directory) {
           directory.string(), kOuterMarker)};
 }
 
-// In this order, a crash in between is harmless.
+// The inner marker is created first, because check_member_folder() accepts a missing outer marker.
+// So a crash between the two steps is harmless.
 Status mark_member_folder(const std::filesystem::path& directory) {
   VESPER_TRY(net::create_marker(directory / kInnerMarker));
   return net::create_marker(directory / kOuterMarker);

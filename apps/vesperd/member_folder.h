@@ -13,9 +13,9 @@ namespace vesper {
 
 inline constexpr const char* kOuterMarker = "has-member-folder";
 
-// Only reads. Errors: kMismatch; it says what to do.
+// Checks the markers without changing any file. Errors: kMismatch; the message says what to do.
 Status check_member_folder(const std::filesystem::path& directory);
-// Blocking, if a marker is missing. Errors: kIo.
+// Creates any missing marker, with blocking I/O. Errors: kIo.
 Status mark_member_folder(const std::filesystem::path& directory);
 
 }  // namespace vesper

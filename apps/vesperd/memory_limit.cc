@@ -18,7 +18,7 @@ constexpr std::uint64_t kMappedCodeBytes = std::uint64_t{32} << 20;
 // The smallest share of memory for a data directory on tmpfs.
 constexpr std::uint64_t kLeastFileBytes = std::uint64_t{4} << 20;
 
-// The directory may not exist yet.
+// Describes the file system of `directory`, or of its nearest ancestor if it does not exist yet.
 std::optional<net::Room> room_for(const std::string& directory) {
   std::error_code ignored;
   std::filesystem::path path = std::filesystem::absolute(directory, ignored);

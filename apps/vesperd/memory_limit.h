@@ -8,16 +8,17 @@ namespace vesper {
 
 struct ProcessLimit {
   std::uint64_t bytes = 0;
-  std::string source;       // for people
-  std::uint64_t files = 0;  // set aside for a data directory in memory, and not among `bytes`
+  std::string source;       // what imposes the limit, such as "the cgroup"; used in messages
+  std::uint64_t files = 0;  // bytes reserved for a data directory on tmpfs; not included in `bytes`
 };
 
-// The smaller of ulimit -d and -v; vast without them.
+// The smaller of `ulimit -d` and `ulimit -v`. If neither is set, the result is close to UINT64_MAX.
 ProcessLimit address_limit();
-// The smallest of address_limit(), the cgroup's limit and the machine's memory. Files on tmpfs
-// count for the cgroup and the machine, so a data directory there gets up to half of their memory,
-// or what `wanted` bytes for the process leave. `wanted` is ignored if it leaves no room for files.
+// The smallest of address_limit(), the cgroup's limit and the machine's memory. Files on tmpfs use
+// the memory of the cgroup and the machine, so up to half of that memory is reserved for a data
+// directory on tmpfs. If `wanted` is not 0, the process keeps `wanted` bytes instead, and the files
+// may take the rest. `wanted` is ignored if it leaves no room for files.
 ProcessLimit system_memory_limit(const std::string& data_directory = "", std::uint64_t wanted = 0);
-inline constexpr std::uint64_t kLeastMemory = std::uint64_t{64} << 20;  // of a node
+inline constexpr std::uint64_t kLeastMemory = std::uint64_t{64} << 20;  // the minimum for a node
 
 }  // namespace vesper

@@ -1,12 +1,12 @@
-// Tells systemd of the service's state, by the protocol of sd_notify(3). That is one datagram, so
-// the program needs no libsystemd.
+// Reports the service's state to systemd, by the protocol of sd_notify(3). A report is a single
+// datagram, so the program does not need libsystemd.
 #pragma once
 
 #include <string_view>
 
 namespace vesper {
 
-// Such as "READY=1". Without NOTIFY_SOCKET, or if that cannot be reached, it does nothing.
+// Sends `state`, such as "READY=1". Does nothing if NOTIFY_SOCKET is unset or unreachable.
 void notify_supervisor(std::string_view state);
 
 }  // namespace vesper

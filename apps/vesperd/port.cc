@@ -21,15 +21,16 @@ namespace vesper {
 namespace {
 
 constexpr std::chrono::milliseconds kBindPause{250};
-// An address that stays away is probably another node's. With this wait, the restarts of the
-// systemd unit never reach its start limit.
+// How long to wait for this machine to get the address to bind. An address that is still missing
+// then probably belongs to another node. The wait also spaces out restarts, so that the systemd
+// unit never reaches its start limit.
 constexpr std::chrono::seconds kAddressPatience{30};
 constexpr const char* kDebianOwnAddress = "127.0.1.1";
 
 struct Binding {
   std::string host;
   std::string warning;
-  bool is_confined = false;  // to the loopback interface, whatever addresses that has
+  bool is_confined = false;  // accept connections only through the loopback interface
 };
 
 struct OtherMembers {
@@ -56,7 +57,8 @@ std::string all_addresses() {
   return net::bind_socket("::", 0).ok() ? "::" : "0.0.0.0";
 }
 
-// nullopt: there is no route to any of them.
+// Chooses the local address from which this machine reaches `members`. Nullopt if there is no
+// route.
 std::optional<Binding> binding_towards(const std::vector<net::HostAddress>& members) {
   std::size_t local = 0;
   for (const net::HostAddress& member : members) {
@@ -69,7 +71,8 @@ std::optional<Binding> binding_towards(const std::vector<net::HostAddress>& memb
     ++local;
   }
   if (local == 0 || local < members.size()) return std::nullopt;
-  // All run on this machine, so their routes do not tell by which address they know this node.
+  // All members run on this machine, so the routes do not show which address they use for this
+  // node.
   return Binding{.host = all_addresses(), .is_confined = true};
 }
 
@@ -80,7 +83,8 @@ bool is_meant_as_loopback(const std::string& host) {
          name == ".localhost.localdomain" || name == ".ip6-localhost" || name == ".ip6-loopback";
 }
 
-// Requires: the first address of the node's own name is on loopback. Errors: what to wait for.
+// Requires: the first address of the node's own name is a loopback address.
+// Errors: kUnavailable, which says what is missing; the caller waits and retries.
 Result<Binding> binding_for_loopback_name(const VesperdOptions& options, const std::string& name,
                                           const std::vector<net::HostAddress>& own) {
   const std::string loopback = own.front().host();
@@ -112,7 +116,7 @@ Result<Binding> binding_for_loopback_name(const VesperdOptions& options, const s
   return *binding;
 }
 
-// Errors: what to wait for.
+// Errors: kUnavailable, which says what is missing; the caller waits and retries.
 Result<Binding> choose_binding(const VesperdOptions& options, const ListenerOptions& listener) {
   const net::ListenUrl& own = listener.address;
   if (!options.listeners.empty())

@@ -20,13 +20,14 @@ struct Port {
   net::FileDescriptor socket;
   net::Audience audience;
   bool is_tls;
-  bool is_plain;  // it may be both
+  bool is_plain;  // a port may accept both TLS and plaintext
 };
 
-// Blocking. Writes the ports that the system has chosen into the listeners and the client URLs.
+// Binds all ports, and blocks while it waits for an address. Where a listener has port 0, writes
+// the port that the system chose into the listener and the client URLs in `options`.
 // Requires: the options have listeners or addresses. Errors: those of net::bind_socket.
 Result<std::vector<Port>> bind_ports(VesperdOptions& options, net::Logger& logger);
-// Call after the ports are closed.
+// Removes the files of the node's Unix sockets. Call it after the ports are closed.
 void remove_socket_files(const VesperdOptions& options);
 
 }  // namespace vesper

@@ -13,7 +13,7 @@ namespace vesper {
 
 class Settings {
  public:
-  // Requires: the app has parsed the command line, and outlives this.
+  // Requires: `app` has parsed the command line, and outlives this object.
   explicit Settings(CLI::App& app) : app_(app) {}
 
   // Errors: kIo, kLimit, and kInvalid, which names the file, the line and the setting.
@@ -21,9 +21,10 @@ class Settings {
   // Sets the option from an environment variable, unless the command line or the file has set it.
   Status apply_variable(const std::string& name, const std::string& variable);
 
-  // Whether the command line or the file has it. `name`: without dashes, also below.
+  // Whether the option has been set. Here and below, `name` has no leading dashes.
   bool has(const std::string& name) const;
-  // kInvalid. It begins with the file and the line if the option is set there.
+  // Builds a kInvalid error about the option. If the file set the option, the message begins with
+  // the file's name and the line number.
   Error error(const std::string& name, const std::string& cause) const;
 
  private:
@@ -32,7 +33,8 @@ class Settings {
 
   CLI::App& app_;
   std::string file_;
-  std::map<std::string, Setting> of_file_;  // by name; without those that are overridden
+  // The file's settings by name, except those that the command line overrides.
+  std::map<std::string, Setting> of_file_;
 };
 
 }  // namespace vesper

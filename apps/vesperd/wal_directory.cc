@@ -18,7 +18,8 @@ bool is_wal_of_etcd(const std::filesystem::path& file) {
   return file.extension() == ".wal";
 }
 
-// Empty: there is none. A WAL of etcd comes before the marker.
+// Returns a file which shows that a member has used `folder`: a WAL of etcd if there is one, or
+// else vesper's marker. Returns an empty path if there is neither.
 Result<std::filesystem::path> trace_of_a_member(const std::string& folder) {
   std::filesystem::path found;
   std::error_code error;

@@ -11,19 +11,20 @@ namespace vesper::app {
 
 namespace {
 
-// How clients print the errors of faults.
+// Phrases that client libraries print when an injected fault makes a call fail.
 constexpr const char* kErrorWords[] = {
     "etcdserver: ",      "unavailable",        "deadline exceeded", "connectionfailed",
     "connectiontimeout", "connection refused", "connection reset",  "connection aborted"};
 
 bool has_error_words(const std::string& output) {
   const std::string tail = tail_of(output);
-  // Runners of tests print a summary after the cause. Other programs end with it.
+  // A test runner prints a summary after the error, so search the whole tail. Other programs print
+  // the error last, so search only their last line.
   const bool has_summary = tail.find("FAIL") != std::string::npos;
   const std::string lines = has_summary ? tail : tail.substr(tail.rfind("\n ") + 1);
   for (const std::string& line : split_exactly(ascii_lower_case(lines), '\n')) {
     const auto has = [&](const char* word) { return line.find(word) != std::string::npos; };
-    // etcd's Go client logs each failed attempt.
+    // etcd's Go client logs each failed attempt, even if a retry succeeds. Ignore those lines.
     if (!has("retrying of unary invoker") && std::ranges::any_of(kErrorWords, has)) return true;
   }
   return false;

@@ -1,18 +1,20 @@
-// Puts the results of `serve` into words.
+// Formats the failure reports that `vesper-sim serve` prints.
 #pragma once
 
 #include "apps/vesper-sim/serve/trial.h"
 
 namespace vesper::app {
 
-// Its last lines, indented.
+// Returns the last lines of `output`, indented.
 std::string tail_of(std::string_view output);
-// A guess from its last lines: the program has only passed on the error of a fault.
+// Guesses from the end of the program's output whether the program failed only because it passed on
+// the error of an injected fault.
 bool repeats_error(const TrialResult& failed);
 std::string account_of(const TestResult& failed);
 std::string account_of(const TrialResult& failed);
 
-// For a failure under planned faults: which options leave such faults out. Lines, or empty.
+// Returns advice on the options that exclude the faults of this failed trial. Empty if no fault hit
+// a call.
 std::string advice_on_faults(const TrialResult& failed);
 
 }  // namespace vesper::app

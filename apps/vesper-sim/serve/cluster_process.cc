@@ -11,8 +11,9 @@ namespace vesper::app {
 
 namespace {
 
-// After a fault of members, a client needs a moment to find a leader and to connect. In an outage,
-// one member stays down for a quarter longer.
+// The time until which a fault may affect a client. A fault that hits members gets extra time: in
+// an outage, one member stays down 25 % longer, and the client then needs a moment to find a leader
+// and to reconnect.
 Instant end_of(const sim::FiredFault& fired) {
   using enum sim::CallFault::Kind;
   const sim::CallFault::Kind kind = fired.fault.kind;
@@ -48,7 +49,7 @@ FaultReport faults_of(const sim::Scenario& scenario, const LiveResult& live) {
       continue;
     }
     report.effective.emplace_back(sim::kCallFaultWords[static_cast<std::size_t>(each.fault.kind)]);
-    // A member that lags makes nobody wait.
+    // kLagMember does not count as lasting, because a lagging member makes no client wait.
     if (each.lasts >= Duration::seconds(1) && each.fault.kind != sim::CallFault::Kind::kLagMember &&
         !each.is_asked_for && end_of(each) > live.run.at)
       report.lasting = report.effective.back();

@@ -1,4 +1,5 @@
-// The process that runs the cluster of one trial, and what it sends to its parent.
+// The child process of `vesper-sim serve` that simulates the cluster for one run of the user's
+// command, and the messages that this process sends to its parent.
 #pragma once
 
 #include "apps/vesper-sim/serve/live.h"
@@ -6,28 +7,29 @@
 
 namespace vesper::app {
 
-// Where the faults come from, beside those of the scenario.
+// Says how a run chooses faults in addition to the scenario's own. A rehearsal adds no faults, and
+// only records the program's calls, so that later runs can plan faults for those calls.
 struct FaultSource {
   enum class Kind : std::uint8_t { kNone, kRehearsal, kPlan, kRandom };
   Kind kind = Kind::kNone;
   sim::AllowedFaults allowed;
-  // For kPlan: the calls of the run without faults, and the strikes of this run.
+  // Only for kPlan: the calls that the rehearsal recorded, and the faults planned for this run.
   const std::vector<sim::CallPlace>* rehearsed = nullptr;
   sim::PlannedRun strikes;
 };
 
 struct FaultReport {
-  std::vector<sim::CallFault> fired;   // of the scenario or the seed
-  std::vector<std::size_t> steps_run;  // only the scenario's faults
-  std::vector<std::string> effective;  // a word for each fault that had an effect
-  std::string unfired;                 // lines
-  std::string lasting;  // the kind of a long fault that had not ended when the run did
+  std::vector<sim::CallFault> fired;   // call faults, except those that a test requested
+  std::vector<std::size_t> steps_run;  // the indexes of the scenario's fault steps that ran
+  std::vector<std::string> effective;  // the kind of each fault that had an effect
+  std::string unfired;                 // a line for each fault that never fired or had no effect
+  std::string lasting;  // the kind of a long fault that was still active at the end of the run
 };
 
-// The last message.
+// The last message that the process sends.
 struct ClusterReport {
-  std::string error;  // not empty: there was no run
-  std::string run;    // as JSON
+  std::string error;  // why the cluster could not run; empty on success
+  std::string run;    // the sim::RunResult, as JSON
   FaultReport faults;
   Traffic traffic;
   std::string notes;
@@ -35,7 +37,7 @@ struct ClusterReport {
 };
 using ClusterMessage = std::variant<LiveNews, ClusterReport>;
 
-// Sends its messages to the stop descriptor.
+// Runs the cluster, and sends ClusterMessages to the parent through options.stop_descriptor.
 void serve_cluster(LiveOptions options, const FaultSource& source);
 
 inline double in_seconds(Duration time) {

@@ -20,7 +20,7 @@ constexpr ControlKind kKindsOfPaths[] = {ControlKind::kStep, ControlKind::kFault
 
 std::string toml_of(net::JsonReader& json);
 
-// Each is `"KEY" = VALUE`. A key with null is left out.
+// Converts each member of a JSON object to TOML's `"KEY" = VALUE`. Null members are left out.
 std::vector<std::string> toml_pairs_of(net::JsonReader& json) {
   std::vector<std::string> pairs;
   json.begin_object();
@@ -41,7 +41,7 @@ std::string toml_of(net::JsonReader& json) {
     for (json.begin_array(); json.next_element();) text += toml_of(json) + ',';
     return '[' + text + ']';
   }
-  // JSON has escapes that TOML lacks.
+  // Strings are decoded and encoded again, because JSON has escapes that TOML lacks.
   if (std::string plain; json.peek() == kString && json.string(plain)) {
     net::append_json_string(plain, text);
   } else if (std::string_view raw; json.value(raw)) {
@@ -50,7 +50,7 @@ std::string toml_of(net::JsonReader& json) {
   return text;
 }
 
-// The message's beginning and end, which together fit into a report.
+// Cuts the middle out of a long failure message, so that the message fits into a report.
 std::string kept_of_failure(std::string_view message) {
   constexpr std::size_t kPartBytes = 1900;
   if (message.size() <= 2 * kPartBytes + 100) return std::string(message);
@@ -75,7 +75,8 @@ Result<std::string> control_text_of(ControlKind kind, std::string_view body) {
     return Error{ErrorCode::kInvalid, "the body must be the test's name: one line of UTF-8"};
   }
   net::JsonReader json(body);
-  // This also limits the depth.
+  // Validate the whole body first. That limits its nesting depth, and so the recursion of
+  // toml_of().
   if (std::string_view raw; json.value(raw) && json.end()) json = net::JsonReader(body);
   std::vector<std::string> pairs = toml_pairs_of(json);
   if (!json.ok()) return invalid("the body must be a JSON object: " + json.error());

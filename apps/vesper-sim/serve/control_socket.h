@@ -1,4 +1,5 @@
-// A connection to the control URL (sim/SERVE.md). It turns JSON into inputs of the run.
+// Serves one connection to the control URL, at which a test requests faults and reports its results
+// (sim/SERVE.md). Each HTTP request becomes an input of the simulation.
 #pragma once
 
 #include "apps/vesper-sim/serve/served_socket.h"

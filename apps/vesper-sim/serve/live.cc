@@ -24,26 +24,28 @@ namespace {
 
 using LiveClock = std::chrono::steady_clock;
 
-// While the run is behind the wall clock, it turns to the sockets so often.
+// While the simulation lags behind the wall clock, it still polls the sockets at this interval.
 constexpr std::chrono::microseconds kPollInterval{500};
-// Further connections wait in the backlog.
+// The limit of open connections. Further connections wait in the listen backlog.
 constexpr std::size_t kSocketsMost = 4096;
-// If the process has no descriptor left.
+// The pause before accept() is retried when the process has run out of file descriptors.
 constexpr std::chrono::milliseconds kAcceptAgainAfter{50};
-// Beyond the usual pause between calls: until all faults end, and from then until the verdict.
+// Timeouts that detect a hanging program; each is added to LiveOptions::usual_pause. After
+// kQuietUntilCalm without a call, the run ends all faults. After a further kQuietUntilHang without
+// a call, the run reports news::Hangs.
 constexpr Duration kQuietUntilCalm = Duration::seconds(15);
 constexpr Duration kQuietUntilHang = Duration::seconds(9);
-// After refused connections, a client's backoff may have grown to this.
+// The longest backoff that a client is assumed to reach while its connections are refused.
 constexpr Duration kReconnectBackoff = Duration::seconds(25);
-// A longer lease collects garbage: no test waits for it.
+// A lease with a longer TTL is assumed to clean up old keys, so no test waits for it to expire.
 constexpr Duration kLongestLockLease = Duration::seconds(60);
 constexpr Duration kJudgingInterval = Duration::milliseconds(100);
-// After LiveOptions::run_for, for the faults of a scenario that never end.
+// The longest that a run continues after LiveOptions::run_for, in case its faults never end.
 constexpr Duration kLongestOvertime = Duration::seconds(120);
 
 class RecordingFile {
  public:
-  // It will hold passwords.
+  // Only the owner may read the file, because a recording contains the clients' passwords.
   Status create(const std::string& path) {
     path_ = path;
     const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
@@ -79,12 +81,13 @@ class RecordingFile {
   bool has_ended_ = false;
 };
 
-// What outlives the simulated cluster.
+// The state of a live run that must outlive the simulated cluster.
 struct LiveRun final : sim::WorldObserver {
   explicit LiveRun(const LiveOptions& wanted) : options(wanted) {}
   void on_fault(Instant at, const sim::Fault& fault) override {
     const bool is_first_election = std::exchange(is_new, false);
-    // The sentence of an aimed fault covers what it does to the members.
+    // Only the faults of steps are reported here. A fault aimed at a call has its own report, which
+    // already describes the effect on the members.
     if (!is_first_election && has_steps) tell_fault(at, describe(fault), {});
   }
   void tell_fault(Instant at, const std::string& sentence, Duration lasts) {
@@ -93,7 +96,7 @@ struct LiveRun final : sim::WorldObserver {
   }
 
   const LiveOptions& options;
-  ServedPorts ports;  // that of the control URL follows those of the members
+  ServedPorts ports;  // the members' ports, then the port of the control URL
   StandIns stand_ins;
   net::Addresses addresses;
   sim::Facade facade;
@@ -134,7 +137,7 @@ class LiveClients final : public sim::RemoteClients {
     run_.longest_lease = std::max(run_.longest_lease, lease);
     if (target.method != "LeaseKeepAlive") {
       end_pause();
-      // It may wait for a lock that a fault has left without a holder.
+      // These calls may wait for a lock that a fault has orphaned, until the lock's lease expires.
       const bool waits =
           target.method == "Watch" || target.method == "Lock" || target.method == "Campaign";
       awaits_lease_until_ = waits ? target.at + lease : Instant();
@@ -162,7 +165,7 @@ class LiveClients final : public sim::RemoteClients {
   }
   void on_end(std::uint64_t connection, std::uint64_t call,
               const service::Ending& ending) override {
-    if (connection == 0) is_clearing_ = false;  // the request was its own
+    if (connection == 0) is_clearing_ = false;  // connection 0: this class made the request itself
     update_ports();  // a test that has started a member may connect at once
     if (sockets_.contains(connection)) sockets_.at(connection)->on_end(call, ending);
   }
@@ -178,7 +181,8 @@ class LiveClients final : public sim::RemoteClients {
     hangs_at_.reset();
   }
 
-  // A fault with a length has all of it.
+  // Detects a program that has stopped making calls: first ends all faults, and later reports a
+  // hang. A fault with a fixed duration is never cut short.
   void watch_pause() {
     const Instant now = cluster_.world.now();
     const std::optional<Duration> usual = run_.options.usual_pause;
@@ -193,7 +197,7 @@ class LiveClients final : public sim::RemoteClients {
     }
   }
 
-  // Whether LiveOptions::run_for has been over for so long.
+  // Whether LiveOptions::run_for ended at least `overtime` ago.
   bool is_past(Duration overtime) const {
     const std::optional<Duration> wanted = run_.options.run_for;
     return wanted && cluster_.world.now() >= Instant() + *wanted + overtime;
@@ -258,7 +262,7 @@ class LiveClients final : public sim::RemoteClients {
     }
   }
 
-  // Returns their next deadline.
+  // Flushes all sockets, removes the finished ones, and returns the earliest socket deadline.
   net::LoopTime update_sockets(net::LoopTime now) {
     net::LoopTime wanted = net::kNever;
     for (auto each = sockets_.begin(); each != sockets_.end();) {
@@ -324,17 +328,17 @@ class LiveClients final : public sim::RemoteClients {
   SocketContext shared_;
   std::map<std::uint64_t, std::unique_ptr<ServedSocket>> sockets_;
   std::uint64_t accepted_ = 0;
-  bool is_controlled_ = false;  // until the next test begins
-  bool is_clearing_ = false;    // the store, for a new stand-in
+  bool is_controlled_ = false;  // the current test chooses the faults itself
+  bool is_clearing_ = false;    // the store is being cleared for a new stand-in (stand_in.h)
   bool has_run_enough_ = false;
-  sim::CallRemarks remarks_;  // as they were told
+  sim::CallRemarks remarks_;  // the remarks that were last reported
   Instant judged_at_;
   std::optional<Instant> called_at_;
   std::optional<Instant> hangs_at_;
   Instant awaits_lease_until_;
   Instant reconnects_until_;
   std::uint64_t questions_ = 0;
-  net::LoopTime origin_;  // of the run's time
+  net::LoopTime origin_;  // the wall-clock time that corresponds to simulated time 0
   net::LoopTime polled_at_;
   net::LoopTime accept_at_;
 };

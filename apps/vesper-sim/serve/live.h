@@ -1,7 +1,7 @@
 // Runs a simulated cluster that real clients can use (a "live run"): the members of a scenario
-// listen on loopback ports and follow the wall clock. The first leader is elected at once, so the
-// times of the scenario's steps count from about news::Ready. The run ends when it is stopped or
-// fails, whatever the scenario's duration is. It starts no thread.
+// listen on loopback ports and follow the wall clock. The first leader is elected at once, so time
+// 0 of the scenario is roughly the moment of news::Ready. The run ignores the scenario's duration,
+// and ends only when it is stopped or fails. The run starts no thread.
 #pragma once
 
 #include "sim/remarks/call_remark.h"
@@ -27,7 +27,7 @@ struct Fault {
 struct Hangs {};
 // LiveOptions::run_for is over, and the program has had time to react to all faults.
 struct RanEnough {};
-// The remarks on the program's calls so far. Sent when they change, and at the end of the run.
+// The mistakes found so far in the program's calls. Sent on each change, and at the end of the run.
 struct Judged {
   sim::CallRemarks remarks;
 };
@@ -36,11 +36,11 @@ using LiveNews = std::variant<news::Ready, news::Fault, news::Hangs, news::RanEn
                               sim::inputs::Control>;
 
 struct LiveOptions {
-  sim::Scenario scenario;        // drawn
+  sim::Scenario scenario;        // with its random choices already made by sim::drawn()
   sim::FaultChooser chooser;     // optional; not asked while a test controls the faults
-  std::uint16_t first_port = 0;  // of n0, and the others follow it; 0: the system chooses
-  std::string stand_in_folder;   // empty: none
-  std::string recording;         // a path; empty: none
+  std::uint16_t first_port = 0;  // node i listens on first_port + i; 0: the system chooses
+  std::string stand_in_folder;   // the folder for the substitute `etcd` (stand_in.h); optional
+  std::string recording;         // the path of the recording to write; optional
   std::uint64_t recording_bytes_max = 0;
   // The longest pause between calls that is normal for the command. If the command pauses much
   // longer after a fault, the run ends all faults. If there is still no call, the run reports
@@ -55,22 +55,22 @@ struct LiveOptions {
 struct Traffic {
   std::uint64_t connections = 0;
   std::uint64_t calls = 0;
-  Duration longest_pause;    // after a call
-  bool has_met_tls = false;  // on a port for plain text
+  Duration longest_pause;    // the longest time after a call without another call
+  bool has_met_tls = false;  // a client has tried TLS on a plaintext port
 };
 
 struct LiveResult {
   sim::RunResult run;
   std::vector<sim::FiredFault> fired;
   std::vector<sim::CallFault> unfired;
-  std::set<std::size_t> steps_run;  // by their place in the scenario
+  std::set<std::size_t> steps_run;  // the indexes in `steps` of the steps that ran
   std::vector<sim::Step> steps;     // including the steps sent to the control URL
   Traffic traffic;
-  Duration worst_lag;  // behind the wall clock
+  Duration worst_lag;  // how far the simulation fell behind the wall clock
   bool is_recording_full = false;
 };
 
-// Errors: kIo, for a port or the recording.
+// Errors: kIo if a port cannot be opened or the recording cannot be written.
 Result<LiveResult> run_live(const LiveOptions& options);
 
 }  // namespace vesper::app

@@ -49,7 +49,7 @@ class RecordedClients final : public sim::RemoteClients {
   std::uint64_t questions_ = 0;
 };
 
-// Of the test that has failed, or else of the last one.
+// Finds the first fault of the first failed test or, if no test has failed, of the last test.
 struct FirstFault final : sim::WorldObserver {
   std::optional<Instant> at;
   std::uint64_t events_before = 0;
@@ -79,7 +79,7 @@ sim::Witnesses witnesses_of(const sim::CallRemarks& remarks) {
   return all;
 }
 
-// The first replay has given the result and the fault. This one records the picture.
+// Replays the recording again to draw its picture. `result` and `fault` come from the first replay.
 std::string picture_json(const sim::recording::Reader& recording, sim::RunResult result,
                          const FirstFault& fault, const sim::CallRemarks& remarks) {
   constexpr std::uint64_t kMost = sim::Picture::kEventsMost;

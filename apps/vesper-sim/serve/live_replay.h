@@ -1,4 +1,5 @@
-// Repeats the cluster's side of a live run from its recording.
+// Replays a recorded run of `vesper-sim serve` (live.h). Only the cluster runs again; the clients'
+// requests come from the recording.
 #pragma once
 
 #include "sim/remarks/call_remark.h"
@@ -8,18 +9,21 @@
 
 namespace vesper::app {
 
-// The same for a run and its replay.
+// Builds the URLs and formats that the simulated members show to real clients. A live run and its
+// replay both use this function, so that they behave identically.
 sim::Facade facade_of(std::vector<std::string> urls);
 
-// If it stops early, it cannot compare the hash.
-// Errors: kInvalid (its scenario), kDiverged (the replay has another hash).
+// Replays the recording, and checks that the replay has the same hash as the recorded run. With
+// `stops_at`, the replay ends after that many events, and the hash is not checked.
+// Errors: kInvalid (the recorded scenario is invalid), kDiverged (the hashes differ).
 Result<sim::RunResult> replay_live(const sim::recording::Reader& recording,
                                    const sim::Observers& observers,
                                    std::optional<std::uint64_t> stops_at = {});
 
-// Writes the picture of a recording: of a long one, the part around its first fault. It shows this
-// violation, unless that is empty or the cluster's side has one of its own. Further lines of the
-// detail are the end of the program's output. Errors name the file.
+// Writes the picture of a recording. For a long recording, the picture covers only the part around
+// the first fault. If the replay finds no violation itself, the picture shows `violation`, if
+// given. The first line of `detail` describes that violation, and any further lines are the end of
+// the program's output. Error messages name the file.
 Status draw_recording(const std::string& recording, const std::string& picture_file,
                       const std::string& violation = {}, const std::string& detail = {},
                       const sim::CallRemarks& remarks = {});

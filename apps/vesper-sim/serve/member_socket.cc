@@ -7,8 +7,9 @@ namespace {
 constexpr std::string_view kPathsOfProcess[] = {"/", "/status", "/cluster", "/metrics",
                                                 "/debug/vars"};
 
-// A transport takes an outcome apart, and reads long events from the store again. But the run must
-// not depend on the socket, and the member may be gone by now.
+// Returns a copy of the reply that is safe to give to the transport. The transport consumes the
+// outcome, so it gets its own copy: the socket must not change the simulation's state. The
+// transport would also read long events from the store again, but the member may be gone by then.
 service::Reply detached(service::Reply reply) {
   if (auto* executed = std::get_if<service::Executed>(&reply.body))
     executed->outcome = std::make_shared<kv::Outcome>(*executed->outcome);
@@ -27,7 +28,7 @@ MemberSocket::MemberSocket(const Accepted& accepted, net::Channel channel,
   start(*this, std::move(channel));
 }
 
-// The server cancels its calls as it ends, and those that remain hold shares of its budgets.
+// The calls are destroyed before the HTTP server, because they hold shares of the server's budgets.
 MemberSocket::~MemberSocket() {
   pass(0, sim::inputs::Disconnect());
   hang_up();
@@ -46,7 +47,8 @@ std::optional<net::HttpReply> MemberSocket::handle(net::HttpTicket ticket,
 service::CallId MemberSocket::open(service::Request&& request, service::CallOptions&& options,
                                    std::unique_ptr<service::Responder> responder) {
   sim::ClientCall call{++shared_.calls, std::move(request)};
-  // The simulated connection has the slots. Whether a write has begun is known only at its end.
+  // The simulated connection limits concurrent calls, so the real one must not count this call.
+  // Only a call's end tells whether a write has begun, so until then assume that it has.
   responder->on_long_lived();
   const auto* const execute = call.as<service::Execute>();
   if (execute ? execute->access == kv::Access::kWrite : !call.is_stream())

@@ -9,7 +9,7 @@ namespace vesper::app {
 
 class MemberSocket final : public ServedSocket, net::ClientApi {
  public:
-  // Requires: the member runs, and outlives this.
+  // Requires: `member` is running, and outlives this socket.
   MemberSocket(const Accepted& accepted, net::Channel channel, const sim::Server& member);
   ~MemberSocket() override;
 
@@ -46,7 +46,7 @@ class MemberSocket final : public ServedSocket, net::ClientApi {
   }
 
   const sim::Server& member_;
-  mutable node::NodeView view_;  // the last one: a reply may outlive its member
+  mutable node::NodeView view_;  // cached, because a reply may be sent after the member has stopped
   std::map<std::uint64_t, std::shared_ptr<Call>> calls_;
 };
 

@@ -22,7 +22,7 @@ namespace vesper::app {
 namespace {
 
 constexpr double kSecondsToClean = 2;  // from SIGTERM to SIGKILL
-constexpr double kSecondsToDie = 10;   // a process of another user cannot be killed
+constexpr double kSecondsToDie = 10;   // then give up: a process of another user cannot be killed
 constexpr int kKeeperChannel = 3;
 
 std::vector<pid_t> own_descendants() {
@@ -62,14 +62,15 @@ void end_descendants() {
 int spawn_command(std::vector<std::string> words, pid_t& pid) {
   std::vector<char*> arguments(words.size() + 1);
   for (std::size_t i = 0; i < words.size(); ++i) arguments[i] = words[i].data();
-  posix_spawnattr_t attributes;  // its mask of signals is empty
+  posix_spawnattr_t attributes;  // gives the command an empty signal mask
   posix_spawnattr_init(&attributes);
   posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK);
   return posix_spawnp(&pid, arguments[0], nullptr, &attributes, arguments.data(), environ);
 }
 
 Program::End keep_command(const std::vector<std::string>& words) {
-  // What is aimed at vesper-sim, by its group or its name, must miss the keeper.
+  // The keeper gets its own session and name, so that it survives a signal that is sent to
+  // vesper-sim by process group or by name.
   setsid();
   prctl(PR_SET_NAME, "vesper-keeper");
   sigset_t all;
@@ -113,7 +114,7 @@ bool read_some(int file, std::string& text) {
 }
 
 Program::Program(const std::vector<std::string>& words, const Variables& variables) {
-  int ends[2];  // not a socket, which a script could not open as /dev/stderr
+  int ends[2];  // a pipe, because a script could not open a socket as /dev/stderr
   VESPER_CHECK(pipe2(ends, O_CLOEXEC) == 0);
   output_ = net::FileDescriptor(ends[0]);
   const net::FileDescriptor written(ends[1]);
@@ -153,7 +154,7 @@ bool Program::has_ended() const {
 Program::End Program::stop() {
   if (keeper_ < 0) return end_;
   shutdown(channel_.parent.get(), SHUT_WR);
-  // The keeper's own status stands if it has sent none.
+  // If the keeper has not sent the command's result, the keeper's own wait status is returned.
   while (waitpid(keeper_, &end_.wait_status, 0) < 0 && errno == EINTR) continue;
   recv(channel_.parent.get(), &end_, sizeof end_, MSG_DONTWAIT);
   keeper_ = -1;

@@ -1,6 +1,6 @@
-// Runs the user's command so that none of the processes that it starts is left behind. An
-// intermediate process, the keeper, starts the command and adopts its orphans. The keeper ends them
-// all when the command or vesper-sim ends, even by SIGKILL.
+// Runs the user's command, and ensures that it leaves no processes behind. An intermediate process,
+// the keeper, starts the command and adopts orphaned descendants. The keeper kills all descendants
+// when the command or vesper-sim ends, even if vesper-sim is killed by SIGKILL.
 #pragma once
 
 #include <poll.h>
@@ -22,12 +22,13 @@ struct Channel {
   net::FileDescriptor child;
 };
 
-// Appends what has arrived, without waiting. False: no more input will arrive.
+// Appends the available input to `text`, without blocking. Returns false at the end of the input.
 bool read_some(int file, std::string& text);
 
 class Program {
  public:
-  using Variables = std::map<std::string, std::optional<std::string>>;  // nullopt: unset it
+  // A value of nullopt unsets the environment variable.
+  using Variables = std::map<std::string, std::optional<std::string>>;
   struct End {
     int start_error = 0;  // an errno
     int wait_status = 0;

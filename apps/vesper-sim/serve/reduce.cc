@@ -11,19 +11,23 @@ namespace vesper::app {
 
 namespace {
 
-constexpr std::size_t kTries = 3;  // of a scenario, before it counts as passing or as certain
-constexpr std::size_t kSinglesFirst = 6;  // then halves are the better guess
+// How often a scenario is run before its result is trusted.
+constexpr std::size_t kTries = 3;
+// Up to this many faults are tried alone, before the search removes halves, quarters and so on.
+constexpr std::size_t kSinglesFirst = 6;
 
-// Later, one rerun that fails is enough.
+// Once the reduction has taken this long, one failing rerun is enough to confirm a failure.
 constexpr double kSecondsToConfirm = 20;
 
-// What can be removed: the fault of a call, or else steps.
+// A fault that can be removed from a scenario: the call fault with the index `call` or, if `call`
+// is not set, a span of steps.
 struct Suspect {
   std::optional<std::size_t> call;
   sim::StepSpan steps;
 };
 
-// The latest comes first, since programs stop when they see an error.
+// Lists the removable faults, latest first. A program usually stops at its first error, so the
+// latest fault is the most likely cause.
 std::vector<Suspect> suspects_of(const sim::Scenario& scenario) {
   std::vector<Suspect> all;
   for (const sim::StepSpan chain : sim::chains_of(scenario.steps)) {
@@ -40,7 +44,9 @@ std::vector<Suspect> suspects_of(const sim::Scenario& scenario) {
   return all;
 }
 
-// Asks `goes` with the place of each suspect. Later ones are asked first, so places stay right.
+// Returns the scenario without the suspects for which `goes` returns true. `goes` gets each suspect
+// and its index in suspects_of(). Later faults are removed first, so a removal does not shift the
+// positions of the remaining suspects.
 sim::Scenario without_suspects(const sim::Scenario& whole,
                                const std::function<bool(std::size_t, const Suspect&)>& goes) {
   sim::Scenario rest = whole;
@@ -61,7 +67,8 @@ sim::Scenario without_suspects(const sim::Scenario& whole,
   return rest;
 }
 
-// A scenario to try: only, or all but, the suspects from `first` on.
+// Selects `count` suspects, starting at the index `first`. With `is_kept`, the scenario to try has
+// only these suspects. Otherwise it has all except these.
 struct Subset {
   std::size_t first = 0;
   std::size_t count = 0;
@@ -93,7 +100,7 @@ class Reducer {
       best_.is_out_of_time = tries++ == 0 && is_late_ && best_.smallest.faults() > 1;
       if (find_smaller(std::vector(kTries - std::min(kTries, best_.reruns), kAllSuspects)))
         continue;
-      // A failure that comes and goes may need no fault at all.
+      // An intermittent failure may not need any fault, so try again without faults.
       if (best_.failed_reruns < best_.reruns) find_smaller({kNoSuspect, kNoSuspect});
       if (is_late_ || trials_.is_out_of_time()) break;
     }
@@ -103,7 +110,7 @@ class Reducer {
  private:
   void keep(TrialResult failed) {
     const std::vector<std::size_t>& run = failed.report.faults.steps_run;
-    // The picture and the sentences stay true without the steps that did not run.
+    // Drop the fault steps that never ran. The run's picture and report remain valid without them.
     if (failed.recording.is_open()) {
       failed.scenario =
           without_suspects(failed.scenario, [&](std::size_t /*place*/, const Suspect& each) {
@@ -114,7 +121,7 @@ class Reducer {
     best_ = {std::move(failed)};
   }
 
-  // True: one of them has failed in the same way with fewer faults.
+  // Tries the subsets. Returns true if one of them fails in the same way with fewer faults.
   bool find_smaller(const std::vector<Subset>& subsets) {
     const TrialResult& known = best_.smallest;
     if (known.faults() == 0 || subsets.empty()) return false;

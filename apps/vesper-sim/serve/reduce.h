@@ -8,17 +8,18 @@
 namespace vesper::app {
 
 bool has_faults(const sim::Scenario& scenario);
-// Steps that other lines refer to remain. Requires: the scenario is drawn.
+// Removes the faults, except for steps that other parts of the scenario refer to.
+// Requires: the scenario is a result of sim::drawn().
 sim::Scenario without_faults(const sim::Scenario& scenario);
 
 struct Reduced {
   TrialResult smallest;
-  // The runs of the scenario of `smallest`, not counting the failure given to reduce_faults().
+  // How often smallest.scenario was run, not counting the failure given to reduce_faults().
   std::size_t reruns = 0;
   std::size_t failed_reruns = 0;
-  bool is_out_of_time = false;  // before all smaller scenarios were tried
+  bool is_out_of_time = false;  // time ran out before all smaller scenarios were tried
 };
-// Starts no run after `seconds`.
+// `seconds` is the time budget: no new run starts after it is used up.
 Reduced reduce_faults(const Trials& trials, TrialResult failed, double seconds);
 
 }  // namespace vesper::app

@@ -1,3 +1,5 @@
+// Implements `vesper-sim serve` (sim/SERVE.md): runs the user's command against simulated clusters
+// with faults, and reduces and reports the failures.
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -21,12 +23,12 @@ namespace vesper::app {
 
 namespace {
 
-// A search without --seeds runs at least these. It then goes on while pairs are left, until
-// --max-time or for this long.
+// A search without --seeds runs at least kServedSeeds. It continues while the planner has untried
+// pairs of a call site and a fault, until --max-time or, by default, for kUsualSearchSeconds.
 constexpr Seeds kServedSeeds{1, 20};
 constexpr double kUsualSearchSeconds = 100;
 constexpr std::size_t kReducedMost = 10;
-// Without faults, to tell a flaky command from a broken one.
+// The number of runs without faults that is used to tell a flaky command from a broken one.
 constexpr std::size_t kRunsForRate = 10;
 
 std::string verdict_on(const Reduced& reduced, std::size_t faults) {
@@ -152,7 +154,7 @@ class Serving {
     trials_.run(next, [&](TrialResult result) { return take(std::move(result)); });
   }
 
-  // False: no more seeds.
+  // Counts and prints the result of one trial. Returns false if the search must stop.
   bool take(TrialResult result) {
     const sim::RunResult& run = result.run;
     if (run.violation == kInterrupted) {
@@ -237,7 +239,8 @@ class Serving {
     }
   }
 
-  // The run has failed without a fault of `serve`.
+  // Explains a failure in a run to which `serve` added no fault. May rerun the command until the
+  // time `until`, to find out whether the command is flaky.
   std::string verdict_on_calm(const TrialResult& failed, bool had_faults, double until) const {
     if (!failed.story.empty()) return "it fails with only the faults that it asks for\n";
     std::size_t runs = has_passed_calmly_ ? 2 : 1;
@@ -275,14 +278,14 @@ class Serving {
     Reduced reduced = reduce_faults(trials_, std::move(failed), seconds);
     TrialResult& result = reduced.smallest;
     std::string text = account_of(result);
-    // Without a recording, the simulator has crashed.
+    // A missing recording means that the simulator itself has crashed.
     if (!command_.words.empty() && result.recording.is_open())
       text += result.faults() == 0 ? verdict_on_calm(result, faults > 0, until)
                                    : verdict_on(reduced, faults);
     if (draws_) text += advice_on_faults(result);
     const std::string stem =
         std::filesystem::path(command_.out) / fmt::format("{}_{}", name_, result.run.seed);
-    std::error_code error;  // the writes report it
+    std::error_code error;  // writing the files will report any error
     std::filesystem::create_directories(command_.out, error);
     if (write_scenario(stem + ".toml", result.scenario) &&
         write_file(stem + ".log", result.output)) {
@@ -297,7 +300,8 @@ class Serving {
   }
 
   std::string rerun_line(const std::string& file, const TrialResult& result) const {
-    // If the simulator has crashed, only the seeds up to this one know the faults.
+    // If the simulator has crashed, the scenario file lacks the planned faults. To plan the same
+    // faults again, the rerun must repeat all seeds up to the failed one.
     const bool has_file = result.recording.is_open() || !draws_;
     std::string line = "vesper-sim serve";
     if (has_file ? !file.empty() : !command_.scenario.empty())
@@ -320,7 +324,7 @@ class Serving {
     return line;
   }
 
-  // Writes the files that have a name, and returns a line for each.
+  // Writes the recording and the picture, each unless its path is empty. Returns a line about each.
   std::string save(const TrialResult& result, const std::string& recording,
                    const std::string& picture) {
     if (!result.recording.is_open()) return {};
@@ -345,7 +349,7 @@ class Serving {
 
   const ServeCommand& command_;
   const sim::Scenario base_;
-  const bool draws_;  // faults from each seed
+  const bool draws_;  // whether faults are generated for each seed
   const std::string name_;
   Trials trials_;
   Junit junit_;
@@ -357,9 +361,9 @@ class Serving {
   std::uint64_t repeated_errors_ = 0;
   bool has_passed_calmly_ = false;
   const double start_ = wall_seconds();
-  std::optional<sim::CallPlanner> planner_;           // once the run without faults has passed
-  std::map<std::uint64_t, sim::PlannedRun> strikes_;  // of the seeds that are running
-  std::map<std::string, std::uint64_t> fired_;        // by kind
+  std::optional<sim::CallPlanner> planner_;           // set once the run without faults has passed
+  std::map<std::uint64_t, sim::PlannedRun> strikes_;  // the planned faults of each running seed
+  std::map<std::string, std::uint64_t> fired_;        // the number of effective faults of each kind
   std::vector<TrialResult> failed_;
   std::optional<TrialResult> last_;  // for --record and --html
 };
@@ -377,7 +381,7 @@ bool is_writable(const std::filesystem::path& path, bool is_folder) {
                                      : access(parent.c_str(), W_OK) == 0;
 }
 
-// Not an error, because the command may give braces a meaning of its own.
+// An unknown placeholder is not an error, because the user's command may interpret braces itself.
 void warn_of_unknown_placeholders(const std::string& variable) {
   const std::vector<std::string> known{"{endpoints}", "{url}", "{host}", "{port}"};
   for (auto at = variable.find('{'); at != std::string::npos; at = variable.find('{', at + 1)) {
@@ -393,7 +397,7 @@ void warn_of_unknown_placeholders(const std::string& variable) {
 }  // namespace
 
 int serve_command(const ServeCommand& command) {
-  // No socket may take the place of a closed standard file.
+  // Open any closed standard stream, so that no socket gets the descriptor 0, 1 or 2.
   for (int file = 0; file <= STDERR_FILENO; ++file) {
     if (fcntl(file, F_GETFD) < 0) open("/dev/null", O_RDWR);
   }
@@ -441,7 +445,7 @@ int serve_command(const ServeCommand& command) {
   if (const auto files = static_cast<long>(4 * command.jobs + 32); files > sysconf(_SC_OPEN_MAX))
     return refuse_input(
         fmt::format("--jobs {} needs {} open files: see ulimit -n", command.jobs, files));
-  // Better now than after the runs.
+  // Check the output paths now, so that a bad path does not waste the runs.
   for (const std::string& path : {command.junit_file, command.recording, command.picture_file,
                                   command.out == ServeCommand().out ? "" : command.out + "/."}) {
     if (!path.empty() && !is_writable(path, path.ends_with("/.")))
@@ -449,7 +453,7 @@ int serve_command(const ServeCommand& command) {
   }
   const int status = Serving(command, base, draws).run(*seeds);
   if (const int number = Trials::interruption(); number != 0 && has_words) {
-    signal(number, SIG_DFL);  // so that a shell's loop ends too
+    signal(number, SIG_DFL);  // die by the signal, so that a calling shell loop ends too
     raise(number);
   }
   return status;

@@ -16,7 +16,7 @@ Status ServedPort::listen() {
   auto bound =
       url.is_unix() ? net::bind_unix_socket(url.host) : net::bind_socket(url.host, url.port);
   if (!bound.ok()) return bound.error();
-  // The cryptography of the simulator is fake.
+  // The simulator's cryptography is fake, so other machines must not be able to connect.
   if (!net::is_loopback(bound.value()))
     return Error{ErrorCode::kInvalid, url.line + ": a simulated member listens only on loopback"};
   if (!url.is_unix() && !reserved.is_open()) {

@@ -1,4 +1,4 @@
-// Where a simulated member or the control URL listens.
+// A real listening socket of `vesper-sim serve`, for a simulated member or for the control URL.
 #pragma once
 
 #include "net/address/urls.h"
@@ -8,16 +8,17 @@
 namespace vesper::app {
 
 struct ServedPort {
-  // Chooses a port for 0, and keeps it from now on. Errors: kIo, kInvalid (it is not on loopback).
+  // Starts listening. If url.port is 0, the system chooses a port, which later calls reuse.
+  // Errors: kIo, kInvalid (the address is not a loopback address).
   Status listen();
-  // Not open: the process has no descriptor left.
+  // Returns a closed channel on failure, such as when the process has no file descriptor left.
   net::Channel accept() const;
 
   net::ListenUrl url;
-  std::optional<NodeId> member;  // none: the control URL
+  std::optional<NodeId> member;  // nullopt for the control URL
   std::shared_ptr<net::NodeTls> tls;
-  bool is_gone = false;          // with its stand-in, so its connections end
-  net::FileDescriptor reserved;  // only bound
+  bool is_gone = false;  // the port's stand-in (stand_in.h) has exited: close its connections
+  net::FileDescriptor reserved;  // bound but not listening; holds the port while the member is down
   net::FileDescriptor listener;  // closed while the member is down
 };
 using ServedPorts = std::vector<std::shared_ptr<ServedPort>>;

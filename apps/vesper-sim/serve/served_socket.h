@@ -17,9 +17,9 @@ struct SocketContext {
   const net::AddressBook addresses;
   net::OwnNames names{{"127.0.0.1"}};
   net::Vitals vitals;
-  std::deque<std::string> inputs;  // encoded; the run has not taken them yet
+  std::deque<std::string> inputs;  // encoded inputs that the simulation has not consumed yet
   std::uint64_t calls = 0;
-  bool has_met_tls = false;  // on a port for plain text
+  bool has_met_tls = false;  // a client has tried TLS on a plaintext port
 };
 
 struct Accepted {
@@ -33,13 +33,13 @@ class ServedSocket : public net::Reactor {
   explicit ServedSocket(const Accepted& accepted)
       : shared_(accepted.shared), port_(accepted.port), id_(accepted.id) {}
 
-  // --- From the run ---
+  // --- Called by the simulation ---
   virtual void on_reply(std::uint64_t /*call*/, const service::Reply& /*reply*/) {}
   virtual void on_end(std::uint64_t call, const service::Ending& ending) = 0;
   std::optional<NodeId> member() const { return port_->member; }
   void go_away() { server_->go_away(); }
 
-  // --- From the loop ---
+  // --- Called by the poll loop ---
   pollfd awaited() const;
   void on_ready(short events);
   // Sends pending output and runs the timers. Returns the time by which flush() must run again.
@@ -50,7 +50,7 @@ class ServedSocket : public net::Reactor {
   }
 
  protected:
-  // For the constructor and the destructor of the handler.
+  // A subclass calls start() in its constructor, and hang_up() in its destructor.
   void start(net::HttpHandler& handler, net::Channel channel);
   void hang_up();
   void pass(std::uint64_t call, sim::Input::What what);

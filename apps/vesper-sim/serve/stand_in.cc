@@ -19,7 +19,7 @@
 namespace vesper::app {
 
 struct EtcdOutcome {
-  std::optional<int> status;  // none: it runs
+  std::optional<int> status;  // the stand-in's exit status, or nullopt if it keeps running
   std::string text;
 };
 
@@ -46,7 +46,7 @@ void StandIns::add_files(std::vector<pollfd>& polled) const {
 bool StandIns::update(ServedPorts& ports) {
   if (const int link = ::accept(entrance_.listener.get(), nullptr, nullptr); link >= 0)
     processes_.push_back({net::FileDescriptor(link)});
-  // Ends come first: a start may need their ports.
+  // Handle exited stand-ins first, because a new stand-in may need their ports.
   processes_.remove_if([&](Process& each) {
     if (read_some(each.link.get(), each.arrived)) return false;
     for (const auto& port : each.ports) {
@@ -111,7 +111,8 @@ Result<std::string> StandIns::start(const EtcdStart& asked, Process& process) {
   return text;
 }
 
-// Each start leaves a new mark in its directory, so an older copy of that can be told from it.
+// Each start writes a new, unique mark into the data directory. An outdated copy of the directory
+// therefore has an old mark, and is refused.
 Status StandIns::take_directory(const std::string& directory, bool is_alone) {
   const auto refuse = [&](const char* why) {
     return Error{ErrorCode::kMismatch,

@@ -14,7 +14,7 @@
 namespace vesper::app {
 
 struct EtcdStart {
-  std::string directory;  // the current one
+  std::string directory;  // the stand-in's working directory
   std::vector<std::string> words;
   std::vector<std::string> environment;
 };
@@ -25,8 +25,8 @@ class StandIns {
   // script starts. Errors: kIo.
   Status open(const std::string& folder, std::size_t members);
   void add_files(std::vector<pollfd>& polled) const;
-  // Handles the stand-ins that have started or exited, and adds or removes their `ports`. True: the
-  // only running stand-in has a new data directory, so the store must be cleared.
+  // Handles the stand-ins that have started or exited, and adds or removes their `ports`. Returns
+  // true if the store must be cleared, because the only running stand-in has a new data directory.
   bool update(ServedPorts& ports);
 
  private:
@@ -38,14 +38,16 @@ class StandIns {
   };
   // Returns the text for the stand-in to print. The stand-in keeps running if it was given ports.
   Result<std::string> start(const EtcdStart& asked, Process& process);
-  // `is_alone`: no other stand-in runs. Errors: kMismatch (the cluster lacks its keys), kIo.
+  // Checks that the cluster can serve the data directory, and writes a unique mark into the
+  // directory. `is_alone` means that no other stand-in is running.
+  // Errors: kMismatch (the cluster does not have the directory's keys), kIo.
   Status take_directory(const std::string& directory, bool is_alone);
 
   ServedPort entrance_;
   std::size_t members_ = 0;
   std::list<Process> processes_;
   std::uint64_t starts_ = 0;
-  std::set<std::string> marks_;  // of the data directories whose keys the cluster has
+  std::set<std::string> marks_;  // the marks of the data directories whose keys the cluster has
   bool must_clear_ = false;
 };
 

@@ -27,18 +27,23 @@ namespace {
 constexpr int kEndingSignals[] = {SIGINT, SIGTERM, SIGHUP, SIGPIPE};
 volatile sig_atomic_t ending_signal = 0;
 
-constexpr std::size_t kTextKept = 512 * 1024;  // of the output's beginning, and of its end
-constexpr double kQuietSeconds = 20;           // then a note tells what the run waits for
-constexpr double kExtensionMost = 600;         // of a default timeout, by faults
+// Of a long output, at least this many bytes are kept at the beginning, and as many at the end.
+constexpr std::size_t kTextKept = 512 * 1024;
+// After this many seconds, a note says that the command is still running.
+constexpr double kQuietSeconds = 20;
+// Faults extend a default timeout by at most this many seconds.
+constexpr double kExtensionMost = 600;
 constexpr std::size_t kTestsKept = 100'000;
-constexpr double kDefaultSeconds = 120;  // of a run, unless one without faults is known
-constexpr double kReportSeconds = 5;     // of --max-time, to end and report a first run that hangs
+// The default timeout of a run, until the duration of a run without faults is known.
+constexpr double kDefaultSeconds = 120;
+// The part of --max-time that is reserved for ending and reporting a first run that hangs.
+constexpr double kReportSeconds = 5;
 
 double limit_after(const TrialResult& usual) {
   return 20 + 3 * usual.seconds;
 }
 
-// As --env and --unset ask.
+// The environment variables for the user's command: the defaults, changed by --env and --unset.
 Program::Variables variables_of(const ServeCommand& command, const news::Ready& ready) {
   const std::string& url = ready.urls.front();
   const std::map<std::string, std::string> parts{{"{endpoints}", raft::joined(ready.urls)},
@@ -47,7 +52,7 @@ Program::Variables variables_of(const ServeCommand& command, const news::Ready& 
                                                  {"{port}", url.substr(url.rfind(':') + 1)}};
   std::vector<std::string> wanted{"ETCD_ENDPOINTS", "ETCDCTL_ENDPOINTS", "ETCD_HOST={host}",
                                   "ETCD_PORT={port}", "VESPER_CONTROL=" + ready.control};
-  // By default, gRPC for Python takes a step towards a new connection only every 5 s.
+  // By default, gRPC for Python polls a pending connection only every 5 s, so it reconnects slowly.
   const std::string poll = "GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS";
   if (std::getenv(poll.c_str()) == nullptr) wanted.push_back(poll + "=100");
   wanted.insert(wanted.end(), command.variables.begin(), command.variables.end());
@@ -118,7 +123,8 @@ class Trial {
     if (program_) program_->add_files(polled);
   }
 
-  // Takes what has arrived. Gives the result once all processes of the run are gone.
+  // Handles the messages and output that have arrived. Returns the result once all processes of the
+  // run have ended.
   std::optional<TrialResult> advance() {
     const bool is_serving = read_some(channel_.parent.get(), arrived_);
     while (const auto message = take_message<ClusterMessage>(arrived_)) take(*message);
@@ -152,7 +158,9 @@ class Trial {
  private:
   double elapsed() const { return wall_seconds() - start_; }
 
-  // A first run may have to download and compile. Once it has met a fault, that is over.
+  // The command's timeout in seconds. The first run may use nearly all of --max-time, because it
+  // may have to download and compile. Once a fault has fired, the build is assumed to be over, and
+  // at most kDefaultSeconds remain.
   double timeout() const {
     if (command_.timeout) return *command_.timeout;
     if (limits_.seconds) return *limits_.seconds;
@@ -161,7 +169,8 @@ class Trial {
     return first_fault_at_ ? std::min(most, *first_fault_at_ + kDefaultSeconds) : most;
   }
 
-  // Empty: it has failed.
+  // Creates a temporary file or folder and returns its path. On failure, sets error_ and returns
+  // "".
   std::string create_temporary(const std::function<bool(char*)>& create) {
     const char* const wanted = std::getenv("TMPDIR");
     const std::string folder =
@@ -209,7 +218,8 @@ class Trial {
     if (result_.story.size() >= kTextKept) return;
     result_.story += line;
     if (!result_.tests.empty()) result_.tests.back().story += line;
-    // A correct program has to reconnect, and may then wait for a lease to expire.
+    // Extend the timeout: a correct program must reconnect, and may then wait for a lease to
+    // expire.
     fault_seconds_ += 2.5 * in_seconds(fault.lasts) + 1;
     if (!command_.timeout)
       extension_ = std::min(fault_seconds_ + in_seconds(fault.lease), kExtensionMost);
@@ -218,7 +228,8 @@ class Trial {
   void take(const news::Hangs& /*news*/) { is_quiet_ = true; }
   void take(const news::RanEnough& /*news*/) { has_run_enough_ = true; }
 
-  // A command that is being ended may clean up, which is no repair of its mistake.
+  // Ignores updates once the trial is killing the command, because the command's cleanup at exit
+  // could hide a mistake that was already found.
   void take(const news::Judged& judged) {
     if (!is_late_ && !has_outlived_) result_.remarks = judged.remarks;
   }
@@ -263,7 +274,7 @@ class Trial {
     left_out_ += kTextKept;
   }
 
-  // The command ends first, so that it does not see the cluster go.
+  // Stops the command before the cluster, so that the command never sees the cluster disappear.
   void stop() {
     result_.seconds = elapsed();
     if (program_) {
@@ -304,8 +315,8 @@ class Trial {
       result_.tests.back().cut_off = result_.run.violation + ": " + result_.run.detail;
   }
 
-  // Whether the command, which has failed with this wait status, ended inside its last test. A
-  // suite also exits with an error after its last test has passed, if an earlier one has failed.
+  // Whether the command, which has failed with this wait status, died during its last test. The
+  // status alone does not tell: a suite that runs to its end also fails if an earlier test failed.
   bool has_died_in_test(int status) const {
     const std::vector<TestResult>& tests = result_.tests;
     if (tests.empty()) return false;
@@ -320,7 +331,8 @@ class Trial {
                                [](const TestResult& each) { return each.failure.has_value(); });
   }
 
-  // For a command that could not reach the cluster.
+  // Returns advice if the command could not reach the cluster. `is_absent` means it never
+  // connected.
   std::string advice(bool is_absent) const {
     if (result_.report.traffic.has_met_tls)
       return ". It spoke TLS to a port for plain text: use http://, or pass --etcd and let it "
@@ -337,7 +349,8 @@ class Trial {
     return std::ranges::any_of(result_.remarks, &sim::CallRemark::is_certain);
   }
 
-  // A remark names a cause, so it comes before a failure of the command, which is the symptom.
+  // With --fail-on-remarks, a remark (a mistake found in the command's calls) fails the run. The
+  // remark replaces a failure of the command, because that failure is only the symptom.
   void judge_remarks() {
     const sim::RunResult& run = result_.run;
     if (!command_.fails_on_remarks || !has_remark()) return;
@@ -365,7 +378,7 @@ class Trial {
     } else if (result_.run.passed || is_absent) {
       fail(kCommandFailed, status == 0 ? "a test has reported a failure" : how);
     } else {
-      result_.story += how + '\n';  // maybe only because the failed cluster was gone
+      result_.story += how + '\n';  // the command may have failed only because the cluster did
     }
   }
 
@@ -380,18 +393,18 @@ class Trial {
   TrialResult result_;
   Channel channel_;
   std::string arrived_;
-  std::string folder_;  // of the stand-in
+  std::string folder_;  // the temporary folder of the substitute `etcd` (stand_in.h)
   std::optional<WatchedProcess> cluster_;
   std::optional<Program> program_;
   Program::End end_;
   std::string error_;
-  std::size_t left_out_ = 0;  // of the output
+  std::size_t left_out_ = 0;  // the number of bytes cut from the output
   bool is_quiet_ = false;
-  bool has_run_enough_ = false;  // for --run-for
-  bool has_outlived_ = false;    // that time, so its exit status does not count
+  bool has_run_enough_ = false;  // the time of --run-for is over
+  bool has_outlived_ = false;    // the command ran beyond --run-for, so its exit status is ignored
   bool is_slow_ = false;
   bool is_late_ = false;
-  bool is_cut_ = false;  // the cluster's side failed while the command ran
+  bool is_cut_ = false;  // the simulation failed while the command was running
 };
 
 }  // namespace
@@ -405,7 +418,7 @@ Trials::Trials(const ServeCommand& command)
   for (const int each : kEndingSignals) {
     if (each != SIGHUP || !is_under_nohup) sigaction(each, &action, nullptr);
   }
-  signal(SIGCHLD, SIG_DFL);  // if it is ignored, exit statuses are lost
+  signal(SIGCHLD, SIG_DFL);  // an ignored SIGCHLD would discard the children's exit statuses
 }
 
 int Trials::interruption() {
@@ -445,7 +458,7 @@ std::string path_of(const net::FileDescriptor& file) {
 
 void print_as_text(std::string_view bytes, int file) {
   std::string text;
-  bool is_utf8 = false;  // the line
+  bool is_utf8 = false;  // whether the current line is valid UTF-8
   for (std::size_t i = 0; i < bytes.size(); ++i) {
     if (i == 0 || bytes[i - 1] == '\n')
       is_utf8 = net::is_utf8(bytes.substr(i, bytes.find('\n', i) - i));
@@ -454,7 +467,7 @@ void print_as_text(std::string_view bytes, int file) {
         code > 127 ? is_utf8 : std::isprint(code) != 0 || code == '\n' || code == '\t';
     text += is_text ? std::string(1, bytes[i]) : fmt::format("\\x{:02x}", code);
   }
-  // After a signal, it does not wait for a reader.
+  // Poll before each write, so that a stalled reader cannot block the process after a signal.
   for (std::size_t done = 0; done < text.size();) {
     pollfd out{file, POLLOUT, 0};
     if (poll(&out, 1, 100) > 0) {

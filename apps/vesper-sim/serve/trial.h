@@ -21,7 +21,7 @@ inline constexpr std::string_view kNotTested = "setup";
 inline constexpr std::string_view kInterrupted = "interrupted";
 
 struct TrialPlan {
-  sim::Scenario scenario;  // drawn
+  sim::Scenario scenario;  // with its random choices already made by sim::drawn()
   FaultSource source;
   bool is_shown = false;  // prints the command's output and the faults as they come
 };
@@ -32,7 +32,7 @@ struct TestResult {
   double seconds = 0;
   std::string story;
   std::optional<std::string> failure;
-  bool has_calmed = false;             // the test has posted to /calm, as fixtures do at its end
+  bool has_calmed = false;  // the test has posted to /calm, as test fixtures do at teardown
   std::optional<std::string> cut_off;  // how the run ended while this test was running
 };
 
@@ -43,19 +43,19 @@ struct TrialResult {
   }
 
   sim::RunResult run;
-  sim::Scenario scenario;  // with the faults of calls that fired, and no others
+  sim::Scenario scenario;  // its call_faults are exactly the faults that fired
   ClusterReport report;
   std::string story;  // a line for each fault that fired
   sim::CallRemarks remarks;
   std::vector<TestResult> tests;
   double seconds = 0;
   std::string output;             // of the command; the middle of a long output is cut
-  net::FileDescriptor recording;  // a file without a name; closed: there is none
+  net::FileDescriptor recording;  // an unlinked temporary file; not open if there is no recording
 };
 
 // The time limits of a trial. The defaults apply until Trials::expect() replaces them.
 struct TrialLimits {
-  std::optional<double> seconds;  // none: no run has ended yet
+  std::optional<double> seconds;  // the timeout; nullopt until the first run has ended
   Duration usual_pause = Duration::seconds(50);
 };
 
@@ -71,7 +71,8 @@ class Trials {
   // Whether --max-time has passed. Then no run starts, and the runs in progress give no result.
   bool is_out_of_time() const { return wall_seconds() >= deadline_; }
 
-  // Runs what `next` gives, --jobs at a time, until `take` returns false.
+  // Runs the plans that `next` returns, --jobs at a time, and passes each result to `take`. Stops
+  // when there are no more plans, or when `take` returns false.
   void run(const std::function<std::optional<TrialPlan>()>& next,
            const std::function<bool(TrialResult)>& take) const;
 
@@ -83,7 +84,7 @@ class Trials {
 
 // A path that opens `file`, valid only in this process and its forks.
 std::string path_of(const net::FileDescriptor& file);
-// Prints at once. Writes what a terminal would not show as text as \xNN.
+// Prints without buffering. Bytes that a terminal would not show as text are escaped as \xNN.
 void print_as_text(std::string_view bytes, int file = STDOUT_FILENO);
 
 }  // namespace vesper::app

@@ -31,7 +31,8 @@ inline std::string tidied(const std::string& address) {
   return net::tidy_address(address);
 }
 
-// Leaves a word that is not an address as it is, for the error message.
+// Adds the scheme to host:port. Any other word gets no scheme, so that an error message shows what
+// the user typed.
 inline std::string completed(const std::string& address) {
   return app::is_host_and_port(address) ? full_address(address) : tidied(address);
 }

@@ -45,7 +45,7 @@ void add_new_cluster(CLI::App& command, const char* directory, NewCluster& clust
 constexpr const char* kSkipHashHelp =
     "Do not check the SHA-256 of a file of etcd. Needed for member/snap/db";
 
-// etcdutl's flags.
+// Adds the options that restore a single member. They have the same names as in etcdutl.
 void add_restored_member(CLI::App& restore, RestoreOptions::Member& member) {
   const auto add = [&](const char* name, std::string& to, const char* help) {
     restore.add_option(name, to, help)

@@ -23,7 +23,7 @@ void add_bench_time(CLI::App& bench, const char* name, double& seconds, const ch
       ->default_str(fmt::format("{}s", seconds));
 }
 
-// A missing scheme stays missing: the command takes it from the other members.
+// No default scheme is added here, because the command uses the scheme of the existing members.
 void add_new_address(CLI::App& command, std::string& address, const char* help) {
   command.add_option("NEW_ADDRESS", address, help)
       ->required()

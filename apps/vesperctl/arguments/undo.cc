@@ -8,7 +8,7 @@ namespace vesper::ctl {
 
 namespace {
 
-// Always decimal: CLI11 would take 010 for 8.
+// Adds an option for a revision, which is always parsed as decimal. CLI11 would read 010 as octal.
 CLI::Option* add_revision(CLI::App& command, const char* name, std::int64_t& revision,
                           const char* help) {
   const auto set = [name, &revision](const std::string& text) {
@@ -91,7 +91,8 @@ void add_undo(CLI::App& app, Work& work) {
       "It shows the difference and asks. A key that changed meanwhile is skipped, and the exit\n"
       "status is then 4. After an interruption, run the same command again.");
   undo.callback([options, prefix, key, &undo, &work] {
-    // Elsewhere --prefix is a flag. Here it would take the next option as its value.
+    // In other commands, --prefix takes no value. If a user omits the value here, CLI11 takes the
+    // next option as the value, so detect that mistake.
     require_usage(
         !options->key.starts_with("--") || undo.get_option_no_throw(options->key) == nullptr,
         "--prefix and --exact need a value");

@@ -10,16 +10,18 @@ namespace vesper::ctl {
 struct BackupOptions {
   std::string address;
   std::string file;
-  std::chrono::milliseconds timeout{60'000};  // without any progress
+  std::chrono::milliseconds timeout{60'000};  // give up after this time without progress
   bool is_quiet = false;                      // prints no summary
   bool is_local = false;                      // only what this node has applied; needs no quorum
-  std::size_t keep = 0;                       // not 0: `file` is a directory (series.h)
-  std::optional<std::chrono::seconds> next_within = {};  // for schedule.h
+  // If not 0, `file` is a directory, in which this many backups are kept (series.h).
+  std::size_t keep = 0;
+  // If set, the members are told to expect the next backup within this time (schedule.h).
+  std::optional<std::chrono::seconds> next_within = {};
   bool json = false;
 };
-// Asks a node for a snapshot that contains all writes acknowledged before, fetches it in pieces and
-// verifies it. The file gets its name, and replaces an existing one, when it is complete and
-// durable.
+// Asks a node for a snapshot with all writes that were acknowledged before the call, fetches the
+// snapshot in pieces, and verifies it. The file has a temporary name until it is complete and
+// durable, and only then replaces any existing file.
 int run_backup(const BackupOptions& options);
 
 struct ExportOptions {
@@ -31,7 +33,7 @@ struct ExportOptions {
   bool is_local = false;
   bool json = false;
 };
-// Writes a snapshot of etcd.
+// Writes the store in etcd's snapshot format, for `etcdutl snapshot restore`.
 int run_export(const ExportOptions& options);
 
 }  // namespace vesper::ctl

@@ -63,7 +63,7 @@ Result<VerifiedBackup> read_own_form(const storage::FileSource& source, const st
   return verified_backup(with_progress({snapshot.value().size, source.read}, "reading"), path);
 }
 
-// By gzip, zip, zstd, xz or bzip2.
+// Whether the file begins with the magic bytes of gzip, zip, zstd, xz or bzip2.
 bool is_compressed(std::string_view start) {
   const std::string_view marks[] = {"\037\213", "PK\003\004", "\050\265\057\375", "\3757zXZ",
                                     "BZh"};
@@ -73,7 +73,7 @@ bool is_compressed(std::string_view start) {
 Result<net::FileDescriptor> open_backup(const std::string& path) {
   if (path == kStandardStream) return save_standard_input();
   const auto refusal = [&](const char* why) { return Error{ErrorCode::kMismatch, path + why}; };
-  // Without O_NONBLOCK, a pipe would wait for its writer.
+  // Without O_NONBLOCK, opening a named pipe would block until the pipe has a writer.
   net::FileDescriptor opened(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
   if (!opened.is_open()) return Error{ErrorCode::kIo, "open " + path + ": " + std::strerror(errno)};
   std::error_code ignored;
@@ -100,7 +100,8 @@ Result<VerifiedBackup> read_backup(const BackupFile& file) {
   const auto start = source.value().read({0, storage::kSectorBytes});
   if (!start.ok()) return start.error();
   if (is_compressed(start.value().text())) return refusal(" is compressed: unpack it first");
-  // A value in vesper's form may look like the second page of a database.
+  // Check vesper's magic bytes first: a stored value in a vesper backup may look like the second
+  // page of etcd's database, and so mislead is_bolt_file().
   if (start.value().text().starts_with("VSPKSNAP") || !net::bolt::is_bolt_file(source.value()))
     return read_own_form(source.value(), path);
   if (::flock(opened.value().get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)

@@ -1,5 +1,5 @@
-// Reads a backup in any of its forms: from `vesperctl backup`, or from `etcdctl snapshot save` at
-// vesper or at etcd.
+// Reads a backup in any supported format: a file from `vesperctl backup`, or a file that `etcdctl
+// snapshot save` has fetched from vesper or from etcd.
 #pragma once
 
 #include "apps/vesperctl/backup/new_cluster.h"
@@ -8,12 +8,13 @@ namespace vesper::ctl {
 
 struct BackupFile {
   std::string path;
-  bool skips_hash = false;  // of etcd's form; member/snap/db has none
+  // Accept a file of etcd whose SHA-256 is wrong or missing. etcd's member/snap/db has no hash.
+  bool skips_hash = false;
 };
 
-// Loads and verifies all of it, and prints progress and warnings. Errors name the file.
+// Loads and verifies the whole backup, and prints progress and warnings. Errors name the file.
 Result<VerifiedBackup> read_backup(const BackupFile& file);
-// The same, but refuses a backup whose root could not log in.
+// Like read_backup(), but also refuses a backup with which the user root could not log in.
 Result<VerifiedBackup> read_to_restore(const BackupFile& file);
 
 }  // namespace vesper::ctl

@@ -40,7 +40,8 @@ Result<std::string> hash_password_in(const std::string& path) {
   return hash;
 }
 
-// The rules stay enabled, so the store is never opened.
+// Sets root's password if `root_hash` is given, and checks which users could log in to etcd. If
+// root could not, the export fails: disabling authentication instead would expose the store.
 Status prepare_passwords(const std::string& root_hash, kv::Users& users) {
   if (!root_hash.empty()) {
     if (users.user(kv::kRoot) == nullptr)

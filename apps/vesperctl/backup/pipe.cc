@@ -28,7 +28,7 @@ Status write_standard_output(std::string_view bytes) {
 }
 
 Status sync_standard_output() {
-  // The two errors mean that the output is a pipe, a socket or a device.
+  // EINVAL and EROFS mean that the output is a pipe, a socket or a device, which needs no sync.
   if (::fsync(STDOUT_FILENO) == 0 || errno == EINVAL || errno == EROFS) return {};
   return net::io_error("sync", "standard output");
 }

@@ -10,8 +10,8 @@
 
 namespace vesper::ctl {
 
-// Tells `source`, which has sent the backup, and all members that it knows. A member that cannot be
-// told causes only a warning, because the backup itself is good.
+// Reports the backup to `source`, the node that sent it, and to all members that `source` knows. An
+// unreachable member causes only a warning, because the backup itself is good.
 void announce_backup(const NodeStatus& source, std::chrono::seconds interval);
 
 struct LastBackup {

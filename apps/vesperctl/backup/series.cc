@@ -31,7 +31,8 @@ Status BackupSeries::open(std::string directory) {
   }
   lock_ = net::FileDescriptor(::open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!lock_.is_open()) return unusable("open");
-  // Some file systems have no locks. There, one of two overlapping runs may fail.
+  // If the file system has no locks, continue without one. One of two concurrent runs may then
+  // fail.
   if (::flock(lock_.get(), LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) return {};
   fmt::print(stderr, "vesperctl: another process has locked {}: waiting\n", directory_);
   return ::flock(lock_.get(), LOCK_EX) == 0 ? Status() : net::io_error("lock", directory_);
@@ -65,7 +66,7 @@ Result<std::string> BackupSeries::begin_next(std::uint64_t cluster) {
 Result<std::vector<std::string>> BackupSeries::remove_oldest(std::size_t keep) const {
   VESPER_CHECK(keep > 0);
   std::vector<std::string> removed;
-  Status outcome;  // one file that cannot be removed must not keep the others
+  Status outcome;  // if one file cannot be removed, still remove the others
   for (std::size_t i = 0; i + keep <= older_.size(); ++i) {
     const std::string& path = older_[i].second;
     if (::unlink(path.c_str()) != 0 && errno != ENOENT) outcome = net::io_error("remove", path);

@@ -15,12 +15,12 @@ namespace vesper::ctl::bench {
 namespace {
 
 constexpr std::uint64_t kThreadsMax = 16;
-// The resolution of timeouts and pauses. A timer for each request would cost more.
+// Timeouts and pauses are checked at this interval, which is cheaper than a timer for each request.
 constexpr std::chrono::milliseconds kTick{5};
 
 std::uint64_t usable_cores() {
   cpu_set_t cores;
-  if (::sched_getaffinity(0, sizeof cores, &cores) != 0) return kThreadsMax;  // over 1024
+  if (::sched_getaffinity(0, sizeof cores, &cores) != 0) return kThreadsMax;  // over 1024 CPUs
   return static_cast<std::uint64_t>(CPU_COUNT(&cores));
 }
 

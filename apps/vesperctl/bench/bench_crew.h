@@ -19,12 +19,14 @@ class Crew {
 
   // Errors: kIo.
   Status start();
-  // Each client counts in its element of `tallies`. Requires: the last phase has ended.
+  // Starts a phase. Client i records its results in tallies[i].
+  // Requires: the previous phase has ended.
   void begin(Phase phase, std::vector<Tally>& tallies);
-  // True once all clients have ended the phase.
+  // Waits until all clients have finished the phase. Returns false if `end` comes first.
   bool wait_until(Clock::time_point end);
   void wait();
-  // For how long in this phase the busiest thread has not been waiting for the nodes.
+  // The time that the busiest thread has spent working in this phase, rather than waiting for
+  // nodes.
   Clock::duration busy_time() const;
 
  private:
@@ -33,7 +35,7 @@ class Crew {
 
   std::mutex mutex_;
   std::condition_variable left_;
-  std::uint64_t working_ = 0;  // clients; guarded by mutex_
+  std::uint64_t working_ = 0;  // the number of clients still in the phase; guarded by mutex_
   std::vector<std::unique_ptr<Thread>> threads_;
 };
 

@@ -100,7 +100,7 @@ void Worker::on_registration(const Reply& reply) {
 void Worker::on_put_in_session(const Reply& reply, Kind kind) {
   if (kind == Kind::kUnknown || reply.outcome == "unknown") pending_->may_have_effect = true;
   if (kind != Kind::kOk && kind != Kind::kRefused && !is_out_of_time()) return;
-  if (kind == Kind::kRefused) session_.clear();  // expired: the next put opens another
+  if (kind == Kind::kRefused) session_.clear();  // the session has expired; register a new one
   ++session_puts_;
   finish(reply, kind != Kind::kOk && pending_->may_have_effect ? Kind::kUnknown : kind);
 }
@@ -129,7 +129,8 @@ void Worker::finish(const Reply& reply, Kind kind) {
   pending_.reset();
 }
 
-// After a redirect, asks the leader next; after a failure, any node, as the leader is unknown.
+// Chooses the node for the next request. A redirect is followed at once. After a failure, the
+// client pauses and picks a random node, unless the current node was only overloaded.
 void Worker::go_on_after(const Reply& reply, Kind kind) {
   if (kind == Kind::kOk) return send();
   if (reply.redirect && Api::is_address(*reply.redirect)) {

@@ -34,10 +34,10 @@ inline std::int64_t nanoseconds(Clock::time_point at) {
   return std::chrono::duration_cast<std::chrono::nanoseconds>(at.time_since_epoch()).count();
 }
 
-// The current members. During a long run, all of them may be replaced.
+// The addresses of the current members. They are refreshed, because members may change in a run.
 class KnownNodes {
  public:
-  // False: this node does not answer.
+  // Refreshes the list from the node at `address`. Returns false if that node does not answer.
   bool ask(const std::string& address, std::chrono::milliseconds timeout) {
     std::vector<std::string> now = ask_status(address, timeout).nodes;
     if (now.empty()) return false;
@@ -55,11 +55,11 @@ class KnownNodes {
   std::vector<std::string> nodes_;
 };
 
-// Shared by all clients. Each has its own counters, so that none waits for another.
+// The state that all clients share. Counters are kept per client (Tally), to avoid contention.
 struct Run {
   BenchOptions options;
   KnownNodes nodes;
-  std::string name;  // of this run; part of its values and, with a history, of its keys
+  std::string name;  // identifies the run; part of each value and, with --history, of each key
   std::atomic<bool> is_over{false};  // no client begins another operation in this phase
 
   std::string key_prefix() const { return options.history_file.empty() ? "bench" : name + '-'; }
@@ -87,23 +87,25 @@ struct Tally {
 };
 
 enum class Phase : std::uint8_t {
-  kFill,  // puts the client's share of the keys, with retries; a refusal ends it for all
+  // Each client puts its share of the keys, with retries. A refused put ends the phase for all
+  // clients.
+  kFill,
   kLoad,
 };
 
-// Only the thread of its loop uses it.
+// One client. Only the thread of the client's event loop may use it.
 class Worker {
  public:
-  // `on_end` runs when it has ended a phase.
+  // `on_end` is called each time that this worker finishes a phase.
   Worker(Run& run, std::uint64_t number, AsyncApi::Context& context, std::function<void()> on_end);
 
   void begin(Phase phase, Tally& tally);
-  // As AsyncApi::tick.
+  // Handles timeouts and the end of a pause. Call it every few milliseconds.
   void tick(Clock::time_point now);
   std::uint64_t number() const { return number_; }
 
  private:
-  // The operation in progress. In a session, all attempts are the same put.
+  // The operation in progress. In a session, all retries of a put count as one operation.
   struct Pending {
     Operation operation;
     bool may_have_effect = false;
@@ -132,8 +134,8 @@ class Worker {
   Clock::time_point paused_until_ = net::kNever;  // kNever: no pause
   std::uint64_t key_to_fill_;
   std::uint64_t puts_ = 0;
-  std::string session_;             // empty: none
-  std::uint64_t session_puts_ = 0;  // that have ended
+  std::string session_;             // the session's id; empty if no session is registered
+  std::uint64_t session_puts_ = 0;  // the number of finished puts in this session
 };
 
 }  // namespace vesper::ctl::bench

@@ -56,7 +56,7 @@ void AsyncApi::look_up(const std::string& address) {
   to_ = parsed.value();
   net::HostLookup& shared = context_.lookups[address];
   shared.begin(to_.host, to_.port);
-  lookup_ = shared;  // the copy keeps this result when another connection begins anew
+  lookup_ = shared;  // a copy, because another connection may restart the shared lookup
   tried_ = 0;
   if (lookup_.is_over()) connect_to_next();
 }
@@ -84,7 +84,8 @@ void AsyncApi::connect_to_next() {
 }
 
 void AsyncApi::on_ready(std::uint32_t events) {
-  if (state_ == State::kIdle) return channel_.close();  // it has ended, or sends unasked
+  // An event on an idle connection means that the server has closed it, or sent unexpected data.
+  if (state_ == State::kIdle) return channel_.close();
   if (state_ == State::kConnecting && (events & EPOLLERR) != 0) return connect_to_next();
   state_ = State::kExchanging;
   if (events == EPOLLOUT) return flush();
@@ -95,17 +96,19 @@ void AsyncApi::on_ready(std::uint32_t events) {
   if (!parsed.ok()) return fail();
   std::optional<ParsedReply>& whole = parsed.value();
   if (!whole) return flush();
-  // A node may refuse a request before all of it was sent.
+  // A node may refuse a partly sent request. The connection cannot be reused after that.
   if (!whole->keep_alive || sent_ < output_.size() || channel_.held() > 0) channel_.close();
   Reply& reply = whole->reply;
-  // A node writes the code first. To parse a long value would cost more than to serve it.
+  // A node writes "code" as the first field, so a prefix check detects success. Parsing a long
+  // value would cost this client more than serving the value costs the node.
   reply.is_success = reply.status == 200 && reply.body.starts_with(R"({"code":"success")");
   if (!reply.is_success) read_body(reply);
   finish(reply);
 }
 
 void AsyncApi::flush() {
-  // If the connection has ended, reading tells so, after any reply that came before.
+  // A failed send is not reported here. The next read reports the closed connection, but first
+  // delivers any reply that has already arrived.
   const bool is_alive = channel_.send({output_}, sent_).has_value();
   const bool has_more =
       channel_.held() > 0 || (channel_.is_established() && sent_ < output_.size());

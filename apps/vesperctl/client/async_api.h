@@ -22,19 +22,21 @@ class AsyncApi final : private net::Reactor::Source {
   // What the connections of one loop share.
   struct Context {
     net::Reactor& loop;
-    std::map<std::string, net::HostLookup> lookups;  // by address: each needs a thread
+    // DNS lookups, by address. They are shared because each lookup needs a thread.
+    std::map<std::string, net::HostLookup> lookups;
   };
 
-  // `then` runs once for each request, never inside send(). It may send the next one.
+  // `then` is called once with each request's reply, never inside send(). `then` may call send().
   AsyncApi(Context& context, std::chrono::milliseconds answer_timeout,
            std::function<void(const Reply&)> then);
   AsyncApi(const AsyncApi&) = delete;
   AsyncApi& operator=(const AsyncApi&) = delete;
 
-  // As Api::send. Requires: no request is in progress.
+  // Starts a request; the arguments are as for Api::send. Requires: no request is in progress.
   void send(const std::string& address, std::string_view method, std::string_view path,
             std::string_view body, std::string_view idempotency_key = {});
-  // Notices timeouts and finished lookups. Call it every few milliseconds, at the end of a round.
+  // Handles timeouts and finished lookups. Call it every few milliseconds, at the end of an
+  // iteration of the event loop.
   void tick(net::LoopTime now);
 
  private:
@@ -54,7 +56,7 @@ class AsyncApi final : private net::Reactor::Source {
 
   net::NodeAddress to_;
   net::HostLookup lookup_;
-  std::size_t tried_ = 0;  // of the lookup's addresses
+  std::size_t tried_ = 0;  // how many of the addresses in lookup_ have been tried
   net::LoopTime connect_deadline_;
   net::Channel channel_;
   std::uint32_t watched_ = 0;

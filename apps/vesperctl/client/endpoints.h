@@ -1,5 +1,5 @@
-// Supplies the address from VESPER_ENDPOINTS or ETCDCTL_ENDPOINTS. A bad value is an error only if
-// the command line has no address, so it cannot break a command that does not need the variable.
+// Takes a node's address from the environment variable VESPER_ENDPOINTS or ETCDCTL_ENDPOINTS if the
+// command line has no address. Commands that do have an address ignore an invalid variable.
 #pragma once
 
 #include <string>
@@ -15,11 +15,12 @@ inline constexpr const char* kEndpointsUsage =
     "After a command, you can omit ADDRESS if VESPER_ENDPOINTS, or else ETCDCTL_ENDPOINTS, lists\n"
     "members, separated by commas. vesperctl uses the first member that knows a leader.";
 
-// Adds the scheme if the address has none: https if this process has certificates or the variable
-// lists https, or else http.
+// Adds a scheme if the address has none. The scheme is https if vesperctl was given TLS files, or
+// if the first address in the environment variable uses https. Otherwise it is http.
 std::string full_address(const std::string& typed);
-// For a word in the place of ADDRESS that a KEY follows. With the variable set, `put user:1 a b` is
-// probably a mistake, and must not send a password to the host `user`. Errors: kInvalid.
+// Refuses a first argument that could be either host:port or a key, if the environment variable is
+// set and does not list that address. For example, `put user:1 a b` is then probably a mistake, and
+// must not send a password to the host `user`. Errors: kInvalid.
 Status refuse_possible_key(const std::string& word);
 
 struct Endpoints {
@@ -30,9 +31,9 @@ struct Endpoints {
 // Errors: kInvalid, which names the variable with a bad value, or says how to give an address.
 Result<Endpoints> read_endpoints();
 
-// The first that knows a leader, preferably a healthy one, else the first that answers, else the
-// first. It chooses before the command sends anything, because not every request is safe to retry
-// at another member.
+// Returns the first healthy member that knows a leader. The fallbacks are, in order: any member
+// that knows a leader, any member that answers, and the first address. The choice is made before
+// the command sends its request, because not every request is safe to retry at another member.
 std::string choose_endpoint(const Endpoints& endpoints);
 
 }  // namespace vesper::ctl

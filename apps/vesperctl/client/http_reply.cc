@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::size_t kHttpReplyBytesMax = std::size_t{64} * 1024 * 1024;
 
-// Both steps return false if bytes are missing.
+// take_head() and take_body() return false if the reply has not fully arrived.
 class ReplyParser {
  public:
   explicit ReplyParser(std::string_view bytes) : rest_(bytes) {}

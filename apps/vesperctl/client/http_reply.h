@@ -1,4 +1,4 @@
-// Parses the reply to an HTTP/1 request, from a node or from a proxy in front of a node. Pure.
+// Parses the reply to an HTTP/1 request, from a node or from a proxy. Does no I/O.
 #pragma once
 
 #include <optional>
@@ -10,12 +10,12 @@
 namespace vesper::ctl {
 
 struct ParsedReply {
-  Reply reply;              // without what read_body() sets
+  Reply reply;              // the caller fills in the fields from the JSON body with read_body()
   bool keep_alive = false;  // the connection can take another request
 };
 
-// `bytes`: all that has arrived. `has_ended`: no more will. Nullopt: the reply is incomplete.
-// Errors: kInvalid, kLimit.
+// `bytes` is everything received so far, and `has_ended` says that the connection is closed.
+// Returns nullopt if more bytes are needed. Errors: kInvalid, kLimit.
 Result<std::optional<ParsedReply>> parse_http_reply(std::string_view bytes, bool has_ended);
 
 }  // namespace vesper::ctl

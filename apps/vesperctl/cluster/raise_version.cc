@@ -6,7 +6,7 @@
 
 namespace vesper::ctl {
 
-// A second raise changes nothing, so a request with an unknown outcome is sent again.
+// Raising the cluster version is idempotent, so a request with an unknown outcome is retried.
 int run_raise_version(const RaiseVersionOptions& options) {
   ClusterClient client(options.address, options.timeout);
   while (true) {

@@ -15,7 +15,7 @@ namespace {
 
 using net::JsonFields;
 
-// The node has made all names safe to print.
+// Prints the reply of GET /top as tables. The node has already made all names safe to print.
 class TopTables {
  public:
   TopTables(JsonFields top, std::size_t rows) : top_(top), rows_(rows) {}

@@ -56,7 +56,7 @@ std::vector<RuleChange> rule_changes(const Grants& roles, const Grants& users,
   for (const auto& [role, permissions] : roles) {
     all.push_back({"/etcdserverpb.Auth/RoleAdd", request_about(role),
                    fmt::format("the role {:?}", role), kExists});
-    if (role == "root") continue;  // it may do all
+    if (role == "root") continue;  // the role root has all permissions anyway
     for (const std::string& permission : permissions) {
       if (bytes_at(permission, kPermission["key"]).empty()) {
         left_out.push_back(fmt::format(
@@ -69,7 +69,8 @@ std::vector<RuleChange> rule_changes(const Grants& roles, const Grants& users,
                                  quoted_key(bytes_at(permission, kPermission["key"])))});
     }
   }
-  // With the locked hash beside this option, root can set a password later.
+  // no_password alone would create a user who can never have a password. Together with the hash
+  // kLockedPassword, which matches no password, it lets root set a password later.
   const std::string options = Protobuf().with(kUserOptions["no_password"], 1).text;
   for (const auto& [user, granted] : users) {
     all.push_back(

@@ -38,7 +38,8 @@ std::string change_as_text(const kv::Record& record, bool has_value) {
   return line;
 }
 
-// The versions from before a compaction that were still current at it, oldest first.
+// Returns the versions that survived the compaction at the revision `oldest` because they were
+// still current then. The result has only versions within `wanted`, oldest first.
 Result<std::vector<kv::Record>> survivors_of(Past& past, kv::KeyRange keys, kv::Revision oldest,
                                              Revisions wanted) {
   std::vector<kv::Record> all;

@@ -1,4 +1,4 @@
-// The commands history and undo (apps/manual/UNDO.md).
+// The options and entry points of `vesperctl history` and `vesperctl undo` (apps/manual/UNDO.md).
 #pragma once
 
 #include <chrono>
@@ -20,7 +20,7 @@ struct PastOptions {
   std::chrono::milliseconds timeout{30'000};
 };
 
-// A revision of 0 was not given.
+// In the structs below, a revision of 0 means that the user has not given that option.
 struct HistoryOptions : PastOptions {
   std::string source;  // an address, or a backup
   std::int64_t from = 0;
@@ -31,9 +31,9 @@ int run_history(const HistoryOptions& options);
 struct UndoOptions : PastOptions {
   std::vector<std::string> members;
   std::string backup;         // empty: the old values come from the cluster
-  std::int64_t revision = 0;  // the only one to take back
+  std::int64_t revision = 0;  // --rev: the single revision to undo
   std::int64_t to = 0;
-  std::int64_t until = 0;  // later changes are kept
+  std::int64_t until = 0;  // --until-rev: changes after this revision are kept
   bool drops_ended_leases = false;
   bool includes_locks = false;
   bool is_confirmed = false;

@@ -1,4 +1,4 @@
-// How history and undo show keys, values and errors.
+// Formats keys, values and errors for `vesperctl history` and `vesperctl undo`.
 #pragma once
 
 #include <functional>
@@ -9,15 +9,15 @@
 
 namespace vesper::ctl::undoing {
 
-// In quotes, on one line, and without anything that a terminal would act on.
+// Returns the bytes in quotes, with line breaks and other control characters escaped.
 std::string printable(std::string_view bytes);
-// The same for a part of a value: where it begins to differ from `other`.
+// Like printable(), but shortens a long value to the part where it begins to differ from `other`.
 std::string excerpt(std::string_view value, std::string_view other = {});
 
 // Errors: kIo, if any of the standard output was lost.
 Status flush_output();
 
-// Returns the exit status of the command, and prints its error.
+// Runs `command`, prints its error if it fails, and returns the exit status.
 int exit_status_of(const std::function<Result<int>()>& command);
 
 }  // namespace vesper::ctl::undoing

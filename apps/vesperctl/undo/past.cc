@@ -78,7 +78,8 @@ kv::Event decode_event(std::string_view message) {
           previous.empty() ? kv::Record() : decode_record(previous)};
 }
 
-// A watcher, and a request for progress, which the member answers after the last stored event.
+// Returns two requests: one creates a watcher, and one asks for its progress. The member answers
+// the second after the last stored event, so that answer marks the end of the history.
 std::vector<std::string> watch_requests(const kv::Interest& interest, kv::Revision from) {
   Protobuf create;
   create.with(kWatchCreate["key"], interest.keys.key)
@@ -88,7 +89,7 @@ std::vector<std::string> watch_requests(const kv::Interest& interest, kv::Revisi
       .with(kWatchCreate["fragment"], 1);
   static_assert(kFilters[0] == "NOPUT");
   if (interest.skips_puts) create.with(kWatchCreate["filters"], std::string(1, '\0'));
-  std::string progress;  // Protobuf would leave out an empty message
+  std::string progress;  // encoded directly, because the class Protobuf omits an empty message
   protozero::pbf_writer(progress).add_message(kWatchRequest["progress_request"].number, "", 0);
   return {Protobuf().with(kWatchRequest["create_request"], create.text).text, progress};
 }
@@ -171,13 +172,14 @@ Result<kv::Revision> LiveCluster::read_changes(const kv::Interest& interest, Rev
                    fmt::format("no member has sent the changes of revision {} in time", began)};
     }
     client_.wait();
-    // This finds a member that serves, and waits until it has caught up.
+    // This linearizable read finds a working member, and waits until that member has caught up.
     if (const auto found = revision(interest.keys); !found.ok()) return found.error();
   }
   return kv::Revision{0};
 }
 
-// Reads what one member has, or until the stream breaks.
+// Reads changes from one member and advances left.first, until `left` is empty, the member has no
+// more changes, or the stream breaks. The result has the same meaning as for read_changes().
 Result<kv::Revision> LiveCluster::watch(const kv::Interest& interest, Revisions& left,
                                         const TakeEvent& take) {
   const auto stream =

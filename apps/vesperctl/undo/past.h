@@ -40,23 +40,26 @@ class Past {
 
   virtual ~Past() = default;
 
-  // The newest. A user needs the right to read the first of the keys.
+  // Returns the store's newest revision. The user needs permission to read the first key of `keys`.
   virtual Result<kv::Revision> revision(kv::KeyRange keys) = 0;
-  // The first of the keys. Requires: at <= revision(). Errors: kMismatch (`at` is compacted).
+  // Returns the first page of the range `keys`, as it was at the revision `at`.
+  // Requires: at <= revision(). Errors: kMismatch (`at` is compacted).
   virtual Result<Page> page(kv::KeyRange keys, kv::Revision at) = 0;
-  // Passes on whole revisions, in order. Returns 0 or, if the next one is compacted, the oldest
-  // that is left. Requires: wanted.last <= revision().
+  // Calls `take` for the events of the wanted revisions, in order, and never stops within a
+  // revision. Returns 0 when done. If a wanted revision is compacted, stops and returns the oldest
+  // revision that is still available. Requires: wanted.last <= revision().
   virtual Result<kv::Revision> read_changes(const kv::Interest& interest, Revisions wanted,
                                             const TakeEvent& take) = 0;
 
-  // All pages.
+  // Calls `take` for every key of the range as it was at the revision `at`, reading page by page.
   Status read_keys(kv::KeyRange keys, kv::Revision at,
                    const std::function<void(const kv::Record&)>& take);
 };
 
 Result<std::unique_ptr<Past>> open_backup(const BackupFile& file);
 
-// Its errors are those of GrpcClient. It throws if a reply is not protobuf.
+// Reads from a running cluster. The functions return GrpcClient's errors, and throw if a reply is
+// not valid protobuf.
 class LiveCluster final : public Past {
  public:
   LiveCluster(std::vector<std::string> members, std::chrono::milliseconds timeout);
@@ -66,9 +69,9 @@ class LiveCluster final : public Past {
   Result<kv::Revision> read_changes(const kv::Interest& interest, Revisions wanted,
                                     const TakeEvent& take) override;
 
-  // Known after revision().
+  // The cluster's id. Valid once revision() has succeeded.
   std::int64_t id() const { return id_; }
-  // Whether its records have their kv::Form. Those of release 0.3.0 do not.
+  // Whether the cluster reports if a value is JSON or text (kv::Form). Release 0.3.0 does not.
   bool tells_forms();
   GrpcClient& client() { return client_; }
 

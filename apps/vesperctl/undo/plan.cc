@@ -23,8 +23,9 @@ bool may_be_json(const Repair* repair) {
   return json.value(value) && json.end();
 }
 
-// Any key of a live lease may be a lock, whose holder would not notice that it is gone. And a
-// released lock of etcd's recipe, NAME/LEASE, would return without anybody to release it.
+// Whether the repair could break a lock. There are two cases. An existing key with a live lease may
+// be a lock, and the holder would not notice if the undo took the key away. A missing key named
+// NAME/LEASE may be a released lock of etcd's lock recipe, which nobody would release again.
 bool may_be_lock(const Repair& repair) {
   if (!repair.found)
     return repair.lease != 0 && repair.key.ends_with(fmt::format("/{:x}", repair.lease));
@@ -58,7 +59,7 @@ void Plan::list() {
 }
 
 Status Plan::take_back(Past& source) {
-  std::map<Repair*, kv::Record> results;  // what the revision left
+  std::map<Repair*, kv::Record> results;  // each key's state right after the revision
   const auto read =
       source.read_changes({.keys = keys_.range(), .wants_previous = true}, {until_, until_},
                           [&](const kv::Event& each) {
@@ -66,7 +67,8 @@ Status Plan::take_back(Past& source) {
                                 each.change.is_deletion() ? kv::Record() : each.change.record;
                           });
   if (!read.ok()) return read.error();
-  // Afterwards, because events silently lack the values that were compacted meanwhile.
+  // Check that the previous revision is not compacted. The check comes after reading the events,
+  // because an event silently omits a previous value that was compacted in the meantime.
   if (const auto before = source.page({keys_.range().key, {}}, until_ - 1); !before.ok())
     return before.error();
   if (by_key_.empty()) {
@@ -77,7 +79,8 @@ Status Plan::take_back(Past& source) {
   list();
   VESPER_TRY(read_current(order_));
   VESPER_TRY(judge(order_));
-  // A backup knows of changes that the cluster has compacted.
+  // Skip a key whose value is no longer what the revision left. With a backup as the source, this
+  // also detects changes that the cluster has compacted.
   for (const auto& [repair, result] : results) {
     if (repair->is_pending() && !have_same_value(result, repair->found))
       repair->fate = Fate::kChanged;
@@ -107,7 +110,7 @@ Status Plan::resume(const SavedPlan& saved) {
   for (const auto& [wanted, fate, has_existed] : saved.keys) {
     Repair& repair = add(wanted.key(), wanted.is_tombstone() ? kv::Record() : wanted);
     repair.has_existed = has_existed;
-    if (fate == Fate::kChanged) repair.fate = fate;  // the history may no longer show it
+    if (fate == Fate::kChanged) repair.fate = fate;  // the change may be compacted by now
   }
   list();
   VESPER_TRY(review(order_));
@@ -120,7 +123,8 @@ Status Plan::review(Repairs some) {
   return judge(some);
 }
 
-// Each page begins at one of the keys, so it skips most of the others between them.
+// Reads the current state of the keys into Repair::found. Each page starts at the next needed key,
+// so most unrelated keys in between are not read.
 Status Plan::read_current(Repairs some) {
   const std::string end = std::string(some.back()->key) + '\0';
   for (auto next = some.begin(); next != some.end();) {
@@ -175,7 +179,7 @@ Status Plan::read_deletions(Past& past) {
     if (entry == by_key_.end() || entry->second.deleted_at != 0) return;
     Repair& repair = entry->second;
     repair.deleted_at = deletion.revision();
-    // The guard of its write protects a key that was found.
+    // Only a missing key needs this check. The write to an existing key compares its revision.
     if (repair.is_pending() && !repair.found) repair.fate = Fate::kChanged;
   };
   for (kv::Revision next = checked_ + 1; next <= newest.value();) {

@@ -20,7 +20,7 @@ enum class Fate : std::uint8_t {
   kTooLarge,
   kMayBeLock,
   kLeaseDenied,  // its lease also has keys that the user may not write
-  kAsText,       // it is restored, but the cluster could not store its JSON type
+  kAsText,       // the value is restored as text, because the cluster could not store its JSON type
 };
 
 // The change that the undo makes to one key. An empty Record means that the key does not exist.
@@ -28,7 +28,7 @@ struct Repair {
   std::string_view key;  // the plan owns it
   kv::Record wanted;
   kv::LeaseId lease = 0;  // the lease that the restored key gets
-  kv::Record found;       // in the cluster
+  kv::Record found;       // the key's current state in the cluster
   Fate fate = Fate::kPending;
   bool has_existed = false;     // this undo has seen the key in the cluster
   kv::Revision deleted_at = 0;  // the key's first deletion after `until`
@@ -36,10 +36,10 @@ struct Repair {
 
   bool is_pending() const { return fate == Fate::kPending; }
 };
-// In the order of their keys.
+// A list of repairs, sorted by key.
 using Repairs = std::span<Repair* const>;
 
-// What an interrupted run has left (plan_file.h).
+// The plan that an interrupted undo has saved (plan_file.h).
 struct SavedPlan {
   struct Key {
     kv::Record wanted;  // a tombstone if the key should not exist
@@ -77,7 +77,7 @@ class Plan {
 
   // The repairs of the keys that differ from their wanted state, or did when the plan was made.
   Repairs repairs() const { return order_; }
-  // Decides again about pending keys, after their write has failed.
+  // Reads the keys again and updates their Fate. Call it after a write of these keys has failed.
   Status review(Repairs some);
   // Searches the history for deletions after `until`. Prints a warning if compaction may have
   // hidden the deletion of a key that the undo restores.

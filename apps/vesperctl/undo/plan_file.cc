@@ -41,7 +41,7 @@ std::optional<SavedPlan> decode_plan(std::string_view file) {
 
 Status write_plan(const Plan& plan, const std::filesystem::path& path) {
   constexpr std::size_t kBufferBytes = std::size_t{1024} * 1024;
-  std::error_code ignored;  // the file's error says more
+  std::error_code ignored;  // creating the file will report a more useful error
   std::filesystem::create_directories(path.parent_path(), ignored);
   PartFile file(path);
   VESPER_TRY(file.begin());
@@ -67,7 +67,8 @@ Status write_plan(const Plan& plan, const std::filesystem::path& path) {
 
 }  // namespace
 
-// In a container, the home folder is often read-only. A system service may have none.
+// The temporary folder is a fallback, because the home folder is often read-only in a container,
+// and a system service may have no home folder.
 PlanFile::PlanFile(std::int64_t cluster, kv::KeyRange keys, const std::string& goal) {
   const std::string name =
       fmt::format("undo-{:016x}-{}-{:016x}", static_cast<std::uint64_t>(cluster), goal,
@@ -86,7 +87,7 @@ Result<std::optional<SavedPlan>> PlanFile::read() {
   for (const std::filesystem::path& place : places_) {
     const net::FileDescriptor file(
         ::open(place.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
-    // Another user must not choose what this one writes.
+    // Ignore a file of another user, who could otherwise dictate what the undo writes.
     if (struct stat found{}; ::fstat(file.get(), &found) != 0 || found.st_uid != ::geteuid())
       continue;
     path_ = place;

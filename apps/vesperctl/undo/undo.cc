@@ -1,4 +1,5 @@
-// vesperctl undo: makes a plan, shows it, asks, has it written, and reports what is left.
+// vesperctl undo: makes a plan, shows it, asks for confirmation, writes the changes, and reports
+// the skipped keys.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -101,7 +102,9 @@ Status ask_for_consent() {
   return Error{ErrorCode::kInvalid, "nothing was changed: answer y, or add --yes"};
 }
 
-// A backup keeps the values too, and a few keys get nothing compacted.
+// Saves the plan, because the undo's own writes may trigger a compaction of the old values. A
+// failure to save is only a warning if a backup also holds the values, or if the plan has too few
+// keys to trigger a compaction.
 Status save_plan(const Plan& plan, PlanFile& file, const UndoOptions& options) {
   const Status saved = file.write(plan);
   if (saved.ok()) return {};
@@ -145,7 +148,7 @@ Result<int> carry_out_plan(LiveCluster& cluster, Plan& plan, PlanFile& file,
   return restored == std::ssize(all) && plan.knows_all_deletions() ? int{kSuccess} : kIncomplete;
 }
 
-// Returns the newest revision, and refuses a later one.
+// Returns the newest revision of `past`, or an error if `needed` is later than that revision.
 Result<kv::Revision> newest_of(Past& past, const std::string& name, const UndoOptions& options,
                                kv::Revision needed) {
   auto newest = past.revision(Selection(options).range());
@@ -154,7 +157,8 @@ Result<kv::Revision> newest_of(Past& past, const std::string& name, const UndoOp
                                                 needed, newest.value())};
 }
 
-// Of keys that a run with other options or rights could still restore.
+// Whether the plan holds the only remaining copy of skipped values, which a run with other options
+// or permissions could still restore.
 bool has_last_copies(const Plan& plan, Past& source, kv::Revision at) {
   const auto skipped = std::ranges::find_if(plan.repairs(), [](const Repair* each) {
     using enum Fate;
@@ -164,7 +168,7 @@ bool has_last_copies(const Plan& plan, Past& source, kv::Revision at) {
   return skipped != plan.repairs().end() && !source.page({(*skipped)->key, {}}, at).ok();
 }
 
-// `to` counts only without --rev.
+// `to` is the revision to return to, and is ignored with --rev. `now` is the cluster's revision.
 Result<int> plan_and_write(LiveCluster& cluster, Past& source, const UndoOptions& options,
                            kv::Revision to, kv::Revision now) {
   const bool is_range = options.revision == 0;

@@ -13,14 +13,16 @@ namespace {
 
 constexpr const char* kTxnMethod = "/etcdserverpb.KV/Txn";
 constexpr std::size_t kRoundKeys = 1024;
-// So many times in a row, a write may fail although its keys and leases look unchanged.
+// Give up after this many writes in a row have failed although their keys and leases look
+// unchanged.
 constexpr int kFutileAttempts = 100;
 
 bool is_json_value(const Repair* repair) {
   return repair->wanted && repair->wanted.form() == kv::Form::kJson;
 }
 
-// A transaction. Several of them in a row are one transaction too.
+// Encodes a transaction that repairs one key if its mod revision is `expected`. Protobuf merges
+// concatenated messages, so several results can be appended to form one larger transaction.
 std::string guarded_write(const Repair& repair, kv::Revision expected) {
   constexpr std::int64_t kByRevision = 2;
   static_assert(kTargets[kByRevision] == "MOD");
@@ -83,7 +85,8 @@ Status Writer::write(Repairs batch, const std::string& request) {
   constexpr auto kNoSuchLease = net::GrpcCode::kNotFound;
   const bool has_json = takes_json_ && std::ranges::any_of(batch, is_json_value);
   auto reply = cluster_.ask(has_json ? "/vesper.KV/Restore" : kTxnMethod, request, kNoSuchLease);
-  // Both methods of vesper have room for the guard of the largest put.
+  // The comparison can push a put of the maximum size over Txn's size limit. vesper's own methods,
+  // Import and Restore, allow for these extra bytes.
   if (!reply.ok() && reply.error().code == ErrorCode::kLimit && batch.size() == 1 && !has_json)
     reply = cluster_.ask("/vesper.KV/Import", request, kNoSuchLease);
   if (!reply.ok()) return on_refused(batch, request.size(), reply.error());
@@ -98,7 +101,8 @@ Status Writer::write(Repairs batch, const std::string& request) {
   return {};
 }
 
-// Adapts the next transaction, or gives up the keys. Returns the error if neither helps.
+// Handles a refused transaction: changes how the next one is built, or marks the keys as skipped.
+// Returns the error if neither helps.
 Status Writer::on_refused(Repairs batch, std::size_t bytes, const Error& error) {
   const auto says = [&](const char* words) {
     return error.message.find(words) != std::string::npos;

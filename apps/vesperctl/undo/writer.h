@@ -16,7 +16,7 @@ class Writer {
  public:
   Writer(GrpcClient& cluster, Plan& plan) : cluster_(cluster), plan_(plan) {}
 
-  // Leaves no repair pending. Errors: those of GrpcClient.
+  // Writes or skips every pending repair. Errors: those of GrpcClient.
   Status run();
 
  private:
@@ -31,7 +31,7 @@ class Writer {
   std::size_t keys_max_ = limits::kTransactionOperations;
   std::size_t bytes_max_ = 1024 * 1024;
   bool takes_json_ = true;
-  bool separates_leases_ = false;  // a transaction has the keys of one lease, or of none
+  bool separates_leases_ = false;  // if true, a transaction never mixes keys with different leases
 };
 
 }  // namespace vesper::ctl::undoing

@@ -68,7 +68,8 @@ const net::ListenUrl& peer_listener(const VesperdOptions& options) {
       ->address;
 }
 
-// Test rigs give their single member a peer URL that nobody dials: port 0, or a Unix socket.
+// Whether a single member has a peer URL that is not meant to be dialled: port 0, or a Unix socket.
+// Test frameworks start etcd in this way.
 bool has_placeholder_url(const Values& values) {
   const std::string given = values.text("initial-advertise-peer-urls");
   const std::string alone = values.text("name", "default") + '=' + given;
@@ -77,7 +78,8 @@ bool has_placeholder_url(const Values& values) {
          values.text("initial-cluster", alone) == alone;
 }
 
-// A member that joins may name its peer URLs only in the initial cluster, as those of k3s do.
+// The default of --initial-advertise-peer-urls. A joining member may omit that flag, as k3s does,
+// and then gets its URLs from --initial-cluster.
 std::string default_peer_urls(const Values& values) {
   const auto cluster = net::parse_initial_cluster(values.text("initial-cluster"), "");
   if (!cluster.ok() || ascii_lower_case(values.text("initial-cluster-state")) != "existing")
@@ -88,7 +90,8 @@ std::string default_peer_urls(const Values& values) {
   return own == all.end() ? kUsualPeerUrl : raft::joined(own->peer_urls);
 }
 
-// With the listener's scheme: the flag may be from before the member changed it.
+// The peer URLs to advertise. They get the scheme of the peer listener, because the flag may be
+// outdated if the member has switched TLS on or off since its first start.
 Result<raft::Urls> advertised_to_peers(const Values& values, VesperdOptions& options) {
   const std::string name = "initial-advertise-peer-urls";
   const bool is_replaced = has_placeholder_url(values);
@@ -101,7 +104,8 @@ Result<raft::Urls> advertised_to_peers(const Values& values, VesperdOptions& opt
   return urls;
 }
 
-// By default the listeners. For one on all addresses, the host is that which the peers use.
+// The client URLs to advertise, which default to the client listeners. In that default, a wildcard
+// host such as 0.0.0.0 is replaced by the host of `peer_url`.
 Result<raft::Urls> advertised_to_clients(const Values& values, const std::string& peer_url) {
   const std::string name = "advertise-client-urls";
   auto urls = urls_of(values, name, values.text("listen-client-urls", kUsualClientUrl));
@@ -164,7 +168,8 @@ Status adapt_timing(const Values& values, node::NodeConfig& node) {
   return {};
 }
 
-// As in etcd, a time of 0 leaves both at gRPC's defaults, and the interval is at least a second.
+// As in etcd, if the interval or the timeout is 0, both keep gRPC's defaults. The interval is at
+// least one second.
 void adapt_keep_alive(const Values& values, net::HttpLimits& http) {
   using std::chrono::nanoseconds;
   const auto time_of = [&](const char* name, nanoseconds usual) {
@@ -178,7 +183,7 @@ void adapt_keep_alive(const Values& values, net::HttpLimits& http) {
   http.ping_timeout = timeout;
 }
 
-// Checkpoints are always durable, so the options that persist them have nothing to add.
+// vesper's lease checkpoints are always durable, so etcd's options to persist them have no effect.
 void adapt_lease_checkpoints(const Values& values, VesperdOptions& options) {
   bool is_on = values.is_on("enable-lease-checkpoint");
   std::string gates = values.text("feature-gates");
@@ -209,11 +214,13 @@ Status adapt_history(const Values& values, VesperdOptions& options) {
   const std::string name = "auto-compaction-retention";
   const std::string mode = values.text("auto-compaction-mode", "periodic");
   const std::string kept = values.text(name, "0");
-  // etcd's default quota bounds only the history, so that a store with more keys stays writable.
+  // Without --quota-backend-bytes, vesper applies etcd's default quota only to the history, so that
+  // a store whose keys exceed that quota stays writable.
   constexpr std::uint64_t kUsualQuota = std::uint64_t{2} << 30;
   store.history_memory_max = values.number("quota-backend-bytes") == 0 ? kUsualQuota : UINT64_MAX;
   store.history_time = Duration();
-  // In the mode revision, etcd keeps one revision for each nanosecond.
+  // In the mode "revision", etcd reads a duration as one revision per nanosecond, so in practice it
+  // never compacts. A negative duration compacts nothing either.
   if (kept != "0" && is_signed_duration(kept) && (mode == "revision" || kept.starts_with('-'))) {
     options.warn(values.about(name,
                               "compacts nothing; give a positive duration in the mode periodic, or "

@@ -1,5 +1,5 @@
 // Turns the values of etcd's flags into vesperd's options, with etcd's defaults. So the rest of
-// vesperd works from the same options, whichever kind of flags the node was started with. Pure.
+// vesperd works from the same options, whichever kind of flags the node was started with.
 #pragma once
 
 #include "apps/vesperd/etcd/values.h"
@@ -7,7 +7,8 @@
 
 namespace vesper::etcd_start {
 
-// Errors: kInvalid, naming the flag's place.
+// Errors: kInvalid. The message names the flag, variable or line of the file that has the bad
+// value.
 Status adapt(const Values& values, VesperdOptions& options);
 // Checks what matters only at a member's first start: the peer listener and the advertised peer
 // URLs must agree about TLS. Requires: adapt() has passed. Errors: kInvalid.

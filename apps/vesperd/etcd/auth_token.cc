@@ -20,7 +20,7 @@ namespace {
 struct SignMethod {
   std::string_view name;
   const char* key_type = nullptr;  // nullptr: any bytes are a key
-  int key_bytes_min = 0;           // for RSA: the hash with its padding
+  int key_bytes_min = 0;           // for RSA, the key must be as long as the padded hash
   std::string_view curve = {};
 };
 constexpr SignMethod kSignMethods[] = {
@@ -48,7 +48,8 @@ EVP_PKEY* decode_certified_key(EVP_PKEY**, const unsigned char** bytes, long siz
   return certificate ? ::X509_get_pubkey(certificate.get()) : nullptr;
 }
 
-// etcd reads only the first PEM block, whatever its label is. Null: it has no key for this method.
+// Decodes the first PEM block, whatever its label is, as etcd does. Returns null if that block has
+// no key of the type that `method` needs.
 TokenKey first_key_in(const std::string& pem, KeyDecoder decode, const SignMethod& method) {
   const std::unique_ptr<BIO, void (*)(BIO*)> in(::BIO_new_mem_buf(pem.c_str(), -1), ::BIO_free_all);
   TokenKey key(nullptr, ::EVP_PKEY_free);
@@ -78,16 +79,16 @@ bool can_sign(const std::string& pem, const SignMethod& method) {
          ::EVP_PKEY_get_size(key.get()) >= method.key_bytes_min;
 }
 
-// Empty: there is none.
+// Returns what is wrong with the options of --auth-token=jwt, or an empty string if they are valid.
 std::string flaw_of_jwt(std::map<std::string, std::string> options) {
   const std::string& name = options["sign-method"];
   const auto* const method = std::ranges::find(kSignMethods, name, &SignMethod::name);
   if (method == std::end(kSignMethods))
     return "jwt needs a valid sign-method, such as RS256, ES256 or HS256";
-  std::map<std::string, std::string> keys;  // etcd takes an empty file for no key
+  std::map<std::string, std::string> keys;  // etcd treats an empty file as a missing key
   for (const std::string option : {"priv-key", "pub-key"}) {
     if (options[option].empty()) continue;
-    // The key may belong to etcd's account, and vesper does not need it.
+    // An unreadable key is accepted: etcd's user may own the file, and vesper does not use the key.
     if (::access(options[option].c_str(), R_OK) != 0 && errno == EACCES) {
       if (option == "priv-key") return {};
       continue;
@@ -104,7 +105,7 @@ std::string flaw_of_jwt(std::map<std::string, std::string> options) {
   if (method->key_type == nullptr) return {};
   if (!can_sign(keys["priv-key"], *method))
     return "its priv-key must begin with a private key for " + name + " (PEM, without a password)";
-  // etcd 3.5 also works with the public key of another pair.
+  // The public key need not match the private key, because etcd 3.5 works with a mismatch too.
   const std::string& pem = keys["pub-key"];
   if (pem.empty() || first_key_in(pem, ::d2i_PUBKEY, *method) ||
       first_key_in(pem, decode_certified_key, *method))

@@ -7,7 +7,7 @@
 
 namespace vesper::etcd_start {
 
-// Reads the files of the keys. Errors: kInvalid.
+// Reads the key files that the flag names. Errors: kInvalid.
 Status check_auth_token(const Values& values);
 
 }  // namespace vesper::etcd_start

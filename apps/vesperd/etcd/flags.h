@@ -1,5 +1,5 @@
 // The flags of etcd 3.4 to 3.7, and what vesperd does with each. apps/manual/ETCD_FLAGS.md lists
-// them for users. Pure.
+// them for users.
 #pragma once
 
 #include <cstdint>
@@ -13,9 +13,9 @@ enum class Type : std::uint8_t { kText, kBool, kNumber, kDuration, kNames };
 
 enum class Treatment : std::uint8_t {
   kHonoured,
-  kProtects,  // honoured, and never dropped in favour of a file
+  kProtects,  // an honoured security flag; it is an error if --config-file would discard it
   kIgnored,
-  kRefused,  // unless it is empty, false or off
+  kRefused,  // an error, unless the value is empty, false or off
 };
 
 struct Flag {
@@ -25,9 +25,9 @@ struct Flag {
   const char* reason;  // why it is ignored or refused
 };
 
-// Also with "experimental-" before the name. Nullptr: etcd has no such flag.
+// Looks up a flag, ignoring any prefix "experimental-". Returns nullptr if etcd has no such flag.
 const Flag* find_flag(std::string_view name);
-// With their dashes.
+// The names of all flags, each with the leading "--".
 std::vector<std::string> flag_names();
 std::string help_text();
 

@@ -82,7 +82,7 @@ Result<Input> read_words(const Invocation& invocation) {
 // Values of unknown variables are never shown, because Helm charts keep passwords in them.
 Status add_variables(const std::vector<std::string>& environment, Values& values) {
   std::string unknown;
-  Status valid;  // of no concern if a file replaces the variables
+  Status valid;  // an invalid value is ignored if --config-file replaces the variables
   for (const std::string& entry : environment) {
     const std::string name = entry.substr(0, entry.find('='));
     const std::string text = entry.substr(std::min(name.size() + 1, entry.size()));
@@ -142,7 +142,7 @@ bool is_meant_for_etcd(const Invocation& invocation) {
     return find_flag(name_in(word)) != nullptr && !invocation.own_options.contains(name_in(word));
   };
   if (std::ranges::any_of(words, is_only_etcds)) return true;
-  const Result<Input> input = read_words(invocation);  // it refuses an id
+  const Result<Input> input = read_words(invocation);  // fails if the words contain a node id
   return input.ok() && input.value().action == Input::Action::kRun &&
          std::ranges::any_of(invocation.environment, flag_of_variable);
 }

@@ -11,12 +11,14 @@ struct Invocation {
   std::string program;
   std::vector<std::string> words;
   std::vector<std::string> environment;  // NAME=VALUE
-  // The options of vesperd that may stand beside etcd's; kBool or kText.
+  // vesperd's own options that can be combined with etcd's flags. Each type is kBool or kText.
   std::map<std::string, Type> own_options;
-  std::vector<std::string> excluded_options;  // vesperd's options that may not stand beside etcd's
+  // vesperd's own options that cannot be combined with etcd's flags.
+  std::vector<std::string> excluded_options;
 };
 
-// Never true for a valid start with an id or --config, unless the program is named etcd.
+// Whether to read the invocation as etcd's flags. Always true if the program is named etcd.
+// Otherwise false for any valid command line with a node id or --config.
 bool is_meant_for_etcd(const Invocation& invocation);
 
 struct Input {

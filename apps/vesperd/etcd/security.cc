@@ -12,7 +12,8 @@ namespace vesper::etcd_start {
 
 namespace {
 
-// The flags of clients are spelt with two prefixes: --cert-file, but --client-crl-file.
+// The prefixes of the TLS flags for either clients or peers. Peer flags always begin with "peer-".
+// Client flags have no prefix (--cert-file) or a long one (--client-crl-file).
 struct Side {
   std::string prefix;
   std::string long_prefix;
@@ -27,7 +28,8 @@ Status read_version(const Values& values, const std::string& name, net::TlsVersi
   return {};
 }
 
-// As in Go, the list limits only TLS 1.2. Suites that vesper never offers stay off.
+// As in Go, --cipher-suites limits only TLS 1.2. Listing a suite that vesper never offers does not
+// enable that suite.
 Status read_ciphers(const Values& values, net::TlsRules& rules) {
   if (!values.has("cipher-suites")) return {};
   std::string chosen;
@@ -67,7 +69,8 @@ Result<net::TlsRules> rules_of(const Values& values, const Side& side) {
   return rules;
 }
 
-// The flag that asks to verify the other side. Empty: none does.
+// Returns the name of a given flag that asks to verify this side's certificates, or an empty
+// string.
 std::string verifying_flag(const Values& values, const Side& side) {
   if (values.is_on(side.prefix + "client-cert-auth")) return side.prefix + "client-cert-auth";
   for (const char* const name : {"cert-allowed-cn", "cert-allowed-hostname", "crl-file"}) {
@@ -76,7 +79,8 @@ std::string verifying_flag(const Values& values, const Side& side) {
   return values.has(side.prefix + "trusted-ca-file") ? side.prefix + "trusted-ca-file" : "";
 }
 
-// What a member calls with, if that differs from what it answers with.
+// Sets the TLS files for outgoing peer connections, where they need other settings than incoming
+// connections.
 Status adapt_calling_side(const Values& values, net::NodeTls::Options& tls) {
   const std::string certificate = "peer-client-cert-file";
   const std::string key = "peer-client-key-file";
@@ -89,7 +93,7 @@ Status adapt_calling_side(const Values& values, net::NodeTls::Options& tls) {
   if (tls.files.certificate.empty())
     return has_second ? values.error(certificate, "requires --peer-cert-file") : Status();
   if (has_second && tls.rules.trust == net::Trust::kMembers) tls.rules.trust = net::Trust::kSides;
-  // A member that verifies no callers still verifies those that it calls.
+  // A member that does not verify incoming connections still verifies the peers that it dials.
   if (tls.rules.trust != net::Trust::kMembers) tls.calling_files = files;
   return {};
 }
@@ -109,7 +113,8 @@ Result<net::NodeTls::Options> tls_of(const Values& values, const Side& side) {
     if (side.is_peer() && !verifying.empty())
       return values.error(verifying, "cannot verify the certificates of --peer-auto-tls");
   }
-  // etcd would take the system's authorities, which sign for anybody. Peers can add their secret.
+  // Without a CA file, etcd would trust the system's CAs, which issue certificates to anybody. That
+  // is refused for clients. Peers may rely on the peer secret instead (check_peer_protection).
   if (!values.has(authority) && !verifying.empty() && !side.is_peer())
     return values.error(verifying, "requires --" + authority);
   Result<net::TlsRules> rules = rules_of(values, side);
@@ -134,7 +139,8 @@ Status adapt_side(const Values& values, const Side& side, VesperdOptions& option
     if (!address.is_tls() && !wanted.empty() && audience != net::Audience::kMonitors)
       options.warn(values.about(wanted, "does not protect " + address.line + ", which has no TLS"));
   }
-  // Plain peers have their secret (check_peer_protection), but plain clients would have nothing.
+  // Without TLS, the peer secret still authenticates peers (check_peer_protection), but nothing
+  // would verify clients.
   if (!has_tls && !side.is_peer() && !verifying_flag(values, side).empty())
     return values.error(wanted, "has no effect without https:// in --listen-client-urls");
   if (!has_tls) return {};

@@ -7,11 +7,11 @@
 
 namespace vesper::etcd_start {
 
-// Requires: the options have their listeners and identity. Errors: kInvalid.
+// Requires: options.listeners and options.identity are set. Errors: kInvalid.
 Status adapt_security(const Values& values, VesperdOptions& options);
 
-// Requires: the options have their secret. Errors: kInvalid (a flag asks to verify peers, and
-// nothing does).
+// Fails with kInvalid if a flag asks to verify peers, but neither a CA file with TLS nor a peer
+// secret authenticates them. Requires: options.secret is set.
 Status check_peer_protection(const Values& values, const VesperdOptions& options);
 
 }  // namespace vesper::etcd_start

@@ -31,7 +31,8 @@ std::string spell_boolean(std::string_view text) {
   return std::ranges::count(split("false,f,0,no,n,off"), word) > 0 ? "false" : "";
 }
 
-// Helm writes large numbers with an exponent. 0100 and 1.000 could be meant in two ways.
+// Accepts exponents, because Helm writes large numbers that way. Refuses the ambiguous forms 0100
+// (perhaps octal) and 1.000 (perhaps one thousand).
 std::optional<std::int64_t> parse_number(std::string text) {
   std::erase(text, '_');
   if (text.ends_with(".0")) text.resize(text.size() - 2);
@@ -88,7 +89,7 @@ Status Values::set(const Flag& flag, std::string_view text, const std::string& p
   }
   const std::string boolean = spell_boolean(value);
   if (flag.type == Type::kBool && !boolean.empty()) value = boolean;
-  // A value that nothing reads cannot be wrong.
+  // The value of an ignored flag is never used, so its type is not checked.
   const Type type = flag.treatment == Treatment::kIgnored ? Type::kText : flag.type;
   if (type == Type::kBool && boolean.empty()) return wrong("must be true or false");
   if (type == Type::kNumber && !parse_number(value))

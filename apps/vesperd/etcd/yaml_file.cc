@@ -14,7 +14,8 @@ namespace vesper::etcd_start {
 
 namespace {
 
-// libyaml's time grows with the square of the depth, and aliases multiply sizes.
+// These limits bound the cost of parsing: libyaml's time is quadratic in the nesting depth, and
+// YAML aliases can expand a small file enormously.
 constexpr std::ptrdiff_t kBracketsMax = 1000;
 constexpr std::size_t kValueBytesMax = std::size_t{64} * 1024;
 constexpr std::size_t kKeysMax = 1000;
@@ -46,7 +47,7 @@ bool sounds_protective(const std::string& key) {
                              has);
 }
 
-// Nullopt for null.
+// Returns the scalar's untrimmed text, or nullopt if the scalar is YAML's null.
 std::optional<std::string> exact_text_of(const yaml_node_t& scalar) {
   const auto& data = scalar.data.scalar;
   std::string text(reinterpret_cast<const char*>(data.value), data.length);
@@ -70,7 +71,7 @@ bool is_empty(const yaml_node_t& node) {
   return node.type == YAML_SCALAR_NODE && text_of(node).empty();
 }
 
-// As it would be written on the command line.
+// Converts a YAML value to the text that the flag would have on the command line.
 std::string flag_text(const Flag& flag, const std::vector<std::string>& elements) {
   std::string text;
   for (const std::string& element : elements) text += (text.empty() ? "" : ",") + element;
@@ -79,7 +80,8 @@ std::string flag_text(const Flag& flag, const std::vector<std::string>& elements
   return count ? std::to_string(*count) + "ns" : text;
 }
 
-// A blank protection is often a template's unset variable. Values reports it.
+// Whether to treat the key as absent. A blank security setting often comes from an unset variable
+// in a template, so such a setting is passed on to Values, which reports an error.
 bool is_unset(const yaml_node_t& value, const Flag* flag) {
   if (!is_empty(value)) return false;
   const std::optional<std::string> text = exact_text_of(value);
@@ -99,7 +101,8 @@ class DocumentReader {
   }
 
  private:
-  // Skips the keys in `taken`, and adds the others. So a key overrides those that `<<` merges.
+  // Reads the keys that are not in `taken` yet, and adds them to `taken`. Mappings merged with `<<`
+  // are read last, so a mapping's own keys override merged keys.
   Status read_keys(const yaml_node_t& mapping, const std::string& section,
                    std::set<std::string>& taken) {
     if (is_empty(mapping)) return {};
@@ -154,7 +157,7 @@ class DocumentReader {
     const std::string earlier = values_.text(flag->name);
     const auto elements = elements_of(value, name);
     if (!elements.ok()) return elements.error();
-    // Only under a flag's own name do commas separate names, as on the command line.
+    // Commas separate names only in a top-level scalar, which is read like a command-line flag.
     const bool is_like_flag = section.empty() && value.type == YAML_SCALAR_NODE;
     const std::string place = wrong(key, name).message;
     if (flag->type != Type::kNames || is_like_flag) {
@@ -166,7 +169,8 @@ class DocumentReader {
     std::set<std::string>& spellings = spellings_[flag];
     spellings.insert(spelling);
     if (earlier.empty() || earlier == values_.text(flag->name)) return {};
-    // etcd takes the last of equal keys. Of different ones, it may read either.
+    // If the same key is repeated, etcd uses the last value. If differently spelt keys set one
+    // flag, etcd may use either value, so that is an error.
     if (spellings.size() > 1) return wrong(key, name + ": is set twice; remove one of them");
     values_.warn(place + ": is set twice, and this value replaces the earlier one");
     return {};
@@ -185,7 +189,7 @@ class DocumentReader {
     return {};
   }
 
-  // A single value is a list of one.
+  // Returns the elements of a list. A scalar counts as a list with one element.
   Result<std::vector<std::string>> elements_of(const yaml_node_t& value,
                                                const std::string& name) const {
     const Error nested = wrong(value, name + ": expected a value, or a short list of values");
@@ -204,7 +208,7 @@ class DocumentReader {
   const std::string& file_;
   yaml_document_t& document_;
   Values& values_;
-  std::map<const Flag*, std::set<std::string>> spellings_;  // of the keys that have set it
+  std::map<const Flag*, std::set<std::string>> spellings_;  // the keys that have set each flag
   std::size_t keys_ = 0;
 };
 
@@ -212,7 +216,8 @@ Error syntax_error(const std::string& file, std::string_view text, const yaml_pa
   const auto line_ends = [&](std::size_t bytes) {
     return static_cast<std::size_t>(std::ranges::count(text.substr(0, bytes), '\n'));
   };
-  // The scanner notices a missing colon or quote only in a later line.
+  // The scanner notices a missing colon or quote only in a later line, so for its errors, report
+  // the line where the token began.
   std::size_t line =
       (parser.error == YAML_SCANNER_ERROR ? parser.context_mark : parser.problem_mark).line;
   if (parser.error == YAML_READER_ERROR) line = line_ends(parser.problem_offset);
@@ -223,8 +228,8 @@ Error syntax_error(const std::string& file, std::string_view text, const yaml_pa
   return error_in_line(file, std::min(line, line_ends(text.size())) + 1, cause);
 }
 
-// Text from a web page may be indented with no-break spaces. YAML 1.1 takes the others for line
-// ends.
+// Replaces four Unicode characters with plain spaces: the no-break space, which may indent text
+// copied from a web page, and three characters that YAML 1.1 would treat as line breaks.
 void make_spaces_plain(std::string& text) {
   for (const std::string_view space : {"\u00a0", "\xc2\x85", "\u2028", "\u2029"}) {
     for (std::size_t at = 0; (at = text.find(space, at)) != std::string::npos;)
@@ -239,7 +244,7 @@ Result<Values> parse_yaml_file(const std::string& file, std::string_view bytes) 
   if (!decoded.ok()) return decoded.error();
   std::string& text = decoded.value();
   make_spaces_plain(text);
-  // With the defaults, the node would serve a new store without TLS.
+  // Refuse an empty file, because with the defaults the node would serve a new store without TLS.
   if (text.find_first_not_of(" \t\n") == std::string::npos)
     return error_in_line(file, 1, "the file is empty; for the defaults, write {}");
   if (std::ranges::count(text, '[') + std::ranges::count(text, '{') > kBracketsMax)

@@ -1,5 +1,5 @@
-// Reads the file for --config-file, with libyaml. etcd ignores an unknown key. vesperd warns about
-// such a key, and refuses the file if the key may have been meant as a security setting. Pure.
+// Parses the file for --config-file, with libyaml. etcd ignores an unknown key. vesperd warns about
+// such a key, and refuses the file if the key may have been meant as a security setting.
 #pragma once
 
 #include "apps/vesperd/etcd/values.h"
