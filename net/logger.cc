@@ -66,7 +66,8 @@ constexpr EventLine kEventLines[] = {
     {"disk_full", LogLevel::kWarning, "the disk "},
     {"disk_has_room", LogLevel::kWarning, "the disk "},
     {"compaction", LogLevel::kInfo, "compacts "},
-    {"refuses", LogLevel::kInfo, "refuses "}};
+    {"refuses", LogLevel::kInfo, "refuses "},
+    {"replacement", LogLevel::kWarning, "the automatic replacement "}};
 static_assert(std::size(kEventLines) == std::variant_size_v<node::EventBody>);
 
 // Ignores errors: there is nowhere to report them.

@@ -175,19 +175,14 @@ void Runtime::report(node::MemoryPressure pressure) {
   is_fed_ = true;
 }
 
-void Runtime::deliver(const SharedBytes& frame) {
+void Runtime::deliver(const SharedBytes& frame, std::string_view caller) {
   if (has_ended_) return;
   if (recorder_) recorder_->on_message(frame);
   vitals_.bytes_received += frame.size();
   vitals_.peers.on_received(frame);
   node_->on_message(frame);
   is_fed_ = true;
-}
-
-void Runtime::deliver_any(const std::string& caller, const SharedBytes& frame) {
-  if (!takes_any_call()) return;
-  deliver(frame);
-  if (node_->was_called()) caller_ = caller;
+  if (node_->was_called() && caller_.empty()) caller_ = caller;
 }
 
 LoopTime Runtime::next_deadline() const {

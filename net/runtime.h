@@ -90,6 +90,7 @@ class Runtime final : public service::Replica,
   const PeerLinks& links() const { return peers_; }
   PeerLinks& links() { return peers_; }
   node::NodeCounts counts() const { return node_->counts(); }
+  node::ReplacementReport replacements() const { return node_->replacements(); }
   const node::ReasonCounts& reasons() const { return node_->reasons(); }
   const Vitals& vitals() const { return vitals_; }
   Vitals& vitals() { return vitals_; }
@@ -126,12 +127,12 @@ class Runtime final : public service::Replica,
   RequestId submit(const node::Request& request) override;
   void report(node::MemoryPressure pressure) override;
   kv::Revision compaction_horizon() const override { return node_->compaction_horizon(); }
-  void deliver(const SharedBytes& frame);
-  // An empty lone founder takes calls for any id (core/node/forming.h).
-  bool takes_any_call() const {
-    return options_.node.is_lone_founder() && view().phase == node::Phase::kForming;
+  // `caller` is the sender's peer URL.
+  void deliver(const SharedBytes& frame, std::string_view caller = {});
+  // Whether this empty node takes a call for `member`, even under another id (core/node/forming.h).
+  bool yields_to_call_for(NodeId member) const {
+    return options_.node.yields_to_call_for(member) && view().phase == node::Phase::kForming;
   }
-  void deliver_any(const std::string& caller, const SharedBytes& frame);
   // The peer URL of the cluster that has ended the node by its call. Empty: none has.
   const std::string& caller() const { return caller_; }
 

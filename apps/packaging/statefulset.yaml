@@ -86,6 +86,7 @@ spec:
             - --peer-key-file=/etc/vesper/node.key
             - --peer-client-cert-auth
             - --auto-compaction-retention=10m
+            - --auto-replace
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

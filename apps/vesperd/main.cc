@@ -187,6 +187,16 @@ vesper::Status check_before_writing(vesper::VesperdOptions options, vesper::net:
   return ports.ok() ? vesper::Status() : ports.error();
 }
 
+// An empty node asks for a replacement only if it could also run: it can bind its ports, which a
+// living member on this machine would hold, and it has the secret.
+vesper::Result<PeerSecret> secret_for_replacement(vesper::VesperdOptions options,
+                                                  vesper::net::Logger& logger) {
+  if (!options.node.auto_replaces) return PeerSecret();
+  const auto ports = vesper::bind_ports(options, logger);
+  if (!ports.ok()) return ports.error();
+  return secret_for(ports.value(), options, logger);
+}
+
 // 3 tells a supervisor that restarting the node is useless.
 int exit_status_of(const vesper::Error& error) {
   return error.code == vesper::ErrorCode::kRemoved ? 3 : 1;
@@ -266,9 +276,9 @@ int report_end(const std::optional<vesper::Error>& failure, const vesper::Vesper
 // The exit status; or the peer URL of a cluster that has called this empty node.
 using Ending = std::variant<int, std::string>;
 
-Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::size_t descriptors,
-                vesper::StopWatcher& stop, vesper::net::Logger& logger) {
-  const auto place = vesper::bootstrap(options, caller, logger);
+Ending run_node(vesper::VesperdOptions options, const vesper::ClusterContact& contact,
+                std::size_t descriptors, vesper::StopWatcher& stop, vesper::net::Logger& logger) {
+  const auto place = vesper::bootstrap(options, contact, logger);
   if (!place.ok()) return cannot_start(place.error(), logger);
   log_start(options, logger);
   if (options.identity && place.value().is_member) drop_outdated_url(options, logger);
@@ -341,9 +351,11 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
   vesper::resolve_own_urls(options);
   if (const auto checked = check_before_writing(options, logger); !checked.ok())
     return cannot_start(checked.error(), logger);
+  const auto secret = secret_for_replacement(options, logger);
+  if (!secret.ok()) return cannot_start(secret.error(), logger);
   Ending ending = std::string();
   while (const auto* caller = std::get_if<std::string>(&ending))
-    ending = run_node(options, *caller, descriptors, stop, logger);
+    ending = run_node(options, {*caller, secret.value().secret}, descriptors, stop, logger);
   return std::get<int>(ending);
 }
 

@@ -102,6 +102,12 @@ void add_cluster_options(CLI::App& app, RawOptions& raw, VesperdOptions& options
                  "are refused")
       ->delimiter(',');
   app.add_flag(
+      "--auto-replace", options.node.auto_replaces,
+      "If the data directory is empty and the cluster has a member at this node's address, take "
+      "that member's place under a new id. The node waits until the other members have a quorum "
+      "and "
+      "the old member is silent");
+  app.add_flag(
       "--form", options.node.form,
       "Bootstrap a new cluster without waiting until every node of the list is up and has an "
       "empty data directory. Dangerous: if a node of the list was part of a cluster "
@@ -303,7 +309,8 @@ void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) 
 }
 
 void group_options(CLI::App& command) {
-  app::group(command, "Cluster", {"--join", "--join-timeout", "--form", "--bind", "--host-name"});
+  app::group(command, "Cluster",
+             {"--join", "--join-timeout", "--form", "--auto-replace", "--bind", "--host-name"});
   app::group(command, "Storage",
              {"--data-dir", "--segment-size", "--snapshot-size", "--snapshot-entries",
               "--trailing-entries", "--snapshot-form", "--no-fsync"});
@@ -344,6 +351,14 @@ Status place(const RawOptions& raw, const Settings& settings, VesperdOptions& op
   if (raw.id >= limits::kNodeIds) {
     return settings.error("id", "invalid id " + std::to_string(raw.id) + ": it must be less than " +
                                     std::to_string(limits::kNodeIds));
+  }
+  if (options.node.auto_replaces && options.node.form)
+    return settings.error("auto-replace",
+                          "excludes --form, which could bootstrap a second cluster");
+  if (options.node.auto_replaces && !options.join.empty()) {
+    return settings.error("auto-replace",
+                          "excludes --join, because the node must know its own address: "
+                          "give an ip-list-file that has a line for this id");
   }
   if (!options.join.empty()) {
     if (options.node.form) return settings.error("form", "--form and --join cannot be combined");

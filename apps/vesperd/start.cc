@@ -11,6 +11,7 @@
 #include "apps/vesperd/wal_directory.h"
 #include "core/bootstrap/bootstrap.h"
 #include "core/storage/disk_plan.h"
+#include "net/api/replace_member.h"
 #include "net/disk/last_writes.h"
 #include "net/peers/client.h"
 #include "net/peers/member_list.h"
@@ -46,11 +47,16 @@ Result<node::PeerAnswer> answer_in(const Result<net::MemberList>& read) {
   return answer;
 }
 
-// It does one thing at a time, and blocks for it: the process has nothing else to do yet.
+// Bootstrap's disk, peers and log. Each operation blocks, because the process has nothing else to
+// do yet.
 class Machine final : public storage::Disk, public node::BootstrapPeers, public node::BootstrapLog {
  public:
-  Machine(net::PosixDisk::Options directory, net::TlsContext tls, net::Logger& logger)
-      : directory_(std::move(directory)), tls_(std::move(tls)), logger_(logger) {}
+  Machine(net::PosixDisk::Options directory, net::TlsContext tls, net::Secret secret,
+          net::Logger& logger)
+      : directory_(std::move(directory)),
+        tls_(std::move(tls)),
+        secret_(std::move(secret)),
+        logger_(logger) {}
 
   // Creates and locks the directory. A start that fails before it writes leaves none behind.
   Status open() {
@@ -69,6 +75,8 @@ class Machine final : public storage::Disk, public node::BootstrapPeers, public 
         bootstrap.on_disk_done(disk_->run(std::exchange(ops_, {})));
       } else if (!url_.empty()) {
         bootstrap.on_answer(members_at(std::exchange(url_, {})));
+      } else if (const auto answer = std::exchange(replacement_answer_, std::nullopt)) {
+        bootstrap.on_replacement_answer(*answer);
       } else {
         const Duration left = bootstrap.next_deadline() - clock.now();
         std::this_thread::sleep_for(std::chrono::nanoseconds(left.nanoseconds()));
@@ -88,6 +96,10 @@ class Machine final : public storage::Disk, public node::BootstrapPeers, public 
   }
   void submit(storage::DiskBatch batch) override { ops_ = std::move(batch.ops); }
   void ask(const std::string& url) override { url_ = url; }
+  void ask_to_replace(const std::string& url, const node::PeerAnswer& members,
+                      NodeId lost) override {
+    replacement_answer_ = net::api::ask_to_replace(url, members, lost, secret_, tls_.get());
+  }
   Result<node::PeerAnswer> read_record(std::string_view record) const override {
     return answer_in(net::parse_member_file(record));
   }
@@ -111,9 +123,11 @@ class Machine final : public storage::Disk, public node::BootstrapPeers, public 
   const net::PosixDisk::Options directory_;
   std::unique_ptr<net::PosixDisk> disk_;
   const net::TlsContext tls_;
+  const net::Secret secret_;
   net::Logger& logger_;
   std::vector<storage::DiskOp> ops_;
   std::string url_;
+  std::optional<Status> replacement_answer_;
 };
 
 // A lone initial member has no peer that could tell it that its cluster exists.
@@ -139,14 +153,15 @@ Result<std::optional<RestoredWal>> inspect_directory(const VesperdOptions& optio
   return std::optional<RestoredWal>();
 }
 
-Result<node::Place> find_place(const VesperdOptions& options, const std::string& caller,
+Result<node::Place> find_place(const VesperdOptions& options, const ClusterContact& contact,
                                net::Logger& logger) {
   const auto restored = inspect_directory(options, logger);
   if (!restored.ok()) return restored.error();
   Result<net::TlsContext> tls = net::TlsContext();
-  if (options.addresses.empty() && options.is_tls())
+  const bool asks_peers = options.addresses.empty() || options.node.auto_replaces;
+  if (asks_peers && options.is_tls())
     tls = net::make_context(options.tls.calling().files, options.tls.calling().rules);
-  if (options.addresses.empty() && !options.is_tls()) tls = net::make_context({});
+  if (asks_peers && !options.is_tls()) tls = net::make_context({});
   if (!tls.ok()) return tls.error();
   const Result<Random> random = net::seeded_by_the_system();
   if (!random.ok()) return random.error();
@@ -155,7 +170,7 @@ Result<node::Place> find_place(const VesperdOptions& options, const std::string&
   Machine machine({.directory = options.data_directory,
                    .syncs = !options.skips_syncs,
                    .bytes_max = options.files_max},
-                  tls.value(), logger);
+                  tls.value(), contact.secret, logger);
   std::error_code error;
   if (std::filesystem::exists(options.data_directory, error) || error) {
     VESPER_TRY(machine.open());
@@ -173,16 +188,21 @@ Result<node::Place> find_place(const VesperdOptions& options, const std::string&
        .join = options.join,
        .timeout = Duration::milliseconds(options.join_timeout.count()),
        .forces_new_cluster = options.forces_new_cluster,
-       .caller = caller,
+       .caller = contact.caller,
        .wal = storage::DiskPlan(machine.measure()).fitted(options.node.wal),
-       .sessions = options.node.sessions},
+       .sessions = options.node.sessions,
+       .ip_list = options.node.addresses,
+       .auto_replaces = options.node.auto_replaces},
       {clock, machine, machine, machine, random.value(), foreign ? &*foreign : nullptr});
   return machine.run(bootstrap, clock);
 }
 
-// They count until the log has others. A stored list may be from before the cluster got TLS.
+// Sets the addresses that count until the Raft log has others. They get the scheme of the node's
+// options, because a stored list of members may be from before the cluster got TLS.
 Status set_addresses(const node::Place& place, VesperdOptions& options) {
-  const std::string& like = options.identity ? options.identity->peer_urls[0] : options.join[0];
+  const std::string& like = options.identity       ? options.identity->peer_urls[0]
+                            : options.join.empty() ? options.addresses.at(place.id).line
+                                                   : options.join[0];
   const net::AddressBook scheme({}, like.starts_with("https:"));
   const auto add = [&](NodeId id, const std::string& line) -> Status {
     auto address = net::parse_address(scheme.spelt(line));
@@ -208,11 +228,17 @@ void resolve_own_urls(VesperdOptions& options) {
       net::urls_as_listed(own.initial_cluster, {own.profile.name, own.peer_urls}, patience);
 }
 
-Result<node::Place> bootstrap(VesperdOptions& options, const std::string& caller,
+Result<node::Place> bootstrap(VesperdOptions& options, const ClusterContact& contact,
                               net::Logger& logger) {
-  auto found = find_place(options, caller, logger);
-  if (!found.ok() || !options.addresses.empty()) return found;
+  auto found = find_place(options, contact, logger);
+  if (!found.ok()) return found;
   const node::Place& place = found.value();
+  if (!options.addresses.empty()) {
+    options.addresses.insert_or_assign(place.id,
+                                       net::NodeAddress(options.addresses.at(options.node.id)));
+    node::take_place_at_line(place, options.node);
+    logger.set_node(place.id);
+  }
   options.node.join_by = place.join_by;
   if (const auto& own = options.identity) {
     node::take_place(*own, place, options.node);

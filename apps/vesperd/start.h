@@ -9,9 +9,15 @@
 
 namespace vesper {
 
-// Blocking. Sets all in `options` that says who the node is, and the logger's id. `caller`: from
-// Runtime::caller of an earlier attempt. Errors: as Bootstrap::result.
-Result<node::Place> bootstrap(VesperdOptions& options, const std::string& caller,
+// What the node needs to deal with a cluster that exists.
+struct ClusterContact {
+  std::string caller;  // Runtime::caller of an earlier attempt; empty: none
+  net::Secret secret;  // needed only with --auto-replace
+};
+
+// Finds the node's id and peers, and stores them in `options` and `logger`. Blocks.
+// Errors: those of Bootstrap::result.
+Result<node::Place> bootstrap(VesperdOptions& options, const ClusterContact& contact,
                               net::Logger& logger);
 
 // Blocking. A named node takes the spelling that the initial cluster has for its peer URLs.

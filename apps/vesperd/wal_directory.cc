@@ -47,6 +47,7 @@ Status check_wal_directory(const VesperdOptions& options, net::Logger& logger) {
   }
   if (!trace.ok()) return trace.error();
   if (trace.value().empty()) return {};
+  if (options.node.auto_replaces && !is_wal_of_etcd(trace.value())) return {};
   const char* const meaning =
       is_wal_of_etcd(trace.value())
           ? "is a WAL of etcd, which vesper cannot open. Save a snapshot with etcd, and restore it"

@@ -36,7 +36,8 @@ void Bootstrap::prepare() {
   if (has_line && has_data) return finish(restart_by_line());
   if (has_line && !options_.auto_replaces) return finish(Place{.id = options_.id});
 
-  gives_up_at_ = options_.auto_replaces ? Instant::never() : environment_.clock.now() + options_.timeout;
+  gives_up_at_ =
+      options_.auto_replaces ? Instant::never() : environment_.clock.now() + options_.timeout;
   choose_peers();
   begin_round();
 }
@@ -83,8 +84,9 @@ Place Bootstrap::restart_by_line() const {
   // The file of members shows at which address the directory has joined. That file may be damaged,
   // or older than a change of addresses, so the flag also admits any id that has no line.
   const raft::Member* const joined = kept_ ? kept_->find(id) : nullptr;
-  const bool is_substitute = (joined != nullptr && joined->has_peer_url(options_.own_urls().front())) ||
-                             (options_.auto_replaces && id.value() >= options_.ip_list.size());
+  const bool is_substitute =
+      (joined != nullptr && joined->has_peer_url(options_.own_urls().front())) ||
+      (options_.auto_replaces && id.value() >= options_.ip_list.size());
   if (id == options_.id || !is_substitute) return {.id = options_.id};
   return {.id = id, .members = kept_.value_or(PeerAnswer()).members, .is_member = true};
 }
@@ -162,7 +164,8 @@ void Bootstrap::take(PeerAnswer answer) {
   // The initial cluster may be out of date, and this peer may be on its way out.
   if (options_.finds_id_by_url()) add_peers(peers_in(answer, options_.own_urls()));
   // An answer from before this node got its id could make the node give up that id.
-  if (options_.auto_replaces && kept_ && answer.cluster == kept_->cluster && stored_ && stored_->node >= answer.next_id) {
+  if (options_.auto_replaces && kept_ && answer.cluster == kept_->cluster && stored_ &&
+      stored_->node >= answer.next_id) {
     why_ = asked_ + " does not know " + name_of(stored_->node) + " yet";
     return;
   }
@@ -190,14 +193,17 @@ void Bootstrap::end_round() {
       return environment_.peers.ask_to_replace(answered_by_, *answer_, lost_);
     }
   }
-  keep(options_.named ? choose_by_name() : options_.join.empty() ? choose_by_line() : choose_by_id());
+  keep(options_.named          ? choose_by_name()
+       : options_.join.empty() ? choose_by_line()
+                               : choose_by_id());
 }
 
 // The next round finds the substitute among the members, also if this answer is lost.
 void Bootstrap::on_replacement_answer(const Status& answer) {
   VESPER_CHECK(step_ == Step::kReplacing);
   if (!answer.ok()) {
-    return keep(Error{ErrorCode::kUnavailable, "waits to replace " + name_of(lost_) + ": " + answer.error().message});
+    return keep(Error{ErrorCode::kUnavailable,
+                      "waits to replace " + name_of(lost_) + ": " + answer.error().message});
   }
   environment_.log.warn("the data directory is empty, so this node replaces " + name_of(lost_) +
                         " under a new id (--auto-replace)");
@@ -291,10 +297,12 @@ void Bootstrap::on_disk_done(const Status& status) {
 void Bootstrap::pause(const std::string& why) {
   if (std::exchange(said_, why) != why) {
     environment_.log.warn(
-        (options_.finds_id_by_url() ? "has not found its id yet: " : "no list of members yet: ") + why);
+        (options_.finds_id_by_url() ? "has not found its id yet: " : "no list of members yet: ") +
+        why);
   }
   step_ = Step::kPausing;
-  asks_at_ = environment_.clock.now() + options_.waits.of(options_.auto_replaces ? kLongAskingPause : kAskingPause);
+  asks_at_ = environment_.clock.now() +
+             options_.waits.of(options_.auto_replaces ? kLongAskingPause : kAskingPause);
   if (asks_at_ < gives_up_at_) return;
   const char* const what =
       options_.named ? "join the cluster" : "get a list of members with this node";

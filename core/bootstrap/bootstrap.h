@@ -77,10 +77,10 @@ class Bootstrap {
   bool asks_leader_ = false;          // `asked_` comes from an answer
   std::optional<PeerAnswer> answer_;  // the leader's if it has answered, or else the latest
   bool has_leaders_answer_ = false;   // in this round
-  std::string answered_by_;  // the peer that gave `answer_`; empty: in an earlier round
+  std::string answered_by_;           // the peer that gave `answer_`; empty: in an earlier round
   std::string why_;                   // why no peer has given a usable answer
   std::string said_;                  // the last warning
-  NodeId lost_;  // the member that this node has asked to replace
+  NodeId lost_;                       // the member that this node has asked to replace
   Instant asks_at_;
   Instant gives_up_at_;
 

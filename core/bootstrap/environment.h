@@ -25,7 +25,7 @@ struct BootstrapOptions {
   storage::WalOptions wal;
   kv::SessionBounds sessions;  // those of the node
   WaitScales waits = {};
-  raft::Urls ip_list = {};  // by id; if it is empty, a node with an ip list always keeps `id`
+  raft::Urls ip_list = {};     // by id; if it is empty, a node with an ip list always keeps `id`
   bool auto_replaces = false;  // needs `named` or `ip_list`
 
   // Whether an empty node finds its id by looking for its own peer URLs among the members.

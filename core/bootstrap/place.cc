@@ -31,7 +31,8 @@ bool has_initial_id(const MemberIdentity& own, NodeId id) {
 Place joining_as(NodeId id, const PeerAnswer& answer) {
   Place place{.id = id, .members = answer.members};
   for (const raft::Member& each : answer.members) {
-    const bool is_here = each.id == id || share_a_url(each.peer_urls(), answer.find(id)->peer_urls());
+    const bool is_here =
+        each.id == id || share_a_url(each.peer_urls(), answer.find(id)->peer_urls());
     if (!is_here) place.join_by.push_back(each.id);
   }
   return place;
@@ -63,7 +64,8 @@ const raft::Member* own_member(const PeerAnswer& answer, const raft::Urls& own_u
 Result<Place> place_among(const PeerAnswer& answer, const MemberIdentity& own,
                           const std::optional<storage::Identity>& stored) {
   const raft::Member* const at_own_url = own_member(answer, own.peer_urls, stored);
-  if (at_own_url != nullptr && has_directory(*at_own_url, stored)) return place_as(*at_own_url, own, answer);
+  if (at_own_url != nullptr && has_directory(*at_own_url, stored))
+    return place_as(*at_own_url, own, answer);
   // An addition that is not committed may be undone, and its id given to another node.
   if (!answer.is_committed)
     return Error{ErrorCode::kUnavailable, "a change of the members is in progress"};
@@ -94,7 +96,8 @@ const raft::Member* PeerAnswer::find(NodeId id) const {
 std::optional<NodeId> lost_member(const PeerAnswer& answer, const raft::Urls& own_urls,
                                   const std::optional<storage::Identity>& stored) {
   const raft::Member* const member = own_member(answer, own_urls, stored);
-  if (member == nullptr || !member->has_joined() || has_directory(*member, stored)) return std::nullopt;
+  if (member == nullptr || !member->has_joined() || has_directory(*member, stored))
+    return std::nullopt;
   return member->id;
 }
 
@@ -177,11 +180,12 @@ void take_place(const MemberIdentity& own, const Place& place, NodeConfig& confi
 }
 
 Result<Place> place_at_line(NodeId line, const std::string& url,
-                            const std::optional<storage::Identity>& stored, const PeerAnswer& answer) {
+                            const std::optional<storage::Identity>& stored,
+                            const PeerAnswer& answer) {
   const raft::Member* const member = own_member(answer, {url}, stored);
   if (member == nullptr) {
-    return Error{ErrorCode::kUnavailable,
-                 "the cluster exists, and has no member at " + url + ". Add one with vesperctl member add"};
+    return Error{ErrorCode::kUnavailable, "the cluster exists, and has no member at " + url +
+                                              ". Add one with vesperctl member add"};
   }
   if (!has_directory(*member, stored) && (member->has_joined() || !answer.is_committed))
     return Error{ErrorCode::kUnavailable, "a change of the members is in progress"};

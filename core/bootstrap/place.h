@@ -64,7 +64,8 @@ void take_place(const MemberIdentity& own, const Place& place, NodeConfig& confi
 
 // For a directory that belongs to no cluster yet. Errors: kUnavailable.
 Result<Place> place_at_line(NodeId line, const std::string& url,
-                            const std::optional<storage::Identity>& stored, const PeerAnswer& answer);
+                            const std::optional<storage::Identity>& stored,
+                            const PeerAnswer& answer);
 // Makes `config`, which describes the node of a line, describe the node at `place`.
 void take_place_at_line(const Place& place, NodeConfig& config);
 

@@ -190,7 +190,7 @@ void Forming::yield_to(NodeId caller) {
   was_called_ = true;
   node_->stop({ErrorCode::kUnavailable,
                name_of(caller) + " calls from an existing cluster, so this empty node looks "
-                                     "for its id there"});
+                                 "for its id there"});
 }
 
 void Forming::on_frame(const Frame& frame) {
@@ -272,7 +272,8 @@ void Forming::on_refusal(const Frame& frame, const Refusal& refusal) {
   const NodeConfig& config = node_->config();
   const storage::Identity& identity = node_->identity();
   if (identity.formed()) return;  // Raft starts in this turn, and the sender will answer again
-  const bool is_for_this_node = refusal.reason == Refusal::Reason::kRemoved || refusal.refused == identity.incarnation;
+  const bool is_for_this_node =
+      refusal.reason == Refusal::Reason::kRemoved || refusal.refused == identity.incarnation;
   if (config.auto_replaces && is_for_this_node) return yield_to(frame.from);
   const std::string says = name_of(frame.from) + " says that ";
   if (refusal.reason == Refusal::Reason::kOtherDirectory) {

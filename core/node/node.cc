@@ -71,8 +71,8 @@ Status Node::open() {
   auto stored = storage::read_identity(environment_.disk);
   if (!stored.ok()) return stored.error();
   // An earlier start has tried another id, and was not taken. So it has promised nothing.
-  if (auto& tried = stored.value();
-      tried && !tried->formed() && tried->node != config_.id && (config_.profile.is_named() || config_.auto_replaces))
+  if (auto& tried = stored.value(); tried && !tried->formed() && tried->node != config_.id &&
+                                    (config_.profile.is_named() || config_.auto_replaces))
     tried.reset();
   const bool has_identity = stored.value().has_value();
   if (has_identity) {

@@ -17,6 +17,7 @@
 #include "core/node/api/counts.h"
 #include "core/node/api/memory_use.h"
 #include "core/node/api/ports.h"
+#include "core/node/api/replacement_report.h"
 #include "core/node/api/store_options.h"
 #include "core/node/forming.h"
 #include "core/node/log/outbox.h"
@@ -24,7 +25,6 @@
 #include "core/snapshot/snapshots.h"
 #include "core/storage/counting_disk.h"
 #include "core/storage/wal.h"
-#include "core/node/api/replacement_report.h"
 
 namespace vesper::node {
 

@@ -226,6 +226,10 @@ class CallFields {
     target(asked.id);
     peer_urls(asked.address);
   }
+  void add(const node::ReplaceMember& asked) {
+    target(asked.lost);
+    peer_urls(asked.url);
+  }
   void add(const node::ChangeMembers& asked) {
     nodes("promote", asked.change.promote);
     nodes("remove", asked.change.remove);

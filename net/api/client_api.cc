@@ -14,7 +14,8 @@ constexpr std::size_t kBodyBytes = 1024 * 1024;
 // In the order of api::Call.
 constexpr auto kRouteNames = std::to_array<std::string_view>(
     {"GET /request", "PUT /request", "POST /session", "POST /move-leader", "GET /members",
-     "POST /members", "POST /snapshot", "GET /snapshot", "POST /raise-version"});
+     "POST /members", "POST /snapshot", "GET /snapshot", "POST /raise-version",
+     "POST /peer/replace"});
 static_assert(kRouteNames.size() == std::variant_size_v<api::Call>);
 
 HttpReply version_reply(const HttpRequest& request) {
@@ -131,13 +132,18 @@ std::optional<HttpReply> ClientApi::on_route(HttpServer& server, HttpTicket tick
   }
   if (auto* get = std::get_if<api::GetKey>(&call)) get->texts = &texts_;
   if (auto* put = std::get_if<api::PutKey>(&call); put && put->once) put->last_index = view().last;
+  ask_node(server, ticket, std::move(call), std::move(options), origin);
+  return std::nullopt;
+}
+
+void ClientApi::ask_node(HttpServer& server, HttpTicket ticket, api::Call&& call,
+                         service::CallOptions&& options, CallOrigin origin) {
   origin.method = kRouteNames[call.index()];
   auto responder =
       std::make_unique<RouteResponder>(context_, origin, server, ticket, std::move(call));
   service::Request asked = responder->request();
   responder->observe(asked);
   open(std::move(asked), std::move(options), std::move(responder));
-  return std::nullopt;
 }
 
 }  // namespace vesper::net

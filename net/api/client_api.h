@@ -38,6 +38,9 @@ class ClientApi : public HttpHandler, protected Backend {
  protected:
   // As HttpHandler::handle.
   std::optional<HttpReply> serve(HttpServer& server, HttpTicket ticket, HttpRequest&& request);
+  // Passes a parsed call to the service, and answers `ticket` later.
+  void ask_node(HttpServer& server, HttpTicket ticket, api::Call&& call,
+                service::CallOptions&& options, CallOrigin origin);
   // Proxies check a backend with OPTIONS. The reply allows no page of another site anything.
   static bool is_proxy_check(const HttpRequest& request);
   const CallObservers& observers() const { return observers_; }

@@ -99,6 +99,12 @@ void add_node_metrics(const Runtime& runtime, MetricsText& to) {
                "Attempts to give up the leadership that no operator asked for.");
   to.by_reason("vesper_snapshots_total", node::kSnapshotCauses, reasons.snapshots,
                "Snapshots that this node has made, received or loaded.");
+  const node::ReplacementReport replacements = runtime.replacements();
+  to.number("vesper_replacements_total", replacements.completed,
+            "Automatic replacements of a member that this node has seen complete.");
+  to.number("vesper_replacements_pending",
+            replacements.waiting.size() + (replacements.running ? 1 : 0),
+            "Automatic replacements that are in progress, or that this node has just refused.");
   to.number("vesper_write_backlog", counts.backlog,
             "Writes that wait to be admitted to the Raft log.");
   to.number("etcd_server_slow_apply_total", runtime.vitals().slow_applies(),

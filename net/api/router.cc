@@ -23,7 +23,7 @@ bool is_probe(std::string_view path) {
 }
 
 bool is_only_for_members(std::string_view path) {
-  return path == "/peer" || path == top::kMemberPath;
+  return path == "/peer" || path == top::kMemberPath || path == api::ReplaceMember::kPath;
 }
 
 // Nullptr: a listener for this audience serves the path.
@@ -44,6 +44,11 @@ const char* why_not_served(std::string_view path, Audience audience) {
       return "this port is only for metrics and probes";
   }
   VESPER_UNREACHABLE();
+}
+
+bool yields_to(const HttpRequest& peer_call, const Runtime& runtime) {
+  const auto call = parse_peer_target(peer_call.target);
+  return call.ok() && runtime.yields_to_call_for(call.value().to);
 }
 
 HttpReply page_reply() {
@@ -155,7 +160,8 @@ std::string Router::user_of(const Credentials& credentials) {
 
 std::optional<HttpReply> Router::handle(HttpTicket ticket, HttpRequest request) {
   const std::string_view path = path_of(request.target);
-  const bool is_any_call = is_from_peer(path) && runtime_.takes_any_call();
+  if (path == api::ReplaceMember::kPath) return on_replace(ticket, request);
+  const bool is_any_call = is_from_peer(path) && yields_to(request, runtime_);
   if ((request.audience == Audience::kPeers && !is_any_call) || path == top::kMemberPath) {
     if (auto refused = peer_access_.admit(request)) return refused;
   }
@@ -276,6 +282,15 @@ HttpReply Router::on_metrics(const HttpRequest& request) {
                             threads);
 }
 
+std::optional<HttpReply> Router::on_replace(HttpTicket ticket, const HttpRequest& request) {
+  if (request.method != "POST") return api::method_not_allowed(request.method, "POST");
+  auto call = api::ReplaceMember::parse(request, runtime_);
+  if (!call.ok()) return error_reply(400, call.error().message);
+  ask_node(*server_, ticket, std::move(call.value()), {},
+           {observers(), {}, request.credentials.address});
+  return std::nullopt;
+}
+
 HttpReply Router::on_peer(const HttpRequest& request) {
   if (request.upgrade != kPeerProtocol) {
     HttpReply reply = error_reply(
@@ -285,17 +300,17 @@ HttpReply Router::on_peer(const HttpRequest& request) {
   }
   const auto call = parse_peer_target(request.target);
   if (!call.ok()) return error_reply(400, call.error().message);
-  if (runtime_.takes_any_call()) {
+  if (runtime_.yields_to_call_for(call.value().to)) {
     OwnIdentity called = runtime_.own();
     called.id = call.value().to;
-    const auto deliver = [this, at = call.value().at](const SharedBytes& frame) {
-      runtime_.deliver_any(at, frame);
+    const auto deliver = [this, by = call.value()](const SharedBytes& frame) {
+      if (runtime_.yields_to_call_for(by.to)) runtime_.deliver(frame, by.at);
     };
     return answer_call(called, request, {.meet = [](const PeerCall&) {}, .deliver = deliver});
   }
   const node::PeerClaim caller = call.value().claim();
   const auto deliver = [this, caller](const SharedBytes& frame) {
-    if (runtime_.links().admits(caller)) runtime_.deliver(frame);
+    if (runtime_.links().admits(caller)) runtime_.deliver(frame, caller.url);
   };
   return answer_call(runtime_.own(), request,
                      {.meet = [this](const PeerCall& by) { runtime_.links().on_call(by.claim()); },

@@ -72,6 +72,7 @@ class Router : public ClientApi, private service::WallClock, private CallObserve
   bool is_known_as_root(const service::Credentials& credentials);
   HttpReply on_metrics(const HttpRequest& request);
   HttpReply on_peer(const HttpRequest& request);
+  std::optional<HttpReply> on_replace(HttpTicket ticket, const HttpRequest& request);
   std::uint64_t seconds_since_1970() const override;
 
   Runtime& runtime_;

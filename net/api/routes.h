@@ -8,6 +8,7 @@
 #include "net/api/members.h"
 #include "net/api/move_leader.h"
 #include "net/api/raise_version.h"
+#include "net/api/replace_member.h"
 #include "net/api/request.h"
 #include "net/api/session.h"
 #include "net/api/snapshot.h"
@@ -15,7 +16,7 @@
 namespace vesper::net::api {
 
 using Call = std::variant<GetKey, PutKey, OpenSession, MoveLeader, ListMembers, ChangeMembers,
-                          MakeSnapshot, ReadSnapshot, RaiseVersion>;
+                          MakeSnapshot, ReadSnapshot, RaiseVersion, ReplaceMember>;
 
 // Returns what to ask the node, or an error reply: unknown path, wrong method or invalid body.
 // `clients` must outlive the call.

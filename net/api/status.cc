@@ -78,6 +78,15 @@ void add_disk(const node::DiskUse& disk, JsonObject& json) {
   json.add("next_snapshot", disk.next_snapshot).end().end();
 }
 
+void add_replacements(const node::ReplacementReport& report, JsonObject& json) {
+  json.array("replacements");
+  if (const auto& running = report.running)
+    json.object().add("lost", running->lost).add("substitute", running->substitute).end();
+  for (const auto& [lost, why] : report.waiting)
+    json.object().add("lost", lost).add("waits", why).end();
+  json.end();
+}
+
 // For each second, oldest first: the requests, and their median and p99 in ms.
 void add_recent(const Vitals& vitals, JsonObject& json) {
   json.array("recent");
@@ -139,6 +148,7 @@ HttpReply status_reply(const StatusFacts& facts) {
   for (const node::PeerClaim& each : facts.runtime.links().ignored_callers())
     json.object().add("id", each.id).add("address", each.url).end();
   json.end();
+  add_replacements(facts.runtime.replacements(), json);
   add_machine(facts.runtime, json);
   add_memory(facts.memory, json);
   add_disk(facts.runtime.disk_use(), json);

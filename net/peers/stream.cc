@@ -29,8 +29,9 @@ HttpReply answer_call(const OwnIdentity& own, const HttpRequest& request, Called
       return error_reply(403, "the caller's certificate " + is_node.error().message);
   }
   if (call.to != own.id) {
-    return error_reply(421, "this is " + name_of(own.id) + ", not " + name_of(call.to) +
-                                ": the nodes have different ip lists");
+    return error_reply(421,
+                       "this is " + name_of(own.id) + ", not " + name_of(call.to) +
+                           ": the nodes have different ip lists, or that member is being replaced");
   }
   const std::string nonce = new_nonce(own.process);
   const std::string proof = own.secret.proof(call, nonce);

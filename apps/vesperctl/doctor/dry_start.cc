@@ -13,6 +13,8 @@ class Offline final : public node::Clock, public node::BootstrapPeers, public no
  public:
   Instant now() const override { return Instant(); }
   void ask(const std::string& /*url*/) override {}
+  void ask_to_replace(const std::string& /*url*/, const node::PeerAnswer& /*members*/,
+                      NodeId /*lost*/) override {}
   Result<node::PeerAnswer> read_record(std::string_view /*record*/) const override {
     return Error{ErrorCode::kUnavailable, "a dry start has no peers"};
   }

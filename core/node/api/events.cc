@@ -44,7 +44,8 @@ struct Words {
   std::string operator()(const Replaces& event) const {
     constexpr const char* kStages[] = {"has begun", "is complete", "is abandoned"};
     return fmt::format("of {} by {} {}", name_of(event.members.lost),
-                       name_of(event.members.substitute), kStages[static_cast<std::size_t>(event.stage)]);
+                       name_of(event.members.substitute),
+                       kStages[static_cast<std::size_t>(event.stage)]);
   }
   std::string operator()(const HasSnapshot& event) const {
     return "up to entry " + std::to_string(event.to.value());

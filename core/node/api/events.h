@@ -90,9 +90,10 @@ struct Refuses {
   std::uint64_t count = 0;  // so far, with this reason
 };
 
-using EventBody = std::variant<Waiting, Formed, Recovered, RoleChanged, HandsOver, HandOverFailed,
-                               MembersInForce, HasSnapshot, StateDiffers, InDoubt, DoubtOver,
-                               Ignored, Stopped, DiskIsFull, DiskHasRoom, CompactsForRoom, Refuses, Replaces>;
+using EventBody =
+    std::variant<Waiting, Formed, Recovered, RoleChanged, HandsOver, HandOverFailed, MembersInForce,
+                 HasSnapshot, StateDiffers, InDoubt, DoubtOver, Ignored, Stopped, DiskIsFull,
+                 DiskHasRoom, CompactsForRoom, Refuses, Replaces>;
 
 // The text after the event's name, such as "to n1" or "for n0, n2". Empty for RoleChanged.
 std::string describe(const EventBody& event);

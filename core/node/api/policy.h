@@ -59,8 +59,12 @@ inline constexpr RelativeWait kKeepAliveRepeat{WaitKind::kKeepAliveRepeat, kHear
 inline constexpr RelativeWait kLeaseRetry{WaitKind::kLeaseRetry, kHeartbeats};
 // A member's profile, or a leader's question for versions, may be lost too.
 inline constexpr RelativeWait kMemberRepeat{WaitKind::kMemberRepeat, kHeartbeats};
-// A new member is not replaced automatically for at least this long (members/replacements.h).
+// How long a new member is not replaced automatically (members/replacements.h). Each further member
+// at an address multiplies the backoff there, until one member lasts for twice the longest backoff.
 inline constexpr FixedWait kFirstReplacementBackoff{WaitKind::kReplacement, Duration::seconds(10)};
+inline constexpr FixedWait kLongestReplacementBackoff{WaitKind::kReplacement,
+                                                      Duration::seconds(3600)};
+inline constexpr std::int64_t kReplacementBackoffFactor = 4;
 
 // --- The limits of disks and memory (flow/) ---
 

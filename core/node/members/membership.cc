@@ -95,7 +95,8 @@ void Membership::take(RequestId id, const ChangeMembers& request) {
 void Membership::take(RequestId id, const ReplaceMember& request) {
   if (!request.has_credentials) {
     return in_.answers.add(
-        id, Impossible{.why = "the empty node lacks the members' secret or a certificate for its host"});
+        id, Impossible{
+                .why = "the empty node lacks the members' secret or a certificate for its host"});
   }
   if (in_.raft.is_leader() && !prepare_change(id, {})) return;
   const NodeId next = in_.raft.configuration().next_id();
@@ -108,11 +109,13 @@ Result<LogPosition> Membership::add_substitute(const ReplaceMember& request) {
   raft::Raft& raft = in_.raft;
   if (!raft.is_leader()) {
     return Error{ErrorCode::kUnavailable,
-                 raft.leader() ? "the empty node has not reached the leader"
-                               : "the other members have no leader, and may have lost their quorum"};
+                 raft.leader()
+                     ? "the empty node has not reached the leader"
+                     : "the other members have no leader, and may have lost their quorum"};
   }
   const Instant now = in_.clock.now();
-  replacements_.follow(now, committed_members());  // an earlier input of this turn may have changed them
+  replacements_.follow(now,
+                       committed_members());  // an earlier input of this turn may have changed them
   if (const raft::Member* const lost = raft.configuration().find(request.lost))
     VESPER_TRY(replacements_.check_backoff(now, *lost));
   return raft.add_substitute(now, request.lost, request.url, in_.addresses);
@@ -198,7 +201,9 @@ void Membership::promote_learners() {
   if (!raft.is_leader() || unconfirmed_) return;
   if (in_.waiters.has(Pending::kChange)) return;  // its answer would wait for this
   const raft::Configuration& members = raft.configuration();
-  if (!replacements_.is_running() && std::ranges::none_of(members.members(), &raft::Member::becomes_voter)) return;
+  if (!replacements_.is_running() &&
+      std::ranges::none_of(members.members(), &raft::Member::becomes_voter))
+    return;
   const std::optional<raft::Replacement> replacement = members.replacement();
   if (const auto change = replacement ? replacements_.final_change(*replacement) : std::nullopt) {
     if (raft.plan_change(*change).ok()) return confirm(*change, std::nullopt);

@@ -18,9 +18,9 @@
 #include "core/node/log/waiters.h"
 #include "core/node/members/lineage.h"
 #include "core/node/members/publisher.h"
+#include "core/node/members/replacements.h"
 #include "core/raft/raft.h"
 #include "core/storage/identity.h"
-#include "core/node/members/replacements.h"
 
 namespace vesper::node {
 

@@ -10,10 +10,6 @@ namespace vesper::node {
 
 namespace {
 
-// Each new member at an address multiplies the backoff there, up to the maximum. The backoff starts
-// again from its first length once a member has lasted for twice the maximum.
-constexpr std::int64_t kBackoffFactor = 4;
-constexpr FixedWait kLongestBackoff{WaitKind::kReplacement, Duration::seconds(3600)};
 // An empty node that still waits asks again within this time.
 constexpr Duration kRefusalLifetime = Duration::seconds(10);
 
@@ -47,10 +43,10 @@ void Replacements::follow(Instant now, const raft::Configuration& committed) {
 
 void Replacements::extend_backoff(Instant now, const std::string& address) {
   const WaitScales& waits = raft_.config().waits;
-  const Duration longest = waits.of(kLongestBackoff);
+  const Duration longest = waits.of(policy::kLongestReplacementBackoff);
   Backoff& backoff = backoffs_[address];
   const bool is_recent = backoff.length != Duration() && now - backoff.since < longest * 2;
-  backoff = {now, is_recent ? std::min(backoff.length * kBackoffFactor, longest)
+  backoff = {now, is_recent ? std::min(backoff.length * policy::kReplacementBackoffFactor, longest)
                             : waits.of(policy::kFirstReplacementBackoff)};
 }
 
@@ -96,7 +92,7 @@ void Replacements::verify() const {
   VESPER_CHECK(!running_ ||
                (running_->lost < running_->substitute && running_->substitute < next_id_));
   for (const auto& [address, backoff] : backoffs_)
-    VESPER_CHECK(backoff.length <= raft_.config().waits.of(kLongestBackoff));
+    VESPER_CHECK(backoff.length <= raft_.config().waits.of(policy::kLongestReplacementBackoff));
 }
 
 }  // namespace vesper::node
