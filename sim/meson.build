@@ -4,7 +4,8 @@ sim_world_sources = files(
   'world/answers.cc', 'world/clone.cc', 'world/damage.cc', 'world/disk.cc', 'world/disk_faults.cc', 'world/fault.cc',
   'world/links.cc', 'world/named.cc', 'world/old_frames.cc', 'world/starter.cc', 'world/tamper.cc',
   'world/transient.cc', 'world/world.cc', 'world/world_disasters.cc', 'world/world_faults.cc', 'world/world_frames.cc',
-  'world/world_limits.cc', 'world/world_nodes.cc', 'world/world_requests.cc', 'world/world_sites.cc',
+  'world/world_limits.cc', 'world/world_nodes.cc', 'world/world_replacements.cc',
+  'world/world_requests.cc', 'world/world_sites.cc',
   # Clients and their connections.
   'clients/calls.cc', 'clients/client.cc', 'clients/crowd.cc', 'clients/crowd_traffic.cc', 'clients/key_workloads.cc',
   'clients/lease_workloads.cc', 'clients/operator.cc', 'clients/operator_workloads.cc', 'clients/probe.cc',
@@ -26,6 +27,7 @@ sim_world_sources = files(
 sim_check_sources = files(
   # Safety of Raft and its disks.
   'check/safety/altered.cc', 'check/safety/applied.cc', 'check/safety/lineages.cc', 'check/safety/logs.cc',
+  'check/safety/replacements.cc', 'check/liveness/replacement.cc',
   'check/safety/memberships.cc', 'check/safety/promotions.cc', 'check/liveness/recovery.cc', 'check/safety/room.cc',
   'check/safety/safety.cc', 'check/safety/terms.cc',
   # What a run has reached.
@@ -60,7 +62,8 @@ sim_cold_sources = files(
   'scenario/parser.cc', 'scenario/random_reader.cc', 'scenario/reader.cc', 'scenario/rewriter.cc', 'scenario/rules.cc',
   'scenario/scenario.cc', 'scenario/scripted_calls.cc', 'scenario/serializer.cc', 'scenario/unused_keys.cc',
   'scenario/world_config.cc', 'scenario/random/hunt_episodes.cc', 'scenario/random/hunt_faults.cc',
-  'scenario/random/hunt_operations.cc', 'scenario/random/hunt_sequences.cc', 'scenario/random/nemesis.cc',
+  'scenario/random/hunt_operations.cc', 'scenario/random/hunt_replacements.cc',
+  'scenario/random/hunt_sequences.cc', 'scenario/random/nemesis.cc',
   'scenario/random/repetition.cc', 'search/controls.cc', 'search/edits.cc', 'search/hunt.cc', 'search/hunt_machines.cc',
   'search/hunt_pressure.cc', 'search/hunt_workloads.cc', 'search/same_failure.cc', 'search/shrink.cc',
   'search/shrink_own_rule.cc', 'search/shrink_settings.cc', 'search/shrink_steps.cc', 'search/shrink_turns.cc',

@@ -111,6 +111,14 @@ constexpr Meaning kMeanings[] = {
     {Area::kRaft, "promotion",
      "A learner must catch up before it becomes a voter. A voter that is behind can stall "
      "commits."},
+    {Area::kRaft, "replacement",
+     "A leader may begin an automatic replacement only for a node with a member's credentials, "
+     "with a quorum, for a silent member, one at a time, and after the backoff. Otherwise an empty "
+     "node could disturb a working cluster."},
+    {Area::kRaft, "one-directory",
+     "With automatic replacement, an id must never take part with a second data directory, and no "
+     "second cluster may start. An empty directory has forgotten its votes and its acknowledged "
+     "writes."},
     {Area::kRaft, "addition",
      "An operator may be told that a member was added only if the cluster has assigned its id. The "
      "new machine could not join."},

@@ -48,17 +48,19 @@ struct Note : OnNodes {
 
 }  // namespace actions
 
-using Action = std::variant<
-    actions::Partition, actions::Cut, actions::Mend, actions::Heal, actions::Crash,
-    actions::Restart, actions::Pause, actions::Resume, actions::FailSync, actions::Link,
-    actions::Network, actions::Disk, actions::Put, actions::Get, actions::Clients, actions::Hold,
-    actions::Drop, actions::Duplicate, actions::Delay, actions::Release, actions::Calm,
-    actions::Note, actions::Transfer, actions::Members, actions::Wipe, actions::Timeout,
-    actions::DiskFull, actions::DiskRoom, actions::Damage, actions::Alter, actions::DiskStall,
-    actions::DiskError, actions::DiskMend, actions::Clock, actions::Clog, actions::Unclog,
-    actions::Replay, actions::Stray, actions::Slow, actions::RaiseVersion, actions::Stop,
-    actions::RollingRestart, actions::Snapshot, actions::Restore, actions::ForceNewCluster,
-    actions::CloneMachine, actions::MoveMachine, actions::ByClient>;
+using Action =
+    std::variant<actions::Partition, actions::Cut, actions::Mend, actions::Heal, actions::Crash,
+                 actions::Restart, actions::Pause, actions::Resume, actions::FailSync,
+                 actions::Link, actions::Network, actions::Disk, actions::Put, actions::Get,
+                 actions::Clients, actions::Hold, actions::Drop, actions::Duplicate, actions::Delay,
+                 actions::Release, actions::Calm, actions::Note, actions::Transfer,
+                 actions::Members, actions::Wipe, actions::Timeout, actions::DiskFull,
+                 actions::DiskRoom, actions::Damage, actions::Alter, actions::DiskStall,
+                 actions::DiskError, actions::DiskMend, actions::Clock, actions::Clog,
+                 actions::Unclog, actions::Replay, actions::Stray, actions::Slow,
+                 actions::RaiseVersion, actions::Stop, actions::RollingRestart, actions::Snapshot,
+                 actions::Restore, actions::ForceNewCluster, actions::CloneMachine,
+                 actions::MoveMachine, actions::LoseVolume, actions::Impostor, actions::ByClient>;
 
 const ActionWord& word_of(const Action& action);
 // One of each action and of each verb of a client, with default values.

@@ -31,4 +31,30 @@ struct MoveMachine : OnNodes {
   void strike(Stage& stage, NodeId node) const { stage.admin.move(node); }
 };
 
+struct LoseVolume : OnNodes {
+  static constexpr ActionWord kWord{"lose-volume",
+                                    "the process at a node's address restarts on an empty volume; "
+                                    "with `for`, it then restarts on the old volume",
+                                    "node = \"n1\""};
+
+  void strike(Stage& stage, NodeId node) const {
+    stage.world.lose_volume(node, stage.until.has_value());
+  }
+  void undo(Stage& stage, NodeId node) const { stage.world.return_volume(node); }
+};
+
+struct Impostor : OnNodes {
+  static constexpr ActionWord kWord{
+      "impostor", "an empty node at another address asks once to replace a member",
+      "node = \"n1\""};
+  bool credentials = false;
+
+  void keys(auto& visitor) {
+    OnNodes::keys(visitor);
+    visitor.may(KeyWord{"credentials", "the impostor has the members' secret"}, credentials);
+  }
+  void strike(Stage& stage, NodeId node) const { stage.world.impersonate(node, credentials); }
+  bool operator==(const Impostor&) const = default;
+};
+
 }  // namespace vesper::sim::actions

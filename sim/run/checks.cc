@@ -65,6 +65,7 @@ Observers FullChecks::observers() {
   Observers all{&safety_, &reads_, &promotions_, &room_, &history_};
   all.add_all(nodes_->observers());
   all.add(revisions_);
+  if (scenario_.cluster.auto_replace) all.add(replacements_);
   if (has_disaster(scenario_)) all.add_all(Observers{&lineages_, &lineage_clients_});
   all.add_all(liveness_.observers(has_disaster(scenario_)));
   // Only if it is needed: the model's memory grows with the length of the run.
@@ -73,7 +74,8 @@ Observers FullChecks::observers() {
 }
 
 Observers FullChecks::of_one_history() {
-  Observers all{&safety_, &reads_, &promotions_, &room_, &history_, nodes_.get(), &calls_};
+  Observers all{&safety_,  &reads_,      &promotions_, &room_,
+                &history_, nodes_.get(), &calls_,      &replacements_};
   all.add_all(liveness_.of_one_history());
   return all;
 }
@@ -81,6 +83,7 @@ Observers FullChecks::of_one_history() {
 Marks FullChecks::marks() const {
   Marks marks = lineages_.marks();
   marks.add(nodes_->marks());
+  marks.add(replacements_.marks());
   marks.add(liveness_.marks());
   return marks;
 }

@@ -15,6 +15,7 @@
 #include "sim/check/liveness/liveness.h"
 #include "sim/check/node/checker.h"
 #include "sim/check/safety/promotions.h"
+#include "sim/check/safety/replacements.h"
 #include "sim/check/safety/room.h"
 #include "sim/check/safety/safety.h"
 #include "sim/check/violation.h"
@@ -52,9 +53,9 @@ class FullChecks final : public Checks {
   Observers of_one_history() override;
   const Violation* check(World& world) override {
     liveness_.observe(world, scenario_.at_end.progress);
-    const std::array<const Checker*, 9> checkers = {&safety_,    &reads_,    &promotions_,
-                                                    &room_,      &calls_,    nodes_.get(),
-                                                    &revisions_, &lineages_, &lineage_clients_};
+    const std::array<const Checker*, 10> checkers = {
+        &safety_,    &reads_,    &promotions_,      &room_,        &calls_, nodes_.get(),
+        &revisions_, &lineages_, &lineage_clients_, &replacements_};
     for (const Checker* const each : checkers) {
       if (each->violation()) return &*each->violation();
     }
@@ -74,6 +75,7 @@ class FullChecks final : public Checks {
   const WorldConfig config_ = world_config_of(scenario_);
   ReadChecker reads_;
   PromotionChecker promotions_;
+  ReplacementChecker replacements_{config_};
   RoomChecker room_;
   const std::unique_ptr<NodeChecker> nodes_ = NodeChecker::make(scenario_.cluster.machines());
   HistoryChecker history_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "sim/check/liveness/blame.h"
+#include "sim/check/liveness/replacement.h"
 #include "sim/run/progress_probe.h"
 #include "sim/run/run.h"
 #include "sim/run/sick_or_dead.h"
@@ -104,7 +105,8 @@ class CheckedRun final : public Run {
   void await_recovery() {
     constexpr Duration kLongest = Duration::seconds(200);
     const Instant end = world_.now() + kLongest;
-    while (!is_broken() && (full_.is_recovering(world_) || awaits_members()) &&
+    while (!is_broken() &&
+           (full_.is_recovering(world_) || awaits_members() || awaits_replacement()) &&
            world_.next_at() < end)
       world_.step();
   }
@@ -121,6 +123,17 @@ class CheckedRun final : public Run {
     };
     if (std::ranges::any_of(world_.members().members(), lags)) return false;  // see `catch-up`
     fail("progress", "all members are healthy, but a change of the members does not complete");
+    return false;
+  }
+
+  bool awaits_replacement() {
+    if (!is_replacement_due(world_)) return false;
+    const Instant since = world_.last_fault_at();
+    if (world_.now() - since <=
+        full_.liveness().deadline(since) + longest_replacement_backoff(world_))
+      return true;
+    fail("progress",
+         "nothing hinders the automatic replacement of a member, but it does not complete");
     return false;
   }
 

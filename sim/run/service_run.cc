@@ -61,7 +61,8 @@ ScriptedClients* ServiceRun::named_clients() const {
 
 void ServiceRun::start_clients() {
   if (!parts_) return;
-  const bool steps_use_spares = has_step<actions::Members>(parts_->scenario);
+  const bool steps_use_spares =
+      has_step<actions::Members>(parts_->scenario) || parts_->scenario.cluster.auto_replace;
   parts_->workloads.emplace(parts_->cluster,
                             steps_use_spares ? 0 : parts_->cluster.world.config().spares);
 }

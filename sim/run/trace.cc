@@ -88,6 +88,9 @@ struct RequestText {
   std::string operator()(const node::AddMember& add) const {
     return fmt::format("add a member at {}", add.address);
   }
+  std::string operator()(const node::ReplaceMember& replace) const {
+    return "replace " + name_of(replace.lost);
+  }
   std::string operator()(const node::MoveMember& move) const {
     return fmt::format("move {} to {}", name_of(move.id), move.address);
   }
@@ -204,6 +207,7 @@ struct EventName {
   const char* operator()(const node::DoubtOver&) const { return "reports that its doubt is"; }
   const char* operator()(const node::Ignored&) const { return "ignores"; }
   const char* operator()(const node::Stopped&) const { return "stopped"; }
+  const char* operator()(const node::Replaces&) const { return "learns that the replacement"; }
   const char* operator()(const node::Refuses&) const { return "refuses"; }
   const char* operator()(const node::CompactsForRoom&) const { return "compacts"; }
   const char* operator()(const node::DiskIsFull&) const { return "reports that its disk"; }

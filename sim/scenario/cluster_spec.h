@@ -63,6 +63,7 @@ struct ClusterSpec {
   bool operator==(const ClusterSpec&) const = default;
   // Nodes are started by name, and find their ids (sim/world/named.h).
   bool named = false;
+  bool auto_replace = false;
   Range<std::uint64_t> log_cache_bytes = limits::kLogCacheBytes;
   // In the order of all_knobs(); 0: the real size or wait.
   std::vector<Range<std::uint64_t>> knobs = std::vector<Range<std::uint64_t>>(all_knobs().size());
@@ -184,6 +185,9 @@ WorldConfig visit_cluster_keys(auto& cluster, auto visit) {
         world.preformed);
   visit({"named", "nodes find their ids by peer URL, and publish names and client URLs"},
         cluster.named, world.named);
+  visit({"auto_replace",
+         "`vesperd --auto-replace` at the initial members; each new id takes a spare"},
+        cluster.auto_replace, world.node.auto_replaces);
   visit({"version", "initial cluster version; an older one implies `preformed`",
          Numbers{kVersion2.value(), kNewestVersion.value()}},
         cluster.version, world.version);

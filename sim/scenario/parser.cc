@@ -144,6 +144,8 @@ class Parser {
       reader.problem_at("spares",
                         fmt::format("expected at most {} nodes and spares", limits::kNodes));
     }
+    if (cluster.auto_replace && cluster.spares.low == 0)
+      reader.problem_at("auto_replace", "needs spares in [cluster], one for each replacement");
     require_multiple(reader, "segment_bytes", cluster.segment_bytes, 4096);
     require_multiple(reader, "snapshot_chunk_bytes", cluster.snapshot_chunk_bytes, 512);
   }

@@ -10,7 +10,7 @@ namespace vesper::sim {
 namespace hunt {
 namespace {
 
-enum Concern : std::uint64_t { kMachines, kWorkload, kStart, kFaults, kWaits };
+enum Concern : std::uint64_t { kMachines, kWorkload, kStart, kFaults, kWaits, kReplacements };
 
 RandomStream stream(std::uint64_t seed, Concern concern) {
   return {Random(seed), {.purpose = Purpose::kHunt, .a = concern, .b = 0}};
@@ -147,6 +147,10 @@ Scenario hunt_scenario(std::uint64_t seed) {
     recover_from_disaster(chain);
   } else if (scenario.cluster.version.value() < kNewestVersion.value() && chain.percent(50)) {
     upgrade(chain, ready);
+  } else if (chain.nodes >= 3 && scenario.cluster.spares.value() == 0 &&
+             scenario.service->operators.value() == 0 &&
+             Dice(stream(seed, kReplacements)).percent(15)) {
+    replace_lost_members(chain, ready);
   }
   draw_chaos(chain, ready);
   draw_ending(chain);

@@ -287,6 +287,15 @@ void SimDisk::copy_files(const SimDisk& other) {
   }
 }
 
+void SimDisk::take_files(SimDisk& other) {
+  wipe();
+  files_ = std::move(other.files_);
+  names_ = other.names_;
+  durable_names_ = other.names_;
+  next_file_ = other.next_file_;
+  other.wipe();
+}
+
 void SimDisk::wipe() {
   is_unlinked_ = false;
   files_.clear();

@@ -67,6 +67,9 @@ class SimDisk final : public storage::Disk {
   void preset(std::vector<storage::DiskOp> ops);
   // The same with the files of another disk, as they are now.
   void copy_files(const SimDisk& other);
+  // Replaces all files with those of `other`, and empties `other`. Injected faults do not apply.
+  // Requires: no node runs on either disk.
+  void take_files(SimDisk& other);
   // Interrupts the current batches at stop_at or a random operation, then keeps or loses unsynced
   // data as `loss` says. Empties the lanes. Returns the tickets of completed log batches.
   std::vector<std::uint64_t> crash(CrashLoss loss);

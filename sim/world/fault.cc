@@ -66,6 +66,12 @@ const char* verb(ProcessFault::Kind kind) {
       return "end the clone of";
     case ProcessFault::Kind::kMoved:
       return "move";
+    case ProcessFault::Kind::kDetached:
+      return "detach the volume of";
+    case ProcessFault::Kind::kReattached:
+      return "return the old volume of";
+    case ProcessFault::Kind::kImpersonated:
+      return "an impostor asks to replace";
   }
   VESPER_UNREACHABLE();
 }

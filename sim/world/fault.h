@@ -66,7 +66,10 @@ struct ProcessFault {
     kUnlinked,      // its files are deleted while it runs
     kCloned,        // a copy of its machine starts
     kCloneEnded,
-    kMoved,  // to another address
+    kMoved,     // to another address
+    kDetached,  // its volume is gone, and may return
+    kReattached,
+    kImpersonated,  // an empty node elsewhere asks to replace it
   };
   Kind kind = Kind::kCrashed;
   NodeId node;

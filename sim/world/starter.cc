@@ -22,34 +22,40 @@ bool is_initial_member(const WorldImpl& world, NodeId machine) {
 Starter::Starter(WorldImpl& world, Member& member, node::NodeConfig config, Random random)
     : world_(world),
       member_(member),
+      history_(world.member(member.origin).starts),
       config_(std::move(config)),
       random_(random),
       draws_(random, {Purpose::kPeerAnswer}),
-      options_{.id = member.id,
+      options_{.id = member.origin,
                .forces_new_cluster = std::exchange(member.forces_new_cluster, false),
                .wal = config_.wal,
                .sessions = config_.sessions,
-               .waits = config_.raft.waits} {
-  StartHistory& history = member.starts;
-  history.peer_urls = urls_of(member.id);
-  if (const auto caller = std::exchange(history.caller, std::nullopt))
+               .waits = config_.raft.waits,
+               .auto_replaces = config_.auto_replaces} {
+  history_.peer_urls = urls_of(member.id);
+  if (const auto caller = std::exchange(history_.caller, std::nullopt))
     options_.caller = urls_of(*caller).front();
   if (world.config.named) {
-    options_.named = identity_of({member.id, world.config.nodes, member.life, history.peer_urls});
+    options_.named =
+        identity_of({member.origin, world.config.nodes, member.life, history_.peer_urls});
     // The old command of an initial member is useless when the other initial members are gone.
     const bool has_initial_member =
         is_initial_member(world, world.members_now.members().front().id);
     const bool is_old = options_.named->state == node::ClusterState::kNew && has_initial_member;
-    if (!is_initial_member(world, member.id) && !is_old) use_printed_command();
-  } else if (!is_initial_member(world, member.id)) {
+    if (!is_initial_member(world, member.origin) && !is_old) use_printed_command();
+  } else if (!is_initial_member(world, member.origin)) {
     for (const raft::Member& each : world.members_now.members()) {
       if (each.id != member.id) options_.join.push_back(name_of(each.id));
     }
     if (options_.join.empty()) options_.join = {name_of(NodeId(0))};
+  } else if (options_.auto_replaces) {
+    for (NodeId id; id.value() < world.config.nodes; id = id.next())
+      options_.ip_list.push_back(name_of(id));
   }
   // A node that hears nobody is the harder case: then the cluster must keep it out.
-  if (draws_.chance_ppm(300'000)) unanswered_ = world.config.named ? 2 * world.config.nodes : 1;
-  begin();
+  if (draws_.chance_ppm(300'000))
+    unanswered_ = options_.finds_id_by_url() ? 2 * world.config.nodes : 1;
+  if (!history_.place) begin();
 }
 
 void Starter::begin() {
@@ -76,7 +82,13 @@ Instant Starter::next_deadline() const {
                                          : std::min(answer_at_, bootstrap_->next_deadline());
 }
 
-std::optional<Result<node::NodeConfig>> Starter::run_turn() {
+void Starter::pass_on_answers() {
+  if (replacement_answer_ && (*replacement_answer_ || member_.clock.now() >= answer_at_)) {
+    const Status answer = std::exchange(replacement_answer_, nullptr)
+                              ->value_or(Error{ErrorCode::kUnavailable, "no answer"});
+    answer_at_ = Instant::never();
+    bootstrap_->on_replacement_answer(answer);
+  }
   if (answer_ && member_.clock.now() >= answer_at_) {
     Result<node::PeerAnswer> answer = std::move(*answer_);
     answer_.reset();
@@ -84,10 +96,21 @@ std::optional<Result<node::NodeConfig>> Starter::run_turn() {
     has_heard_ = has_heard_ || answer.ok();
     bootstrap_->on_answer(std::move(answer));
   }
+}
+
+std::optional<Result<node::NodeConfig>> Starter::run_turn() {
+  if (const auto known = std::exchange(history_.place, std::nullopt)) return outcome(*known);
+  pass_on_answers();
   bootstrap_->on_time();
   bootstrap_->verify();
   const Result<node::Place>* const place = bootstrap_->result();
   if (place == nullptr) return std::nullopt;
+  if (place->ok() && options_.auto_replaces &&
+      (place->value().id != member_.id || member_.detached_volume)) {
+    other_place_ = place->value();
+    return Error{ErrorCode::kUnavailable, "continues as " + name_of(place->value().id)};
+  }
+  if (member_.detached_volume) return Error{ErrorCode::kMismatch, "its volume is empty"};
   if (!place->ok() || place->value().id == member_.id) return outcome(*place);
 
   // A machine has one id here. A wiped initial member whose URLs have passed to a spare is that
@@ -118,6 +141,7 @@ Result<node::NodeConfig> Starter::outcome(const Result<node::Place>& place) cons
 // --- The peers ---
 
 raft::Urls Starter::urls_of(NodeId machine) const {
+  machine = world_.member(machine).origin;
   if (world_.config.named && is_initial_member(world_, machine)) return founder_urls(machine);
   const raft::Member* const listed = std::as_const(world_.members_now).find(machine);
   if (world_.config.named && listed != nullptr) return listed->peer_urls();
@@ -127,7 +151,7 @@ raft::Urls Starter::urls_of(NodeId machine) const {
 
 Result<node::PeerAnswer> Starter::answer_of(const Member& peer) {
   const raft::Raft& raft = *peer.node->raft();
-  std::vector<node::PeerAnswer>& answers = member_.starts.answers;
+  std::vector<node::PeerAnswer>& answers = history_.answers;
   node::PeerAnswer answer{.members = raft.configuration().members(),
                           .is_committed = raft.configurations().latest_index() <= raft.commit(),
                           .is_of_leader = raft.is_leader(),
@@ -142,15 +166,46 @@ Result<node::PeerAnswer> Starter::answer_of(const Member& peer) {
   return answers.emplace_back(std::move(answer));
 }
 
-void Starter::ask(const std::string& url) {
+const Member* Starter::peer_at(const std::string& url) const {
   const Member* peer = nullptr;
   for (const auto& each : world_.members) {
     const bool runs = each->node && each->node->raft() != nullptr && !each->has_stopped;
     if (runs && std::ranges::count(urls_of(each->id), url) > 0) peer = each.get();
   }
-  const bool is_reached = peer != nullptr && !peer->is_paused &&
-                          world_.links.passes(member_.id, peer->id) &&
-                          world_.links.passes(peer->id, member_.id);
+  return peer;
+}
+
+bool Starter::reaches(const Member& peer) const {
+  return world_.links.passes(member_.id, peer.id) && world_.links.passes(peer.id, member_.id);
+}
+
+// The request may arrive late, even after this process has ended, and the answer may be lost.
+void Starter::ask_to_replace(const std::string& url, const node::PeerAnswer& /*members*/,
+                             NodeId lost) {
+  replacement_answer_ = std::make_shared<std::optional<Status>>();
+  answer_at_ = member_.clock.now() + kLatestAnswer;
+  const Member* const peer = peer_at(url);
+  if (peer == nullptr || !reaches(*peer)) return;
+  const auto on_answer = [&world = world_, &member = member_,
+                          awaited = std::weak_ptr(replacement_answer_),
+                          is_lost = draws_.chance_ppm(100'000)](const node::Answer& answer) {
+    if (awaited.expired() || is_lost) return;
+    const auto* const refusal = std::get_if<node::Impossible>(&answer);
+    *awaited.lock() =
+        node::is_any_of<node::MembersChanged>(answer)
+            ? Status()
+            : Error{ErrorCode::kUnavailable, refusal != nullptr ? refusal->why : "not committed"};
+    world.plan_turn(member);
+  };
+  const Duration latest = draws_.chance_ppm(200'000) ? kLatestAnswer * 2 : kQuickAnswer;
+  world_.after(draws_.between({}, latest), [&world = world_, to = peer->id, lost, on_answer] {
+    world.ask_to_replace(to, lost, true, on_answer);
+  });
+}
+
+void Starter::ask(const std::string& url) {
+  const Member* const peer = peer_at(url);
+  const bool is_reached = peer != nullptr && !peer->is_paused && reaches(*peer);
   const bool is_lost = unanswered_-- > 0;
   answer_ =
       is_reached && !is_lost ? answer_of(*peer) : Error{ErrorCode::kUnavailable, "does not answer"};
@@ -159,7 +214,7 @@ void Starter::ask(const std::string& url) {
 }
 
 Result<node::PeerAnswer> Starter::read_record(std::string_view record) const {
-  const std::vector<node::PeerAnswer>& answers = member_.starts.answers;
+  const std::vector<node::PeerAnswer>& answers = history_.answers;
   std::size_t position = answers.size();
   std::from_chars(record.data(), record.data() + record.size(), position);
   if (position < answers.size()) return answers[position];

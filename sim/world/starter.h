@@ -20,6 +20,7 @@ struct StartHistory {
   raft::Urls peer_urls;
   std::optional<NodeId> caller;           // see Node::was_called
   std::vector<node::PeerAnswer> answers;  // the record of each is its position
+  std::optional<node::Place> place;  // found on another machine, so the next start skips Bootstrap
 };
 
 class Starter final : private node::BootstrapPeers, private node::BootstrapLog {
@@ -34,21 +35,30 @@ class Starter final : private node::BootstrapPeers, private node::BootstrapLog {
   // next_deadline().
   std::optional<Result<node::NodeConfig>> run_turn();
   Instant next_deadline() const;
+  // Set if run_turn has failed because the node must continue under an id that this machine cannot
+  // run (world_replacements.cc).
+  const std::optional<node::Place>& other_place() const { return other_place_; }
 
  private:
   void begin();
   void use_printed_command();
   Result<node::NodeConfig> outcome(const Result<node::Place>& place) const;
   raft::Urls urls_of(NodeId machine) const;
+  const Member* peer_at(const std::string& url) const;
+  bool reaches(const Member& peer) const;
+  void pass_on_answers();
   Result<node::PeerAnswer> answer_of(const Member& peer);
 
   void ask(const std::string& url) override;
+  void ask_to_replace(const std::string& url, const node::PeerAnswer& members,
+                      NodeId lost) override;
   Result<node::PeerAnswer> read_record(std::string_view record) const override;
   void inform(const std::string& text) override;
   void warn(const std::string& text) override { inform(text); }
 
   WorldImpl& world_;
   Member& member_;
+  StartHistory& history_;
   const node::NodeConfig config_;
   const Random random_;
   RandomStream draws_;
@@ -57,6 +67,9 @@ class Starter final : private node::BootstrapPeers, private node::BootstrapLog {
   bool has_heard_ = false;
   std::int64_t unanswered_ = 0;  // so many more questions are lost
   std::optional<Result<node::PeerAnswer>> answer_;
+  // Set while a replacement is requested. The peer's answer may outlive this object.
+  std::shared_ptr<std::optional<Status>> replacement_answer_;
+  std::optional<node::Place> other_place_;
   Instant answer_at_ = Instant::never();
 };
 

@@ -165,7 +165,7 @@ void World::crash(NodeId node, std::optional<CrashLoss> loss) {
 
 void World::restart(NodeId node, ProcessFault::Kind kind) {
   Member& member = WorldImpl::member(node);
-  if (member.node != nullptr) return;
+  if (member.node != nullptr || occupant_of(node) != node) return;
   tell(ProcessFault{kind, node});
   start_node(member);
 }

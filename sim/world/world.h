@@ -149,6 +149,15 @@ class World : private WorldImpl {
   // Such a machine gets its old addresses back.
   void forward_old_addresses(NodeId node);
 
+  // --- Replacements. These act on the machine that has the address of `node` now ---
+  NodeId occupant_of(NodeId node) const { return occupant(node).id; }
+  // Restarts the process on an empty volume.
+  void lose_volume(NodeId node, bool may_return);
+  // Restarts the process on a volume that it has lost. The volume that it has now is lost for good.
+  void return_volume(NodeId node);
+  // An empty node at another address asks every running node to replace the member.
+  void impersonate(NodeId node, bool has_credentials);
+
   // --- Disasters ---
   // A copy of a running node's newest snapshot. Nothing: it has none, or that is damaged.
   std::optional<SharedBytes> newest_snapshot(NodeId node) const;
@@ -185,8 +194,8 @@ class World : private WorldImpl {
   // Cheaper than `after`. Requires: the event is of a kind that belongs to clients.
   void schedule(const Event& event) { queue.push(event); }
   // A request arrives at a running process. `take` runs when the process reads it; a turn follows.
-  void receive(NodeId at, std::function<void()> take);
-  void hand_request(NodeId to, RequestId id, const node::Request& request, OperationId operation);
+  using WorldImpl::hand_request;
+  using WorldImpl::receive;
   OperationId new_operation() { return last_operation = last_operation.next(); }
   ClientId new_client() { return ClientId(next_client++); }
   // An operator's request reaches a running node at once, and is not part of the clients' history.

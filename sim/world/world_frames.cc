@@ -139,7 +139,11 @@ void WorldImpl::deliver_in(Duration after, NodeId to, Frame&& frame) {
 
 void WorldImpl::on_deliver(const Event& event) {
   Frame frame = in_flight.take(event.what);
-  Member& member = *members[event.who];
+  // An empty node at the address of a substitute must notice the frames for that substitute.
+  Member& present = occupant(NodeId(event.who));
+  Member& member = present.id.value() != event.who && present.runs() && !present.node->raft()
+                       ? present
+                       : *members[event.who];
   if (frame.is_delayed) ++counts.delayed;
   if (links.is_clogged(frame.from, member.id)) return clog_up(member.id, std::move(frame));
   if (member.node == nullptr || member.has_stopped) {
@@ -168,7 +172,10 @@ void WorldImpl::hand_frame(Member& member, const Frame& frame) {
   member.cpu.count_bytes(frame.bytes.size());
   if (!frame.is_corrupt) {
     member.node->on_message(frame.bytes);
-    if (member.node->was_called() && !member.starts.caller) member.starts.caller = frame.from;
+    if (member.node->was_called()) {
+      std::optional<NodeId>& caller = members[member.origin.value()]->starts.caller;
+      caller = caller.value_or(frame.from);
+    }
     return;
   }
   ++counts.corrupted;

@@ -3,7 +3,7 @@
 // frames between nodes. world_requests.cc: requests, answers and graceful stops. world_faults.cc:
 // faults of disks and clocks. world_disasters.cc: restores and forced new clusters.
 // world_limits.cc: the time that links, disks and processors take. world_sites.cc: copied and
-// moved machines.
+// moved machines. world_replacements.cc: lost volumes and automatic replacements.
 #pragma once
 
 #include <array>
@@ -195,6 +195,10 @@ class Member final : public node::Network,
   node::PeerClaim site{id, node::ProcessId(1), name_of(id)};
   std::set<std::string> left_urls;
   std::shared_ptr<Clone> clone;
+  // The machine whose address and command line this one has (world_replacements.cc).
+  NodeId origin = id;
+  NodeId occupant = id;  // of an origin: the machine that has its address now
+  std::unique_ptr<SimDisk> detached_volume;
   bool forces_new_cluster = false;  // at its next start
   Standing standing;                // after its last turn
   std::uint32_t life = 0;
@@ -305,7 +309,18 @@ class WorldImpl {
 
   // world_requests.cc
   void answer(Member& member, RequestId id, const node::Answer& answer);
+  void receive(NodeId at, std::function<void()> take);
+  void hand_request(NodeId to, RequestId id, const node::Request& request, OperationId operation);
+  void hand_operator_request(NodeId to, const node::Request& request,
+                             std::function<void(const node::Answer&)> then);
   void crash_frontend(Member& member);
+
+  // world_replacements.cc
+  Member& occupant(NodeId node) const;
+  // Starts a stopped empty node again, as vesperd does. With `place`, it continues under that id.
+  void restart_bootstrap(Member& stopped, const std::optional<node::Place>& place);
+  void ask_to_replace(NodeId peer, NodeId lost, bool has_credentials,
+                      const std::function<void(const node::Answer&)>& then);
 
   // world_disasters.cc
   void begin_disaster(const ProcessFault& fault);

@@ -91,6 +91,8 @@ void Member::on_configuration(const node::NodeView& seen, Index index,
 void Member::on_event(const node::NodeEvent& event) {
   if (std::holds_alternative<node::InDoubt>(event.body)) ++world_.counts.doubts;
   if (std::holds_alternative<node::DoubtOver>(event.body)) ++world_.counts.repairs;
+  // A substitute that loses its volume before it has joined keeps its id.
+  if (std::holds_alternative<node::Formed>(event.body) && origin != id) is_wiped = false;
   world_.observers.tell<&WorldObserver::on_node_event>(world_.now, event);
 }
 void Member::finish_in(storage::DiskLane lane, Duration after) {
@@ -150,6 +152,7 @@ void WorldImpl::start_node(Member& member) {
 
   node::NodeConfig node_config = config.node;
   node_config.id = member.id;
+  node_config.auto_replaces &= member.origin.value() < config.nodes;
   if (config.node.store.memory_limit != 0)
     node_config.store.memory_limit +=
         config.memory_step * member.id.value() + config.extra_memory(member.life);
@@ -177,6 +180,7 @@ void WorldImpl::go_on_starting(Member& member) {
   const std::optional<Result<node::NodeConfig>> started = member.starter->run_turn();
   note_misdeeds(member);
   if (!started) return arm_timer(member);
+  if (const auto& place = member.starter->other_place()) restart_bootstrap(member, place);
   member.starter.reset();
   if (!started->ok()) return note_stop(member, started->error());
   make_node(member, started->value());
@@ -204,6 +208,8 @@ void WorldImpl::go_on_starting(Member& member) {
 void WorldImpl::note_stop(Member& member, const Error& reason) {
   note_roles_changed();
   member.has_stopped = true;
+  if (member.node->config().auto_replaces && member.node->was_called())
+    restart_bootstrap(member, std::nullopt);
   stir(static_cast<std::uint64_t>(reason.code));
   if (member.frontend != nullptr && !member.is_silenced) member.frontend->on_stop();
   if (direct_clients != nullptr) direct_clients->on_disconnect(member.id);
@@ -235,6 +241,7 @@ void WorldImpl::crash(Member& member, CrashLoss loss, ProcessFault::Kind kind) {
 void WorldImpl::wipe_disk(Member& member) {
   member.disk.wipe();
   member.is_wiped = true;
+  member.detached_volume.reset();
   tell(ProcessFault{ProcessFault::Kind::kWiped, member.id});
   observers.tell<&WorldObserver::on_wipe>(now, member.id);
 }

@@ -13,26 +13,31 @@ constexpr std::uint64_t kOfFrontend = std::uint64_t{1} << 62;
 
 // --- Requests ---
 
-void World::receive(NodeId at, std::function<void()> take) {
+void WorldImpl::receive(NodeId at, std::function<void()> take) {
   Member& asked = member(at);
   if (asked.is_paused) return void(put_in_inbox(asked, std::move(take)));
   take();
   after_input(asked);
 }
 
-void World::hand_request(NodeId to, RequestId id, const node::Request& request,
-                         OperationId operation) {
-  observers.tell<&WorldObserver::on_request_taken>(now(), to, id);
-  observers.tell<&WorldObserver::on_submitted>(now(), to, id, request, operation);
+void WorldImpl::hand_request(NodeId to, RequestId id, const node::Request& request,
+                             OperationId operation) {
+  observers.tell<&WorldObserver::on_request_taken>(now, to, id);
+  observers.tell<&WorldObserver::on_submitted>(now, to, id, request, operation);
   member(to).cpu.count_input();
   member(to).node->on_request(id, request);
 }
 
-void World::ask(NodeId to, const node::Request& request,
-                std::function<void(const node::Answer&)> then) {
+void WorldImpl::hand_operator_request(NodeId to, const node::Request& request,
+                                      std::function<void(const node::Answer&)> then) {
   const RequestId id(kOfOperator | ++operator_requests);
   if (then) awaited.emplace(id, std::move(then));
   hand_request(to, id, request, OperationId());
+}
+
+void World::ask(NodeId to, const node::Request& request,
+                std::function<void(const node::Answer&)> then) {
+  hand_operator_request(to, request, std::move(then));
   after_input(member(to));
 }
 

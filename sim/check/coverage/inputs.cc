@@ -70,6 +70,7 @@ VESPER_INPUT_FIELDS(node::StillReading, stream);
 VESPER_INPUT_FIELDS(node::Register, owner);
 VESPER_INPUT_FIELDS(node::MoveLeader, to);
 VESPER_INPUT_FIELDS(node::AddMember, address, becomes_voter);
+VESPER_INPUT_FIELDS(node::ReplaceMember, lost, url, has_credentials);
 VESPER_INPUT_FIELDS(node::MoveMember, id, address);
 VESPER_INPUT_FIELDS(node::ChangeMembers, change);
 VESPER_INPUT_FIELDS(node::MakeSnapshot, is_local);

@@ -31,7 +31,8 @@ struct WordsOfRequest {
   RequestWords operator()(const node::RaiseVersion& /*asked*/) const { return {"a new version"}; }
   template <class Other>
   RequestWords operator()(const Other& /*asked*/) const {
-    if (kIsAnyOf<Other, node::AddMember, node::ChangeMembers, node::MoveMember>)
+    if (kIsAnyOf<Other, node::AddMember, node::ChangeMembers, node::MoveMember,
+                 node::ReplaceMember>)
       return {"a change of the members"};
     if (kIsAnyOf<Other, node::OpenStream, node::Watch, node::Poll>) return {"a watch"};
     if (kIsAnyOf<Other, node::MakeSnapshot, node::OpenBackup>) return {"a snapshot"};

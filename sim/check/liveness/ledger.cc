@@ -80,6 +80,7 @@ void FaultLedger::on_fault(Instant at, const Fault& fault) {
     const bool is_held = process->kind == ProcessFault::Kind::kPaused ||
                          process->kind == ProcessFault::Kind::kResumed;
     if (process->kind == ProcessFault::Kind::kRestored) nodes_[process->node.value()] = {at};
+    if (process->kind == ProcessFault::Kind::kDetached) on_wipe(at, process->node);
     if (process->kind == ProcessFault::Kind::kForced)
       nodes_[process->node.value()].was_forced = true;
     if (is_held) nodes_[process->node.value()].changed_at = at;

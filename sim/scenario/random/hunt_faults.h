@@ -49,4 +49,8 @@ void recover_from_disaster(StepChain& chain);
 // initial members that nobody can reach do bootstrap a second cluster.
 void outgrow_and_wipe(StepChain& chain);
 
+// hunt_replacements.cc. Turns on `auto_replace`, and adds chains that begin at `from` or later.
+// Requires: the cluster has at least three nodes.
+void replace_lost_members(StepChain& chain, Duration from);
+
 }  // namespace vesper::sim::hunt

@@ -36,7 +36,8 @@ void raise_version(StepChain& chain, const Selector& who) {
 void copy_or_move(StepChain& chain, const Selector& who) {
   if (chain.nodes < 3 || has_disaster(chain.scenario)) return;
   chain.await_bootstrap();
-  if (chain.percent(50)) {
+  // An empty node would look for its member at the address from before the move.
+  if (chain.percent(50) && !chain.scenario.cluster.auto_replace) {
     chain.on<actions::MoveMachine>(who);
   } else {
     chain.on<actions::CloneMachine>(who).beside = chain.any_node();
@@ -125,6 +126,7 @@ void save_snapshot(StepChain& chain, const Selector& who) {
 void change_members(StepChain& chain, const Selector& /*who*/) {
   const Scenario& scenario = chain.scenario;
   if (scenario.cluster.spares.value() == 0 || has_step<actions::ForceNewCluster>(scenario)) return;
+  if (scenario.cluster.auto_replace) return;  // the steps cannot know the substitutes' ids
   std::vector<Selector> voters = machines_from(0, chain.nodes);
   std::uint64_t next = chain.nodes;
   for (const Step& step : scenario.steps) {

@@ -1,0 +1,65 @@
+// Checks the guards of automatic replacement (core/node/members/replacements.h). The checker judges
+// a leader by the frames and requests that really reached it, not by the leader's own records.
+//   replacement    a leader adds a substitute only for a sender with credentials, while it hears a
+//                  quorum but not the lost member, while no other replacement runs, and not soon
+//                  after the last one at that address
+//   one-directory  an id never takes part with a second data directory, and no second cluster is
+//                  bootstrapped while a directory of the first exists
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "sim/check/violation.h"
+#include "sim/world/config.h"
+#include "sim/world/marks.h"
+
+namespace vesper::sim {
+
+class ReplacementChecker final : public Checker {
+ public:
+  // `config` must outlive the checker.
+  explicit ReplacementChecker(const WorldConfig& config)
+      : config_(config), machines_(config.all_nodes()) {}
+
+  void on_opened(Instant at, const node::Node& node) override;
+  void on_crash(Instant /*at*/, NodeId node) override { machines_[node.value()].process = {}; }
+  void on_wipe(Instant /*at*/, NodeId node) override { machines_[node.value()].has_data = false; }
+  void on_frame(Instant at, const FrameStep& step) override;
+  void on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
+                    OperationId operation) override;
+  void on_configuration(Instant at, const node::NodeView& view, Index index,
+                        const raft::Configuration& configuration) override;
+  void on_node_event(Instant at, const node::NodeEvent& event) override;
+
+  const Marks& marks() const { return marks_; }
+
+ private:
+  // All times are by the process's own clock.
+  struct Process {
+    const node::Node* node = nullptr;
+    std::map<NodeId, Instant> any_frame_at;        // by sender
+    std::map<NodeId, Instant> heartbeat_reply_at;  // by sender; only replies of the current term
+    std::map<NodeId, Instant> added_at;            // of members that were added during this life
+    // By the id that a substitute would get: why the last request for that id had to be refused.
+    std::map<NodeId, std::string> objections;
+    std::optional<NodeId> next_id;
+  };
+  struct Machine {
+    Process process;
+    ClusterId cluster;  // of the first directory that has taken part under this id
+    Incarnation incarnation;
+    bool has_data = false;
+  };
+
+  // Returns an empty text if the leader may agree.
+  std::string objection_to(const node::ReplaceMember& request, const Process& leader);
+  void check_directory(const node::NodeView& view);
+
+  const WorldConfig& config_;
+  std::vector<Machine> machines_;
+  Marks marks_;
+};
+
+}  // namespace vesper::sim
