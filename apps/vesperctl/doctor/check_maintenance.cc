@@ -1,0 +1,126 @@
+// Findings about clocks, certificates, backups and upgrades.
+#include <fmt/format.h>
+
+#include <set>
+
+#include "apps/vesperctl/doctor/examination.h"
+
+namespace vesper::ctl {
+
+namespace {
+
+constexpr std::int64_t kClockOffsetMs = 2000;
+constexpr std::int64_t kDaySeconds = 86'400;
+constexpr std::int64_t kRenewalDays = 30;
+constexpr const char* kRenew =
+    "Run vesperctl certs node DIR NAME HOST... --renew, and copy the new .crt to the node. It "
+    "needs no restart.";
+
+std::string describe_seconds(std::uint64_t seconds) {
+  if (seconds < 120) return fmt::format("{} s", seconds);
+  if (seconds < 7200) return fmt::format("{} min", seconds / 60);
+  return fmt::format("{} h", seconds / 3600);
+}
+
+}  // namespace
+
+Finding tls_fails(const NodeStatus& node) {
+  return {fmt::format("TLS fails: {} {}.", node.address, node.tls_problem),
+          fmt::format("Check the doctor's own --cacert, --cert and --key. Or the node needs a new "
+                      "certificate. {}",
+                      kRenew)};
+}
+
+void Examination::check_clock(const Patient& node) {
+  if (!node.now.machine || std::abs(node.now.machine->clock_offset_ms) < kClockOffsetMs) return;
+  const std::int64_t offset = node.now.machine->clock_offset_ms;
+  add(fmt::format("The clock of {} is {} s {} this machine's. Your data is safe, but tokens and "
+                  "certificates expire at the wrong time.",
+                  node.name(), (std::abs(offset) + 500) / 1000, offset > 0 ? "ahead of" : "behind"),
+      "Set the clock that is wrong, and keep it right: timedatectl set-ntp true");
+}
+
+void Examination::check_certificates() {
+  const auto days_until = [](std::int64_t end) {
+    return (end - std::time(nullptr) + kDaySeconds - 1) / kDaySeconds;
+  };
+  const auto when = [](std::int64_t days) {
+    return days <= 0 ? "has expired" : fmt::format("expires within {} days", days);
+  };
+  std::int64_t of_authority = kRenewalDays + 1;
+  for (const Patient& node : patients_) {
+    if (!node.now.machine || node.now.machine->certificate_ends == 0) continue;
+    of_authority = std::min(of_authority, days_until(node.now.machine->authority_ends));
+    if (const std::int64_t days = days_until(node.now.machine->certificate_ends);
+        days <= kRenewalDays) {
+      add(fmt::format("The certificate of {} {}. Then nobody can connect to it.", node.name(),
+                      when(days)),
+          kRenew);
+    }
+  }
+  if (of_authority > kRenewalDays) return;
+  add(fmt::format("The certificate of the authority {}. Then all connections fail.",
+                  when(of_authority)),
+      "Make a new authority, and append its ca.crt to the old one everywhere. Then replace the "
+      "certificates of all nodes and clients.");
+}
+
+// A member that was down has missed some backups, so the newest report counts.
+void Examination::check_backups() {
+  const LastBackup* last = nullptr;
+  for (const Patient& each : patients_) {
+    if (each.backup && (last == nullptr || each.backup->age_seconds < last->age_seconds))
+      last = &*each.backup;
+  }
+  if (last == nullptr || last->interval_seconds == 0) return;
+  const std::string age = describe_seconds(last->age_seconds);
+  // No backup can succeed without a leader.
+  if (last->age_seconds <= last->interval_seconds || leader_ == nullptr)
+    return notes_.push_back("The last scheduled backup is " + age + " old.");
+  add(fmt::format("Backups have stopped: the last one is {} old, and the next was due within {}.",
+                  age, describe_seconds(last->interval_seconds)),
+      fmt::format("Read the backup job's log (journalctl -u vesper-backup, or kubectl logs), fix "
+                  "the cause, and run the job again. If you stopped the job on purpose, end the "
+                  "schedule with a last backup: vesperctl backup --next-within 0 {} FILE",
+                  leader_->now.address));
+}
+
+void Examination::check_releases() {
+  if (leader_ == nullptr || !leader_->now.machine) return;
+  std::set<std::string> versions;
+  for (const Patient& each : patients_) {
+    if (each.now.is_reachable) versions.insert(each.now.version);
+  }
+  if (versions.size() > 1) {
+    add(fmt::format("The nodes run different versions, such as {} and {}.", *versions.begin(),
+                    *versions.rbegin()),
+        "Finish the upgrade, one node after the other.");
+  }
+}
+
+void Examination::check_cluster_version() {
+  std::uint64_t format = 0;
+  std::uint64_t highest = 0;
+  for (const Patient& each : patients_) {
+    if (!each.now.is_reachable || each.now.phase != "running") continue;
+    format = std::max(format, each.now.format);
+    highest = std::max(highest, each.now.highest_version);
+  }
+  for (const Patient& each : patients_) {
+    if (!each.now.is_reachable || each.now.highest_version >= format) continue;
+    add(fmt::format("{} runs release {}, which cannot take part in a cluster of version {}.",
+                    each.name(), each.now.version, format),
+        "Install the release of the other nodes there, and restart it.");
+  }
+  if (leader_ == nullptr || leader_->now.cluster_version >= highest) return;
+  if (leader_->now.cluster_version < format) {
+    return add(fmt::format("The raise to cluster version {} was interrupted.", format),
+               "Run it again: vesperctl raise-version " + address_);
+  }
+  notes_.push_back(fmt::format(
+      "The cluster version is {}, so nodes can still go back to the earlier release. When all "
+      "run the new one, raise it to {} for good: vesperctl raise-version {}",
+      format, highest, address_));
+}
+
+}  // namespace vesper::ctl

@@ -1,0 +1,235 @@
+// Findings about the quorum, and about members that do not take part in replication.
+#include <fmt/format.h>
+
+#include <set>
+
+#include "apps/vesperctl/doctor/examination.h"
+
+namespace vesper::ctl {
+
+namespace {
+
+constexpr std::uint64_t kLongWaitMs = 2000;
+constexpr std::uint64_t kManyLeaders = 4;  // in a minute
+constexpr const char* kCheckLinks =
+    "Check that the nodes can reach each other's ports, and that they have the same ip list, and "
+    "the same secret or authority. Their logs say why a connection is refused.";
+constexpr const char* kCheckFounders =
+    "Check that all these nodes run and can reach each other's ports, that they have the same list "
+    "and the same secret or authority, and that none has the data directory of an earlier cluster. "
+    "Their logs name the cause.";
+
+// `leader_at` is empty without a leader, when no change of the members can work. `shown_id` stands
+// for the node in a command, so that several nodes can share one remedy.
+Finding explain_silence(const Patient& node, const std::string& leader_at,
+                        const std::string& shown_id) {
+  const NodeStatus& now = node.now;
+  const auto id = node.member.id.value();
+  const std::string replace =
+      leader_at.empty()
+          ? ""
+          : fmt::format(" If the node's data is lost: vesperctl member replace {} {} NEW_ADDRESS",
+                        leader_at, shown_id);
+  if (node.is_foreign) {
+    return {fmt::format("The node at {} belongs to another cluster.", now.address),
+            fmt::format("Clients may have written to it, so first: vesperctl backup {} FILE. Then "
+                        "start it with the --data-dir of n{}.{}",
+                        now.address, id, replace)};
+  }
+  if (!now.tls_problem.empty()) return tls_fails(now);
+  if (now.is_overloaded) {
+    return {fmt::format("n{} has too many connections, and refuses the doctor's.", id),
+            kFewerConnections};
+  }
+  if (!node.member.has_joined() && !leader_at.empty()) {
+    return {fmt::format("n{} was added at {}, but has never started.", id, now.address),
+            fmt::format(
+                "Start it: vesperd {0} --join {1}, or by name with this peer URL. Or remove it: "
+                "vesperctl member remove {1} {0}",
+                id, leader_at)};
+  }
+  return {fmt::format("n{} does not answer at {}.", id,
+                      now.address.empty() ? node.member.address : now.address),
+          "Start each such node on its machine (systemctl start vesperd). If the node runs, check "
+          "the network, and whether the process hangs. If the node ends again, run vesperctl "
+          "doctor on its data directory." +
+              replace};
+}
+
+}  // namespace
+
+void Examination::report_silence(const Patient& node) {
+  const bool is_one = count([](auto& each) { return !each.now.is_reachable; }) == 1;
+  findings_.push_back(explain_silence(node, leader_ ? leader_->member.client_address() : "",
+                                      is_one ? std::to_string(node.member.id.value()) : "ID"));
+}
+
+void Examination::check_files(const Patient& node) {
+  if (node.now.lost_files.empty()) return;
+  const std::string rebuild =
+      leader_ || has_hidden_leader() ? "replace the member with vesperctl member replace."
+      : patients_.size() == 1        ? "restore the backup with vesperctl restore."
+                              : "replace the member if the other members have a quorum, or else "
+                                "restore the backup with vesperctl restore.";
+  std::string next =
+      "If the files were renamed or moved, return them while the node still runs, and run the "
+      "doctor again: files from another volume can lack acknowledged writes. Unless the doctor "
+      "then finds them complete, " +
+      rebuild;
+  if (node.now.returned_files == "complete")
+    next = "Its files have returned and are complete, so then restart the node.";
+  if (node.now.returned_files == "outdated")
+    next = "The files in its data directory lack its last writes, so do not use them. Instead, " +
+           rebuild;
+  add(fmt::format("{} has stopped serving: {}. Its memory has all entries up to {}.", node.name(),
+                  node.now.lost_files, node.now.applied),
+      fmt::format("Before you stop it: vesperctl backup --local {} FILE. {}", node.now.address,
+                  next));
+}
+
+void Examination::check_callers() {
+  std::set<std::pair<std::uint64_t, std::string>> callers;
+  for (const Patient& each : patients_)
+    callers.insert(each.now.ignored_callers.begin(), each.now.ignored_callers.end());
+  for (const auto& [id, url] : callers) {
+    add(fmt::format("A second process calls as n{} from {}. It is ignored, because it does not "
+                    "answer at that member's address.",
+                    id, url),
+        fmt::format("If it is a copy of the machine, stop it. If two machines have each other's "
+                    "volume, swap them back. If the member has moved: etcdctl member update {:x} "
+                    "--peer-urls {}. If that is "
+                    "its address, check that the others can reach it there.",
+                    id + 1, url));
+  }
+}
+
+void Examination::check_majority() {
+  const std::size_t voters = count([](auto& each) { return each.is_voter(); });
+  const std::size_t needed = voters / 2 + 1;
+  const std::size_t able = count([this](auto& each) {
+    return each.is_voter() && each.now.is_reachable && each.now.lost.empty() &&
+           each.now.lost_files.empty() && !is_cut_off(each);
+  });
+  if (is_forming()) {
+    add("The cluster has not formed yet: that needs every node of the ip list, or of "
+        "--initial-cluster.",
+        std::string(able < voters ? "Start the nodes that are named below." : kCheckFounders));
+  } else if (has_hidden_leader()) {
+    add("The cluster has a leader, but the doctor cannot reach it. It knows little without it.",
+        "Run the doctor on the machine of a member, before you act on what is said below.");
+  } else if (is_beyond_repair()) {
+    add("Too many disks have lost a part of the log, so there can be no leader. Reads and writes "
+        "fail, and waiting does not help.",
+        "Stop all nodes. Then restore a backup with vesperctl restore, or keep what is intact: "
+        "vesperctl recover-with-data-loss DIR... --accept-damaged --into NEWDIR --nodes " +
+            std::to_string(voters));
+  } else if (!leader_ && count([](auto& each) { return !each.now.lost_files.empty(); }) > 0) {
+    const std::size_t complete =
+        count([](auto& each) { return each.is_voter() && each.now.returned_files == "complete"; });
+    add("Without these nodes there is no leader. Reads and writes fail.",
+        complete > 0 && able + complete >= needed
+            ? "Restart the nodes whose files are complete."
+            : "Unless a quorum gets complete files back, back up each member with vesperctl "
+              "backup --local, stop all nodes, and restore the backup with the highest entry: "
+              "vesperctl restore");
+  } else if (!leader_ && able < needed) {
+    add(fmt::format("There is no majority: it takes {} of the {} voters, and {} can vote. Reads "
+                    "and writes fail.",
+                    needed, voters, able),
+        "Bring back the nodes that are named below; nothing is lost then. Only if their data is "
+        "gone for good, see vesperctl recover-with-data-loss --help.");
+  } else if (!leader_) {
+    add("A majority answers the doctor, but it has no leader. Reads and writes fail.", kCheckLinks);
+  } else if (able <= needed) {
+    add(fmt::format("One more failure would stop the cluster: it takes {} of the {} voters, and "
+                    "{} can vote.",
+                    needed, voters, able),
+        able < voters
+            ? "Mend the nodes that are named below, before any other work on the cluster."
+            : fmt::format(
+                  "Add nodes until there are three voters: vesperctl member add {} NEW_ADDRESS",
+                  address_));
+  }
+}
+
+void Examination::check_commits() {
+  if (leader_ == nullptr || leader_->now.commit_wait_ms < kLongWaitMs) return;
+  const NodeStatus& now = leader_->now;
+  std::string unreached;
+  for (const Patient& each : patients_) {
+    if (each.now.is_reachable && !each.now.is_disk_full &&
+        each.now.disk_wait_ms < kLongWaitMs / 2 && each.now.last < leader_->before.last)
+      unreached += (unreached.empty() ? "" : ", ") + each.name();
+  }
+  add(fmt::format("{}: {} entries wait at the leader {}, the oldest for {} s.",
+                  now.commit == leader_->before.commit ? "Nothing commits" : "Commits are late",
+                  now.last - now.commit, leader_->name(), now.commit_wait_ms / 1000),
+      unreached.empty() ? "Check the disks of the voters, and the nodes that are named below."
+                        : fmt::format("The entries do not reach {}. Check the links from {}: "
+                                      "their bandwidth, packet loss and MTU, and any proxy.",
+                                      unreached, leader_->name()));
+}
+
+void Examination::check_service(const Patient& node) {
+  const NodeStatus& now = node.now;
+  if (now.disk_wait_ms >= kLongWaitMs && !now.is_disk_full) {
+    add(fmt::format("The disk of {} has completed no write for {} s.", node.name(),
+                    now.disk_wait_ms / 1000),
+        std::string("Check its volume and the kernel's log.") +
+            (leader_ && leader_->now.commit_wait_ms < kLongWaitMs
+                 ? " If the disk has failed, replace the member."
+                 : ""));
+  } else if (!now.ailment.empty()) {
+    add(fmt::format("{} sends its clients away: {}.", node.name(), now.ailment),
+        "Check its link to the leader (bandwidth, packet loss, MTU), its disk and its CPU.");
+  }
+  if (now.refused_connections > 0) {
+    add(fmt::format("{} is at its limit of connections: it has refused {} in the last minute.",
+                    node.name(), now.refused_connections),
+        kFewerConnections);
+  }
+}
+
+void Examination::check_membership(const Patient& node) {
+  const NodeStatus& now = node.now;
+  if (!now.lost.empty()) {
+    add(fmt::format("{} is in doubt, and does not vote: its disk has lost a part of the log ({}).",
+                    node.name(), now.lost),
+        is_beyond_repair() ? "See above. Check its disk before you use it again."
+                           : "Keep it running: it is repaired as soon as it hears from a leader. "
+                             "Check its disk, because it may lose more.");
+  }
+  if (is_cut_off(node)) {
+    add(fmt::format("{} runs, but does not hear from the leader.", node.name()), kCheckLinks);
+  } else if (leader_ && node.before.is_reachable && now.applied < leader_->before.commit) {
+    add(fmt::format("{} lags: it lacks {} entries, some of them for more than a second.",
+                    node.name(), leader_->now.commit - std::min(now.applied, leader_->now.commit)),
+        now.applied > node.before.applied ? "It makes progress, so wait. If the lag stays, its "
+                                            "disk or its network is too slow for the load."
+                                          : "Check its disk and its network. After a long "
+                                            "absence, wait: it may be receiving a snapshot.");
+  } else if (leader_ && !node.is_voter()) {
+    add(fmt::format("{} has caught up, but is still a learner: it does not count for the majority.",
+                    node.name()),
+        fmt::format("Unless you want that: vesperctl member promote {} {}", address_,
+                    node.member.id.value()));
+  }
+  if (now.differences > 0) {
+    add(fmt::format("{} has met a node whose state differs from its own.", node.name()),
+        "Its log names that node after STATE DIFFERS. A node that a majority contradicts has "
+        "stopped: replace it. Then restart this one to end the report.");
+  }
+}
+
+void Examination::check_elections() {
+  if (leader_ == nullptr || !leader_->now.machine) return;
+  const NodeStatus::Machine& machine = *leader_->now.machine;
+  if (machine.leaders >= kManyLeaders) {
+    add(fmt::format("There were {} leaders in the last minute. Each election delays requests.",
+                    machine.leaders),
+        "Unless you caused that, a machine or the network is overloaded. If it cannot be faster, "
+        "raise --election-timeout-min and --election-timeout-max on all nodes.");
+  }
+}
+
+}  // namespace vesper::ctl

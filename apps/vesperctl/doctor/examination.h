@@ -1,0 +1,99 @@
+// Derives the doctor's findings from two successive statuses of each member. Sends no request.
+#pragma once
+
+#include <algorithm>
+
+#include "apps/vesperctl/backup/schedule.h"
+#include "apps/vesperctl/cluster/status.h"
+#include "apps/vesperctl/doctor/doctor.h"
+#include "net/peers/member_list.h"
+
+namespace vesper::ctl {
+
+inline constexpr const char* kFewerConnections =
+    "Its log names the clients. Let them open fewer, or restart it with a higher --max-connections "
+    "and ulimit -n.";
+
+Finding tls_fails(const NodeStatus& node);
+
+struct Patient {
+  net::MemberLine member;
+  NodeStatus before;
+  NodeStatus now;
+  bool is_foreign = false;  // a node of another cluster answers there, which counts as no answer
+  std::optional<LastBackup> backup = {};
+
+  std::string name() const { return name_of(member.id); }
+  bool is_voter() const { return member.standing != "learner"; }
+};
+
+class Examination {
+ public:
+  Examination(std::string address, std::vector<Patient> patients)
+      : address_(std::move(address)), patients_(std::move(patients)) {
+    for (const Patient& each : patients_) {
+      if (each.now.role == "leader" && (!leader_ || each.now.term > leader_->now.term))
+        leader_ = &each;
+    }
+  }
+
+  Diagnosis run();
+
+ private:
+  void add(std::string problem, std::string remedy) {
+    findings_.push_back({std::move(problem), std::move(remedy)});
+  }
+  std::size_t count(auto is_it) const {
+    return static_cast<std::size_t>(std::count_if(patients_.begin(), patients_.end(), is_it));
+  }
+  bool is_forming() const {
+    return count([](auto& each) { return each.now.is_reachable && each.now.phase != "forming"; }) ==
+           0;
+  }
+  bool is_cut_off(const Patient& node) const {
+    return leader_ && leader_->before.role == "leader" && !node.now.leader && !node.before.leader;
+  }
+  // Another node hears from it in both looks, though the doctor does not.
+  bool has_hidden_leader() const {
+    return !leader_ && count([](auto& each) {
+                         return each.now.leader && each.now.leader == each.before.leader;
+                       }) > 0;
+  }
+  // Nodes in doubt do not vote, and only a leader repairs them.
+  bool is_beyond_repair() const {
+    return !leader_ && !has_hidden_leader() &&
+           2 * count([](auto& each) { return each.is_voter() && each.now.lost.empty(); }) <=
+               count([](auto& each) { return each.is_voter(); });
+  }
+
+  // In check_members.cc.
+  void report_silence(const Patient& node);
+  void check_files(const Patient& node);
+  void check_callers();
+  void check_majority();
+  void check_commits();
+  void check_service(const Patient& node);
+  void check_membership(const Patient& node);
+  void check_elections();
+
+  // In check_resources.cc.
+  void check_disk(const Patient& node);
+  void check_memory();
+  std::string how_to_raise(std::uint64_t store_limit) const;
+  void check_store();
+
+  // In check_maintenance.cc.
+  void check_clock(const Patient& node);
+  void check_certificates();
+  void check_backups();
+  void check_releases();
+  void check_cluster_version();
+
+  const std::string address_;
+  const std::vector<Patient> patients_;
+  const Patient* leader_ = nullptr;
+  std::vector<Finding> findings_;
+  std::vector<std::string> notes_;
+};
+
+}  // namespace vesper::ctl
