@@ -61,8 +61,10 @@ void Examination::check_certificates() {
   if (of_authority > kRenewalDays) return;
   add(fmt::format("The certificate of the authority {}. Then all connections fail.",
                   when(of_authority)),
-      "Make a new authority, and append its ca.crt to the old one everywhere. Then replace the "
-      "certificates of all nodes and clients.");
+      "Make a new authority: vesperctl certs authority NEWDIR. Append its ca.crt to the old one "
+      "everywhere. Then replace the certificate and key of each node: vesperctl certs node NEWDIR "
+      "NAME HOST..., and of each client: vesperctl certs client NEWDIR NAME. Last, remove the old "
+      "authority from each ca.crt.");
 }
 
 // A member that was down has missed some backups, so the newest report counts.
@@ -114,8 +116,14 @@ void Examination::check_cluster_version() {
   }
   if (leader_ == nullptr || leader_->now.cluster_version >= highest) return;
   if (leader_->now.cluster_version < format) {
+    const auto is_ready = [&](auto& each) {
+      return each.now.is_reachable && each.now.highest_version >= highest;
+    };
     return add(fmt::format("The raise to cluster version {} was interrupted.", format),
-               "Run it again: vesperctl raise-version " + address_);
+               can_commit() && count(is_ready) == patients_.size()
+                   ? "Run it again: vesperctl raise-version " + address_
+                   : "A raise needs all members up and upgraded. Mend the nodes that are named "
+                     "above, and run the doctor again.");
   }
   notes_.push_back(fmt::format(
       "The cluster version is {}, so nodes can still go back to the earlier release. When all "

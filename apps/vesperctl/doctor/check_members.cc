@@ -14,13 +14,17 @@ constexpr std::uint64_t kManyLeaders = 4;  // in a minute
 constexpr const char* kCheckLinks =
     "Check that the nodes can reach each other's ports, and that they have the same ip list, and "
     "the same secret or authority. Their logs say why a connection is refused.";
+constexpr const char* kAskTheLeader =
+    "Check the firewall and the leader's advertised client URL. Before you act on other findings, "
+    "run this on the leader's machine, with an address at which the leader listens: vesperctl "
+    "doctor ADDRESS";
 constexpr const char* kCheckFounders =
     "Check that all these nodes run and can reach each other's ports, that they have the same list "
     "and the same secret or authority, and that none has the data directory of an earlier cluster. "
     "Their logs name the cause.";
 
-// `leader_at` is empty without a leader, when no change of the members can work. `shown_id` stands
-// for the node in a command, so that several nodes can share one remedy.
+// `leader_at` is empty while no change of the members can commit. `shown_id` stands for the node in
+// a command, so that several nodes can share one remedy.
 Finding explain_silence(const Patient& node, const std::string& leader_at,
                         const std::string& shown_id) {
   const NodeStatus& now = node.now;
@@ -31,10 +35,11 @@ Finding explain_silence(const Patient& node, const std::string& leader_at,
           : fmt::format(" If the node's data is lost: vesperctl member replace {} {} NEW_ADDRESS",
                         leader_at, shown_id);
   if (node.is_foreign) {
-    return {fmt::format("The node at {} belongs to another cluster.", now.address),
-            fmt::format("Clients may have written to it, so first: vesperctl backup {} FILE. Then "
-                        "start it with the --data-dir of n{}.{}",
-                        now.address, id, replace)};
+    return {
+        fmt::format("The node at {} belongs to another cluster.", now.address),
+        fmt::format("Clients may have written to it, so first: vesperctl backup {} FILE. Then stop "
+                    "that node, and start it with the ip list and the --data-dir of n{}.{}",
+                    now.address, id, replace)};
   }
   if (!now.tls_problem.empty()) return tls_fails(now);
   if (now.is_overloaded) {
@@ -58,19 +63,54 @@ Finding explain_silence(const Patient& node, const std::string& leader_at,
 
 }  // namespace
 
+// A remedy that changes the members or the cluster version needs a commit.
+bool Examination::can_commit() const {
+  return leader_ != nullptr && (leader_->now.commit_wait_ms < kLongWaitMs ||
+                                leader_->now.commit > leader_->before.commit);
+}
+
+std::size_t Examination::voter_count() const {
+  return count([](auto& each) { return each.is_voter(); });
+}
+
+std::string Examination::replace_command(const std::string& id) const {
+  return fmt::format("vesperctl member replace {} {} NEW_ADDRESS",
+                     leader_ ? leader_->member.client_address() : "ADDRESS", id);
+}
+
+std::string Examination::restore_command() const {
+  return fmt::format("vesperctl restore FILE NEWDIR --nodes {}", voter_count());
+}
+
+void Examination::report_missing_data(const Patient& node) {
+  add(fmt::format("{} runs with an empty data directory, so it cannot vote.", node.name()),
+      "Read the log of each such node. A node that is new needs links to the members, and their "
+      "secret or authority. Stop any other, check that its volume is mounted, and start the node "
+      "with its old --data-dir." +
+          (can_commit() ? " If the node's data is lost: " + replace_command("ID") : ""));
+}
+
 void Examination::report_silence(const Patient& node) {
+  const auto follows_node = [&](auto& each) { return each.now.leader == node.member.id.value(); };
+  const bool has_cause = node.is_foreign || node.now.is_overloaded || !node.now.tls_problem.empty();
+  if (has_hidden_leader() && count(follows_node) > 0 && !has_cause) {
+    return add(fmt::format("The leader {} does not answer at {}.", node.name(), node.now.address),
+               kAskTheLeader);
+  }
   const bool is_one = count([](auto& each) { return !each.now.is_reachable; }) == 1;
-  findings_.push_back(explain_silence(node, leader_ ? leader_->member.client_address() : "",
+  findings_.push_back(explain_silence(node, can_commit() ? leader_->member.client_address() : "",
                                       is_one ? std::to_string(node.member.id.value()) : "ID"));
 }
 
 void Examination::check_files(const Patient& node) {
   if (node.now.lost_files.empty()) return;
+  const std::string restore = "restore the backup: " + restore_command();
   const std::string rebuild =
-      leader_ || has_hidden_leader() ? "replace the member with vesperctl member replace."
-      : patients_.size() == 1        ? "restore the backup with vesperctl restore."
-                              : "replace the member if the other members have a quorum, or else "
-                                "restore the backup with vesperctl restore.";
+      leader_ || has_hidden_leader()
+          ? "replace the member: " + replace_command(std::to_string(node.member.id.value()))
+      : patients_.size() == 1
+          ? restore
+          : "replace the member if the other members have a quorum, or else " + restore;
   std::string next =
       "If the files were renamed or moved, return them while the node still runs, and run the "
       "doctor again: files from another volume can lack acknowledged writes. Unless the doctor "
@@ -95,20 +135,21 @@ void Examination::check_callers() {
     add(fmt::format("A second process calls as n{} from {}. It is ignored, because it does not "
                     "answer at that member's address.",
                     id, url),
-        fmt::format("If it is a copy of the machine, stop it. If two machines have each other's "
-                    "volume, swap them back. If the member has moved: etcdctl member update {:x} "
-                    "--peer-urls {}. If that is "
-                    "its address, check that the others can reach it there.",
-                    id + 1, url));
+        fmt::format(
+            "If it is a copy of the machine, stop it. If two machines have each other's "
+            "volume, swap them back. If the member has moved: etcdctl --endpoints {} "
+            "member update {:x} --peer-urls {}, and change its line in each ip list. If that is "
+            "its address, check that the others can reach it there.",
+            leader_ ? leader_->now.address : "ITS_NEW_CLIENT_URL", id + 1, url));
   }
 }
 
 void Examination::check_majority() {
-  const std::size_t voters = count([](auto& each) { return each.is_voter(); });
+  const std::size_t voters = voter_count();
   const std::size_t needed = voters / 2 + 1;
   const std::size_t able = count([this](auto& each) {
     return each.is_voter() && each.now.is_reachable && each.now.lost.empty() &&
-           each.now.lost_files.empty() && !is_cut_off(each);
+           each.now.lost_files.empty() && !is_cut_off(each) && !runs_without_data(each);
   });
   if (is_forming()) {
     add("The cluster has not formed yet: that needs every node of the ip list, or of "
@@ -116,7 +157,7 @@ void Examination::check_majority() {
         std::string(able < voters ? "Start the nodes that are named below." : kCheckFounders));
   } else if (has_hidden_leader()) {
     add("The cluster has a leader, but the doctor cannot reach it. It knows little without it.",
-        "Run the doctor on the machine of a member, before you act on what is said below.");
+        kAskTheLeader);
   } else if (is_beyond_repair()) {
     add("Too many disks have lost a part of the log, so there can be no leader. Reads and writes "
         "fail, and waiting does not help.",
@@ -130,26 +171,34 @@ void Examination::check_majority() {
         complete > 0 && able + complete >= needed
             ? "Restart the nodes whose files are complete."
             : "Unless a quorum gets complete files back, back up each member with vesperctl "
-              "backup --local, stop all nodes, and restore the backup with the highest entry: "
-              "vesperctl restore");
+              "backup --local, stop all nodes, and restore the backup with the highest entry: " +
+                  restore_command());
   } else if (!leader_ && able < needed) {
     add(fmt::format("There is no majority: it takes {} of the {} voters, and {} can vote. Reads "
                     "and writes fail.",
                     needed, voters, able),
-        "Bring back the nodes that are named below; nothing is lost then. Only if their data is "
-        "gone for good, see vesperctl recover-with-data-loss --help.");
+        fmt::format("Bring back the nodes that are named below; nothing is lost then. Only if "
+                    "their data is gone for good, stop all nodes, and make a new cluster from the "
+                    "remaining data directories. Writes that only the lost nodes had are then "
+                    "gone: vesperctl recover-with-data-loss DIR... --into NEWDIR --nodes {}",
+                    voters));
   } else if (!leader_) {
     add("A majority answers the doctor, but it has no leader. Reads and writes fail.", kCheckLinks);
   } else if (able <= needed) {
-    add(fmt::format("One more failure would stop the cluster: it takes {} of the {} voters, and "
-                    "{} can vote.",
-                    needed, voters, able),
-        able < voters
-            ? "Mend the nodes that are named below, before any other work on the cluster."
-            : fmt::format(
-                  "Add nodes until there are three voters: vesperctl member add {} NEW_ADDRESS",
-                  address_));
+    report_no_spare_voter(able, needed);
   }
+}
+
+void Examination::report_no_spare_voter(std::size_t able, std::size_t needed) {
+  std::string remedy =
+      "Add nodes until there are three voters: vesperctl member add " + address_ + " NEW_ADDRESS";
+  if (patients_.size() >= 3) remedy = "Make voters of the learners that are named below.";
+  if (able < voter_count() || !can_commit())
+    remedy = "Mend the nodes that are named below, before any other work on the cluster.";
+  add(fmt::format(
+          "One more failure would stop the cluster: it takes {} of the {} voters, and {} can vote.",
+          needed, voter_count(), able),
+      remedy);
 }
 
 void Examination::check_commits() {
@@ -176,9 +225,9 @@ void Examination::check_service(const Patient& node) {
     add(fmt::format("The disk of {} has completed no write for {} s.", node.name(),
                     now.disk_wait_ms / 1000),
         std::string("Check its volume and the kernel's log.") +
-            (leader_ && leader_->now.commit_wait_ms < kLongWaitMs
-                 ? " If the disk has failed, replace the member."
-                 : ""));
+            (can_commit() ? " If the disk has failed, stop the node and replace the member: " +
+                                replace_command(std::to_string(node.member.id.value()))
+                          : ""));
   } else if (!now.ailment.empty()) {
     add(fmt::format("{} sends its clients away: {}.", node.name(), now.ailment),
         "Check its link to the leader (bandwidth, packet loss, MTU), its disk and its CPU.");
@@ -208,7 +257,7 @@ void Examination::check_membership(const Patient& node) {
                                             "disk or its network is too slow for the load."
                                           : "Check its disk and its network. After a long "
                                             "absence, wait: it may be receiving a snapshot.");
-  } else if (leader_ && !node.is_voter()) {
+  } else if (can_commit() && !node.is_voter()) {
     add(fmt::format("{} has caught up, but is still a learner: it does not count for the majority.",
                     node.name()),
         fmt::format("Unless you want that: vesperctl member promote {} {}", address_,

@@ -10,6 +10,7 @@ namespace {
 
 constexpr double kSlowSyncMs = 20;
 constexpr std::uint64_t kFewInodes = 16;
+constexpr std::uint64_t kLeastVolumeMib = 128;  // as in apps/manual/DISK.md
 constexpr std::uint64_t kEnoughSyncs = 5;
 
 std::string describe_memory(const Patient& node) {
@@ -49,7 +50,8 @@ void Examination::check_disk(const Patient& node) {
   } else if (has_small_disk(now)) {
     add(fmt::format("The disk of {} is small for its keys, so it makes many snapshots.{}",
                     node.name(), disk_accounts(now)),
-        fmt::format("Delete keys, or give it {} MiB.", (4 * now.disk->keys >> 20) + 1));
+        fmt::format("Delete keys, or give it {} MiB.",
+                    std::max(kLeastVolumeMib, (4 * now.disk->keys >> 20) + 1)));
   } else if (now.machine) {
     // A second snapshot is the next one, or is about to be removed.
     const std::uint64_t second =
@@ -72,17 +74,19 @@ void Examination::check_memory() {
                                       : 1 + 1000 * node.now.memory.resident / node.now.memory.limit;
   };
   const std::uint64_t keys = leader_ && leader_->now.machine ? leader_->now.machine->store_size : 0;
+  // With room for just these keys, the store would be full.
+  const std::uint64_t advised_mib = (MemoryPlan::limit_for(keys + keys / 4) >> 20) + 1;
   const std::size_t before = findings_.size();
   for (const Patient& each : patients_) {
     if (keys / 10 * 9 > MemoryPlan(each.now.memory.limit).keys()) {
       add(describe_memory(each) + " Its limit is too low for the keys of the cluster.",
-          fmt::format("Delete keys, or give it at least {} MiB (--memory-limit).",
-                      (MemoryPlan::limit_for(keys) >> 20) + 1));
+          fmt::format("Delete keys, or give it at least {} MiB (--memory-limit).", advised_mib));
     } else if (each.now.memory.usable < each.now.memory.limit / 4 * 3) {
       add(describe_memory(each) + " Fragmentation or leases take much of the room for keys.",
           "Restart it after its next snapshot, revoke leases, or give it more memory.");
     } else if (permille(each) > 950) {
-      add(describe_memory(each) + " That is nearly all.", "Give it more memory, and restart it.");
+      add(describe_memory(each) + " That is nearly all.",
+          "Give it more memory (--memory-limit), and restart it.");
     }
   }
   const auto fullest = std::ranges::max_element(patients_, {}, permille);

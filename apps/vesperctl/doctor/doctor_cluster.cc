@@ -75,6 +75,10 @@ Diagnosis Examination::run() {
       report_silence(each);
       continue;
     }
+    if (runs_without_data(each)) {
+      report_missing_data(each);
+      continue;
+    }
     check_membership(each);
     check_service(each);
     check_disk(each);

@@ -50,6 +50,11 @@ class Examination {
     return count([](auto& each) { return each.now.is_reachable && each.now.phase != "forming"; }) ==
            0;
   }
+  // The cluster has formed, but this voter runs with an empty data directory.
+  bool runs_without_data(const Patient& node) const {
+    return !is_forming() && node.is_voter() && node.now.phase == "forming" &&
+           node.before.phase == "forming";
+  }
   bool is_cut_off(const Patient& node) const {
     return leader_ && leader_->before.role == "leader" && !node.now.leader && !node.before.leader;
   }
@@ -67,7 +72,13 @@ class Examination {
   }
 
   // In check_members.cc.
+  bool can_commit() const;
+  std::size_t voter_count() const;
+  std::string replace_command(const std::string& id) const;
+  std::string restore_command() const;
   void report_silence(const Patient& node);
+  void report_missing_data(const Patient& node);
+  void report_no_spare_voter(std::size_t able, std::size_t needed);
   void check_files(const Patient& node);
   void check_callers();
   void check_majority();
