@@ -15,6 +15,9 @@ void add_doctor(CLI::App& app, Work& work) {
                   "Any node, as host:port or a URL, or the data directory of a stopped node")
       ->transform(tidied)
       ->required();
+  doctor.add_option(
+      "--wal-dir", options->wal_directory,
+      "For a data directory that etcdutl has restored: the --wal-dir of that restore");
   add_json(doctor, options->json);
 }
 

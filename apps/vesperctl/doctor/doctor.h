@@ -10,6 +10,7 @@ namespace vesper::ctl {
 
 struct DoctorOptions {
   std::string place;  // an address, or a data directory
+  std::string wal_directory;
   bool json = false;
 };
 int run_doctor(const DoctorOptions& options);
@@ -26,7 +27,7 @@ struct Diagnosis {
 
 // Errors: kUnavailable, if the node at this address does not answer.
 Result<Diagnosis> examine_cluster(const std::string& address);
-Diagnosis examine_directory(const std::string& path);
+Diagnosis examine_directory(const std::string& path, const std::string& wal_directory);
 
 // What to do about a disk that has no room for the next snapshot.
 inline constexpr const char* kWaysToMakeRoom =

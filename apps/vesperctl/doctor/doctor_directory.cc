@@ -2,12 +2,15 @@
 #include <fmt/format.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 #include <filesystem>
 
 #include "apps/shell_word.h"
 #include "apps/vesperctl/doctor/doctor.h"
 #include "apps/vesperctl/doctor/dry_start.h"
+#include "apps/vesperd/foreign_directory.h"
+#include "core/bootstrap/directory.h"
 #include "core/node/log/divergence_note.h"
 #include "core/node/log/stored_state.h"
 #include "net/api/status.h"
@@ -17,6 +20,19 @@
 namespace vesper::ctl {
 
 namespace {
+
+bool directory_has(const std::string& path, const char* name) {
+  std::error_code ignored;
+  return std::filesystem::exists(path + '/' + name, ignored);
+}
+
+bool is_other_format(const Error& error) {
+  return error.message.find("format version") != std::string::npos;
+}
+
+std::string how_to_permit(const std::string& path) {
+  return "chmod -R u+rwX " + app::shell_word(path);
+}
 
 std::string how_to_replace(const std::string& id) {
   return fmt::format(
@@ -31,7 +47,8 @@ Finding unusable(const std::string& path, const Error& error, const std::string&
   if (error.code == ErrorCode::kIo) {
     return {problem,
             "Check the path, and that the user of vesperd owns the directory and its files. Run "
-            "the doctor as that user."};
+            "the doctor as that user. If the owner lacks permissions: " +
+                how_to_permit(path)};
   }
   if (error.message.ends_with("no other node has a copy")) {
     return {
@@ -40,28 +57,66 @@ Finding unusable(const std::string& path, const Error& error, const std::string&
                     "recover-with-data-loss {} --accept-damaged --into NEWDIR --nodes 1",
                     app::shell_word(path))};
   }
-  if (error.message.find("format version") != std::string::npos)
+  if (is_other_format(error))
     return {problem,
             "Use the version of vesper that wrote it. To upgrade, see Upgrade in the operator's "
             "manual."};
   return {problem, how_to_replace(id)};
 }
 
-// vesperd's refusals have one sentence about the problem, and then say what to do.
+// A full stop inside `path` does not end a sentence.
+std::size_t end_of_first_sentence(std::string text, const std::string& path) {
+  if (path.find(". ") == std::string::npos) return text.find(". ");
+  for (std::size_t at = text.find(path); at != std::string::npos; at = text.find(path, at))
+    text.replace(at, path.size(), path.size(), '_');
+  return text.find(". ");
+}
+
+// Most refusals of vesperd have one sentence about the problem, and then say what to do. For the
+// others, the remedy depends on the directory: a fresh restore has no cluster to replace a member.
 Finding explain_refusal(const std::string& path, const Error& error) {
   const std::string& text = error.message;
-  const std::size_t end = text.find(". ", text.starts_with(path) ? path.size() : 0);
-  if (end == std::string::npos) return unusable(path, error, "ID");
-  return {"A node cannot start here: " + text.substr(0, end + 1), text.substr(end + 2)};
+  if (const std::size_t end = end_of_first_sentence(text, path); end != std::string::npos)
+    return {"A node cannot start here: " + text.substr(0, end + 1), text.substr(end + 2)};
+  Finding finding = unusable(path, error, "ID");
+  if (error.code == ErrorCode::kIo || is_other_format(error)) return finding;
+  if (directory_has(path, "member/snap")) {
+    finding.remedy =
+        "Correct that in the options of etcdutl snapshot restore, or in the snapshot's source. "
+        "Then restore again, into an empty directory.";
+  } else if (directory_has(path, node::kRestoringPlan) ||
+             directory_has(path, node::kRestoredPlan)) {
+    finding.remedy =
+        "The restore in this directory is unusable. If other members already serve clients, run "
+        "the doctor with the address of one. Otherwise run the restore again for all members, into "
+        "empty directories.";
+  }
+  return finding;
+}
+
+// Only etcd's WAL tells a fresh restore, which vesperd converts, from data that etcd has used.
+bool needs_wal_directory(const std::string& path) {
+  return directory_has(path, "member/snap") && !directory_has(path, "member/wal") &&
+         !has_files_of_a_node(path);
+}
+
+Finding ask_for_wal_directory(const std::string& path) {
+  return {"The directory has a database of etcd, but not its WAL.",
+          fmt::format("If etcd or the restore had a --wal-dir, give the same one to vesperd and to "
+                      "the doctor: vesperctl doctor {} --wal-dir WALDIR. Otherwise restore a "
+                      "snapshot again, into an empty directory.",
+                      app::shell_word(path))};
 }
 
 Finding without_data(const char* problem, const std::string& id) {
-  return {problem,
-          fmt::format("Check the path, and that its disk is mounted. If the node has never been "
-                      "part of a cluster, start the node. If the node's data is lost and the other "
-                      "members have a quorum, replace the node, with an empty data directory: "
-                      "vesperctl member replace ADDRESS {} NEW_ADDRESS",
-                      id)};
+  return {
+      problem,
+      fmt::format("Check the path, and that its disk is mounted. If the node has never been "
+                  "part of a cluster, start the node. If the node's data is lost and the other "
+                  "members have a quorum, replace the node, with an empty data directory: "
+                  "vesperctl member replace ADDRESS {} NEW_ADDRESS. Without a quorum, the cluster "
+                  "needs recovery instead, so ask a remaining member: vesperctl doctor ADDRESS",
+                  id)};
 }
 
 void examine_node(storage::Disk& disk, const storage::Identity& identity, const std::string& path,
@@ -92,14 +147,36 @@ void examine_node(storage::Disk& disk, const storage::Identity& identity, const 
              found.findings);
 }
 
+// Root usually needs no permission, so a file of root counts only if the doctor is refused too.
+bool owner_cannot_write(const std::filesystem::path& file) {
+  struct stat facts {};
+  if (::stat(file.c_str(), &facts) != 0 || (facts.st_mode & S_IWUSR) != 0) return false;
+  return facts.st_uid != 0 || ::access(file.c_str(), W_OK) != 0;
+}
+
+void check_permissions(const std::string& path, std::vector<Finding>& findings) {
+  std::vector<std::filesystem::path> written{path};
+  std::error_code ignored;
+  for (const auto& file : std::filesystem::directory_iterator(path, ignored)) {
+    const std::string name = file.path().filename();
+    if (name == "lock" || name.starts_with("segment-")) written.push_back(file);
+  }
+  const auto found = std::ranges::find_if(written, owner_cannot_write);
+  if (found == written.end()) return;
+  findings.push_back(
+      {found->string() + " is read-only for its owner, so the node cannot write there.",
+       how_to_permit(path)});
+}
+
 // The doctor may run as root, and only reads.
 void check_access(const std::string& path, std::vector<Finding>& findings) {
   struct statvfs disk {};
   if (::statvfs(path.c_str(), &disk) == 0 && (disk.f_flag & ST_RDONLY) != 0) {
-    findings.push_back(
+    return findings.push_back(
         {"Its file system is read-only. The kernel does that after disk errors.",
          "Read the kernel's log (dmesg), check the disk, and mount it for writing."});
   }
+  check_permissions(path, findings);
   const auto owner = [](const std::filesystem::path& file) {
     struct stat facts {};
     return ::stat(file.c_str(), &facts) == 0 ? facts.st_uid : 0;
@@ -116,7 +193,7 @@ void check_access(const std::string& path, std::vector<Finding>& findings) {
 
 }  // namespace
 
-Diagnosis examine_directory(const std::string& path) {
+Diagnosis examine_directory(const std::string& path, const std::string& wal_directory) {
   Diagnosis found{"The data directory " + path};
   if (std::error_code error; !std::filesystem::exists(path, error) && !error)
     return {found.subject, {without_data("The directory does not exist.", "ID")}};
@@ -128,7 +205,9 @@ Diagnosis examine_directory(const std::string& path) {
               "vesperd)."}}};
   }
   if (!disk.ok()) return {found.subject, {unusable(path, disk.error(), {})}};
-  const Result<FirstStep> step = dry_start(path, *disk.value());
+  if (wal_directory.empty() && needs_wal_directory(path))
+    return {found.subject, {ask_for_wal_directory(path)}};
+  const Result<FirstStep> step = dry_start(path, wal_directory, *disk.value());
   if (!step.ok()) return {found.subject, {explain_refusal(path, step.error())}};
   if (step.value() != FirstStep::kOpen) {
     check_access(path, found.findings);

@@ -24,8 +24,10 @@ class Offline final : public node::Clock, public node::BootstrapPeers, public no
 
 }  // namespace
 
-Result<FirstStep> dry_start(const std::string& path, net::PosixDisk& disk) {
-  const auto restored = check_directory({.path = path, .has_etcd_flags = true});
+Result<FirstStep> dry_start(const std::string& path, const std::string& wal_directory,
+                            net::PosixDisk& disk) {
+  const auto restored =
+      check_directory({.path = path, .has_etcd_flags = true, .wal_directory = wal_directory});
   if (!restored.ok()) return restored.error();
   Offline offline;
   std::optional<EtcdRestore> foreign;

@@ -14,6 +14,7 @@ enum class FirstStep : std::uint8_t {
 };
 
 // `disk` gives access to `path`. Errors: the error with which vesperd would end.
-Result<FirstStep> dry_start(const std::string& path, net::PosixDisk& disk);
+Result<FirstStep> dry_start(const std::string& path, const std::string& wal_directory,
+                            net::PosixDisk& disk);
 
 }  // namespace vesper::ctl
