@@ -1,6 +1,7 @@
 // For LD_PRELOAD: gives a process the faults that have a file in the folder $FAULTS.
 #include <dlfcn.h>
 #include <sys/epoll.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -11,11 +12,33 @@
 #include <ctime>
 #include <future>
 #include <string>
+#include <vector>
 
 namespace {
 
 bool has(const char* fault) {
   return ::access((std::string(std::getenv("FAULTS")) + '/' + fault).c_str(), F_OK) == 0;
+}
+
+// For a fault that happens once: removes its file.
+bool take(const char* fault) {
+  return ::unlink((std::string(std::getenv("FAULTS")) + '/' + fault).c_str()) == 0;
+}
+
+constexpr std::size_t kWastedBytes = 64 << 20;
+
+// Keeps one block in each page, so that the allocator can return no page to the system.
+void fragment_heap() {
+  static std::vector<std::vector<char>> blocks(kWastedBytes / 512, std::vector<char>(512, 1));
+  for (std::size_t i = 0; i < blocks.size(); ++i) {
+    if (i % 8 != 0) blocks[i] = std::vector<char>();
+  }
+}
+
+// The memory is resident, but unknown to the allocator.
+void leak_memory() {
+  ::mmap(nullptr, kWastedBytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE,
+         -1, 0);
 }
 
 template <class Function>
@@ -32,6 +55,8 @@ extern "C" int fdatasync(int file) {
 }
 
 extern "C" int epoll_wait(int epoll, epoll_event* events, int count, int time) {
+  if (take("fragmented-heap")) fragment_heap();
+  if (take("leaked-memory")) leak_memory();
   if (has("deadlock")) std::promise<void>().get_future().wait();
   return real(epoll_wait, "epoll_wait")(epoll, events, count, time);
 }
@@ -41,10 +66,6 @@ extern "C" int statvfs(const char* path, struct statvfs* space) noexcept {
   const int result = real(statvfs, "statvfs64")(path, space);
   if (result == 0 && has("little-room"))
     space->f_bavail = space->f_bfree = (40 << 20) / space->f_frsize;
-  if (result == 0 && has("no-inodes")) {
-    space->f_files = 1000;
-    space->f_ffree = 0;
-  }
   return result;
 }
 

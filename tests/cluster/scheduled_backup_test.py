@@ -11,7 +11,7 @@ from pathlib import Path
 import yaml
 
 from certificates import SecureCluster, must
-from doctor_test import advises, is_healthy, obey, patient
+from doctor_steps import advises, is_healthy, obey, patient
 from harness import PATIENCE, Cluster, ask, check, check_equal, main, run, wait_until
 from monitoring_test import metrics_of
 from users_test import ANN, ROOT, with_users

@@ -1,15 +1,13 @@
-"""Machines that half work: what their clients get, and what the doctor and the log say."""
+"""Machines that half work: what their clients get, and what the log says."""
 
 import concurrent.futures
-import contextlib
 import pathlib
 import re
-import socket
 import time
 
-from doctor_test import advises, fault, patient
+from doctor_steps import fault, faulty, patient
 from etcd_client import pb
-from harness import CALM, PATIENCE, Cluster, ask, check, check_equal, main, put, run, wait_until
+from harness import CALM, Cluster, ask, check, check_equal, main, put, run, wait_until
 from stalled import Stalled
 
 
@@ -19,21 +17,10 @@ def call_put(address):
 
 def start_faulty(cluster, nodes, *options):
     """The faults of faulty_machine.cc will hit these nodes."""
-    library = pathlib.Path(cluster.programs.vesperd).parents[1] / "tests/cluster/libfaulty_machine.so"
     for node in range(len(cluster.addresses)):
-        cluster.start(node, *options,
-                      environment={"LD_PRELOAD": str(library), "FAULTS": cluster.dir} if node in nodes else {})
+        cluster.start(node, *options, environment=faulty(cluster) if node in nodes else {})
     cluster.put_until_done("key", 0)
     return cluster.wait_settled()
-
-
-def the_doctor_says_that_nothing_commits_and_why(programs):
-    with Cluster(programs, 3) as cluster:
-        leader = start_faulty(cluster, range(3), *CALM, "--call-timeout", "500")
-        pathlib.Path(cluster.dir, "stuck-disk").touch()
-        call_put(cluster.addresses[leader])
-        advises(cluster, "Nothing commits", "Check the disks")
-        advises(cluster, f"The disk of n{leader} has completed no write")
 
 
 def a_follower_that_cannot_keep_up_sends_its_clients_away(programs):
@@ -88,20 +75,6 @@ def a_member_is_dialled_again_while_dns_is_down(programs):
         wait_until(lambda: call_put(cluster.addresses[0]).status == 200, "a put")
 
 
-def inodes_and_the_limit_of_connections_are_named(programs):
-    with Cluster(programs, 1) as cluster:
-        start_faulty(cluster, [0], "--max-connections", "20")
-        port = int(cluster.addresses[0].rpartition(":")[2])
-        with contextlib.ExitStack() as held:
-            for _ in range(20):
-                held.enter_context(socket.create_connection(("127.0.0.1", port), PATIENCE))
-            advises(cluster, "too many connections", "--max-connections", cluster.addresses[0])
-        wait_until(lambda: "refused connection from 127.0.0.1" in cluster.log(0), "the log names the client")
-        advises(cluster, "n0 is at its limit of connections")
-        pathlib.Path(cluster.dir, "no-inodes").touch()
-        advises(cluster, "0 free inodes", "Delete other files")
-
-
 def a_list_waits_for_a_reader_that_pauses(programs):
     with Cluster(programs, 1) as cluster:
         cluster.start_all()
@@ -112,6 +85,6 @@ def a_list_waits_for_a_reader_that_pauses(programs):
 
 
 if __name__ == "__main__":
-    main([the_doctor_says_that_nothing_commits_and_why, a_follower_that_cannot_keep_up_sends_its_clients_away,
-          a_member_is_dialled_again_while_dns_is_down, inodes_and_the_limit_of_connections_are_named,
+    main([a_follower_that_cannot_keep_up_sends_its_clients_away,
+          a_member_is_dialled_again_while_dns_is_down,
           a_list_waits_for_a_reader_that_pauses, the_go_client_and_waiting_locks_leave_a_sick_follower])

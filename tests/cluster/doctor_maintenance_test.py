@@ -1,0 +1,108 @@
+"""The remedies of vesperctl doctor for clocks, certificates and upgrades work (doctor_steps.py)."""
+
+import contextlib
+import http.server
+import json
+import pathlib
+import shutil
+import tarfile
+import threading
+
+from certificates import SecureCluster
+from doctor_steps import RecordingCluster, advises, fault, is_healthy, obey, patient, restart
+from harness import CALM, ask, free_ports, main, wait_until
+
+
+def a_clock_is_wrong(programs):
+    with patient(programs, *CALM) as (cluster, node), fault(cluster, node, "wrong-clock"):
+        advises(cluster, f"The clock of n{node} is 90 s ahead", "Set the clock")
+
+
+def a_certificate_expires_soon(programs):
+    with patient(programs, kind=SecureCluster) as (cluster, _):
+        cluster.authority.certs("node", "node", "127.0.0.1", "--renew", "--days", "3")
+        remedy = advises(cluster, "The certificate of n0 expires within 3 days")
+        cluster.authority.forge("client", "/CN=client", "clientAuth", days=-1)
+        advises(cluster, "TLS fails", "the doctor's own")
+        cluster.authority.certs("client", "client", "--renew")
+        obey(cluster, remedy, DIR=cluster.authority.folder, NAME="node", HOST=["127.0.0.1"])
+
+
+def the_authority_expires_soon(programs):
+    with SecureCluster(programs, 3) as cluster:
+        authority = cluster.authority
+        used, new = pathlib.Path(authority.folder), pathlib.Path(cluster.dir, "new")
+        shutil.rmtree(used)
+        authority.certs("authority", "--days", "3")
+        authority.certs("node", "node", "127.0.0.1")
+        authority.certs("client", "client")
+        cluster.use_scheme("https")
+        cluster.start_all()
+        cluster.put_until_done("kept", 1)
+
+        remedy = advises(cluster, "The certificate of the authority expires within 3 days")
+        obey(cluster, remedy, "certs authority", NEWDIR=new)
+        with open(authority.file, "a") as trusted:
+            trusted.write((new / "ca.crt").read_text())
+        for kind in "node", "client":
+            obey(cluster, remedy, f"certs {kind}", NEWDIR=new, NAME=kind, HOST=["127.0.0.1"])
+            for file in new.glob(f"{kind}.*"):
+                shutil.copy(file, used)
+        shutil.copy(new / "ca.crt", used)
+        cluster.use_scheme("https")
+        is_healthy(cluster)
+
+
+@contextlib.contextmanager
+def reporting(cluster, node, **fields):
+    """The address of a proxy that changes these fields in the node's /status. The proxy stands in for another release,
+    or for a moment that a test cannot hold."""
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def forward(self):
+            sent = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            reply = ask(cluster.addresses[node], self.command, self.path, sent or None)
+            body = (json.dumps(reply.json | fields) if self.path == "/status" else reply.body).encode()
+            self.send_response_only(reply.status)
+            for name, value in (reply.headers | {"Content-Length": len(body), "Connection": "close"}).items():
+                self.send_header(name, value)
+            self.end_headers()
+            self.wfile.write(body)
+        do_GET = do_POST = forward
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", *free_ports(1)), Handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}"
+        finally:
+            server.shutdown()
+
+
+def a_node_runs_an_earlier_release(programs):
+    """A restart without the proxy stands in for the upgrade."""
+    with patient(programs) as (cluster, node):
+        with reporting(cluster, node, version="0.2.0", highest_version=3, format=3, cluster_version=3) as proxy:
+            advises(cluster, "The nodes run different versions", "Finish the upgrade", proxy)
+            advises(cluster, f"n{node} runs release 0.2.0, which cannot take part", "Install the release", proxy)
+        restart(cluster, node)
+
+
+def a_raise_was_interrupted(programs):
+    """The cluster really has version 4, and the remedy really raises that version."""
+    with RecordingCluster(programs, 3) as cluster:
+        with tarfile.open(pathlib.Path(__file__).with_name("release_data") / "format-4-of-3.tar.xz") as archive:
+            archive.extractall(cluster.dir)
+        cluster.start(0)
+        cluster.start(1)
+        cluster.put_until_done("kept", 1)
+        newest = cluster.status(0)["highest_version"]
+        with reporting(cluster, 0, format=newest) as proxy:
+            advises(cluster, "was interrupted", "needs all members up", proxy)
+            cluster.start(2)
+            obey(cluster, advises(cluster, "was interrupted", "Run it again", proxy))
+        wait_until(lambda: all(cluster.status(node)["cluster_version"] == newest for node in range(3)), "the version")
+        is_healthy(cluster)
+
+
+if __name__ == "__main__":
+    main([a_clock_is_wrong, a_certificate_expires_soon, the_authority_expires_soon, a_node_runs_an_earlier_release,
+          a_raise_was_interrupted])
