@@ -15,7 +15,7 @@ namespace vesper::app {
 
 struct WorkingDirectories {
   std::filesystem::path current;
-  std::filesystem::path former;  // empty: it is not in use
+  std::filesystem::path former;  // empty if the former directory is not in use
 };
 
 inline bool is_volume(const std::filesystem::path& folder) {
@@ -24,7 +24,7 @@ inline bool is_volume(const std::filesystem::path& folder) {
   if (::statx(AT_FDCWD, folder.c_str(), 0, 0, &own) != 0 ||
       ::statx(AT_FDCWD, (folder / "..").c_str(), 0, 0, &parent) != 0)
     return false;
-  // The attribute needs Linux 5.8.
+  // STATX_ATTR_MOUNT_ROOT needs Linux 5.8, so the device numbers are compared too.
   return (own.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0 ||
          own.stx_dev_major != parent.stx_dev_major || own.stx_dev_minor != parent.stx_dev_minor;
 }
@@ -54,7 +54,7 @@ inline WorkingDirectories enter_working_directory() {
       std::filesystem::equivalent(".", found.former, ignored) ||
       !(is_volume(found.former) || has_visible_files(found.former)))
     return {};
-  std::filesystem::current_path(found.former, ignored);  // opening the data reports a failure
+  std::filesystem::current_path(found.former, ignored);  // an error shows when data is opened
   return found;
 }
 

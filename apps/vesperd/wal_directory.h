@@ -10,9 +10,10 @@
 
 namespace vesper {
 
-// Only reads. Errors: kMismatch, kIo; they say what to do.
+// Fails if the data directory has no data although --wal-dir has the marker or a WAL of etcd.
+// Changes no file. Errors: kMismatch, kIo; their messages tell the operator what to do.
 Status check_wal_directory(const VesperdOptions& options, net::Logger& logger);
-// Blocking, if the marker is missing. A failure is only logged.
+// Creates the marker if it is missing, which blocks on the disk. A failure is only logged.
 void mark_wal_directory(const VesperdOptions& options, net::Logger& logger);
 
 }  // namespace vesper

@@ -30,7 +30,7 @@ class Budget {
     return more <= free_ && account.used + more <= kTimes * (free_ - more + 1);
   }
 
-  // One connection's part. The destructor gives it back.
+  // The part of the budget that one connection or call uses. The destructor gives the part back.
   class Share {
    public:
     Share(Budget& budget, Account& account) : budget_(budget), account_(&account) {}
@@ -38,8 +38,8 @@ class Budget {
     Share(const Share&) = delete;
     Share& operator=(const Share&) = delete;
 
-    // False: the budget does not admit it, and the share is unchanged.
-    // Requires: `amount` is not less than before.
+    // Returns false, and leaves the share unchanged, if the budget does not admit the growth.
+    // Requires: `amount` is at least the current amount.
     bool grow_to(std::size_t amount) {
       const std::size_t more = amount - amount_;
       if (!budget_.admits(*account_, more)) return false;

@@ -13,7 +13,7 @@ struct Features {
 
   bool has_alarms = false;
   bool has_bcrypt = false;          // password hashes in etcd's form
-  bool has_large_requests = false;  // beyond the default RequestLimits
+  bool has_large_requests = false;  // requests may exceed the default RequestLimits
   bool has_memory_limits = false;   // members tell each other their limits of memory
   bool has_profiles = false;        // the configuration has the members' names and URLs
   bool has_work_limits = false;     // applying an entry limits its scans and copies
@@ -21,12 +21,13 @@ struct Features {
   bool has_disk_limits = false;  // members tell each other their room for a snapshot
   bool has_fences = false;       // the WAL records the commit index
   bool has_lease_checkpoints = false;
-  bool has_quota_in_puts = false;  // in the entries of `PUT /request`
+  bool has_quota_in_puts = false;  // log entries of `PUT /request` carry the store's quota
   bool has_trials = false;         // a slow leader can ask whether another voter is faster
 
   bool has_follower_probes = false;  // a follower can find out that it is sick
-  bool has_json_values = false;      // in transactions
-  bool has_loaded_trials = false;    // a trial carries bytes, and may have to reach all voters
+  bool has_json_values = false;      // puts in transactions may have JSON values
+  // A trial (a voter's speed test) can carry a payload, and can require answers from all voters.
+  bool has_loaded_trials = false;
 };
 
 constexpr Features features_of(ClusterVersion version) {

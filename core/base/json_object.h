@@ -26,7 +26,7 @@ inline RawJson with_decimals(auto number, int places) {
   return {fmt::format("{:.{}f}", number, places)};
 }
 
-// Many readers of JSON would round a number of 64 bits.
+// Formats a hash as a hexadecimal string, because many JSON parsers would round a 64-bit number.
 inline std::string hash_digits(std::uint64_t hash) {
   return fmt::format("{:016x}", hash);
 }
@@ -36,7 +36,7 @@ inline std::optional<std::string_view> null_if_empty(std::string_view text) {
 }
 
 struct JsonStyle {
-  bool is_spaced = false;  // after each comma and colon
+  bool is_spaced = false;  // writes a space after each comma and colon
   // Replaces RapidJSON's way to write a string value, which copies invalid UTF-8 unchanged.
   void (*append_string)(std::string_view text, std::string& out) = nullptr;
 };
@@ -102,7 +102,9 @@ class JsonObject {
   std::string_view text_so_far() const { return out_.text; }
 
  private:
-  // RapidJSON's concept of a stream. A separator is always the first character of a step.
+  // The output stream for RapidJSON's writer. If a call to the writer emits a separator, the
+  // separator is that call's first character. So only the first character can need a space after
+  // it.
   struct Output {
     using Ch = char;
     void Put(char c) {
@@ -123,7 +125,8 @@ class JsonObject {
     next().Key(name.data(), static_cast<rapidjson::SizeType>(name.size()));
     return *this;
   }
-  // The caller appends the value at once; RapidJSON would copy it byte by byte.
+  // Begins a value, and returns the output string, to which the caller must append the value. That
+  // is faster than passing the value to RapidJSON, which copies byte by byte.
   std::string& begin_raw() {
     next().RawValue("", 0, rapidjson::kStringType);
     return out_.text;

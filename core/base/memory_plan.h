@@ -9,7 +9,7 @@ namespace vesper {
 
 class MemoryPlan {
  public:
-  // In bytes; 0: no limit.
+  // `limit` is in bytes; 0 means no limit.
   explicit constexpr MemoryPlan(std::uint64_t limit)
       : fixed_(std::min(kFixed, limit / 4 * 3)), rest_(limit == 0 ? kVast : limit - fixed_) {}
   // A memory limit that has room for `live` bytes of keys.
@@ -22,14 +22,15 @@ class MemoryPlan {
     const std::uint64_t half = (keys() - std::min(keys(), live)) / 2;
     return rest_ / 12 + half + std::min(half, deleted);
   }
-  // History that is compacted, but not freed yet.
+  // The share for history that is compacted, but not freed yet.
   constexpr std::uint64_t compacted() const { return rest_ / 16; }
-  // Keys, history and compacted history together. Keys beyond their share, after the limit was
-  // lowered, take nothing from the two shares of history.
+  // The total share for keys, history and compacted history. After the limit was lowered, the keys
+  // may exceed their share. The total then grows, so that both kinds of history keep their shares.
   constexpr std::uint64_t store(std::uint64_t live) const {
     return std::max(keys(), live) + history(keys()) + compacted();
   }
-  // For each of: the log, requests, the buffers of replies, their records, and streams.
+  // The size of each of five equal shares: for the Raft log, requests, reply buffers, the records
+  // that replies refer to, and streams.
   constexpr std::uint64_t buffers() const { return std::min(kBuffers, fixed_ / 16 + rest_ / 32); }
 
  private:

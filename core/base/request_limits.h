@@ -20,15 +20,18 @@ struct RequestLimits {
     return {std::min(bytes, other.bytes), std::min(operations, other.operations)};
   }
 
-  // All compares and operations of a transaction: at least its three full lists.
+  // The limit on the total number of compares and operations in a transaction. It always allows a
+  // transaction whose compare, success and failure lists each have `operations` elements.
   constexpr std::size_t parts() const {
     return std::max(limits::kTransactionParts, 3 * operations);
   }
-  // The size limit of an encoded operation, in which each part may be a little longer.
+  // The size limit of a request in vesper's own encoding, in which each compare or operation may be
+  // a little longer than in etcd's encoding.
   constexpr std::size_t operation_bytes() const {
     return std::min(bytes + 32 * parts(), limits::kOperationBytesMax);
   }
-  // What gRPC reads, so that a request that is a little too long gets etcd's error.
+  // The size limit of a gRPC message. It exceeds `bytes`, so that a slightly oversized request is
+  // still read, and gets etcd's error instead of gRPC's.
   constexpr std::size_t message_bytes() const { return bytes + std::size_t{512} * 1024; }
 };
 

@@ -11,12 +11,13 @@ namespace vesper {
 
 namespace {
 
-// The last four: no-break space, its narrow form, zero-width space, and the mark that `cat` leaves
-// in the middle of a file.
+// The last four blanks are the no-break space, the narrow no-break space, the zero-width space, and
+// the byte order mark, which appears in the middle of a file when files are concatenated.
 constexpr std::array<std::string_view, 10> kTextBlanks{
     " ", "\t", "\n", "\r", "\f", "\v", "\xc2\xa0", "\xe2\x80\xaf", "\xe2\x80\x8b", kByteOrderMark};
 
-// Requires: it begins with its mark. A zero byte stands for the first invalid character.
+// Requires: `bytes` begins with a byte order mark. At the first invalid character, the result ends
+// with a zero byte.
 std::string utf8_of_utf16(std::string_view bytes) {
   const std::size_t high = bytes.starts_with('\xfe') ? 0 : 1;
   const auto unit = [&](std::size_t at) -> std::uint32_t {
@@ -72,7 +73,7 @@ Result<std::string> decode_text(std::string_view file, std::string_view bytes) {
     bytes = converted;
   }
   while (bytes.starts_with(kByteOrderMark)) bytes.remove_prefix(kByteOrderMark.size());
-  if (bytes.ends_with('\x1a')) bytes.remove_suffix(1);  // `copy` on Windows ends a file with it
+  if (bytes.ends_with('\x1a')) bytes.remove_suffix(1);  // Windows' `copy` appends Ctrl-Z
   std::string text;
   text.reserve(bytes.size());
   char previous = 0;

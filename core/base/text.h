@@ -1,5 +1,5 @@
-// Decodes and splits text files that people have edited. Every reader of a text file begins here,
-// so that all accept the same encodings, line ends and invisible characters. Pure.
+// Decodes and splits text files that people have edited. All parsers of text files use these
+// functions, so they all accept the same encodings, line ends and invisible characters. No I/O.
 #pragma once
 
 #include <charconv>
@@ -16,11 +16,12 @@ namespace vesper {
 
 inline constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
 
-// Removes a byte order mark, converts UTF-16 that has one to UTF-8, and ends each line with \n
-// instead of \r\n or \r. Errors: kInvalid (it is not text), naming `file` and the line.
+// Returns the text as UTF-8, without a byte order mark, and with \n in place of \r\n or \r. UTF-16
+// is recognised by its byte order mark.
+// Errors: kInvalid if `bytes` is not text; the message names `file` and the line.
 Result<std::string> decode_text(std::string_view file, std::string_view bytes);
 
-// In ASCII, whatever the locale is.
+// These three accept only ASCII characters, whatever the locale is.
 constexpr bool is_digit(char c) {
   return c >= '0' && c <= '9';
 }
@@ -36,15 +37,15 @@ std::string_view trim_blanks(std::string_view text);
 std::string ascii_lower_case(std::string_view text);
 // Keeps blank elements, and does not trim them.
 std::vector<std::string> split_exactly(std::string_view text, char separator = ',');
-// Trimmed, and without empty elements.
+// Trims each element, and drops the empty elements.
 std::vector<std::string> split(std::string_view text, char separator = ',');
-// In UTF-8.
+// Appends the code point in UTF-8.
 void append_code_point(std::uint32_t point, std::string& text);
 struct Utf8Sequence {
   char32_t point = 0;
   std::size_t length = 0;  // 0: ASCII, or not well-formed
 };
-// The character of several bytes at the start. Requires: there is a byte.
+// Decodes the multi-byte character at the start of `bytes`. Requires: `bytes` is not empty.
 Utf8Sequence first_utf8_sequence(std::string_view bytes);
 
 // "; did you mean 'NAME'?" with the nearest known name, or empty if none is near.
@@ -66,7 +67,7 @@ struct TextLine {
 // The decoded lines that are not blank, trimmed. Errors: those of decode_text.
 Result<std::vector<TextLine>> decode_lines(std::string_view file, std::string_view bytes);
 
-// kInvalid: "FILE:LINE: CAUSE".
+// Returns a kInvalid error with the message "FILE:LINE: CAUSE".
 Error error_in_line(std::string_view file, std::size_t line, std::string_view cause);
 
 }  // namespace vesper

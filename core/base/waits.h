@@ -62,7 +62,7 @@ struct FixedWait {
 };
 
 struct WaitScales {
-  // For each WaitKind; 0 stands for 100.
+  // The scale of each WaitKind, in percent. 0 means unscaled, like 100.
   std::array<std::uint16_t, static_cast<std::size_t>(WaitKind::kCount)> percents{};
 
   constexpr Duration of(WaitKind kind, Duration real) const {

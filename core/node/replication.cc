@@ -92,12 +92,14 @@ Replication::Replication(Node& node, AppliedState& state, StoredState& stored)
       reported_snapshot_(state_.applied),
       counts_{.torn_tails = stored.log.torn_tails} {
   raft_.resume(doubt_ ? Index() : std::min(stored.log.commit.index, raft_.log().last_index()));
-  if (is_end_unmarked_) held_.on_write(WriteId(1));  // acknowledgements wait for the last mark
+  // Acknowledgements wait until the WAL has rewritten its end mark, which it reports as write 1.
+  if (is_end_unmarked_) held_.on_write(WriteId(1));
 }
 
 void Replication::begin(std::vector<std::string> notes, bool is_doubt_new) {
   if (format() == kVersion1) {
-    // The other files stay as they are, so a crash leaves a whole directory of either format.
+    // The migration does not rewrite the existing data, so after a crash the directory is valid in
+    // either the old or the new format.
     upgrade_.raise_format(kVersion3);
     notes.emplace_back("the data directory is migrated from format 1 to format 3");
   }
@@ -123,7 +125,7 @@ bool Replication::admits(const Frame& frame) {
     members_.on_form(frame, *form);
   } else if (const auto* refusal = std::get_if<Refusal>(&frame.body)) {
     is_ours ? members_.on_refusal(frame, *refusal) : members_.on_other_cluster(frame);
-  } else if (!wal_.is_cutting()) {  // or a doubt is not durable yet: the sender will try again
+  } else if (!wal_.is_cutting()) {  // frames are dropped until a doubt is durable; senders retry
     if (is_ours) return !members_.is_foreign(frame);
     members_.on_other_cluster(frame);
   }
@@ -146,7 +148,7 @@ void Replication::on_frame(Frame& frame) {
   if (disk_health_.takes(message, node_.now())) raft_.step(node_.now(), message);
   health_.on_message(message, node_.now());
   if (raft_.contradiction()) stop_contradicted();
-  if (raft_.doubt()) follow_doubt();  // recorded before the next message is answered
+  if (raft_.doubt()) follow_doubt();  // records the doubt before any further reply
 }
 
 void Replication::on_disk_done(storage::DiskDone done) {
@@ -162,7 +164,7 @@ void Replication::on_disk_done(storage::DiskDone done) {
   if (done.batch.ticket == kLineageTicket) return members_.on_lineage_written(done.status);
   if (done.batch.ticket >= storage::kReaderTickets) {
     auto entries = reader_.on_disk_done(done);
-    // The next start finds the damage too, and has it repaired.
+    // Stopping is enough: the next start finds the same damage, and begins the repair.
     if (!entries.ok()) return node_.stop(entries.error());
     return raft_.entries_read(std::move(entries.value()));
   }
@@ -231,7 +233,8 @@ void Replication::end_requests() {
 void Replication::decide(Instant now) {
   raft_.tick(now);
   upgrade_.run_turn(now);
-  // A member with a larger disk must be able to join a cluster that has no room for puts.
+  // Profiles are published even if the disk budget has no room for puts, so that a member with a
+  // larger disk can still join.
   if (wal_.has_room(storage::Wal::Use::kClientWrite, 0)) members_.publish_profiles(now);
   if (!disk_health_.is_disk_full()) members_.promote_learners();
   members_.begin_confirmed_change(now);
@@ -245,9 +248,9 @@ void Replication::decide(Instant now) {
   health_.run_turn(now);
 }
 
-// Follows the contract of core/raft/ready.h. Raft does not change until the committed entries are
-// applied, so all calls to the observer share one view. Only applying an entry updates it. (The
-// log's room may be outdated, but only operators read it.)
+// Follows the contract of core/raft/ready.h. All calls to the observer share one NodeView, because
+// Raft does not change until the committed entries are applied. Only on_applied updates that view.
+// (NodeView::log_room may be outdated, but only operators read that field.)
 raft::Ready* Replication::replicate(Instant now, std::size_t committed_bytes) {
   freshness_.ask(now);
   keeps_snapshots_ = !snapshots_.is_idle() || !intake_.is_idle();
@@ -282,8 +285,8 @@ void Replication::send_held(Instant now) {
   const NodeView& view = node_.view();
   while (held_.has_due()) {
     const raft::Message message = held_.take();
-    // A message of an earlier term is dropped: nobody counts it any more. As after any loss, its
-    // receiver asks again.
+    // A message of an earlier term is obsolete, and is dropped. The peer retries, as after any lost
+    // message.
     if (message.term == raft_.term()) send(view, message, now);
   }
 }
@@ -303,7 +306,8 @@ void Replication::on_applied(const raft::Entry& entry, kv::Verdict verdict) {
 Replication::StoreChange Replication::transfer_snapshots(Instant now) {
   for (const raft::ChunkWanted& wanted : ready_.chunks_wanted) snapshots_.read(wanted);
   for (const raft::ChunkReceived& chunk : ready_.chunks_received) take_chunk(chunk);
-  // The commit record must describe the log that the WAL has, not one that a snapshot replaces.
+  // Freshness writes its commit record before `restore` below can replace Raft's log, because the
+  // record must describe the log that is in the WAL.
   for (const raft::GrantedRead& read : ready_.reads) freshness_.on_granted(read);
   for (const RequestId read : ready_.lost_reads) freshness_.on_lost(read);
   if (ready_.hard_state) freshness_.repeat_fence();
@@ -462,9 +466,9 @@ void Replication::take_chunk(const raft::ChunkReceived& chunk) {
                std::to_string(chunk.snapshot.last.index.value()) + ": " + taken.error().message);
 }
 
-// Frees the store, so Raft must accept the snapshot later. Raft will accept it: the log lacks a
-// committed entry and takes no entries meanwhile, so this node can neither commit that far nor be
-// elected.
+// Frees the store, to make room for loading the leader's snapshot. After that, Raft must not reject
+// the snapshot. Raft will not: the log lacks the snapshot's last entry, and on_frame drops new
+// entries during the reload. So this node can neither commit up to the snapshot nor be elected.
 Replication::StoreChange Replication::reload(const raft::SnapshotId& id) {
   if (raft_.log().contains(id.last) || id.last.index <= raft_.commit() || raft_.is_leader()) {
     raft_.chunk_refused(id);
@@ -532,7 +536,8 @@ void Replication::follow_doubt() {
   node_.emit(DoubtOver{raft_.commit()});
 }
 
-// This node's entry may be the last copy of an acknowledged write. After a restart the node would
+// Stops this node permanently, because the leader's log contradicts an entry that is committed
+// here. That entry may be the last copy of an acknowledged write. After a restart the node would
 // not know that the entry is committed, and would let the leader replace it.
 void Replication::stop_contradicted() {
   const raft::Raft::Contradiction& found = *raft_.contradiction();

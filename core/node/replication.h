@@ -26,18 +26,18 @@ struct AppliedState {
 
 class Replication {
  public:
-  // Takes from `stored` all but its state machine.
+  // Moves everything out of `stored`, except the state machine.
   Replication(Node& node, AppliedState& state, StoredState& stored);
   Replication(const Replication&) = delete;
   Replication& operator=(const Replication&) = delete;
 
-  // Reports what was found. Requires: called once, before all else.
+  // Reports what recovery has found on the disk. Call it once, before any other function.
   void begin(std::vector<std::string> notes, bool is_doubt_new);
 
-  // --- Inputs. Running has admitted the requests ---
+  // --- Inputs. The class Running has already admitted the requests ---
 
-  // Handles the frames of strangers, and those about membership. True: the frame is of neither
-  // kind.
+  // Returns true if the caller should process the frame. Otherwise this function has handled or
+  // dropped it: for example a frame about membership, or from a node outside the cluster.
   bool admits(const Frame& frame);
   void on_frame(Frame& frame);
   void on_disk_done(storage::DiskDone done);
@@ -53,8 +53,8 @@ class Replication {
   // --- The phases of a turn ---
 
   void decide(Instant now);
-  // Collects one Ready with about `committed_bytes` of committed entries, and writes and sends what
-  // it has. Null: Raft has no work.
+  // Collects one Ready from Raft, with up to about `committed_bytes` of committed entries. Appends
+  // the Ready's new entries to the WAL, and sends its messages. Returns null if Raft has no work.
   raft::Ready* replicate(Instant now, std::size_t committed_bytes);
   enum class StoreChange : std::uint8_t { kNone, kFreed, kReplaced };
   StoreChange transfer_snapshots(Instant now);
@@ -62,7 +62,7 @@ class Replication {
   void conclude(Instant now);
   void check_state(Instant now) { state_check_.run_turn(now); }
   Instant next_deadline() const;
-  // The node has stopped.
+  // Ends all waiting requests. Call it when the node has stopped.
   void end_requests();
 
   // --- For the store's driver ---
@@ -73,11 +73,12 @@ class Replication {
   const Freshness& freshness() const { return freshness_; }
   const StoreLimits& store_limits() const { return disk_limits_.of_store(); }
   Admission& admission() { return admission_; }
-  // The next entry waits for the disk, whose completion causes a turn.
+  // Whether applying the next entry must wait for a disk operation. The caller needs no timer,
+  // because the operation's completion causes a turn.
   bool waits_for_disk() const {
     return waits_for_snapshot() || !freshness_.may_apply(state_.applied.next());
   }
-  // The store was freed to make room for the leader's snapshot.
+  // Whether the store is freed, to make room for loading the leader's snapshot.
   bool is_reloading() const { return intake_.is_reloading(); }
   bool is_snapshot_postponed() const { return snapshots_.is_postponed(); }
   void read_snapshot(RequestId id, const ReadSnapshot& request);
@@ -131,7 +132,7 @@ class Replication {
   };
   // Counted since start-up, for the view.
   struct Counts {
-    std::uint64_t torn_tails = 0;  // cut at start-up
+    std::uint64_t torn_tails = 0;  // incomplete WAL writes that were truncated at start-up
     std::uint64_t restored = 0;    // snapshots installed
   };
 
@@ -140,10 +141,10 @@ class Replication {
   AppliedState& state_;
   Snapshots snapshots_;
   SnapshotIntake intake_;
-  bool keeps_snapshots_ = false;  // in this turn
+  bool keeps_snapshots_ = false;  // this turn has work on snapshots
   storage::Wal wal_;
   storage::WalReader reader_;
-  bool is_end_unmarked_;                 // RecoveredLog::unmarked_after
+  bool is_end_unmarked_;                 // see RecoveredLog::unmarked_after
   std::optional<storage::Doubt> doubt_;  // set until the lost entries are restored
   raft::Raft raft_;
   raft::Ready ready_;
@@ -160,7 +161,7 @@ class Replication {
   StateCheck state_check_;
   Admission admission_;
   Upgrade upgrade_;
-  std::optional<Error> fatal_;         // this turn is the last
+  std::optional<Error> fatal_;         // if set, the node stops at the end of this turn
   std::uint64_t observed_ticket_ = 0;  // the last log batch reported to the observer
   Reported reported_;
   Index reported_snapshot_;

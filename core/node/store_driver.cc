@@ -6,7 +6,8 @@ namespace vesper::node {
 
 namespace {
 
-// An idle node pauses between slices of freeing history, and of a sweep that nobody waits for.
+// The pause between two slices of background work: freeing history, or a sweep (the incremental
+// part of a large range delete) that nobody waits for.
 constexpr FixedWait kFreeingPause{WaitKind::kFreeing, Duration::milliseconds(1)};
 
 // Requires: the operation is a range of one key.
@@ -76,7 +77,7 @@ void StoreDriver::send_frame(NodeId to, FrameBody body) {
 void StoreDriver::take(RequestId id, const Call& call) {
   const ByteView bytes = as_bytes(call.operation);
   kv::Operation operation;
-  // Members of version 2 read no more than the defaults.
+  // At cluster version 2, members cannot decode a request that exceeds the default limits.
   const RequestLimits most = options_.request_limits().within(
       features().has_large_requests ? RequestLimits::widest() : RequestLimits());
   std::optional<kv::Failure> failure = kv::decode_operation(bytes, operation, most);
@@ -89,7 +90,8 @@ void StoreDriver::take(RequestId id, const Call& call) {
   if (!features().has_json_values && kv::has_json_put(operation))
     return answers_.add(
         id, Impossible{"JSON values need cluster version 5: run vesperctl raise-version"});
-  // The leader would drop an oversized write without an answer.
+  // A follower itself refuses a write that is too large for the disks, because the leader would
+  // drop the forwarded write without an answer.
   const std::uint64_t room = replication_.store_limits().put;
   if (bytes.size() > room && !raft_.is_leader() &&
       (kv::has_put(operation) || (room == 0 && std::holds_alternative<kv::Grant>(operation.what))))
@@ -99,7 +101,8 @@ void StoreDriver::take(RequestId id, const Call& call) {
     return writes_.add(
         id, {Writes::Kind::kCall, bytes, options_.call_timeout, kv::has_put(operation), call.caller,
              call.requester, kv::scan_cost(operation, machine_.store().keys())});
-  // In version 1 a revision does not name a state, so every read waits for a leader.
+  // At cluster version 1, a revision does not identify a state of the store. So serializable reads
+  // are handled as linearizable reads.
   const bool has_revisions = features().has_revisions;
   reads_.add(id, bytes, has_revisions ? access : kv::Access::kRead, call.caller, call.requester);
 }
@@ -122,7 +125,8 @@ void StoreDriver::take(RequestId id, const MakeSnapshot& request) {
     if (!replication_.freshness().is_current()) return answers_.add(id, Rejected());
     return answers_.add(id, promise_snapshot(applied_));
   }
-  // After any linearizable read, even one that the rules deny, the state is recent enough.
+  // An empty linearizable read ensures that the snapshot has all acknowledged writes. That works
+  // even if RBAC denies the read.
   const auto promise = [this](kv::Execution&, Index applied) { return promise_snapshot(applied); };
   reads_.add_without_retry(id, {kv::Transaction()}, {}, node_.config().request_timeout, promise);
 }
@@ -163,7 +167,8 @@ StoreDriver::Urgency StoreDriver::serve_backups(Instant now) {
   return backups_.serve() ? Urgency::kAtOnce : Urgency::kNone;
 }
 
-// No heartbeat waits any more, so the entry in progress is completed at once.
+// A stopped node sends no heartbeats that long work could delay. So the entry in progress is
+// completed in one step.
 void StoreDriver::serve_only_backups(Instant now) {
   kv::Work work = kv::Work::unlimited();
   machine_.sweep(work);
@@ -177,7 +182,7 @@ void StoreDriver::serve_only_backups(Instant now) {
   next_slice_ = backups_.serve() ? now : Instant::never();
 }
 
-// --- /request: its clients find the leader and retry by themselves ---
+// --- The REST endpoint /request, whose clients find the leader and retry by themselves ---
 
 void StoreDriver::take(RequestId id, const Get& get) {
   VESPER_CHECK(!get.key.empty() && get.key.size() <= limits::kKeyBytes);
@@ -189,7 +194,8 @@ void StoreDriver::take(RequestId id, const Put& put) {
   const kv::Store& store = machine_.store();
   std::uint64_t quota = budget_.keys_max();
   if (!features().has_quota_in_puts) {
-    // Older members read no quota in this command, so the leader checks it beforehand.
+    // At older cluster versions the command cannot carry a quota, so the leader checks the quota
+    // before it proposes the put.
     if (store.check_quota(quota, put.key, put.value.size()) == kv::Quota::kExceeded)
       return answers_.add(id, Failed{kv::Failure::kNoSpace, applied_});
     quota = 0;
@@ -214,7 +220,8 @@ void StoreDriver::take(RequestId id, const Register& request) {
 
 // --- Proposing ---
 
-// The leader's own commands go first: they make room for those of clients.
+// The leader proposes its own commands, such as compactions, first, because they make room for the
+// clients' writes.
 void StoreDriver::decide(Instant now) {
   budget_.run_turn(now);
   compactor_.run_turn(now);
@@ -240,7 +247,7 @@ std::optional<Answer> StoreDriver::propose(Proposal proposal, Instant now) {
 void StoreDriver::apply(raft::Ready* ready) {
   if (ready == nullptr) {
     if (unapplied_.empty()) return;
-    node_.view();  // for the observer
+    node_.view();  // refreshes the view that the observer gets
     return apply_slice();
   }
   for (raft::Entry& entry : ready->committed)
@@ -268,10 +275,12 @@ void StoreDriver::apply_slice() {
     unapplied_.pop_front();
   }
   work_ += slice - work.left();
-  // Freeing must keep up with the writes. But it does not delay a large change: others wait for it.
+  // Freeing history gets twice as much work as applying, so that it keeps up with the writes. It
+  // gets none if no entry was completed, so that it does not delay a large entry that others wait
+  // for.
   kv::Work freeing(entries == 0 ? 0 : 2 * std::max<std::uint64_t>(entries, slice - work.left()));
   free(freeing);
-  // The leader keeps the store within the memory of the voters, and this node may be a learner.
+  // The store can outgrow a learner's memory, because the leader respects only the voters' limits.
   const std::uint64_t limit = options_.memory_limit;
   const kv::Table& table = machine_.store().keys();
   const std::uint64_t held =
@@ -280,8 +289,8 @@ void StoreDriver::apply_slice() {
     replication_.stop_after_turn(does_not_fit("the store", {held, held}, limit));
 }
 
-// False: the entry is not applied yet. The work is used up, the entry waits for a sweep or for
-// memory, or it is unreadable.
+// Returns false if the entry is not fully applied yet: `work` is used up, the entry waits for a
+// sweep, a backup or memory, or the entry is unreadable.
 bool StoreDriver::apply(const raft::Entry& entry, kv::Work& work) {
   VESPER_CHECK(entry.index() == applied_.next());
   const auto& [origin, lease, compacts, began_at] = machine_.last_call();
@@ -342,7 +351,8 @@ void StoreDriver::serve(Instant now) {
   expire(now);
   next_slice_ = Instant::never();
   if (replication_.is_reloading()) return watches_.expire(now);
-  // Watchers wait for the sweep, and the history is freed only after its readers have passed it.
+  // The order of these calls matters: watchers wait for the sweep, and history can be freed only
+  // after its readers have passed it.
   const Urgency urgency =
       std::max({sweep(), answer_clients(now), serve_backups(now), free_history(now)});
   const bool may_apply = !unapplied_.empty() && !replication_.waits_for_disk() &&
@@ -351,7 +361,8 @@ void StoreDriver::serve(Instant now) {
   if (urgency == Urgency::kAtOnce || may_apply) next_slice_ = now + options_.slice_pause;
 }
 
-// One more turn follows the end of a sweep, for a snapshot that has waited.
+// Asks for another turn even if this slice ends the sweep, because a snapshot may be waiting for
+// that end.
 StoreDriver::Urgency StoreDriver::sweep() {
   if (!machine_.store().keys().is_sweeping()) return Urgency::kNone;
   const bool is_awaited = !unapplied_.empty() || watches_.has_streams() || backups_.await_state();

@@ -1,6 +1,6 @@
-// The half of a running node that serves the store's clients. It applies committed entries, and
-// owns what waits for them: reads, writes, watches and leases. All its work is done in slices, so
-// that no request delays a heartbeat.
+// The half of a running node that serves the store's clients; Replication is the other half. It
+// applies committed entries, and owns the reads, writes, watches and leases. It splits long work
+// into short slices, one per turn, so that no request delays a heartbeat.
 #pragma once
 
 #include "core/base/features.h"
@@ -22,9 +22,9 @@ class StoreDriver final : private Proposer, private FrameSink {
   StoreDriver(const StoreDriver&) = delete;
   StoreDriver& operator=(const StoreDriver&) = delete;
 
-  // --- Inputs. Running has admitted them ---
+  // --- Inputs. The class Running has already admitted them ---
 
-  // False: the frame is not about the store.
+  // Returns false, and does nothing, if the frame is not about the store.
   bool on_frame(NodeId from, FrameBody& body);
   void on_pressure(MemoryPressure pressure);
   void take(RequestId id, const Get& get);
@@ -44,7 +44,7 @@ class StoreDriver final : private Proposer, private FrameSink {
   // --- The phases of a turn ---
 
   void decide(Instant now);
-  // How much more Raft may hand out as committed.
+  // How many more bytes of committed entries this driver can take from Raft.
   std::size_t room_to_apply() const {
     return options_.unapplied_bytes_max - std::min(options_.unapplied_bytes_max, unapplied_memory_);
   }
@@ -53,9 +53,10 @@ class StoreDriver final : private Proposer, private FrameSink {
   void follow(Replication::StoreChange change);
   void serve(Instant now);
   Instant next_deadline() const;
-  // The node has stopped.
+  // Ends all waiting requests. Call it when the node has stopped.
   void end_requests();
-  // The whole turn of a stranded node, and when it needs the next.
+  // Replaces the whole turn in a stranded node: one that has lost its files, and only serves
+  // backups from memory. next_slice() tells when to call this function again.
   void serve_only_backups(Instant now);
   Instant next_slice() const { return next_slice_; }
 
@@ -75,7 +76,8 @@ class StoreDriver final : private Proposer, private FrameSink {
   Features features() const { return features_of(machine_.version()); }
   std::uint64_t all_work() const { return work_ + reads_.work() + watches_.work(); }
   std::optional<Answer> propose(Proposal proposal, Instant now) override;
-  // For keep-alives, which a leader also sends to itself.
+  // Also delivers frames that are addressed to this node, because a leader sends keep-alives to
+  // itself.
   void send_frame(NodeId to, FrameBody body) override;
 
   SnapshotPromised promise_snapshot(Index applied);
@@ -90,7 +92,7 @@ class StoreDriver final : private Proposer, private FrameSink {
   Urgency serve_backups(Instant now);
   Urgency answer_clients(Instant now);
   Urgency free_history(Instant now);
-  // Frees the compacted history that nobody reads. True: there is more.
+  // Frees the compacted history that nobody reads. Returns whether work remains.
   bool free(kv::Work& work);
 
   Node& node_;
@@ -103,9 +105,9 @@ class StoreDriver final : private Proposer, private FrameSink {
   Index& applied_;
   std::deque<raft::Entry> unapplied_;  // committed; the first may be in progress
   std::size_t unapplied_memory_ = 0;
-  std::uint64_t work_ = 0;                 // spent on applying
-  Instant next_slice_ = Instant::never();  // of work on the store
-  std::optional<Index> promised_;          // a snapshot that is not durable yet
+  std::uint64_t work_ = 0;                 // the total kv::Work spent on applying
+  Instant next_slice_ = Instant::never();  // when the next slice of work is due
+  std::optional<Index> promised_;          // the index of a requested snapshot, until it is durable
   Backups backups_;
   MemoryBudget budget_;
   Writes writes_;

@@ -5,7 +5,7 @@
 
 namespace vesper::node {
 
-// A node may stop in the middle of any change, and uses its parts no more.
+// A stopped node is not checked, because it may have stopped in the middle of a change.
 void Node::verify() const {
   if (stopped()) return;
   outbox_.verify();
@@ -42,9 +42,10 @@ void Replication::verify() const {
   const raft::Log& log = raft_.log();
   if (raft_.durable() >= log.first_index())
     wal_.index().find(log.first_index());  // it asserts that some extent has the entry
-  // A restart would find the doubt that Raft has.
+  // The doubt that is recorded for a restart matches Raft's doubt.
   VESPER_CHECK(raft_.doubt() == (doubt_ ? std::optional(doubt_->hard_state.term) : std::nullopt));
-  // Raft must accept the snapshot for which the store was freed.
+  // A node that has freed its store for a snapshot must not lead, because a leader would reject the
+  // snapshot.
   VESPER_CHECK(!is_reloading() || !raft_.is_leader());
 }
 

@@ -6,7 +6,8 @@ namespace vesper::node {
 
 namespace {
 
-// Brings records from the order of revisions into that of a snapshot (core/store/table.h).
+// Reorders records that are sorted by revision into the order of a snapshot (core/store/table.h),
+// and drops the records that the compaction has made obsolete.
 void order_for_table(std::vector<kv::Record>& records, kv::Revision compacted) {
   const auto from = [&](kv::Revision revision) {
     return std::partition_point(records.begin(), records.end(),
@@ -58,7 +59,8 @@ FlatState flatten(const kv::StateMachine& machine, const storage::SnapshotHeader
 Result<kv::StateMachine> unflatten(FlatState state, const std::function<void()>& on_record) {
   const StateHead& head = state.head;
   order_for_table(state.records, head.compacted);
-  // Loaded like a snapshot, so that the store checks all that it will check at a start.
+  // The records are loaded like a snapshot, so that the store runs the same checks as at a node's
+  // start.
   kv::Store store;
   const auto load = [&store](ByteView bytes) { return store.load(bytes); };
   VESPER_TRY(load(kv::Table::head_of(head.revision, head.compacted, state.size().record_bytes)));

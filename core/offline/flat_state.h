@@ -11,18 +11,19 @@ namespace vesper::node {
 
 struct FlatState {
   StateHead head;
-  // By revision: the keys at the compacted revision, and all changes from it on.
+  // The keys as of the compacted revision, and all changes from that revision on; sorted by
+  // revision.
   std::vector<kv::Record> records;
-  std::vector<kv::Lease> leases;  // by id, as unsigned numbers
+  std::vector<kv::Lease> leases;  // sorted by id, compared as unsigned numbers
 
   StateSize size() const;
 };
 
-// The result shares the records. Requires: machine.is_settled().
+// The result shares its records with `machine`. Requires: machine.is_settled().
 FlatState flatten(const kv::StateMachine& machine, const storage::SnapshotHeader& source);
 
-// The reverse, at the newest cluster version. It drops records that the compaction should have
-// removed. Each record is freed when it is copied. Errors: kInvalid.
+// Builds a state machine of the newest cluster version from `state`. Drops records that the
+// compaction should have removed, and frees each record once it is copied. Errors: kInvalid.
 Result<kv::StateMachine> unflatten(FlatState state, const std::function<void()>& on_record = {});
 
 }  // namespace vesper::node

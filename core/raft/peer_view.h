@@ -1,5 +1,5 @@
-// Failure detection: whether a leader considers a member alive. Every such decision, in Raft and in
-// the rest of the node, asks a PeerView and names the silence after which the member is lost.
+// Failure detection: decides whether a leader considers a member alive. Raft and the rest of the
+// node make all such decisions through a PeerView. Each caller chooses a timeout from Silence.
 #pragma once
 
 #include <algorithm>
@@ -17,8 +17,8 @@ enum class Silence : std::uint8_t {
   kOverElection,
   // More than the maximum election timeout. No snapshot or entry is kept for such a member.
   kOverLongestElection,
-  // More than two heartbeat intervals. A member that has never answered this leader was probably
-  // away before.
+  // More than two heartbeat intervals. This short timeout is for a member that has never answered
+  // this leader, and so was probably down before the election.
   kOverTwoHeartbeats,
 };
 
@@ -34,8 +34,9 @@ class PeerView {
     return {config, newest};
   }
 
-  // A new leader has heard every member at its election. It sends no messages to itself, so the
-  // caller decides whether the leader counts.
+  // Whether the member's last message is recent enough. A leader's election counts as a message
+  // from every member. The result is meaningless for the leader itself, so the caller must handle
+  // that case.
   bool is_heard(const Progress& member, Silence silence) const {
     switch (silence) {
       case Silence::kElection:

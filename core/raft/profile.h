@@ -1,4 +1,5 @@
-// What a member tells the cluster about itself, from cluster version 3 on. Raft only carries it.
+// A member's profile: the name and the client URLs that it publishes to the cluster, from cluster
+// version 3 on. Raft replicates profiles, but does not use them.
 #pragma once
 
 #include <string>
@@ -14,7 +15,7 @@ using Urls = std::vector<std::string>;
 struct Profile {
   // Empty: the member is started with its id, and serves clients at its peer address.
   std::string name;
-  // Empty in a profile with a name: the member has not started yet.
+  // If this list is empty although `name` is set, the member has not started yet.
   Urls client_urls;
 
   bool is_named() const { return !name.empty(); }
@@ -23,7 +24,7 @@ struct Profile {
 
 // Joins the URLs with commas.
 std::string joined(const Urls& urls);
-// The reverse. An empty text has none.
+// Splits the text at commas. An empty text gives no URLs.
 Urls split_urls(std::string_view text);
 // The core checks only the number and size of the URLs. Errors: kInvalid, kLimit.
 Status check_urls(const Urls& urls);
@@ -33,7 +34,7 @@ Status check_profile(const Profile& profile);
 void encode_urls(const Urls& urls, ByteWriter& out);
 // The name after its u16 length, then the URLs.
 void encode_profile(const Profile& profile, ByteWriter& out);
-// False: the bytes are cut short, or the result does not pass the check.
+// Both return false if the input is truncated, or the result fails check_urls or check_profile.
 bool decode_urls(ByteReader& in, Urls& urls);
 bool decode_profile(ByteReader& in, Profile& profile);
 

@@ -32,11 +32,12 @@ bool SnapshotSender::on_read(Instant now, std::uint64_t offset, std::size_t byte
 void SnapshotSender::on_reply(Instant now, std::uint64_t next) {
   if (next > stored_) {
     window_.on_acknowledged(now, next);
-    if (++arrived_ > singly_ + 2 * kPieces) singly_ = 1;  // whole windows arrive again
+    if (++arrived_ > singly_ + 2 * kPieces) singly_ = 1;  // no recent loss: reset the backoff
     return move_to(now, next);
   }
-  // A restarted member has less than before. A repeated reply reports a gap, once for each piece
-  // behind it, and only the first of these counts.
+  // A lower offset than before means that the member has restarted. The same offset means that a
+  // piece was lost. The member repeats that offset for each later piece, so only the first
+  // repetition counts as a loss.
   if (next < stored_ || arrived_ >= singly_) on_loss(now, next);
 }
 
@@ -45,8 +46,8 @@ bool SnapshotSender::begin_asking(Instant now, Duration patience) {
   return has_asked_;
 }
 
-// The answer to an older question follows right after the reply to the piece before it, and says
-// nothing about later pieces.
+// An idle member means a loss only if the leader has asked since the last progress. Otherwise the
+// answer belongs to an older question, and says nothing about the pieces sent after that question.
 void SnapshotSender::on_idle(Instant now) {
   if (has_asked_) on_loss(now, stored_ < snapshot_.bytes ? stored_ : 0);
 }

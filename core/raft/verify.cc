@@ -86,7 +86,8 @@ void Configurations::verify(const Log& log) const {
   VESPER_CHECK(!stack_.empty());
   const std::vector<Entry>& entries = log.configurations();
   auto entry = std::ranges::upper_bound(entries, stack_.front().index, {}, &Entry::index);
-  // A snapshot has the members at its last entry, which the log may still show.
+  // The oldest configuration may come from a snapshot. If the log still has its entry, the two
+  // agree.
   VESPER_CHECK(entry == entries.begin() || encodes(*(entry - 1), stack_.front().configuration));
   VESPER_CHECK(entries.end() - entry == std::ssize(stack_) - 1);
   stack_.front().configuration.verify();
@@ -195,7 +196,7 @@ void Raft::verify() const {
                withholds_votes_until_ <= now_ + config_.election_timeout_max);
   VESPER_CHECK(!doubt_ || (std::holds_alternative<Follower>(role_) && doubt_->term <= term()));
   if (const auto* leading = std::get_if<Leader>(&role_)) return verify_leader(*leading);
-  // A leader that has resigned waits longest.
+  // The bound is this high because a leader that has resigned waits longer than other followers.
   VESPER_CHECK(election_deadline_ <= now_ + config_.election_timeout_max * 3);
   if (const auto* candidate = std::get_if<Candidate>(&role_)) return verify_candidate(*candidate);
   VESPER_CHECK(!leader() || (leader() != config_.id && heard_from_leader_));
@@ -210,7 +211,8 @@ void Raft::verify_log() const {
   VESPER_CHECK(snapshot.index <= handed_out_ && snapshot.index <= durable());
   VESPER_CHECK(handed_out_ <= commit_ && commit_ <= log_.last_index());
   VESPER_CHECK(log_.last().term <= term());
-  // Recovery also evicts entries that become safe only with the first write, behind the barrier.
+  // Only durable entries are evicted from memory. The exception is recovery, which also evicts
+  // entries that become durable with the first write; the barrier is up until that write is done.
   VESPER_CHECK(log_.evicted() <= durable() || barrier_is_up());
 }
 
@@ -245,7 +247,7 @@ void Raft::verify_leader(const Leader& leader) const {
     VESPER_CHECK(leader.progress[i].member() == members[i].id);
     verify_member(leader, leader.progress[i]);
   }
-  // Whatever a quorum has of this term is committed.
+  // Every entry of this term that a quorum has stored is committed.
   const Index next = std::max(commit_.next(), leader.first_of_term);
   const auto has_next = [&](std::size_t i) { return leader.progress[i].match() >= next; };
   VESPER_CHECK(!has_quorum(configuration(), has_next));

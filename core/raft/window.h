@@ -15,7 +15,8 @@ class Window {
  public:
   explicit Window(std::size_t requests_max);
 
-  // A request may start below the limit and exceed it.
+  // Whether another request may be sent. That request may take the bytes in flight beyond the
+  // limit.
   bool has_room() const { return requests_.size() < requests_max_ && bytes_ < limit_; }
   bool is_empty() const { return requests_.empty(); }
   std::size_t limit() const { return limit_; }
@@ -24,7 +25,7 @@ class Window {
   // `end` is an index or an offset, and rises with each request.
   void on_sent(Instant now, std::uint64_t end, std::size_t bytes);
   void on_acknowledged(Instant now, std::uint64_t end);
-  // The requests are lost. The limit stays.
+  // Forgets all requests in flight, after a loss. Keeps the limit.
   void clear();
   // See Raft::encode_state.
   void encode_state(ByteWriter& out) const;
@@ -36,14 +37,14 @@ class Window {
   struct Request {
     std::uint64_t end = 0;
     std::size_t bytes = 0;
-    std::size_t ahead = 0;  // bytes that were in flight when it was sent
+    std::size_t ahead = 0;  // bytes that were in flight when this request was sent
     Instant sent_at;
   };
   void adapt(const Request& request, Duration took);
 
   std::size_t requests_max_;
   std::size_t limit_;
-  Duration round_trip_;           // without a queue, but with the member's disk
+  Duration round_trip_;           // includes the member's disk write, but no queueing
   std::deque<Request> requests_;  // oldest first
   std::size_t bytes_ = 0;
 };

@@ -1,5 +1,5 @@
-// Limits the calls that wait for the node, and the memory of streams. Each client has a share of
-// both (core/base/budget.h). Service owns it.
+// Limits the number of calls that wait for the node, and the memory of streams. No client can use
+// up either budget (core/base/budget.h). Service owns this class.
 #pragma once
 
 #include <cstdint>
@@ -21,9 +21,10 @@ class Admission {
   Admission(std::size_t requests, std::size_t bytes) : requests_(requests), bytes_(bytes) {}
   ~Admission() { VESPER_CHECK(clients_.empty()); }
 
-  // What one call uses. It counts until the work is done, even if its client has left.
+  // One call's shares of the two budgets. They are held until the call's work is done, even if the
+  // client has left.
   class Ticket {
-    // First, so that the client's accounts outlive the shares.
+    // Declared first, so that the client's accounts outlive the shares.
     struct Entry {
       Clients& all;
       Clients::iterator own;

@@ -18,7 +18,7 @@ inline Effect effect_of(const node::Answer& answer) {
   return is_refused ? Effect::kNone : Effect::kPossible;
 }
 
-// Whether a linearizable read has reached the store, even if the rules have denied it there.
+// Whether a linearizable read has reached the store, even if RBAC has denied the read there.
 inline bool is_read(const node::Answer& answer) {
   return is_any_of<node::Got, node::Called, node::Failed>(answer);
 }

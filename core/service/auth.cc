@@ -1,5 +1,5 @@
-// Calls that need a password's hash, and the lists of users and roles. Other changes of the rules
-// are plain operations.
+// Handles logins, setting passwords, and reading users and roles. All other RBAC changes need no
+// password hash, and are plain store operations (kv.cc).
 #include "core/base/features.h"
 #include "core/service/handlers.h"
 #include "core/store/verifier.h"
@@ -21,7 +21,9 @@ class AuthenticateHandler final : public HandlerOf<Authenticate> {
     });
   }
 
-  // If the password has changed before the entry is applied, the caller no longer counts.
+  // Replies with the token. After the first login with a password from etcd, the completed verifier
+  // (core/store/verifier.h) is stored first. That write runs as the user, so it fails if the
+  // password has changed meanwhile.
   void hand_out(const Token& token) {
     const std::optional<std::string> verifier = authenticator().completion_for(token);
     if (!verifier) return reply(revision(), token);
@@ -49,7 +51,7 @@ class SetPasswordHandler final : public HandlerOf<SetPassword> {
 
   const kv::Users::User* known_user() { return authenticator().users().user(request_.user); }
 
-  // As in etcd, a password for a user who may have none is ignored without an error.
+  // As in etcd, a new password for a certificate-only user is ignored without an error.
   void write(std::string_view verifier) {
     const kv::Users::User* const known = request_.is_new ? nullptr : known_user();
     if (known != nullptr && known->verifier == kv::kCertificateOnly)

@@ -10,8 +10,9 @@ namespace vesper::service {
 
 namespace {
 
-// bcrypt ignores the rest of a long password. A verifier completed from its hash must do the
-// same, or the first login would decide which rest is right.
+// bcrypt uses only the first 72 bytes of a password. So the password is truncated if the verifier
+// is a bcrypt hash, or was derived from one. Otherwise, whatever further bytes the first login sent
+// would become a part of the password.
 Password significant_part(Password given, std::string_view verifier) {
   constexpr std::size_t kSignificantBytes = 72;
   const std::string_view bcrypt = kv::bcrypt_part(verifier);
@@ -23,7 +24,8 @@ Password significant_part(Password given, std::string_view verifier) {
 
 }  // namespace
 
-// About as many as scrypt allows. One wrong request counts up to four times.
+// How many wrong passwords a client may try against the cache of logins in one second. That is
+// about the rate that scrypt allows. One request with a wrong password counts up to four times.
 constexpr int kMissesASecond = 16;
 
 const kv::Users& Authenticator::users() const {
@@ -46,13 +48,14 @@ std::optional<kv::Failure> Authenticator::refusal(kv::Caller caller, Need need) 
 
 // --- Tokens ---
 
-// In steps, so that many logins give few different tokens.
+// The expiry time is rounded up, so that many logins produce only a few different tokens.
 std::uint64_t Authenticator::new_expiry() const {
   const std::uint64_t step = token_seconds_ / 100 + 1;
   return (clock_.seconds_since_1970() + token_seconds_) / step * step + step;
 }
 
-// Nullptr: it has expired, or is not genuine.
+// Verifies the token, and renews it if renewal is enabled. Returns null if the token has expired,
+// or is not genuine.
 const Authenticator::KnownToken* Authenticator::use(const Token& token) {
   const std::uint64_t now = clock_.seconds_since_1970();
   const std::pair name(hash64(std::as_bytes(std::span(token.proof))), token);
@@ -72,8 +75,8 @@ const Authenticator::KnownToken* Authenticator::use(const Token& token) {
   return &known;
 }
 
-// Evicts the least recently used quarter of the tokens. Each then expires at the time set at its
-// login.
+// Evicts the least recently used quarter of the tokens. An evicted token loses its renewals, and
+// expires at the time that was set at its login.
 void Authenticator::forget_unused_tokens() {
   std::vector<decltype(tokens_)::iterator> all;
   for (auto each = tokens_.begin(); each != tokens_.end(); ++each) all.push_back(each);
@@ -118,8 +121,9 @@ bool Authenticator::is_current(const Login& login, std::string_view user) const 
                                       login.verifier.starts_with(PasswordScheme::salt_of(stored)));
 }
 
-// After a few wrong passwords, a client learns nothing here for the rest of the second. Or it could
-// guess at the speed of the network, and only look for a quick success.
+// Returns the user's cached login if the password matches it. After kMissesASecond wrong passwords,
+// a client gets no match for the rest of the second. Otherwise the client could guess passwords at
+// network speed, by watching for a quick success instead of waiting for the slow hash.
 const Authenticator::Login* Authenticator::known_login(const Password& given,
                                                        std::uint64_t client) {
   const auto known = logins_.find(given.user);
@@ -139,7 +143,8 @@ std::optional<kv::KeptCaller> Authenticator::admit_now(const Credentials& creden
   if (need == Need::kNothing) return kv::KeptCaller();
   const node::NodeView& view = replica_.view();
   if (view.phase == node::Phase::kRunning && !view.is_current) return std::nullopt;
-  // The node does not check an operator's rights again, and entries that wait may change them.
+  // A call that needs root waits until all committed entries are applied. Those entries may change
+  // the caller's rights, and the node does not check the rights again.
   if (need == Need::kRoot && view.applied < view.commit) return std::nullopt;
   std::optional<kv::KeptCaller> caller = identify(credentials);
   if (caller && refusal(caller->view(), need)) caller.reset();
@@ -167,7 +172,8 @@ void Authenticator::admit(const Credentials& credentials, Need need,
 void Authenticator::log_in(const Password& given, std::uint64_t client, const Then<Login>& then) {
   const Password used = significant_part(given, verifier_of(given.user));
   if (const Login* const login = known_login(used, client)) return then(*login);
-  // Both get the whole password, because they begin again if the verifier changes meanwhile.
+  // Both functions get the untruncated password, because they restart the login if the verifier
+  // changes meanwhile.
   if (kv::is_usable_bcrypt(verifier_of(given.user))) return log_in_by_bcrypt(given, client, then);
   log_in_by_key(given, client, {}, then);
 }
@@ -186,7 +192,7 @@ void Authenticator::log_in_by_bcrypt(const Password& given, std::uint64_t client
   });
 }
 
-// `proved`: a bcrypt hash that the password has matched, or nothing.
+// `proved`: the bcrypt hash that the password has already matched, or empty.
 void Authenticator::log_in_by_key(const Password& given, std::uint64_t client,
                                   const std::string& proved, const Then<Login>& then) {
   const std::string salt = PasswordScheme::salt_of(verifier_of(given.user));

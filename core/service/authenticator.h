@@ -18,7 +18,7 @@ using Or = std::variant<Value, RpcError>;
 
 class Authenticator {
  public:
-  // Called once, at once or when a password is hashed.
+  // A callback that is called exactly once: immediately, or after a password has been hashed.
   template <class Value>
   using Then = std::function<void(const Or<Value>&)>;
 
@@ -39,19 +39,22 @@ class Authenticator {
   const kv::Users& users() const;
   std::optional<kv::Failure> refusal(kv::Caller caller, Need need) const;
 
-  // Nullopt: call admit.
+  // Returns the caller if it can be admitted without waiting. After nullopt, use `admit`.
   std::optional<kv::KeptCaller> admit_now(const Credentials& credentials, Need need);
-  // Call these two right after a read barrier.
+  // Call `admit` and `make_token` right after a read barrier.
   void admit(const Credentials& credentials, Need need, const Then<kv::KeptCaller>& then);
   void make_token(const Password& given, std::uint64_t client, const Then<Token>& then);
   void make_verifier(const std::string& password, std::uint64_t client,
                      const Then<std::string>& then);
-  // Right after make_token: the verifier that must be stored before the token counts, if any.
+  // Returns the verifier that must be stored before the token is valid, if any. That happens at the
+  // first login with a password from etcd. Call it right after make_token has delivered the token.
   std::optional<std::string> completion_for(const Token& token) const;
 
-  // For a call that was admitted: counts as a use of its token. False: the token has expired.
+  // Records another use of an admitted call's token, which may renew the token. Returns false if
+  // the token has expired.
   bool keep_alive(const Authorization& authorization);
-  // Another member has not seen the uses that have kept a token valid here.
+  // Returns the authorization to send with a relayed request. A token is reissued with a new expiry
+  // time, because the other member does not know that the token was renewed here.
   Authorization for_other_member(const Authorization& authorization) const;
 
   void verify() const;
@@ -64,7 +67,7 @@ class Authenticator {
   };
   struct KnownToken {
     kv::KeptCaller caller;
-    std::uint64_t expires = 0;  // each use moves it on
+    std::uint64_t expires = 0;  // each use extends it, if renews_tokens_ is set
     std::uint64_t epoch = 0;
   };
 
@@ -91,9 +94,9 @@ class Authenticator {
   // The verified tokens. They are sorted by a hash first, so that a lookup's timing does not leak a
   // proof.
   std::map<std::pair<std::uint64_t, Token>, KnownToken> tokens_;
-  std::map<std::string, Login, std::less<>> logins_;  // the last good one of each user
+  std::map<std::string, Login, std::less<>> logins_;  // each user's last successful login
   std::map<std::uint64_t, int> misses_;               // wrong passwords in one second, by client
-  std::uint64_t missed_at_ = 0;                       // that second
+  std::uint64_t missed_at_ = 0;                       // the second that misses_ covers
 };
 
 }  // namespace vesper::service

@@ -1,5 +1,5 @@
-// Locks and elections. They use the same keys as the recipes of etcd's clients: each candidate has
-// the key NAME/LEASE, with that lease, and the one that was created first has won.
+// Handles locks and elections, with the same keys as the recipes of etcd's clients. Each candidate
+// puts the key NAME/LEASE, attached to its lease. The candidate whose key was created first wins.
 #include <fmt/format.h>
 
 #include "core/service/handlers.h"
@@ -8,7 +8,7 @@ namespace vesper::service {
 
 namespace {
 
-// For a candidate that brings no lease, as in etcd.
+// The TTL of the lease that is granted to a candidate without a lease, as in etcd.
 constexpr std::int64_t kCandidateSeconds = 60;
 constexpr std::size_t kElectionNameBytes = std::size_t{64} * 1024;
 
@@ -33,7 +33,7 @@ kv::Record found_in(const kv::Outcome& outcome) {
   return records.empty() ? kv::Record() : records.front();
 }
 
-// What the calls that name an election share.
+// The base class for calls that refer to an election or a lock by its name.
 template <class Asked>
 class ElectionHandler : public HandlerOf<Asked> {
  protected:
@@ -43,7 +43,7 @@ class ElectionHandler : public HandlerOf<Asked> {
     return {.keys = {prefix_, end_}, .limit = 1, .sort_by = kv::Target::kCreated};
   }
 
-  // Waits until one of the watchers has an event, and ends them.
+  // Creates a watcher for each interest. At the first event, cancels them all and calls on_change.
   void await(const std::vector<kv::Interest>& interests, kv::Revision from) {
     VESPER_CHECK(watchers_ == 0);
     this->set_long_lived();
@@ -52,7 +52,7 @@ class ElectionHandler : public HandlerOf<Asked> {
       this->tell(node::Watch{this->stream(), watchers_++, each, from, this->caller()});
     poll();
   }
-  // The event's revision, or 0 if a watcher has ended.
+  // `at` is the event's revision, or 0 if a watcher has ended without an event.
   virtual void on_change(kv::Revision at) = 0;
 
   const std::string prefix_ = this->request_.name + '/';
@@ -60,7 +60,7 @@ class ElectionHandler : public HandlerOf<Asked> {
  private:
   void poll() {
     this->template ask<node::Polled>(node::Poll{this->stream()}, [this](const node::Polled& news) {
-      this->use_token();  // for the unlock
+      this->use_token();  // keeps the token valid for the later unlock
       if (news->deliveries.empty()) return poll();
       while (watchers_ > 0) this->tell(node::Unwatch{this->stream(), --watchers_});
       const std::vector<kv::Event>& events = news->deliveries.front().events;
@@ -90,8 +90,9 @@ class CampaignHandler final : public ElectionHandler<Campaign> {
 
   std::string own_key() const { return fmt::format("{}{:x}", prefix_, request_.lease); }
 
-  // As in etcd, a holder that asks again writes nothing. But if the call that created its key may
-  // still give up, only a put keeps that call from deleting the key (on_abandoned).
+  // As in etcd, a holder that asks for the lock again writes nothing. The exception is a key whose
+  // creating call may still be abandoned: that call would delete the key (on_abandoned), unless
+  // this call puts the key again.
   bool needs_no_put(const kv::Record& record) const {
     const kv::KeyValue held = record.fields();
     return held.key == key_ && held.lease == request_.lease &&
@@ -126,7 +127,8 @@ class CampaignHandler final : public ElectionHandler<Campaign> {
     execute(Execute({put}), then, then);
   }
 
-  // In one transaction, so that a candidate whose lease has ended never wins.
+  // Finds the candidate just ahead of this one, and waits for it to leave. The same transaction
+  // checks that this candidate's key still exists, so a candidate whose lease has ended never wins.
   void look_ahead() {
     kv::Range ahead = first_created();
     ahead.descending = true;
@@ -148,14 +150,15 @@ class CampaignHandler final : public ElectionHandler<Campaign> {
   void win(kv::Revision at) {
     if (put_at_ != 0) context_.winners.add(put_at_);
     if (request_.is_lock) return reply(at, Locked{key_, put_at_ == 0});
-    // As in etcd, a leader that only changes its value gets the revision before that.
+    // As in etcd, a leader that only changes its value gets the revision before its put.
     if (is_proclamation_ && at == put_at_) --at;
     reply(at, Elected{request_.name, key_, created_, request_.lease, put_at_ == 0});
   }
 
-  // A client that gives up leaves the queue. But another call with the same lease may hold the key.
-  // So it is deleted only if no later call has put it, and no earlier one can have won: this call
-  // has created it, or `ahead_` is still before it.
+  // Deletes the key of a client that gives up. But other calls with the same lease share that key.
+  // So the delete has two conditions. First, no later call has put the key. Second, no earlier call
+  // can have won with the key: either this call created the key, or the candidate `ahead_` still
+  // exists.
   void on_abandoned() override {
     if (put_at_ == 0) return;
     context_.winners.remove(put_at_);  // a transport may cancel while it sends the reply
@@ -164,15 +167,16 @@ class CampaignHandler final : public ElectionHandler<Campaign> {
     const kv::Compare has_not_won = ahead_ ? is_created_at(ahead_.key(), ahead_.fields().created)
                                            : is_created_at(key_, put_at_);
     const Execute erase = only_if({is_last, has_not_won}, kv::Delete{{key_, {}}});
-    // With a callback, so that the call still counts and a graceful stop waits for it.
+    // The empty callback keeps this handler alive, so that the call still counts against the
+    // limits, and a graceful stop waits for the delete.
     context_.node.ask(node::Call{as_text(erase.operation), caller()}, while_open([](auto&) {}));
   }
 
   std::string key_;
   kv::Revision created_ = 0;
   kv::Revision put_at_ = 0;
-  bool is_proclamation_ = false;  // that put has changed only the value
-  kv::Record ahead_;              // only if an earlier call has created the key
+  bool is_proclamation_ = false;  // the put at put_at_ has changed only the value
+  kv::Record ahead_;              // the candidate ahead; set only if an earlier call created key_
 };
 
 // Unlock and Resign. They succeed even if the key is gone.
@@ -216,12 +220,12 @@ class GetLeaderHandler final : public ElectionHandler<GetLeader> {
     if (at == 0) return run();
     kv::Range range = first_created();
     range.revision = at;
-    range.serializable = true;  // the node has it
+    range.serializable = true;  // this node has already applied the revision
     const Execute read({range});
     if (!count_request(true)) return;
     ask_any(node::Call{as_text(read.operation), caller()}, [this, at](const node::Answer& answer) {
       count_request(false);
-      if (is_any_of<node::Failed>(answer)) return run();  // compacted
+      if (is_any_of<node::Failed>(answer)) return run();  // the revision is compacted
       const auto* seen = std::get_if<node::Called>(&answer);
       seen != nullptr ? on_leader(at, found_in(*seen->outcome)) : fail(answer);
     });

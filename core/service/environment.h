@@ -1,5 +1,5 @@
-// The interfaces between the service and the outside, and its settings. The real runtime and the
-// simulator implement them. None of them may call the service back.
+// The service's settings, and its interfaces to the outside. The real runtime and the simulator
+// implement the interfaces. An implementation must not call back into the service.
 #pragma once
 
 #include <functional>
@@ -14,28 +14,31 @@ namespace vesper::service {
 
 class SnapshotConverter;  // snapshot_converter.h
 struct SnapshotToSave;
-// Nullptr: the client gets the snapshot as it is.
+// Chooses the file format of a backup. If the result is null, the client gets the snapshot
+// unconverted.
 using ChooseConverter = std::function<std::unique_ptr<SnapshotConverter>(const SnapshotToSave&)>;
 
 struct Config {
   std::uint64_t token_seconds = std::uint64_t{24} * 3600;
-  bool renews_tokens = true;  // at each use; otherwise that time counts from the login
-  // What streams hold together: 4 KiB each, their watchers and their keep-alives.
+  bool renews_tokens = true;  // token_seconds counts from the last use, not from the login
+  // The memory limit for all streams together: 4 KiB per stream, plus watchers and keep-alives.
   std::size_t stream_bytes = std::size_t{256} * 1024 * 1024;
-  // Well below the 4 MiB that most clients accept.
+  // The target size of a watch message. It is well below the 4 MiB that most clients accept.
   std::uint64_t watch_message_bytes = std::uint64_t{1536} * 1024;
   // A stream with more unsent bytes reads no further events.
   std::size_t unsent_bytes = std::size_t{16} * 1024;
   // At most this many keep-alives of one stream wait at the node.
   std::size_t keep_alive_window = 256;
-  // A stop needs a few round trips and syncs, to transfer the leadership and to finish calls.
+  // The time limit of a graceful stop, which needs a few round trips and fsyncs to transfer
+  // leadership and to finish calls.
   Duration drain_time = Duration::milliseconds(500);
-  // If one watcher's events exceed this size, the reply also has their UnreadEvents.
+  // If one watcher's events exceed this size, the reply includes an UnreadEvents, so that the
+  // transport need not keep the events in memory.
   std::uint64_t short_event_bytes = 2048;
   // New passwords also get a bcrypt hash of this cost (core/store/verifier.h); 0: none.
   int bcrypt_cost = 0;
-  // The most tokens, and the most logins, that are cached; at least 4. An evicted one is verified
-  // again at its next use.
+  // The capacity of the token cache, and of the login cache; at least 4. An evicted token or login
+  // is verified again at its next use.
   std::size_t remembered_max = std::size_t{16} * 1024;
   ChooseConverter choose_converter;                    // optional
   std::uint64_t (*measure_fragmentation)() = nullptr;  // optional, for node::MemoryPressure
@@ -47,7 +50,7 @@ class Replica {
   virtual ~Replica() = default;
   // Returns a new id. Service::on_answer gets the answer in one of the node's next turns.
   virtual RequestId submit(const node::Request& request) = 0;
-  // Also causes a turn.
+  // Passes the pressure to the node, and schedules a turn.
   virtual void report(node::MemoryPressure pressure) = 0;
   virtual kv::Revision compaction_horizon() const = 0;
   virtual const node::NodeView& view() const = 0;
@@ -57,27 +60,29 @@ class Replica {
   virtual const raft::Raft* raft() const = 0;
   // The cluster version, as far as this node has applied its log.
   virtual ClusterVersion version() const = 0;
-  // As in node::Node. Most owners end the process of any stopped node.
+  // Whether the node has stopped because its files are gone, and only serves backups from memory.
+  // The default suits owners that end the process whenever the node stops.
   virtual bool is_stranded() const { return false; }
 };
 
-// The other members, as a client reaches them.
+// Resolves the addresses of the other members, and sends client requests to them.
 class Peers {
  public:
   virtual ~Peers() = default;
   virtual std::string address_of(const raft::Member& member) const = 0;
-  // The address as this cluster spells it. Errors: kInvalid; without a message if it is not a list
-  // of URLs.
+  // Returns the address in this cluster's canonical form. Errors: kInvalid; the message is empty if
+  // `address` is not a list of URLs.
   virtual Result<std::string> normalize(std::string_view address) const = 0;
-  // Whether this node runs at one of these URLs, while the others look for it elsewhere.
+  // Whether this node runs at one of the URLs in `address`, while the other members still dial an
+  // old address.
   virtual bool has_moved_to(std::string_view /*address*/) const { return false; }
-  // Sends a change of the members to the leader's service, as AskNode. Without an authorization,
-  // this node counts as root. The id and the answer are as those of Replica::submit.
+  // Sends a membership change to the leader's service, as an AskNode request. If `authorization` is
+  // empty, the request runs as root. Returns a new id, and Service::on_answer gets the answer.
   virtual RequestId relay(NodeId leader, const node::Request& change,
                           const Authorization& authorization) = 0;
 };
 
-// Members agree on it only roughly, and it may go backwards.
+// The calendar time. It differs a little between members, and may go backwards.
 class WallClock {
  public:
   virtual ~WallClock() = default;
@@ -87,8 +92,9 @@ class WallClock {
 class PasswordHasher {
  public:
   virtual ~PasswordHasher() = default;
-  // Begins the slow hash. Service::on_hashed gets the result. Requires: none is in progress.
-  // If the salt is a setting of bcrypt, the result is its digest as text; zeros if there is none.
+  // Begins the slow hash. Service::on_hashed gets the result. Requires: no hash is in progress.
+  // If `salt` is a bcrypt setting (cost and salt), the result is bcrypt's digest as text, or all
+  // zeros if bcrypt cannot hash the password.
   virtual void begin(const std::string& password, const std::string& salt) = 0;
 };
 

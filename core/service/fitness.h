@@ -22,7 +22,8 @@ class Fitness {
   Fitness(const Replica& replica, NodeClient& node, const Timers& timers, raft::RaftConfig config)
       : replica_(replica), node_(node), timers_(timers), config_(std::move(config)) {}
 
-  // Call it after the answers of each turn. True: the open calls must look at this class again.
+  // Call it after the answers of each turn. Returns true if the state has changed; the caller must
+  // then call Handler::follow_fitness for each open call.
   bool run();
 
   // Whether an operation with this access would time out here.
@@ -61,8 +62,8 @@ class Fitness {
   // A call has begun to wait since read_ began. If read_ fails, another read begins for that call.
   // Nothing else repeats a read, because an overloaded node refuses each read at once.
   bool is_read_wanted_ = false;
-  bool has_read_ = false;  // since the last run
-  // When calls stop waiting for the election, or for the read. Not set: no call has waited for it.
+  bool has_read_ = false;  // a read has succeeded since the last run()
+  // When calls stop waiting for the election or for the read. Not set until a call begins to wait.
   std::optional<Instant> patience_ends_;
 };
 

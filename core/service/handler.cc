@@ -5,8 +5,9 @@
 namespace vesper::service {
 
 constexpr FixedWait kStartPause{WaitKind::kPoll, Duration::milliseconds(20)};
-// A write cannot end with DEADLINE_EXCEEDED (without_retry_signal). It ends this long after its
-// deadline, so that the client's own timer usually comes first and reports that.
+// The server must not end a write with DEADLINE_EXCEEDED, because clients would retry it
+// (without_retry_signal). So a write ends this long after its deadline, and the client's own timer
+// usually fires first and reports the timeout.
 constexpr FixedWait kWriteDeadlineGrace{WaitKind::kDeadlineGrace, Duration::milliseconds(250)};
 
 namespace {
@@ -33,13 +34,16 @@ Handler::Handler(Opening&& opening, Need need, Wait wait)
 }
 
 void Handler::start() {
-  // Anybody may ask for the status or the members, even while writes use up their share.
+  // Calls that need no login, such as status and member list, are charged to the memory budget if
+  // it has room. So they work even while writes use up the budget of requests.
   if ((need_ == Need::kNothing && hold(0)) || count_request(true))
     await_node(options_.needs_leader);
 }
 
-// A starting node has not lost its leader. Calls that wait only briefly need a leader anyway, and
-// the authenticator does not judge them by old rules.
+// Waits until the node can serve this call. A call that needs a leader waits while the node starts,
+// instead of failing with "no leader". Calls with Wait::kBriefly do not wait for the store to be
+// current: they need a leader anyway, and the authenticator never uses outdated RBAC rules for
+// them.
 void Handler::await_node(bool waits_for_start) {
   const bool needs_store = need_ != Need::kNothing && wait_ == Wait::kThroughElection;
   if (context_.phase == Phase::kStarting && (waits_for_start || (needs_store && !store())))
@@ -63,7 +67,7 @@ void Handler::authenticate_locally() {
   const auto then = [this](Or<kv::KeptCaller> result) {
     const auto* const error = std::get_if<RpcError>(&result);
     if (error == nullptr) return run_as(std::get<kv::KeptCaller>(std::move(result)));
-    // Rights are looked at only after the proof.
+    // kPermissionDenied implies valid credentials, because rights are checked after authentication.
     responder_->on_caller(claimed_user(options_.credentials),
                           error->code == Code::kPermissionDenied);
     on_refused(*error);
@@ -108,7 +112,8 @@ void Handler::set_long_lived() {
 
 // --- A member that may be unable to serve (fitness.h) ---
 
-// A call that has written goes on, because no other member could take it over.
+// A call that may already have written always continues, because it cannot be retried at another
+// member.
 bool Handler::is_unfit_for(kv::Access access) const {
   if (effect_ == Effect::kPossible) return false;
   return context_.fitness.is_sick_for(access) ||
@@ -122,7 +127,8 @@ void Handler::defer(kv::Access access, Step step) {
   arm_patience();
 }
 
-// The wait only ever gets shorter, also if leaders come and go.
+// Sets the timer that sends the client to another member. A running timer is never extended, even
+// if the leader changes.
 void Handler::arm_patience() {
   const Duration longest = context_.store_options.call_timeout;
   const Duration wait =
@@ -136,8 +142,9 @@ void Handler::end_read() {
   if (--reads_ == 0 && deferred_.empty()) patience_.cancel();
 }
 
-// Late events are better than an error for a watcher that may know no other member. But a candidate
-// that learns late of its victory keeps all others from the lock.
+// Whether to end a call that waits for events, because this member would deliver them late. A plain
+// watcher may know no other member, so it is ended only if no events come at all. A candidate for a
+// lock is ended sooner, because it blocks all other candidates if it learns late that it has won.
 bool Handler::would_miss_events() const {
   if (!awaits_events_ || !is_long_lived_) return false;
   if (options_.rotates) return context_.fitness.is_sick();
@@ -157,7 +164,8 @@ void Handler::follow_fitness() {
     return fitness.is_sick_for(kv::Access::kRead) ? finish(no_leader()) : arm_patience();
   if (!deferred_.empty()) return;
   patience_.cancel();
-  // This member may be cut off. A stream stays for a while, because all may lack a leader.
+  // A member without a leader may be cut off, so its streams go to another member. They wait a
+  // while first, because the whole cluster may lack a leader.
   if (awaits_events_ && is_long_lived_ && options_.rotates && !options_.needs_leader &&
       effect_ == Effect::kNone && !view().leader)
     set_timer(patience_, context_.store_options.call_timeout / 2,
@@ -277,7 +285,8 @@ void Handler::fail(const node::Answer& answer) {
   const bool is_failure = effect_of(answer) == Effect::kNone || is_any_of<node::Unknown>(answer);
   VESPER_CHECK(is_failure);
   if (!is_overdue_ || is_read(answer)) return finish(why_not(answer, view().leader.has_value()));
-  if (effect_ == Effect::kNone) finish(deadline_exceeded());  // otherwise after its grace
+  // A call that may have written ends later, after kWriteDeadlineGrace.
+  if (effect_ == Effect::kNone) finish(deadline_exceeded());
 }
 
 void Handler::on_deadline() {
@@ -294,7 +303,7 @@ void Handler::on_drain() {
   if (is_long_lived_ || !deferred_.empty()) finish(server_stopped());
 }
 
-// Other nodes may still commit a write.
+// A write gets a timeout, which means an unknown outcome, because other nodes may still commit it.
 void Handler::on_stop() {
   finish(effect_ == Effect::kPossible ? timed_out() : server_stopped());
 }

@@ -1,6 +1,7 @@
-// Handles one call, from its request to its end. This class does what all calls share: admission,
-// the deadline, the login, and the account of whether the call may have taken effect. Each kind of
-// request has a subclass, which asks the node and goes on when the answer comes.
+// Handles one call, from its request to its end. This base class does the work that all calls
+// share: admission, the deadline, authentication, and tracking whether the call may have taken
+// effect. Each kind of request has a subclass, which sends requests to the node and continues in
+// callbacks.
 #pragma once
 
 #include <memory>
@@ -22,13 +23,13 @@ enum class Phase : std::uint8_t {
   kDraining,
 };
 
-// What handlers use. All of it outlives them.
+// The parts of the service that handlers use. They all outlive the handlers.
 struct Context {
   const Config config;
   const node::StoreOptions store_options;
   const WaitScales waits;
   const Phase& phase;
-  const Instant& led_at;  // when the node last knew a leader, or has started
+  const Instant& led_at;  // when the node last knew a leader; initially, its start time
   const Replica& replica;
   NodeClient& node;
   Peers& peers;
@@ -45,17 +46,18 @@ struct Opening {
   const Context& context;
   CallOptions options;
   std::unique_ptr<Responder> responder;
-  std::function<void()> on_over;  // it has ended, or was cancelled
+  std::function<void()> on_over;  // called when the call has ended, or was cancelled
   bool awaits_events = false;     // once the call is long-lived, it waits for changes of keys
 };
 
-// Whoever calls a handler holds a shared pointer to it.
+// Hold a shared pointer to a handler while calling it, because the service drops its own pointer
+// when the call ends.
 class Handler : public std::enable_shared_from_this<Handler> {
  public:
   explicit Handler(Opening&& opening, Need need = Need::kUser, Wait wait = Wait::kThroughElection);
   virtual ~Handler() = default;
 
-  // As in Service.
+  // Service forwards its inputs to these functions; service.h describes them.
   virtual void start();
   virtual void on_message(const Message& /*message*/) {}
   virtual void on_half_close() {}
@@ -63,7 +65,7 @@ class Handler : public std::enable_shared_from_this<Handler> {
   void cancel();
   virtual void on_drain();
   void on_stop();
-  // Goes on, waits or ends the call, as the member's Fitness now demands.
+  // Continues, delays or ends the call, after the member's Fitness has changed.
   void follow_fitness();
   std::size_t memory() const { return ticket_.bytes.amount(); }
 
@@ -74,16 +76,16 @@ class Handler : public std::enable_shared_from_this<Handler> {
   using Step = std::function<void()>;
   using Outcome = std::shared_ptr<kv::Outcome>;
 
-  // The work of the call. Its caller is known by then.
+  // Does the work of the call. Called after authentication.
   virtual void run() = 0;
-  // The node has started, and has a leader if the call needs one.
+  // Called when the node has started, and has a leader if the call needs one.
   virtual void on_node_ready() { authenticate(); }
   virtual void on_refused(const RpcError& error) { finish(error); }
-  // The call has failed or was cancelled.
+  // Called when the call has failed or was cancelled.
   virtual void on_abandoned() {}
 
   void await_node(bool waits_for_start);
-  // Goes on with run or on_refused.
+  // Checks the credentials, and then calls `run` or `on_refused`.
   void authenticate();
   // Like `authenticate`, but by this node's copy of the access rules, however old that is.
   void authenticate_locally();
@@ -97,17 +99,18 @@ class Handler : public std::enable_shared_from_this<Handler> {
   Authenticator& authenticator() const { return context_.authenticator; }
   kv::Caller caller() const { return caller_.view(); }
   node::Requester requester() const;
-  // False: its token has expired.
+  // Records a use of the caller's token. Returns false if the token has expired.
   bool use_token() { return authenticator().keep_alive(options_.credentials.authorization); }
-  // Why this node's rules refuse a further step, or the token has expired.
+  // Returns a failure if this node's access rules deny the operation, or the caller's token has
+  // expired.
   std::optional<kv::Failure> refusal_of(const kv::Operation& operation);
   // From now on only the user's rights count, and a new password does not end the call.
   void outlive_password() { caller_.password = 0; }
-  // For a call that has checked a password itself.
+  // Sets the caller, for a call that has checked a password itself.
   void act_as(kv::KeptCaller proved) { caller_ = std::move(proved); }
 
-  // --- Steps. None begins or goes on after the call is over ---
-  // For callbacks: the result keeps the handler alive.
+  // --- Steps. No step begins or continues after the call is over ---
+  // Wraps a callback. The wrapper keeps the handler alive, and does nothing once the call is over.
   auto while_open(auto then) {
     return [self = shared_from_this(), then = std::move(then)](const auto& result) {
       if (!self->is_over_) then(result);
@@ -116,7 +119,7 @@ class Handler : public std::enable_shared_from_this<Handler> {
   RequestId ask_any(const node::Request& request, auto then) {
     return is_over_ ? RequestId() : context_.node.ask(request, while_open(std::move(then)));
   }
-  // Any answer except a Wanted ends the call with an error.
+  // Calls `then` if the answer has the type Wanted. Any other answer ends the call with an error.
   template <class Wanted>
   RequestId ask(const node::Request& request, auto then) {
     return ask_any(request, [this, then = std::move(then)](const node::Answer& answer) {
@@ -126,27 +129,31 @@ class Handler : public std::enable_shared_from_this<Handler> {
   }
   // Ignores the answer.
   void tell(const node::Request& request);
-  // Executes an operation; only one may be in progress. A failure ends the call. If the call ends
-  // first, the operation is cancelled; unless there is `if_over`, which then gets its outcome.
+  // Executes an operation, and passes its outcome to `then`. Only one operation may be in progress.
+  // A failure ends the call. If the call ends first, the operation is cancelled. But if `if_over`
+  // is set, the operation continues, and `if_over` gets the outcome.
   using Then = std::function<void(const Outcome&)>;
   void execute(const Execute& operation, Then then, Then if_over = {});
-  // Goes on when the node's state is not older than one that it has shown.
+  // Calls `then` once the node has caught up with the state that it had before its restart.
   void when_current(Step then);
-  // Goes on when the node has all that was committed before.
+  // Calls `then` once the node has applied all entries that were committed before now.
   void after_read_index(Step then);
-  // Like after_read_index, but goes on only if the caller still has the rights that the call needs.
+  // Like after_read_index, but ends the call if the caller no longer has the necessary rights.
   void after_rights_check(Step then);
-  // Goes on after the pause. Only one pause may be pending.
+  // Calls `then` after the pause. Only one pause may be pending.
   void after(Duration pause, Step then);
-  // Goes on when the client has taken all replies.
+  // Calls `then` once the transport has sent all replies.
   void when_written(Step then);
   // The call's stream of watchers in the node; the first use opens it.
   RequestId stream();
 
   // --- Accounts ---
-  // Counts the memory that the call holds. False: there is no room for `bytes`.
+  // Sets the memory that is charged to the call. Returns false if the budget has no room for
+  // `bytes`.
   bool hold(std::size_t bytes) { return ticket_.bytes.resize(kOwnBytes + bytes); }
-  // A long-lived call counts only while it waits for the store. False: the call is over.
+  // Charges the call to the budget of requests, and ends the call if the budget is full. A
+  // long-lived call is charged only while it `is_waiting` for the store. Returns false if the call
+  // is over.
   bool count_request(bool is_waiting);
   void set_effect(Effect effect);
   void set_long_lived();
@@ -190,11 +197,11 @@ class Handler : public std::enable_shared_from_this<Handler> {
   Timers::Timer deadline_{context_.timers};
   Timers::Timer next_step_{context_.timers};
   Timers::Timer patience_{context_.timers};  // sends the client away from an unproven member
-  std::vector<Step> deferred_;               // until the member's fitness changes
-  std::size_t reads_ = 0;                    // linearizable ones in the node
+  std::vector<Step> deferred_;               // steps that wait for a change of the Fitness
+  std::size_t reads_ = 0;                    // linearizable reads in progress
   Step on_written_;
   kv::KeptCaller caller_;
-  std::optional<RequestId> operation_;  // that may be cancelled
+  std::optional<RequestId> operation_;  // the operation in progress, if it may be cancelled
   std::optional<RequestId> stream_;
   Effect effect_ = Effect::kNone;
   bool is_long_lived_ = false;

@@ -5,8 +5,9 @@
 
 namespace vesper::service {
 
-// For questions about the cluster. Scripts ask them as soon as the port is open, so they wait while
-// a new node starts. A restarted node answers them even without a leader.
+// The base class for calls about the cluster, such as status and member list. Scripts make these
+// calls as soon as the port is open, so the calls wait while a new node starts. A restarted node
+// answers them even without a leader.
 class ClusterHandler : public Handler {
  public:
   using Handler::Handler;

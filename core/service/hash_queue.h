@@ -1,5 +1,5 @@
-// Decides which password is hashed next. Clients take turns, and all who wait for the same password
-// share the work. Authenticator owns it.
+// Decides which password is hashed next. Clients are served round-robin, and calls that wait for
+// the same password and salt share one hash. Authenticator owns this class.
 #pragma once
 
 #include <deque>
@@ -12,7 +12,7 @@ namespace vesper::service {
 
 class HashQueue {
  public:
-  // Nullopt: too many wait, or the system has no memory.
+  // Receives the hash, or nullopt if the queue is full or the system is out of memory.
   using Then = std::function<void(const std::optional<Key>&)>;
 
   explicit HashQueue(PasswordHasher& hasher) : hasher_(hasher) {}
@@ -51,8 +51,9 @@ class HashQueue {
   void verify() const;
 
  private:
-  // A full queue takes a minute or two. While it is full, only a client without a
-  // waiting job may add one. Admission bounds those, because each job has a call.
+  // The queue's capacity. Hashing a full queue takes a minute or two. While the queue is full, only
+  // a client without a waiting job may add one. Admission limits these extra jobs, because each job
+  // belongs to a call.
   static constexpr std::size_t kBytes = std::size_t{1024} * 1024;
 
   struct Job {

@@ -6,7 +6,8 @@ namespace vesper::service {
 
 namespace {
 
-// The store never reaches its limit: it refuses the write that would pass it.
+// The store counts as full a little below its limit. It never reaches the limit itself, because it
+// refuses the write that would exceed the limit.
 bool is_nearly_full(const kv::Store& store, std::uint64_t most) {
   constexpr std::uint64_t kLongWrite = std::uint64_t{1600} * 1024;
   return store.memory() > most - std::min(kLongWrite, most / 8) && !store.keys().is_sweeping();
@@ -20,8 +21,9 @@ class HealthHandler final : public ClusterHandler {
   }
 };
 
-// For load balancers. Neither an alarm nor the lack of a leader counts: they would take all members
-// away at once, also from the operator who comes to repair them.
+// Answers the health checks of load balancers. A member reports that it serves even with an alarm
+// or without a leader. Otherwise a load balancer would remove all members at once, and the operator
+// could not reach them for the repair.
 class ServingHandler final : public HandlerOf<GetServing> {
   using HandlerOf::HandlerOf;
 
@@ -68,11 +70,13 @@ class StatusHandler final : public ClusterHandler {
   }
 };
 
-// A member that gets no read index tells what it knows: its own alarm may be the cause.
+// Lists the alarms even if the read barrier fails, because the cause may be one of this member's
+// own alarms.
 class ListAlarmsHandler final : public HandlerOf<kv::AlarmKind> {
   using HandlerOf::HandlerOf;
 
-  // `etcdctl endpoint health` lists the alarms, and a probe's certificate need not name a user.
+  // A denied caller may list the alarms too: `etcdctl endpoint health` lists them, and a health
+  // probe's certificate need not name a user.
   void on_refused(const RpcError& error) override {
     error == error_of(kv::Failure::kDenied) ? run() : finish(error);
   }

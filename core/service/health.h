@@ -1,4 +1,4 @@
-// What a member says about itself, for calls, probes and metrics alike.
+// Computes a member's alarms and store sizes, for RPCs, health probes and metrics.
 #pragma once
 
 #include "core/service/environment.h"
@@ -9,13 +9,13 @@ namespace vesper::service {
 // as their cause. Sorted.
 std::vector<kv::Alarm> alarms_of(const Replica& replica);
 
-// The store's sizes, in the unit of the lowest limit: stored bytes for etcd's quota, otherwise
-// memory.
+// The store's sizes. If etcd's quota is the tightest limit on the store, the sizes are in stored
+// bytes, like the quota. Otherwise they are in bytes of memory.
 struct StoreSizes {
   std::uint64_t keys = 0;
   std::uint64_t keys_max = 0;
   std::uint64_t history = 0;
-  std::uint64_t database = 0;  // etcd's dbSize: both together; not 0 if there is a store
+  std::uint64_t database = 0;  // etcd's dbSize: keys plus history; never 0 if there is a store
 
   // History is compacted to make room for keys, so it adds to the maximum too. `database` therefore
   // nears this maximum only when writes are about to fail.

@@ -1,4 +1,4 @@
-// Calls that are one request to the node.
+// Handles the calls that consist of a single request to the node.
 #include "core/service/handlers.h"
 
 namespace vesper::service {
@@ -17,7 +17,8 @@ class ExecuteHandler final : public HandlerOf<Execute> {
 class AskNodeHandler final : public HandlerOf<node::Request> {
   using HandlerOf::HandlerOf;
 
-  // A local snapshot must work without a quorum. So the rules that it contains judge its caller.
+  // A local snapshot must work without a quorum. So its caller is checked against this node's copy
+  // of the access rules, which is also the copy in the snapshot.
   void on_node_ready() override {
     const auto* const snapshot = std::get_if<node::MakeSnapshot>(&request_);
     const auto* const backup = std::get_if<node::OpenBackup>(&request_);
@@ -38,7 +39,9 @@ class AskNodeHandler final : public HandlerOf<node::Request> {
     if (session != nullptr && !caller().user.empty()) session->owner = kv::owner_of(caller().user);
     if (!is_any_of<node::Get, node::ListMembers, node::ReadSnapshot>(request_))
       set_effect(Effect::kPossible);
-    // The node knows no rule yet, so the put goes into the log without its user.
+    // If this node has applied no access rule yet, the put goes into the log without its user.
+    // Should RBAC be enabled before the put is applied, the put is wrongly denied. The client then
+    // gets Rejected, so that it retries.
     const bool lacks_user = put && authenticator().users().for_log(caller()).user != caller().user;
     ask_any(request_, [this, lacks_user](const node::Answer& answer) {
       if (effect_of(answer) == Effect::kNone) set_effect(Effect::kNone);

@@ -1,4 +1,4 @@
-// Calls about leases. To revoke one is a plain operation.
+// Handles the calls about leases, except revoking, which is a plain store operation (kv.cc).
 #include <algorithm>
 #include <deque>
 
@@ -9,9 +9,10 @@ namespace vesper::service {
 
 namespace {
 
-// A question about a lease counts so much that the clients' budget is used up before the node's
-// limit is reached: the budget is fair, and the limit is not.
-// A call's first question is part of what the call itself counts, so each call can go on.
+// The memory that is charged for each keep-alive that waits at the node (a "question"). The charge
+// is inflated, so that the streams' budget, which is fair between clients, runs out before the
+// node's limit on keep-alives, which is not. A stream's first question is free, so every stream
+// makes progress.
 std::size_t question_bytes(const Config& config) {
   constexpr std::size_t kRealBytes = 512;
   return std::max(kRealBytes, config.stream_bytes / limits::kWaitingKeepAlives);
@@ -52,7 +53,8 @@ class KeepAliveHandler final : public StreamHandler {
            waiting_.size() * sizeof(kv::LeaseId);
   }
 
-  // A question can wait, so it leaves room for what cannot: new streams and their messages.
+  // A further question can wait. So it must leave an eighth of the budget free for new streams and
+  // their messages, which would fail without room.
   bool may_ask() {
     return asked_ == 0 || hold(bytes_with(asked_ + 1) + context_.config.stream_bytes / 8);
   }
@@ -63,7 +65,7 @@ class KeepAliveHandler final : public StreamHandler {
     const std::size_t window = context_.config.keep_alive_window;
     for (; confirmed_ > 0 && asked_ < window; waiting_.pop_front(), --confirmed_) {
       const kv::LeaseId id = waiting_.front();
-      // To keep a lease alive needs the same rights as to end it.
+      // Renewing a lease needs the same rights as revoking it.
       if (const auto why = refusal_of({kv::Revoke{id}})) {
         refusal_ = why;
         has_all_ = true;
@@ -86,8 +88,9 @@ class KeepAliveHandler final : public StreamHandler {
     if (has_all_ && asked_ == 0) refusal_ ? finish(error_of(*refusal_)) : finish();
   }
 
-  // Most sick followers can still renew leases. One that cannot must let its client go before the
-  // lease expires, which may be long before the request times out.
+  // Sends the client to another member if a renewal is overdue and this member is sick or has no
+  // leader. The request's own timeout could come long after the lease has expired. Sickness alone
+  // is not a reason, because most sick followers can still renew leases.
   void await_renewal() {
     if (is_over()) return;
     overdue_.set(context_.fitness.time_for_renewal(), [this] {
@@ -96,7 +99,8 @@ class KeepAliveHandler final : public StreamHandler {
     });
   }
 
-  // This node may not know yet of a new key in the lease, or of a change of the rules.
+  // Waits for a read barrier before the rights to the waiting leases are checked. This node may not
+  // know yet of a key that was attached to a lease, or of a change of the access rules.
   void confirm() {
     if (std::exchange(is_confirming_, true)) return;
     after_rights_check([this, count = waiting_.size() - confirmed_] {
@@ -109,7 +113,8 @@ class KeepAliveHandler final : public StreamHandler {
 
   void verify() const override {
     StreamHandler::verify();
-    // Each lease waits for an answer that will come, and so does the end of the stream.
+    // The stream cannot hang: while a lease is queued or the stream is ending, an answer from the
+    // node is outstanding.
     VESPER_CHECK(confirmed_ == waiting_.size() || is_confirming_);
     VESPER_CHECK(confirmed_ == 0 || asked_ > 0);
     VESPER_CHECK(!has_all_ || asked_ > 0 || is_confirming_);
@@ -117,7 +122,7 @@ class KeepAliveHandler final : public StreamHandler {
   }
 
   std::deque<kv::LeaseId> waiting_;
-  std::size_t confirmed_ = 0;  // how many of `waiting_` this node's state can judge
+  std::size_t confirmed_ = 0;  // how many leases at the front of `waiting_` need no read barrier
   bool is_confirming_ = false;
   std::optional<kv::Failure> refusal_;  // ends the stream when its other leases are renewed
   std::size_t asked_ = 0;
@@ -161,8 +166,8 @@ class ListLeasesHandler final : public Handler {
     after({}, [this, found, first] { check_slice(found, first); });
   }
 
-  // Sorts leases by time to live, and then in the order of their grants. A heap sort has two steps
-  // for each lease, and can pause.
+  // Sorts leases by TTL, and then in the order of their grants. Uses a heap sort, because that can
+  // pause between any two steps. Each lease takes two steps: a push and a pop.
   void sort_slice(const Outcome& found, std::size_t step) {
     std::vector<kv::Record>& all = std::get<kv::Ranged>(found->parts.front()).records;
     const auto order = [](const kv::Record& each) {

@@ -1,4 +1,4 @@
-// An operator's calls about one member.
+// Handles an operator's maintenance calls: HashKeys, Defragment and MoveLeader.
 #include "core/service/handlers.h"
 
 #include "core/base/features.h"
@@ -12,7 +12,8 @@ class HashKeysHandler final : public HandlerOf<HashKeys> {
   using HandlerOf::HandlerOf;
 
   void run() override {
-    // This member may not have heard yet of a revision that the client got from another one.
+    // The read is linearizable if the revision is ahead of this member, because the client may have
+    // got the revision from a member that has applied more.
     const kv::Range all{.keys = {kv::kNoEnd, kv::kNoEnd},
                         .revision = request_.revision,
                         .serializable = request_.revision <= revision()};
@@ -35,10 +36,11 @@ class HashKeysHandler final : public HandlerOf<HashKeys> {
     reply(found->revision, result);
   }
 
-  std::uint64_t hash_ = 1;  // clients take 0 for none
+  std::uint64_t hash_ = 1;  // starts at 1, because clients treat 0 as a missing hash
 };
 
-// The store has no file with holes. But after a snapshot, a restart replays nothing that is gone.
+// The store has no database file to defragment. The call takes a snapshot instead, so that a
+// restart does not replay writes of data that has since been removed.
 class DefragmentHandler final : public Handler {
   using Handler::Handler;
 
@@ -46,12 +48,13 @@ class DefragmentHandler final : public Handler {
 
   void run() override {
     if (!features_of(context_.replica.version()).has_revisions)
-      return reply(revision());  // it makes none
+      return reply(revision());  // this cluster version makes no snapshots
     ask<node::SnapshotPromised>(node::MakeSnapshot{.is_local = true},
                                 [this](auto promised) { await(promised.index); });
   }
 
-  // With a full or slow disk, the snapshot follows later: etcdctl waits only five seconds.
+  // Waits for the snapshot. If the disk is full or slow, replies before the snapshot is done,
+  // because etcdctl waits only five seconds.
   void await(Index wanted) {
     if (view().snapshot >= wanted || view().disk_full || context_.timers.now() >= until_)
       return reply(revision());

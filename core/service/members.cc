@@ -1,5 +1,5 @@
-// Lists and changes the members, at any member. The node checks each change itself; the checks here
-// only choose the errors that clients know.
+// Handles the calls that list and change the members. Any member accepts them. The node validates
+// each change itself; the checks here only produce the error messages that etcd's clients expect.
 #include "core/service/handlers.h"
 
 namespace vesper::service {
@@ -44,13 +44,14 @@ class ChangeMembersHandler final : public MembersHandler {
       : MembersHandler(std::move(opening), Need::kRoot), request_(std::move(request)) {}
 
  private:
-  // Together, long enough for another change or an election to end.
+  // The retries last long enough for another membership change or an election to end.
   static constexpr int kAttempts = 10;
   static constexpr FixedWait kRetryPause{WaitKind::kPoll, Duration::milliseconds(100)};
 
-  // Until its address is updated, no member hears a node that has moved. So the node has no leader,
-  // and may not know the latest access rules. Old rules suffice for an address that the node's own
-  // operator has written.
+  // Whether the call records this node's own new address. The other members ignore a node that has
+  // moved until its address is updated. So the node has no leader, and must authenticate the call
+  // by access rules that may be outdated. That is acceptable, because the node's own operator has
+  // configured the address.
   bool is_own_move() const {
     const auto* const update = std::get_if<UpdateMember>(&request_);
     return update != nullptr && update->id == view().id && !view().leader && view().members > 1 &&
@@ -69,7 +70,8 @@ class ChangeMembersHandler final : public MembersHandler {
     is_own_move() ? go_on() : after_rights_check(go_on);
   }
 
-  // Each makes its change in members_ too, for the reply: a node that is removed never sees it.
+  // Each `begin` also makes its change in members_, from which the reply is built. Reading the list
+  // again would not work, because a removed node never sees its own removal.
   void begin(AddMember& add) {
     if (!take_address(add.address, std::nullopt)) return;
     members_.push_back({{}, raft::Standing::kLearner, {}, {}});
@@ -100,7 +102,7 @@ class ChangeMembersHandler final : public MembersHandler {
     change(node::ChangeMembers{{.remove = {remove.id}}});
   }
 
-  // Nullptr: the call has failed.
+  // If there is no such member, ends the call with an error and returns null.
   raft::Member* find(NodeId id) {
     is_about_self_ = id == view().id;
     for (raft::Member& each : members_) {
@@ -110,7 +112,8 @@ class ChangeMembersHandler final : public MembersHandler {
     return nullptr;
   }
 
-  // False: the call has failed.
+  // Normalizes `address`. If it is invalid, or a member other than `owner` has it, ends the call
+  // with an error and returns false.
   bool take_address(std::string& address, std::optional<NodeId> owner) {
     const auto valid = context_.peers.normalize(address);
     if (!valid.ok()) {
@@ -128,7 +131,7 @@ class ChangeMembersHandler final : public MembersHandler {
     return !is_over();
   }
 
-  // etcd's clients follow no redirect.
+  // A follower relays the change to the leader, because etcd's clients do not follow redirects.
   void change(const node::Request& wanted) {
     set_effect(Effect::kPossible);
     if (is_own_move())
@@ -148,7 +151,8 @@ class ChangeMembersHandler final : public MembersHandler {
 
   void on_relayed(const node::Answer& answer) {
     if (!is_any_of<node::MembersChanged>(answer) || is_about_self_) return on_answer(answer);
-    // After a read, the client finds its change in this node's list too.
+    // Waits for a read barrier, so that this node's member list has the change when the client gets
+    // the reply.
     ask_any(read_barrier(Wait::kBriefly), [this, answer](const auto&) { on_answer(answer); });
   }
 

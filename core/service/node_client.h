@@ -1,5 +1,5 @@
 // Sends requests to the node, and keeps the callbacks for their answers. The callbacks run after
-// the node's turn, because they may ask the node again. Service owns it.
+// the node's turn, because they may send further requests. Service owns this class.
 #pragma once
 
 #include <functional>
@@ -13,10 +13,12 @@ namespace vesper::service {
 // How long to wait for a leader.
 enum class Wait : std::uint8_t { kBriefly, kThroughElection };
 
-// When this read is done, the node has all that was committed before. The rules may deny it.
+// Returns a dummy linearizable read. Once the read is done, the node has applied all entries that
+// were committed before the read began. That is true even if RBAC denies the read.
 node::Request read_barrier(Wait wait);
 
-// When this read is done, the node has all that it has shown before its restart.
+// Returns a dummy serializable read. Once the read is done, the node has caught up with the state
+// that it had before its restart.
 node::Request local_barrier();
 
 class NodeClient {
@@ -25,7 +27,7 @@ class NodeClient {
 
   explicit NodeClient(Replica& replica) : replica_(replica) {}
 
-  // Without `then`, the answer is ignored. After stop(), it does nothing.
+  // Submits the request. If `then` is empty, the answer is ignored. Does nothing after stop().
   RequestId ask(const node::Request& request, Then then = {}) {
     if (has_stopped_) return {};
     const RequestId id = replica_.submit(request);

@@ -23,7 +23,8 @@ std::string PasswordScheme::new_salt() {
 }
 
 std::string PasswordScheme::salt_of(std::string_view verifier) {
-  // From bcrypt's salt, so that all members complete this verifier in the same way.
+  // For a bare bcrypt hash, the salt is derived from bcrypt's salt, so that all members compute the
+  // same verifier at the user's first login.
   if (kv::is_usable_bcrypt(verifier))
     return kHashCost +
            std::string(verifier.substr(kv::kBcryptSettingBytes - kSaltBytes, kSaltBytes - 1));
@@ -45,7 +46,8 @@ bool PasswordScheme::is_verified(const Key& key, std::string_view verifier) cons
 std::string PasswordScheme::new_bcrypt_setting(int cost) {
   std::string setting = fmt::format("$2a${:02}$", cost);
   for (const char each : crypto_.random_bytes(kv::kBcryptSettingBytes - setting.size())) {
-    const bool is_last = setting.size() + 1 == kv::kBcryptSettingBytes;  // it has only two bits
+    // The last character of bcrypt's salt encodes only two bits.
+    const bool is_last = setting.size() + 1 == kv::kBcryptSettingBytes;
     setting += kv::kBcryptAlphabet[static_cast<unsigned char>(each) & (is_last ? 0x30U : 0x3fU)];
   }
   return setting;

@@ -26,7 +26,7 @@ struct Token {
   std::uint64_t expires = 0;  // in seconds since 1970
   Key proof{};
 
-  // u64 `expires`, then the user.
+  // Encodes `expires` as a u64, followed by the user's name.
   std::string claims() const;
   auto operator<=>(const Token&) const = default;
 };
@@ -40,8 +40,9 @@ using Authorization = std::variant<std::monostate, Garbled, Token, Password>;
 // Who a client says it is.
 struct Credentials {
   Authorization authorization;  // not checked yet
-  std::string certificate;      // the user that its checked certificate names
-  std::uint64_t client = 0;  // stands for its address or its user; each has a share of the limits
+  std::string certificate;      // the user name in the client's verified certificate
+  // Identifies the client by its address or its user. Each client has its own share of the limits.
+  std::uint64_t client = 0;
 };
 
 // The fast cryptographic functions. PasswordHasher computes the slow hash.
@@ -51,7 +52,7 @@ class Cryptography {
   virtual std::string random_bytes(std::size_t count) = 0;
   virtual Key digest(std::string_view text) const = 0;
   virtual Key hmac(std::string_view key, std::string_view text) const = 0;
-  // In constant time.
+  // Compares in constant time.
   virtual bool is_equal(std::string_view one, std::string_view other) const = 0;
 };
 
@@ -59,17 +60,20 @@ class PasswordScheme {
  public:
   explicit PasswordScheme(Cryptography& crypto) : crypto_(crypto), own_salt_(new_salt()) {}
 
-  // A salt begins with the cost of the slow hash, so that later builds can raise it.
+  // A salt begins with the cost of the slow hash, so that later releases can raise the cost.
   std::string new_salt();
-  // Any text that is not a verifier has a salt too, so that an unknown user takes as long.
+  // Returns a dummy salt if `verifier` is invalid, so that a login takes as long for an unknown
+  // user as for a known user.
   static std::string salt_of(std::string_view verifier);
   std::string verifier_of(const Key& key, std::string_view salt) const;
   bool is_verified(const Key& key, std::string_view verifier) const;
   std::string new_bcrypt_setting(int cost);
-  // Empty: bcrypt has no digest of this password.
+  // Joins the setting and the digest to a bcrypt hash. Returns an empty string if `digest` is all
+  // zeros, which means that bcrypt could not hash the password.
   static std::string bcrypt_of(const Key& digest, std::string_view setting);
   bool matches_bcrypt(const Key& digest, std::string_view hash) const;
-  // Fast, and for this process only: tells whether a password is the same as before.
+  // A fast hash for recognising a password that was seen before. It is valid only within this
+  // process.
   Key fingerprint(std::string_view password, std::string_view salt) const;
 
   Token make_token(std::string user, std::uint64_t expires, const Key& key,

@@ -1,4 +1,4 @@
-// The messages from the service to a client. requests.h says which request gets which.
+// The replies that the service sends to clients. requests.h names the reply to each request.
 #pragma once
 
 #include <span>
@@ -14,7 +14,7 @@ struct Done {
   bool is_noop = false;  // an Unlock or Resign has found no key to delete
 };
 struct Executed {
-  std::shared_ptr<kv::Outcome> outcome;  // the receiver may take it apart
+  std::shared_ptr<kv::Outcome> outcome;  // the receiver may move records out of it
 };
 
 inline constexpr node::WatchId kAllWatchers = -1;
@@ -26,18 +26,19 @@ struct WatchRefused {
 };
 struct WatchEnded {
   node::WatchId id = 0;
-  kv::Revision compacted = 0;  // not 0: because its next events may be gone
-  std::string reason;          // not empty: because of its user's rights
+  kv::Revision compacted = 0;  // not 0 if compaction may have removed the watcher's next events
+  std::string reason;          // not empty if the watcher's user lacks the rights
 };
-// With these two, a watcher has its events up to the reply's revision.
+// After a WatchEvents or a WatchProgress, the watcher has all its events up to Reply::revision.
 struct WatchEvents {
   node::WatchId id = 0;
-  node::Polled owner;  // of the events
+  node::Polled owner;  // keeps `events` alive
   std::span<const kv::Event> events;
   std::uint64_t memory = 0;
   bool is_fragment = false;  // the next message continues this one
-  // Null if the events are short. A transport keeps this instead of the events. Messages that share
-  // it take their events from it in order.
+  // Null if the events are small. Otherwise a transport keeps `unread` instead of `events`, and
+  // reads the events from it when it can send them. Messages that share one UnreadEvents must read
+  // from it in order.
   std::shared_ptr<UnreadEvents> unread;
 };
 struct WatchProgress {
@@ -55,10 +56,10 @@ struct LeaseInfo {
   Records keys;  // may be null
 };
 struct LeaseList {
-  Records leases;  // for kv::lease_in
+  Records leases;  // kv::lease_in decodes each record
 };
 
-// In both, `is_noop` means that the caller had won before, and nothing was written.
+// In Locked and Elected, `is_noop` means that the caller had already won, and nothing was written.
 struct Locked {
   std::string key;
   bool is_noop = false;
@@ -88,7 +89,7 @@ struct Permissions {
   kv::Users::Role role;
 };
 
-// To etcd's clients, the member id 0 means none.
+// Member ids begin at 1, because etcd's clients treat 0 as "no member".
 inline std::uint64_t member_id(NodeId node) {
   return node.value() + 1;
 }
@@ -134,22 +135,24 @@ struct Reply {
   ReplyBody body;
 };
 
-// A transport's side of one call. It may cancel the call from within these functions. None of them
-// is called after the end or a cancel, but the service keeps the object while it works on the call.
+// A transport's side of one call. The transport may cancel the call from within these functions. No
+// function is called after `end` or `on_cancelled`, but the service keeps the object until its own
+// work on the call is done.
 class Responder {
  public:
   virtual ~Responder() = default;
   virtual void send(const Reply& reply) = 0;
   virtual void end(const Ending& ending) = 0;
-  // Instead of end, from within Service::cancel.
+  // Called instead of `end`, from within Service::cancel.
   virtual void on_cancelled(Effect /*effect*/) {}
-  // The credentials are checked. The name stays valid for the later calls of these functions.
+  // Called when the credentials have been checked. `user` stays valid during all later calls to
+  // this object.
   virtual void on_caller(std::string_view /*user*/, bool /*is_proved*/) {}
-  // Comes before a write begins, and again if the write is refused.
+  // Called before a write begins, and again if the write is refused.
   virtual void on_effect(Effect /*effect*/) {}
   // From now on the call waits for its client or for other clients, and not only for the node.
   virtual void on_long_lived() {}
-  // The memory of the replies that wait for the client's window.
+  // The memory of the replies that wait for room in the client's flow-control window.
   virtual std::size_t unsent() const { return 0; }
 };
 

@@ -54,7 +54,7 @@ struct Declarations {
   Traits operator()(const MoveLeader&) const { return {"MoveLeader", kWrite}; }
   Traits operator()(const SaveSnapshot&) const { return {"Snapshot", kRead}; }
 
-  // Within AskNode.
+  // The node's requests, which arrive inside an AskNode.
   Traits operator()(const node::Get& of) const { return {"Range", kRead, {of.key}}; }
   Traits operator()(const node::Put& of) const {
     return {"Put", kWrite, {of.key}, of.key.size() + of.value.size()};
@@ -70,7 +70,8 @@ struct Declarations {
   Traits operator()(const node::MakeSnapshot&) const { return {"MakeSnapshot", kRead}; }
   Traits operator()(const node::OpenBackup&) const { return {"OpenBackup", kRead}; }
   Traits operator()(const node::ReadSnapshot&) const { return {"ReadSnapshot", kRead}; }
-  // No route offers these. One that did would be logged.
+  // No API route sends these internal requests. They count as writes, so that the audit log would
+  // show them if a route ever did.
   template <OneOf<node::Call, node::Cancel, node::KeepAlive, node::OpenStream, node::CloseStream,
                   node::Watch, node::Unwatch, node::Poll, node::WantProgress, node::StillReading,
                   node::ReadBackup, node::CloseBackup, node::PrepareStop>

@@ -1,6 +1,6 @@
-// What each request is called, which keys it names, and whether it asks for a change. Logs, load
-// reports and simulated faults all ask here. There is no default, so a new request does not compile
-// until it is declared, and no write escapes the audit log.
+// Describes each request: its name, its keys, and whether it changes anything. Logs, load reports
+// and simulated faults all use these traits. A new type of request does not compile until it has
+// traits, so no write escapes the audit log.
 #pragma once
 
 #include "core/service/requests.h"
@@ -10,10 +10,10 @@ namespace vesper::service {
 enum class Access : std::uint8_t { kRead, kWrite, kChangeRules, kChangeMembers };
 
 struct RequestTraits {
-  std::string_view name;  // that of etcd's method, if it has just one
+  std::string_view name;  // the name of etcd's method, if exactly one method matches
   Access access;
-  kv::KeyRange keys = {};               // the first that it names, as views into the request
-  std::size_t bytes = keys.key.size();  // about those of its keys and values
+  kv::KeyRange keys = {};               // the request's first key range; views into the request
+  std::size_t bytes = keys.key.size();  // the approximate size of the request's keys and values
 
   bool is_write() const { return access != Access::kRead; }
 };

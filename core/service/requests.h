@@ -13,7 +13,7 @@
 
 namespace vesper::service {
 
-// One operation on the store: Executed.
+// Runs one operation on the store. Reply: Executed.
 struct Execute {
   explicit Execute(const kv::Operation& what) : access(kv::access_of(what)) {
     operation.reserve(256);
@@ -22,44 +22,45 @@ struct Execute {
   std::vector<std::byte> operation;
   kv::Access access;
 };
-// A request that waits for no election, and is not passed on to the leader: the node's Answer. The
-// service fills in the caller. The call's Responder keeps the bytes.
+// Passes a request directly to the node. The request neither waits for an election nor is forwarded
+// to the leader. The service fills in the request's caller. The call's Responder must own the bytes
+// that the request refers to. Reply: node::Answer.
 struct AskNode {
   node::Request request;
 };
-// Done, if the node can answer a linearizable read now.
+// Reply: Done, if the node can answer a linearizable read now.
 struct CheckHealth {};
-// Serving; for a watcher, again after each change.
+// gRPC's health check. Reply: Serving; if `watches` is set, again after each change.
 struct GetServing {
-  bool is_of_server = true;  // otherwise it names a service, and none has a status of its own
+  bool is_of_server = true;  // false: asks about one named service, which is reported as unknown
   bool watches = false;
 };
 
-// Streams. Their messages are below.
+// These two open streams. The streams' messages are at the end of this file.
 struct OpenWatchStream {};
 struct OpenKeepAliveStream {};
 
-// Executed.
+// Reply: Executed.
 struct GrantLease {
   kv::LeaseId lease = 0;  // 0: the service chooses
   std::int64_t seconds = 0;
 };
-// LeaseInfo.
+// Reply: LeaseInfo.
 struct GetLease {
   kv::LeaseId lease = 0;
   bool wants_keys = false;
 };
-// LeaseList.
+// Reply: LeaseList.
 struct ListLeases {};
 
-// Locked or Elected, when it has won.
+// Waits until the caller wins the lock or the election. Reply: Locked or Elected.
 struct Campaign {
   std::string name;
-  kv::LeaseId lease = 0;  // 0: a new one
+  kv::LeaseId lease = 0;  // 0: the service grants a new lease
   std::string value;
   bool is_lock = false;
 };
-// These three: Done.
+// The reply to Unlock, Proclaim and Resign is Done.
 struct Unlock {
   std::string key;
 };
@@ -72,36 +73,37 @@ struct Resign {
   std::string key;
   kv::Revision created = 0;
 };
-// CurrentLeader; for an observer, again after each change.
+// Reply: CurrentLeader; if `observes` is set, again after each change.
 struct GetLeader {
   std::string name;
   bool observes = false;
 };
 
-// Token.
+// Reply: Token.
 struct Authenticate {
   Password login;
 };
-// Adds a user, or changes the password of one: Done.
+// Adds a user, or changes a user's password. Reply: Done.
 struct SetPassword {
   std::string user;
   std::optional<std::string> password;  // none: only a certificate can prove this user
   bool is_new = true;
-  bool is_hashed = false;            // `password` is its bcrypt hash
+  bool is_hashed = false;            // `password` holds a bcrypt hash, not the plain text
   bool is_certificate_only = false;  // the user has no password, and never gets one
 };
-// AuthStatus, UserNames, RoleNames (also for one user), or Permissions.
+// Reply: AuthStatus for kStatus, UserNames for kUsers, RoleNames for kRoles and kUser, and
+// Permissions for kRole.
 struct GetRules {
   enum class What : std::uint8_t { kStatus, kUsers, kRoles, kUser, kRole };
   What what = What::kStatus;
   std::string name;
 };
 
-// These five: MemberList.
+// The reply to each of the next five requests is MemberList.
 struct ListMembers {
   bool is_linearizable = false;
 };
-// Here and below, several peer URLs have commas between them.
+// In AddMember and UpdateMember, `address` is a comma-separated list of peer URLs.
 struct AddMember {
   std::string address;
   bool is_learner = false;
@@ -117,25 +119,25 @@ struct RemoveMember {
   NodeId id;
 };
 
-// MemberStatus.
+// Reply: MemberStatus.
 struct GetStatus {};
-// AlarmList.
+// Reply: AlarmList.
 struct ManageAlarms {
   enum class Action : std::uint8_t { kGet, kActivate, kDeactivate };
   Action action = Action::kGet;
   kv::Alarm alarm;  // for kGet only its kind counts, and kNone means all
 };
-// KeysHash.
+// Reply: KeysHash.
 struct HashKeys {
   kv::Revision revision = 0;  // 0: the current one
   bool wants_revisions = true;
 };
-// These two: Done.
+// The reply to Defragment and MoveLeader is Done.
 struct Defragment {};
 struct MoveLeader {
   NodeId to;
 };
-// SnapshotPart, until the snapshot is complete.
+// Replies: one SnapshotPart after another, until the snapshot is complete.
 struct SaveSnapshot {};
 
 using Request = std::variant<Execute, AskNode, CheckHealth, OpenWatchStream, OpenKeepAliveStream,
@@ -152,23 +154,23 @@ struct CallOptions {
   bool rotates = false;
 };
 
-// WatchCreated or WatchRefused; then WatchEvents, WatchProgress, and perhaps WatchEnded.
+// Replies: WatchCreated or WatchRefused; then WatchEvents, WatchProgress, and perhaps WatchEnded.
 struct CreateWatch {
   std::string key;
   std::string end;
-  kv::Interest interest;  // without the keys
+  kv::Interest interest;  // its key range is unused; `key` and `end` give the range
   kv::Revision from = 0;  // 0: the next revision
   node::WatchId id = 0;   // 0: the service chooses
   bool wants_notices = false;
   bool takes_fragments = false;
 };
-// WatchEnded, if there is such a watcher.
+// Reply: WatchEnded, if there is such a watcher.
 struct CancelWatch {
   node::WatchId id = 0;
 };
-// WatchProgress for all watchers. One reply serves all requests that wait for it.
+// Reply: WatchProgress for all watchers. Several waiting requests share one reply.
 struct RequestProgress {};
-// LeaseRenewed.
+// Reply: LeaseRenewed.
 struct RenewLease {
   kv::LeaseId lease = 0;
 };

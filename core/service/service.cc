@@ -119,7 +119,7 @@ UnreadResults::Freed Service::freed() const {
   return {context_.replica.view().restored, is_empty, store->keys().freed_memory()};
 }
 
-// The node's heartbeats cause enough runs.
+// Needs no timer, because the node's heartbeats cause enough calls of run().
 void Service::report_pressure() {
   constexpr FixedWait kInterval{WaitKind::kPressure, Duration::milliseconds(250)};
   constexpr std::uint64_t kPrecision = std::uint64_t{4} << 20;
@@ -148,13 +148,14 @@ void Service::drain() {
   if (std::exchange(phase_, Phase::kDraining) == Phase::kDraining) return;
   phase_ends_ = timers_.now() + context_.waits.of(WaitKind::kDrain, context_.config.drain_time);
   for (const auto& [id, handler] : std::map(calls_)) handler->on_drain();
-  // Without a transfer, the others would wait for an election timeout. The request counts until it
-  // is answered.
+  // A leader transfers leadership, so that the other members need not wait for an election timeout.
+  // The empty callback makes the stop wait for the transfer's answer.
   if (context_.replica.view().role == node::Role::kLeader)
     node_.ask(node::MoveLeader(), [](const node::Answer&) {});
 }
 
-// Last, because the node applies nothing while it prepares.
+// PrepareStop is the last step of a graceful stop, because the node applies no entries while it
+// prepares.
 bool Service::is_prepare_due() const {
   return is_draining() && !is_prepared_ && calls_.empty() && node_.size() == 0;
 }

@@ -1,6 +1,6 @@
-// Everything that a member decides between a decoded request and its reply. A transport passes in
-// what its clients do, and gets replies through each call's Responder. The node's owner passes in
-// the node's answers, and calls run() after each turn and at next_deadline().
+// Serves a member's client calls, from the decoded request to the reply. A transport passes in its
+// clients' requests and messages, and gets replies through each call's Responder. The node's owner
+// passes in the node's answers, and calls run() after each turn and at next_deadline().
 #pragma once
 
 #include "core/node/node.h"
@@ -21,16 +21,17 @@ class Service {
   // --- From a transport. Inputs for a call that is over are ignored ---
   // The call may end before this returns.
   CallId open(Request request, CallOptions options, std::unique_ptr<Responder> responder);
-  // Requires: it is a message for this kind of stream.
+  // Requires: the type of `message` matches the kind of stream.
   void on_message(CallId id, const Message& message);
   void on_half_close(CallId id);
   // Responder::unsent has fallen to 0.
   void on_written(CallId id);
   // The client has cancelled the call, or is gone.
   void cancel(CallId id);
-  // Who is admitted without waiting; the name is empty while the rules are not enabled.
+  // Returns the user's name if the credentials can be accepted without waiting. The name is empty
+  // while RBAC is disabled.
   std::optional<std::string> user_of(const Credentials& credentials);
-  // For an UnreadResults::Result.
+  // A transport needs these two to construct an UnreadResults::Result.
   UnreadResults& results() { return results_; }
   UnreadResults::Freed freed() const;
 
@@ -50,9 +51,10 @@ class Service {
   // Begins a graceful stop: ends the long-lived calls, and transfers the leadership.
   void drain();
   bool is_draining() const { return phase_ == Phase::kDraining; }
-  // Whether that stop is complete. `is_sending`: a transport still has replies for its clients.
+  // Whether the graceful stop is complete. `is_sending`: a transport still has replies for its
+  // clients.
   bool may_exit(bool is_sending) const;
-  // The node answers no more: ends all calls, and later ones at once.
+  // Call it when the node has stopped answering. Ends all open calls; later calls end immediately.
   void stop();
 
   // What the service holds for calls. All are 0 soon after the last call is over.
@@ -66,7 +68,7 @@ class Service {
   Usage usage() const {
     return {calls_.size(), node_.size(), timers_.size(), admission_.clients()};
   }
-  // In bytes: of all streams with their watchers and cached events, of one call, of unread results.
+  // Memory use in bytes. stream_memory includes the streams' watchers and cached events.
   std::uint64_t stream_memory() const { return admission_.bytes() + context_.event_cache->bytes; }
   std::uint64_t memory_of(CallId id) const { return find(id) ? find(id)->memory() : 0; }
   std::uint64_t result_memory() const { return results_.memory(freed()); }
@@ -83,13 +85,14 @@ class Service {
   const MemoryPlan plan_;
   UnreadResults results_;
   Instant shed_at_;
-  node::MemoryPressure pressure_;  // as the node was told
+  node::MemoryPressure pressure_;  // the last value reported to the node
   Instant measure_at_;
   Phase phase_ = Phase::kStarting;
-  Instant phase_ends_ = Instant::never();  // at the latest
+  Instant phase_ends_ = Instant::never();  // the time limit for starting or draining
   Instant led_at_;
   bool is_prepared_ = false;  // the node was asked to prepare the stop
-  // Handlers use the first two until they are destroyed, and the next two hold handlers.
+  // The order matters: node_ and authenticator_ hold handlers, whose destructors use timers_ and
+  // admission_.
   Timers timers_;
   Admission admission_;
   NodeClient node_;

@@ -1,4 +1,4 @@
-// A client saves a snapshot of this member, which comes from the node's memory.
+// Handles SaveSnapshot: streams a backup from the node's memory to the client.
 #include "core/service/handlers.h"
 #include "core/service/snapshot_converter.h"
 
@@ -6,7 +6,7 @@ namespace vesper::service {
 
 namespace {
 
-// Reads the next part when the client has taken the last one.
+// Reads the next part only after the transport has sent the previous part.
 class SnapshotHandler final : public Handler {
   using Handler::Handler;
 
@@ -18,7 +18,7 @@ class SnapshotHandler final : public Handler {
            context_.timers.now() - context_.led_at >= context_.store_options.call_timeout;
   }
 
-  // Not kUnavailable: etcd's clients would repeat the call for ever.
+  // The error code is not kUnavailable, because etcd's clients would then retry for ever.
   void start() override {
     if (store() == nullptr || view().is_current || !has_lost_quorum()) return Handler::start();
     finish(RpcError{Code::kFailedPrecondition,
@@ -33,8 +33,9 @@ class SnapshotHandler final : public Handler {
     await_leader();
   }
 
-  // Without a quorum the operator needs a snapshot most, and gets what this member has. A mere
-  // election must not cost it acknowledged writes.
+  // Waits for a leader and a read barrier, so that the snapshot has all acknowledged writes even
+  // during an election. If the quorum is lost, saves this member's local state instead, because
+  // that is when the operator needs a snapshot most.
   void await_leader() {
     if (has_lost_quorum()) return open({.is_local = true});
     if (!view().leader) return after(context_.waits.of(kPoll), [this] { await_leader(); });
@@ -42,7 +43,7 @@ class SnapshotHandler final : public Handler {
     ask_any(read_barrier(Wait::kThroughElection), [this](const node::Answer& answer) {
       count_request(false);
       if (is_read(answer)) return open({});
-      // A member with a full disk cannot store the entries that it lacks.
+      // A member with a full disk cannot catch up, so it saves its local state too.
       if (is_any_of<node::Rejected>(answer) && view().disk_full) return open({.is_local = true});
       is_any_of<node::Rejected>(answer) && !view().leader ? await_leader() : fail(answer);
     });

@@ -1,5 +1,6 @@
-// Turns a backup's records into another file format while a client saves it. The service follows
-// the client's pace. The format is known only to the API that makes the converter.
+// Converts a backup's records to another file format while a client downloads the backup. The
+// service converts only as fast as the client reads. The API layer supplies the converter, so the
+// service does not know the format.
 #pragma once
 
 #include "core/service/environment.h"

@@ -61,7 +61,7 @@ inline RpcError try_elsewhere() {
 inline RpcError wrong_password() {
   return {Code::kInvalidArgument, "etcdserver: authentication failed, invalid user ID or password"};
 }
-// A client that has a password goes on without it after this error.
+// After this error, a client that has a password continues without logging in.
 inline RpcError not_enabled() {
   return {Code::kFailedPrecondition, "etcdserver: authentication is not enabled"};
 }

@@ -12,7 +12,8 @@ class StreamHandler : public Handler {
  public:
   using Handler::Handler;
 
-  // At a starting node, a watcher would take the replayed log as news.
+  // A stream waits until the node has started. Otherwise a watcher would get the replayed log
+  // entries as new events.
   void start() final {
     set_long_lived();
     hold(0) ? await_node(true) : finish(too_many_requests());
@@ -30,7 +31,7 @@ class StreamHandler : public Handler {
   void verify() const override;
 
  protected:
-  // The client wants an error when the node loses its leader.
+  // Called if the client wants an error when the node loses its leader. Must watch for that loss.
   virtual void follow_leader() = 0;
   virtual void take(const Message& message) = 0;
   virtual void on_last_message() {}
@@ -48,7 +49,8 @@ class StreamHandler : public Handler {
     if (state_ == State::kTaking && is_half_closed_) on_last_message();
   }
 
-  // From within take: takes the message again when the node has all that was committed before.
+  // Postpones the message until the node has applied all entries that were committed before now,
+  // and then passes it to `take` again. Call it only from within `take`.
   void take_again(const Message& message) {
     VESPER_CHECK(state_ == State::kTaking);
     VESPER_CHECK(!is_taken_again_);
@@ -56,7 +58,8 @@ class StreamHandler : public Handler {
     state_ = State::kWaiting;
     after_read_index([this] {
       is_taken_again_ = true;
-      // Not now: other answers of this turn belong to the time before the queued messages.
+      // Resumes from a timer, so that the node's other answers of this turn are handled before the
+      // queued messages.
       after({}, [this] { run(); });
     });
   }
@@ -81,7 +84,7 @@ class StreamHandler : public Handler {
     state_ = State::kWaiting;
     authenticate();
   }
-  // False: the call is over.
+  // Ends the call if the message exceeds the memory budget. Returns false if the call is over.
   bool enqueue(std::list<Message>::iterator before, const Message& message) {
     queue_.insert(before, message);
     if (!queued_.bytes.resize(queued_bytes_ += memory_of(message))) finish(too_many_requests());

@@ -15,7 +15,7 @@ class Timers {
   explicit Timers(const node::Clock& clock) : clock_(clock) {}
   ~Timers() { VESPER_CHECK(pending_.empty()); }
 
-  // Its destructor cancels it. The Timers must outlive it.
+  // A timer is cancelled when it is destroyed. The Timers object must outlive all its timers.
   class Timer {
    public:
     explicit Timer(Timers& all) : all_(all) {}
@@ -30,7 +30,7 @@ class Timers {
       all_.pending_.emplace(*place_, std::move(then));
     }
     bool is_pending() const { return place_ && all_.pending_.contains(*place_); }
-    // Nullopt: it is not set.
+    // Returns nullopt if the timer was never set, or was cancelled.
     std::optional<Duration> time_left() const {
       return place_ ? std::optional(place_->first - all_.now()) : std::nullopt;
     }
@@ -49,8 +49,8 @@ class Timers {
     return pending_.empty() ? Instant::never() : pending_.begin()->first.first;
   }
 
-  // Runs only a few due timers, and none that is set meanwhile, because each timer may do a slice
-  // of work.
+  // Runs at most kTimersAtOnce due timers, because each callback may do a slice of long work.
+  // Timers that the callbacks set wait for the next run.
   void run() {
     if (pending_.empty()) return;
     const Place last(now(), serials_);

@@ -2,7 +2,8 @@
 
 namespace vesper::service {
 
-// Few, because what the transport does not take is read again.
+// How many changes one `read` fetches from the history. The number is small, because the events
+// that the transport does not take must be fetched again.
 constexpr std::uint64_t kRereadChanges = 32;
 
 UnreadEvents::UnreadEvents(const kv::Table& table, std::shared_ptr<const kv::Interest> interest,
@@ -20,7 +21,8 @@ UnreadEvents::UnreadEvents(const kv::Table& table, std::shared_ptr<const kv::Int
   if (bytes_ > cache_->bytes_max) return;
   while (cache_->bytes + bytes_ > cache_->bytes_max) cache_->users.front()->leave_cache();
   cached_.reserve(events.size());
-  // With tombstones, so that it keeps no deleted value that it does not count.
+  // A delete is cached as a tombstone. Otherwise the cache would keep the deleted value alive
+  // without counting its memory.
   for (const kv::Event& event : events) cached_.push_back({{event.record()}, event.previous});
   cache_->bytes += bytes_;
   VESPER_CHECK(cache_->bytes <= cache_->bytes_max);
@@ -37,11 +39,12 @@ void UnreadEvents::leave_cache() {
 
 bool UnreadEvents::is_lost() const {
   if (!cached_.empty()) return false;
-  // The oldest revision has its changes, but no longer what they replaced. A message that has begun
-  // cannot change its length.
+  // The table has the changes of its oldest revision, but not the previous values. Events cannot be
+  // sent without previous values that they had, because the length of a partly sent message is
+  // fixed.
   const kv::Revision from = next_.reader.next();
   const bool needs_previous = from == first_ ? has_previous_ : interest_->wants_previous;
-  const bool is_discarded = table_.changes().empty();  // for a leader's snapshot
+  const bool is_discarded = table_.changes().empty();  // the store was freed to load a snapshot
   return is_discarded || from < table_.oldest() + (needs_previous ? 1 : 0);
 }
 

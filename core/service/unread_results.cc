@@ -9,10 +9,11 @@ namespace vesper::service {
 
 namespace {
 
-// In place of node::kStallTime while reads wait: each may be behind several stalled clients.
+// Replaces node::kStallTime while reads wait for memory. It is shorter, because a read may have to
+// wait for several stalled clients in turn.
 constexpr FixedWait kStallTimeBeforeReads{WaitKind::kStall, Duration::seconds(1)};
 
-// Some may be empty.
+// Some of the returned records may be empty.
 std::span<const kv::Record> records_in(const kv::Part& part) {
   if (const auto* ranged = std::get_if<kv::Ranged>(&part)) return ranged->records;
   if (const auto* deleted = std::get_if<kv::Deleted>(&part)) return deleted->previous;
@@ -39,7 +40,7 @@ UnreadResults::Result::Result(UnreadResults& all, const Freed& freed,
       is_of_write_(outcome_ && is_of_write(*outcome_)) {}
 
 void UnreadResults::Result::on_progress(std::uint64_t own, std::uint64_t shared) {
-  VESPER_CHECK(place_);  // it was not dropped
+  VESPER_CHECK(place_);  // the result was not dropped
   if (!all_.is_full()) all_.had_room_at_ = all_.clock_.now();
   all_.own_ += own - std::exchange(own_, own);
   shared_ = shared;
@@ -50,7 +51,7 @@ void UnreadResults::Result::audit(const kv::Table& table, kv::Work& work) {
   if (!audit_) audit_ = Audit{table.freed_memory()};
   for (Audit& at = *audit_; at.part < outcome_->parts.size(); ++at.part, at.record = 0) {
     const std::span<const kv::Record> records = records_in(outcome_->parts[at.part]);
-    // The records that were sent come first.
+    // Skips the records that were already sent: they are empty, and come first.
     const auto unsent = std::ranges::partition_point(records, std::logical_not());
     at.record = std::max(at.record, static_cast<std::size_t>(unsent - records.begin()));
     for (; at.record < records.size(); ++at.record, work.spend()) {
@@ -74,8 +75,9 @@ void UnreadResults::Result::leave() {
 
 // --- The accounts ---
 
-// An upper bound. A result pins what its audit has found, and perhaps what was freed since.
-// Together they pin no more than the store has freed since the oldest of them was made.
+// Returns an upper bound on the pinned memory. One result pins at most what its last audit found,
+// plus what the store has freed since that audit. Several results together pin at most what the
+// store has freed since the oldest of them was created.
 std::uint64_t UnreadResults::pinned(const Freed& now) const {
   std::uint64_t bytes = 0;
   for (auto place = results_.rbegin(); place != results_.rend(); ++place) {
@@ -90,7 +92,8 @@ std::uint64_t UnreadResults::pinned(const Freed& now) const {
   return bytes;
 }
 
-// A list of the newest revision has only records that the store keeps anyway.
+// Whether the results could pin more than their share. A read of the newest revision is not
+// counted, because the store keeps its records anyway.
 bool UnreadResults::has_long_ones(const kv::Table& table) const {
   std::uint64_t shared = 0;
   for (const Result* const each : results_) {
@@ -125,7 +128,8 @@ node::MemoryPressure UnreadResults::limit(const Freed& now, const kv::Table& tab
   while (use.shortage == node::Shortage::kLasting && is_in_the_way()) drop(*results_.front());
 
   const std::uint64_t room = share_ - std::min(share_, own_);
-  const std::uint64_t precision = share_ / 16 + 1;  // each change costs the node a turn
+  // `pinned` is rounded, because each change of the reported pressure costs the node a turn.
+  const std::uint64_t precision = share_ / 16 + 1;
   return {.has_unread_replies = is_full(),
           .pinned = (std::max(pinned(now), room) - room) / precision * precision,
           .has_long_replies = has_long_ones(table)};
@@ -140,7 +144,8 @@ void UnreadResults::drop_stalled(bool do_reads_wait) {
   }
 }
 
-// Neither short reads nor a leader's snapshot wait for memory.
+// Drops results, even of steady clients, if memory would otherwise run out. This is necessary
+// because short reads and a snapshot from the leader take memory without waiting for it.
 void UnreadResults::drop_surplus(const Freed& now, const node::MemoryUse& use) {
   const auto most_beside = [&](std::uint64_t used) {
     const std::uint64_t room = plan_.store(use.keys);

@@ -1,8 +1,8 @@
-// Accounts for the long results that transports still send, such as lists. A result shares its
-// records with the store, and **pins** those that the store frees meanwhile. When memory is short,
-// the results of stalled clients are dropped. The results of steady clients
-// (core/node/api/steady.h) are dropped only as a last resort; first, writes and long reads wait.
-// Service owns this class.
+// Limits the memory of large results, such as those of range reads, that transports are still
+// sending. A result shares its records with the store, and **pins** (keeps alive) the records that
+// the store frees meanwhile. When memory is short, the results of stalled clients are dropped. For
+// clients that keep reading (core/node/api/steady.h), writes and long reads are delayed first, and
+// results are dropped only as a last resort. Service owns this class.
 #pragma once
 
 #include <list>
@@ -17,34 +17,37 @@ namespace vesper::service {
 
 class UnreadResults {
  public:
-  // What the node's store has let go of.
+  // How much the node's store has freed so far.
   struct Freed {
     std::uint64_t restored = 0;  // NodeView::restored
-    bool is_all = false;         // as while it loads a leader's snapshot
+    bool is_all = false;         // the store is empty, as while it loads a leader's snapshot
     std::uint64_t bytes = 0;     // Table::freed_memory
   };
 
-  // A transport derives from it.
+  // One result that is being sent. A transport derives its own class from this one.
   class Result {
    public:
-    // `outcome`: has its records until they are sent; null if they are elsewhere.
+    // `outcome` holds the result's records until they are sent. It is null if the records are held
+    // elsewhere.
     Result(UnreadResults& all, const Freed& freed, std::shared_ptr<const kv::Outcome> outcome);
     virtual ~Result() { leave(); }
     Result(const Result&) = delete;
     Result& operator=(const Result&) = delete;
 
    protected:
-    // Call it at first, and whenever its client has read on. `own`: the memory that only this
-    // result holds. `shared`: that of its records, or more.
+    // Call it after construction, and whenever the client has read more. `own`: the memory that
+    // only this result holds. `shared`: an upper bound on the memory of the result's records.
     void on_progress(std::uint64_t own, std::uint64_t shared);
     // Must release the result's own and shared memory. The result's call fails.
     virtual void drop() = 0;
 
    private:
     friend class UnreadResults;
-    // Looks up each record in the store. Otherwise writes of other keys would count as pinned.
+    // An audit looks up each of the result's records in the store, to find those that are really
+    // pinned. Without it, all memory that the store frees would count as pinned, even for other
+    // keys.
     struct Audit {
-      std::uint64_t freed = 0;  // Freed::bytes when it began
+      std::uint64_t freed = 0;  // Freed::bytes when the audit began
       std::uint64_t pinned = 0;
       std::size_t part = 0;
       std::size_t record = 0;
@@ -60,7 +63,7 @@ class UnreadResults {
     std::optional<std::list<Result*>::iterator> place_;
     const Freed freed_;
     std::shared_ptr<const kv::Outcome> outcome_;
-    const bool is_of_write_;  // so its client cannot ask for it again
+    const bool is_of_write_;  // a client cannot request the result of a write again
     Audit audited_{freed_.bytes};
     std::optional<Audit> audit_;  // in progress
     std::uint64_t own_ = 0;
@@ -72,11 +75,11 @@ class UnreadResults {
       : clock_(clock), plan_(plan), waits_(waits) {}
 
   bool empty() const { return results_.empty(); }
-  // Long reads have to wait.
+  // Whether the results have used up their share of memory, so that long reads have to wait.
   bool is_full() const { return own_ > share_; }
   std::uint64_t memory(const Freed& now) const { return own_ + pinned(now); }
-  // Drops results as the limits require. Returns the memory pressure of the rest, without
-  // fragmentation.
+  // Drops results as the limits require. Returns the memory pressure of the remaining results;
+  // MemoryPressure::fragmentation is not filled in.
   node::MemoryPressure limit(const Freed& now, const kv::Table& table, const node::MemoryUse& use);
 
   void verify() const;
@@ -93,7 +96,7 @@ class UnreadResults {
   const MemoryPlan plan_;
   const WaitScales waits_;
   const std::uint64_t share_ = plan_.buffers() / 4 * 3;
-  Instant had_room_at_;         // when it last delayed no read
+  Instant had_room_at_;         // the last time at which no read had to wait for these results
   std::list<Result*> results_;  // oldest first
   std::uint64_t own_ = 0;
 };

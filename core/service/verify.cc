@@ -1,4 +1,5 @@
-// The invariants of the service and its parts after a run. Only the simulator and tests check them.
+// The invariants of the service and its parts after Service::run. Only the simulator and tests
+// check them.
 // The handlers of streams have further assertions in their own files.
 #include <algorithm>
 
@@ -30,7 +31,7 @@ void Service::verify() const {
 void Handler::verify() const {
   VESPER_CHECK(!is_over_);
   VESPER_CHECK(is_long_lived_ || !has_replied_);
-  // A deferred step runs, or the call goes to another member.
+  // A deferred step cannot wait for ever: a timer will send the call to another member.
   VESPER_CHECK(deferred_.empty() || patience_.is_pending());
   // A call with a deadline always has a timer that will end it.
   VESPER_CHECK(deadline_.is_pending() == options_.timeout.has_value());
@@ -84,7 +85,7 @@ void HashQueue::verify() const {
 
 void Authenticator::verify() const {
   hashes_.verify();
-  constexpr std::size_t kLeastBound = 4;  // of fewer tokens, a quarter is none
+  constexpr std::size_t kLeastBound = 4;  // eviction removes a quarter, so it needs four tokens
   VESPER_CHECK(tokens_.size() <= std::max(remembered_max_, kLeastBound));
   VESPER_CHECK(logins_.size() <= std::max<std::size_t>(remembered_max_, 1));
   for (const auto& [name, known] : tokens_) {
@@ -115,7 +116,8 @@ void UnreadEvents::verify() const {
   if (cached_.empty()) return;
   std::uint64_t bytes = 0;
   for (const kv::Event& event : cached_) {
-    VESPER_CHECK(event.change.deleted_at == 0);  // it would keep a value that is not counted
+    // A cached delete must be a tombstone, or it would keep a value alive that is not counted.
+    VESPER_CHECK(event.change.deleted_at == 0);
     bytes += event.memory();
   }
   VESPER_CHECK(bytes == bytes_ && *in_cache_ == this);

@@ -1,4 +1,5 @@
-// Why a node that runs does not do its share of the work.
+// Lists the ways in which a node can be sick: still running, but unable to do its share of the
+// work.
 #pragma once
 
 #include <array>
@@ -12,7 +13,7 @@ enum class Ailment : std::uint8_t {
   kDiskFull,
   kDiskHangs,
   kSlow,        // a leader's commits take long, whatever the cause
-  kCutOff,      // a leader does not reach several voters that another one reaches
+  kCutOff,      // a leader does not reach several voters that another voter reaches
   kBehind,      // a follower does not get or apply what the others have committed
   kSlowUplink,  // a follower's writes do not reach its leader
 };
@@ -25,7 +26,7 @@ inline constexpr auto kAilments = std::to_array<Reason>({
     {"behind", "this node is behind the others"},
     {"slow_uplink", "this node's writes do not reach the leader in time"},
 });
-// The number of ailments, from the first, that apply to leaders. The rest apply only to
+// The first kLeaderAilments values of Ailment can apply to a leader. The rest apply only to
 // followers.
 inline constexpr std::size_t kLeaderAilments = 4;
 

@@ -1,4 +1,4 @@
-// What a node counts only for monitoring. No decision and no recording depends on it.
+// Counters that a node keeps only for monitoring. No decision and no recording depends on them.
 #pragma once
 
 #include <array>
@@ -16,17 +16,17 @@ struct WatchCounts {
   std::uint64_t behind = 0;  // watchers that have changes to read
 };
 
-// Since the start, by reason.
+// Totals since the node started. Each array has one element for each reason.
 struct ReasonCounts {
   std::array<std::uint64_t, kOverloads.size()> refusals{};
-  std::array<std::uint64_t, kLeaderAilments> handovers{};  // that no operator asked for
+  std::array<std::uint64_t, kLeaderAilments> handovers{};  // only the automatic ones
   std::array<std::uint64_t, kSnapshotCauses.size()> snapshots{};
 };
 
 struct NodeCounts {
   WatchCounts watches;
   std::uint64_t failed_writes = 0;  // since the start
-  std::uint64_t backlog = 0;        // writes that wait for room in the window
+  std::uint64_t backlog = 0;        // writes that wait for room in the WriteWindow
   std::uint64_t work = 0;           // all kv::Work of applying, reading and watching
 };
 

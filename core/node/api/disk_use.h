@@ -7,11 +7,13 @@
 
 namespace vesper::node {
 
-// What the disks of the voters allow the store (disk_limits.h).
+// The limits that the voters' disk space puts on the store (core/node/flow/disk_limits.h).
 struct StoreLimits {
   SizeLimit size;
-  std::uint64_t put = UINT64_MAX;          // one command with a put; 0: the disks are full
-  std::uint64_t uncommitted = UINT64_MAX;  // beyond it, puts wait
+  // The size limit of one command that contains a put. 0: the disks are full.
+  std::uint64_t put = UINT64_MAX;
+  // Puts wait while the uncommitted entries would exceed this size.
+  std::uint64_t uncommitted = UINT64_MAX;
 };
 
 struct DiskUse {
@@ -21,11 +23,12 @@ struct DiskUse {
 
   std::uint64_t log = 0;
   std::uint64_t snapshots = 0;
-  std::uint64_t next_snapshot = 0;   // an upper bound, if one began now
+  std::uint64_t next_snapshot = 0;   // an upper bound on the size of a snapshot taken now
   std::uint64_t least_snapshot = 0;  // `next_snapshot` without history
-  std::uint64_t metadata = 0;        // the part of both that is neither keys nor leases
+  std::uint64_t metadata = 0;        // the part of a snapshot for members, users and sessions
 
-  std::uint64_t early_snapshots = 0;  // a count, since the start
+  // How many snapshots the node has requested since it started, in order to free WAL segments.
+  std::uint64_t early_snapshots = 0;
   StoreLimits store;
 };
 

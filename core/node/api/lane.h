@@ -11,8 +11,9 @@ namespace vesper::node {
 
 enum class Lane : std::uint8_t { kControl, kBulk };
 
-// Bulk: AppendRequest, SnapshotRequest, Forward and the pings for this lane. That includes an
-// AppendRequest without entries, which asks about the ones before it. Any bytes are allowed.
+// Returns kBulk for AppendRequest, SnapshotRequest, Forward and the pings that test the bulk lane.
+// An AppendRequest without entries is bulk too, because it asks whether earlier entries have
+// arrived, and so must not overtake them. `frame` need not be valid.
 Lane lane_of(ByteView frame);
 
 }  // namespace vesper::node

@@ -5,26 +5,26 @@
 
 namespace vesper::node {
 
-// Limits on the store's size, in bytes of records, as a snapshot has them. etcd needs more for
-// every record.
+// Limits on the store's size, measured as the bytes that its records take in a snapshot. The same
+// records take more bytes in etcd.
 struct SizeLimit {
   static constexpr std::uint64_t kNone = std::uint64_t{1} << 62;
 
-  std::uint64_t keys = kNone;  // growth beyond it is refused
-  std::uint64_t all = kNone;   // with the history, which is compacted to fit
+  std::uint64_t keys = kNone;  // writes that would exceed this limit are refused
+  std::uint64_t all = kNone;   // for keys and history together; history is compacted to fit
 };
 
-// Whether writes wait for memory that readers may be keeping.
+// Whether, and for how long, writes have waited for memory that slow readers may be holding.
 enum class Shortage : std::uint8_t {
   kNone,
   kBrief,
-  kLasting,  // writes have waited so long that even steady readers must release memory
+  kLasting,  // so long that even readers that make progress must release memory
 };
 
 struct MemoryUse {
   std::uint64_t limit = 0;          // 0: none
   std::uint64_t usable = 0;         // `limit`, lowered for fragmentation and lease timers
-  std::uint64_t cluster_limit = 0;  // the least that is usable among this node and the voters
+  std::uint64_t cluster_limit = 0;  // the lowest `usable` among this node and the voters
   std::uint64_t quota = 0;          // StoreOptions::quota
   SizeLimit disk;
   // The store's limits, derived from the limits above and this node's options.
@@ -36,7 +36,7 @@ struct MemoryUse {
   std::uint64_t compacted = 0;  // not freed yet: a snapshot, a read or a watcher may need it
   std::uint64_t log = 0;
   std::uint64_t snapshots = 0;
-  std::uint64_t backups = 0;  // their lists, and records that the store has freed
+  std::uint64_t backups = 0;  // records that only open backups keep alive
   std::uint64_t reads = 0;    // what the reads in progress have found
   std::uint64_t replies = 0;  // MemoryPressure::pinned
   Shortage shortage = Shortage::kNone;
@@ -44,12 +44,18 @@ struct MemoryUse {
   std::uint64_t store() const { return keys + history + compacted; }
 };
 
-// What only the node's owner knows about the memory of their process.
+// Facts about the process's memory that the node cannot see itself. The node's owner reports them.
 struct MemoryPressure {
-  bool has_unread_replies = false;  // unread replies have used up their share
-  std::uint64_t fragmentation = 0;  // free, but only for objects of the size of its neighbours
-  std::uint64_t pinned = 0;         // freed records that replies keep alive, beyond their share
-  bool has_long_replies = false;    // their records would exceed that share if the store freed them
+  // Replies that clients have not read yet have used up the replies' share of memory.
+  bool has_unread_replies = false;
+  // Free memory that the allocator can reuse only for objects of the same size class.
+  std::uint64_t fragmentation = 0;
+  // The records that the store has freed but replies keep alive. Only the bytes beyond the replies'
+  // share count.
+  std::uint64_t pinned = 0;
+  // Replies refer to so many records that they would exceed their share if the store freed the
+  // records.
+  bool has_long_replies = false;
   bool operator==(const MemoryPressure&) const = default;
 };
 

@@ -45,19 +45,20 @@ inline constexpr auto kLongElections = &raft::RaftConfig::election_timeout_max;
 inline constexpr Share kCommitWaitOfTimeout{3, 4};
 // A write that has found no room at the leader is proposed again after this time.
 inline constexpr RelativeWait kWriteRetry{WaitKind::kWriteRetry, kHeartbeats, {1, 4}};
-// A write that was forwarded without effect is repeated after at least this time, and later if it
-// is large: copies of writes that are merely slow would make their link slower.
+// A member forwards a write again if the write has had no effect for this time. A large write gets
+// more time, because resending a write that is merely slow would make the link slower.
 inline constexpr RelativeWait kWriteRepeat{WaitKind::kWriteRepeat, kElections, {1, 2}};
 
 // --- Reads, leases and members (driver/, members/) ---
 
-// A read that Raft has refused or lost is not tried again in every turn.
+// The pause before a node retries a read that Raft has refused or lost.
 inline constexpr RelativeWait kReadRetry{WaitKind::kReadRepeat, kHeartbeats};
 // A keep-alive or its reply may be lost, so a member forwards the keep-alive again.
 inline constexpr RelativeWait kKeepAliveRepeat{WaitKind::kKeepAliveRepeat, kHeartbeats, {2}};
-// A leader whose log has refused an entry about leases does not try again in every turn.
+// The pause before a leader retries a lease entry that it could not append.
 inline constexpr RelativeWait kLeaseRetry{WaitKind::kLeaseRetry, kHeartbeats};
-// A member's profile, or a leader's question for versions, may be lost too.
+// The interval at which a member resends its profile, and a leader its poll for the members'
+// versions. Either message may be lost.
 inline constexpr RelativeWait kMemberRepeat{WaitKind::kMemberRepeat, kHeartbeats};
 // How long a new member is not replaced automatically (members/replacements.h). Each further member
 // at an address multiplies the backoff there, until one member lasts for twice the longest backoff.
@@ -71,25 +72,32 @@ inline constexpr std::int64_t kReplacementBackoffFactor = 4;
 // A member repeats its limit at this interval, because a frame may be lost, and its receiver may
 // restart.
 inline constexpr FixedWait kLimitInterval{WaitKind::kLimits, Duration::seconds(1)};
-// Only other programs change a volume's capacity. It is also measured with each new segment.
+// The interval at which a node measures its volume, to notice the space that other programs take.
+// The node also measures the volume after each new WAL segment.
 inline constexpr FixedWait kMeasureInterval{WaitKind::kMeasure, Duration::seconds(1)};
-// A disk is crowded if other files leave less than 1/kCrowdedDivisor of its volume. That disk has
-// failed, and must not stop the other voters.
+// A disk is crowded if other programs' files leave the node less than 1/kCrowdedDivisor of the
+// volume. A crowded disk counts as failed, so that its lack of space does not stop the other
+// voters.
 inline constexpr std::uint64_t kCrowdedDivisor = 16;
 
-// The next four divide the voters' room for a snapshot, which is about 44 % of a volume.
-// The keys leave this part free, so they fill the 40 % that apps/manual/DISK.md promises.
+// The next four constants are divisors of the room that the voters have for one snapshot, which is
+// about 44 % of a volume.
+//
+// Keys must leave this part of the room free, so they can fill the 40 % of the volume that
+// apps/manual/DISK.md promises.
 inline constexpr std::uint64_t kFreeOfKeysDivisor = 12;
-// Deleted keys may stay in the history, but leave as much free as a full store does, whose history
-// takes half of what its keys leave.
+// The history of deleted keys must leave this part of the room free. A full store leaves the same
+// part free, because its history takes half of the room that its keys leave.
 inline constexpr std::uint64_t kFreeOfDeletedDivisor = 2 * kFreeOfKeysDivisor;
 // The largest put: about a tenth of the volume.
 inline constexpr std::uint64_t kLargestPutDivisor = 4;
-// Few puts are uncommitted, because no follower can free them, and no leader can compact them.
+// Uncommitted puts may take only this small part of the room, because neither a snapshot nor a
+// compaction can free uncommitted entries.
 inline constexpr std::uint64_t kUncommittedDivisor = 32;
 
-// The memory plan has room for what no account covers, such as fragmentation: kUncountedBytes plus
-// 1/kUncountedDivisor of the limit. More than that lowers the limit (apps/manual/MEMORY.md).
+// The memory plan reserves kUncountedBytes plus 1/kUncountedDivisor of the limit for overhead such
+// as fragmentation. Overhead beyond this reserve is subtracted from the usable memory
+// (apps/manual/MEMORY.md).
 inline constexpr std::uint64_t kUncountedBytes = std::uint64_t{16} << 20;
 inline constexpr std::uint64_t kUncountedDivisor = 32;
 
@@ -97,21 +105,22 @@ inline constexpr std::uint64_t kUncountedDivisor = 32;
 
 // Nothing tells a node that another program has freed space, so the node tries a full disk again.
 inline constexpr RelativeWait kDiskRetry{WaitKind::kDiskRetry, kLongElections};
-// How long a leader waits for a hanging disk. A disk that is only slow needs no new leader, and a
-// transfer delays the clients for a moment.
+// How long a leader waits for a hanging disk before it looks for a successor. The wait is long,
+// because a transfer delays the clients, and is not worth it for a disk that is merely slow.
 inline constexpr RelativeWait kHungDisk{WaitKind::kHungDisk, kLongElections, {4}};
-// For this time, the slowest write counts when a voter judges whether its disk could take over.
+// How long a voter remembers its slowest disk write. The voter uses that write to judge whether its
+// disk is fast enough for a leader.
 inline constexpr RelativeWait kSlowWriteMemory{WaitKind::kSlowWrite, kLongElections, {2}};
 
 // --- A slow leader (health/commit_latency.h) ---
 
 // A leader is not slow if its work takes at most this time, or one heartbeat interval.
 inline constexpr Duration kNoticeableDelay = Duration::milliseconds(100);
-// A mild fault must last for the longer of these two times, so that one hiccup means nothing. The
-// manual promises a transfer "usually within ten seconds".
+// A leader's patience is the longer of these two times: mild slowness must last that long before
+// the leader looks for a successor. The manual promises a transfer "usually within ten seconds".
 inline constexpr FixedWait kLeastPatience{WaitKind::kPatience, Duration::milliseconds(7500)};
 inline constexpr RelativeWait kPatience{WaitKind::kPatience, kElections, {7}};
-// Slow time accumulates this many times as fast while a commit takes an election timeout or more.
+// The patience runs out this many times as fast while a commit takes an election timeout or more.
 inline constexpr std::int64_t kSevereWeight = 4;
 // A node that becomes leader within kHandoverTime of its offer has replaced a slow leader. If the
 // new leader is slow too, the transfer has not helped. So its patience is multiplied by
@@ -119,60 +128,66 @@ inline constexpr std::int64_t kSevereWeight = 4;
 inline constexpr RelativeWait kHandoverTime{WaitKind::kProbation, kElections, {16}};
 inline constexpr std::int64_t kProbationFactor = 8;
 inline constexpr RelativeWait kProbation{WaitKind::kProbation, kElections, {4}};
-// A complaint outlasts kTrialPause, after which its follower repeats it.
+// How long a leader counts a follower's complaint about a slow link. This exceeds kTrialPause, so
+// the follower can repeat the complaint before it expires.
 inline constexpr RelativeWait kComplaintLifetime{WaitKind::kFollowerProbe, kElections, {3, 2}};
-// A leader whose turns are long because it serves many clients is not sick. So a successor must
-// match that effort too. These constants convert the effort to bytes that cost about as much
-// processor time to send.
+// A leader whose turns are long because it serves many clients is not sick. So a successor's trial
+// must include an equal load. These constants convert the leader's answers and kv::Work to a number
+// of bytes that takes about as much processor time to send.
 inline constexpr std::uint64_t kBytesOfAnswer = 1024;
 inline constexpr std::uint64_t kBytesOfWork = 64;
 inline constexpr std::uint64_t kTurnsOfCommit = 4;
-// With fewer bytes in a sample, the leader's links were as good as empty.
+// The leader's links count as idle if they carried fewer bytes during a latency sample.
 inline constexpr std::uint64_t kLightTrafficBytes = std::uint64_t{64} * 1024;
 
-// --- Giving way (health/succession.h, health/trial.h) ---
+// --- Replacing a sick leader (health/succession.h, health/trial.h) ---
 
-// A voter must move the leader's bytes this many times as fast. If all members are equally slow, or
-// the load is too high, no voter can.
+// To pass a trial, a voter must send the leader's amount of traffic this many times as fast as the
+// leader. If all members are equally slow, or the load is too high, no voter passes.
 inline constexpr std::int64_t kFarBetterFactor = 4;
 // The pings of a trial begin small and double, so a trial fails before it fills a narrow link.
 inline constexpr unsigned kTrialPings = 5;
-// So many pings of one trial may be lost, if the leader commits nothing meanwhile.
+// A trial resends at most this many lost pings, and only while the leader commits nothing.
 inline constexpr unsigned kLostPings = 8;
 // A ping of this many bytes shows whether a link loses long packets.
 inline constexpr std::uint64_t kSeveralPackets = 4096;
-// The pause between a slow leader's questions doubles from the first of these to the second.
+// A slow leader's question asks the voters to run a trial. The pause between questions begins at
+// kFirstRest, and doubles up to kLongestRest.
 inline constexpr RelativeWait kFirstRest{WaitKind::kQuestion, kElections, {3}};
 inline constexpr RelativeWait kLongestRest{WaitKind::kQuestion, kElections, {48}};
-// The voters' offers for a question count for this time.
+// A voter that passes the trial offers to take over. Offers are valid until the question is this
+// old.
 inline constexpr RelativeWait kOfferLifetime{WaitKind::kQuestion, kElections, {16}};
 // An open question is repeated at this interval, because a sick link may lose it.
 inline constexpr RelativeWait kQuestionRepeat{WaitKind::kQuestion, kElections, {1, 4}};
 // The time in which a voter must reach all others, to replace a leader that is cut off.
 inline constexpr Share kReachAllOfElection{1, 2};
-// The pause between attempts to transfer leadership. Each attempt delays writes. A full WAL accepts
-// no writes anyway, so the pause is shorter then.
+// The pause between attempts to transfer leadership, which is long because each attempt delays
+// writes. A full WAL accepts no writes anyway, so the pause is shorter then.
 inline constexpr RelativeWait kTransferPause{WaitKind::kTransferPause, kLongElections, {4}};
 inline constexpr RelativeWait kFullLogTransferPause{WaitKind::kTransferPause, kLongElections};
 
 // --- A sick follower (health/health.h, health/uplink.h, core/service/fitness.h) ---
 
-// A follower that needs longer to apply or forward a write refuses calls, so that its clients go to
-// another member.
+// A follower that needs longer than this to apply or forward a write refuses calls, so that its
+// clients go to another member.
 inline constexpr RelativeWait kTolerableDelay{WaitKind::kSickFollower, kElections, {4}};
-// A follower that needs this long to apply a commit lags, and must prove that it still works.
+// A follower lags if it needs longer than this to apply a committed entry. It must then prove that
+// it still works, by completing a linearizable read.
 inline constexpr RelativeWait kLag{WaitKind::kSickFollower, kElections, {1, 4}};
-// How long calls wait for that proof, or for an election, before they go to another member.
+// How long calls wait for the follower's proof, or for an election, before they go to another
+// member.
 inline constexpr RelativeWait kAwaitProof{WaitKind::kSickFollower, kElections, {1, 4}};
 inline constexpr RelativeWait kAwaitLeader{WaitKind::kLeaderless, kLongElections, {2}};
-// No call is sent away from an unproven member sooner. etcd's Go client tries 100 times, so if no
-// member can serve, the client keeps trying for as long as etcd would let a request wait.
+// A call waits at least this long before it is sent to another member. etcd's Go client tries 100
+// times, so if no member can serve, the client keeps trying for as long as etcd would let a request
+// wait.
 inline constexpr Duration kLeastWaitForProof = Duration::milliseconds(70);
-// At this interval a leader tells its lagging followers the commit index. A heartbeat tells a
-// follower only of the commits that it has acknowledged.
+// At this interval a leader tells its lagging followers the commit index. Heartbeats are not
+// enough: their commit index never exceeds the last entry that the follower has acknowledged.
 inline constexpr RelativeWait kTellLaggards{WaitKind::kFollowerProbe, kElections, {1, 2}};
-// At this interval a follower pings its leader while forwarded writes take long. A quicker answer
-// shows that the link has room for longer pings.
+// At this interval a follower pings its leader while forwarded writes take long. An answer within
+// the interval shows that the link has room for larger pings.
 inline constexpr RelativeWait kPingInterval{WaitKind::kFollowerProbe, kElections, {1, 4}};
 // The pause between two trials of a follower's own links, and the longer pause after a failed one.
 inline constexpr RelativeWait kTrialPause{WaitKind::kFollowerProbe, kElections};
@@ -180,9 +195,10 @@ inline constexpr RelativeWait kFailedTrialPause{WaitKind::kFollowerProbe, kElect
 // For this time after its complaint, a follower assumes that the leader's end of the link is
 // faulty.
 inline constexpr RelativeWait kBlameLeader{WaitKind::kFollowerProbe, kElections, {2}};
-// A long value on a narrow link is no fault, so each byte gets its time at 1 Mbit/s.
+// A follower allows this extra delay for each forwarded byte, which equals 1 Mbit/s. So a large
+// value on a low-bandwidth link does not count as a fault.
 inline constexpr Duration kTimeOfByte = Duration::microseconds(8);
-// The most commits, and the most pings, that a follower times at once.
+// The maximum numbers of commits and of pings whose delay a follower measures at the same time.
 inline constexpr std::size_t kTimedCommits = 64;
 inline constexpr std::size_t kTimedPings = 64;
 

@@ -1,6 +1,6 @@
-// The interfaces (ports) through which one part of a node calls the others. Each part lists in its
-// Inputs the ports and the state that it needs, and knows neither Node nor Running. All Inputs must
-// outlive their part.
+// The interfaces (ports) through which one part of a node calls the other parts. Each part has a
+// struct Inputs with the ports and the state that it needs, so it does not depend on the classes
+// Node and Running. Whatever Inputs refers to must outlive the part.
 #pragma once
 
 #include "core/node/api/environment.h"
@@ -18,8 +18,8 @@ struct Answers {
 
 struct Proposal {
   ByteView command;
-  bool has_put = false;    // so it needs memory
-  bool is_urgent = false;  // its client waits only for the request timeout
+  bool has_put = false;    // the command contains a put, and so needs memory
+  bool is_urgent = false;  // the client waits for request_timeout, not for call_timeout
 };
 
 // Requires: this node is the leader.
@@ -29,7 +29,8 @@ class Proposer {
   // Appends the command to the log, or returns why not. Requires: the command is valid. Once
   // committed, an invalid one would stop every member.
   virtual std::optional<Answer> propose(Proposal proposal, Instant now) = 0;
-  // True: the operation will be committed, or this node's term as the leader ends.
+  // Proposes an operation of the leader itself, not of a client. If the result is true, the
+  // operation will be committed unless this node loses leadership first.
   bool propose_own(const kv::Operation& operation, Instant now);
 };
 
@@ -43,12 +44,12 @@ class Reporter {
  public:
   virtual ~Reporter() = default;
   virtual void emit(EventBody body) = 0;
-  // As Observer::on_configuration.
+  // Reports a configuration of members to Observer::on_configuration.
   virtual void emit_configuration(Index index, const raft::Configuration& configuration) = 0;
-  // Counts and reports an input that does not belong here.
+  // Counts and reports an invalid or unexpected input that the node drops.
   virtual void ignore(std::string why) = 0;
   virtual void stop(Error error) = 0;
-  // Also leaves a note on the disk that prevents a restart (divergence_note.h).
+  // Stops the node, and leaves a file on the disk that prevents a restart (divergence_note.h).
   virtual void stop_for_good(const std::string& why) = 0;
 };
 

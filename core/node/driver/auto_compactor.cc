@@ -2,11 +2,12 @@
 
 namespace vesper::node {
 
-// Compactions that are further apart are not regular.
+// A client's compactions count as regular only if they are at most this far apart.
 constexpr Duration kCompactionIntervalMax = Duration::seconds(25 * 3600);
 constexpr Duration kCompactionReportInterval = Duration::seconds(1);
 
-// Runs on every node, like note_revision. The pause allows the client to miss one compaction.
+// Suspends compaction by age, for long enough that the client may miss one of its own compactions.
+// Runs on every node, so that a new leader observes the suspension too.
 void AutoCompactor::on_client_compaction(Instant now) {
   Duration pause = in_.options.history_time * 2;
   const Duration interval = now - client_compacted_at_.value_or(now);
@@ -24,7 +25,8 @@ void AutoCompactor::run_turn(Instant now) {
   compact(now);
 }
 
-// On every node, so that a new leader knows the age of the history too.
+// Samples the current revision. Runs on every node, so that a new leader knows the age of the
+// history too.
 void AutoCompactor::note_revision(Instant now) {
   const Duration kept = in_.options.history_time;
   if (kept == Duration()) return;
@@ -50,7 +52,9 @@ void AutoCompactor::compact(Instant now) {
   // history of a large delete stays if it fits.
   const std::uint64_t left = std::clamp(keys.deleted_memory(), most / 4 * 3, most - most / 64);
   if (keys.history_memory() > most) to = std::max(to, keys.compaction_for(left));
-  to = std::min(to, keys.listed());  // or it would wait for a sweep, and all writes behind it
+  // A compaction at a later revision would wait for the range delete in progress, and would block
+  // all writes behind it.
+  to = std::min(to, keys.listed());
   if (to <= std::max<kv::Revision>(keys.compacted(), 1) ||
       !in_.log.propose_own({kv::Compact{to}}, now))
     return;
@@ -62,7 +66,8 @@ void AutoCompactor::compact(Instant now) {
   in_.reporter.emit(CompactsForRoom{to, keys.history_memory(), most, compactions_for_room_});
 }
 
-// The limits of `compact` that etcd would not have, each with a margin.
+// Predicts how far `compact` may soon go, with a safety margin. Considers only the limits that etcd
+// does not have: vesper's own age limit, and the memory limit.
 kv::Revision AutoCompactor::horizon() const {
   const kv::Table& keys = in_.store.keys();
   kv::Revision horizon = old_revision_;
@@ -76,7 +81,8 @@ kv::Revision AutoCompactor::horizon() const {
 
 void AutoCompactor::verify() const {
   VESPER_CHECK(std::ranges::is_sorted(revisions_, {}, [](const auto& each) { return each.first; }));
-  // Otherwise the leader would wait for that entry, and not compact again.
+  // A leader compacts again only after it has applied its last compaction, so that entry must
+  // exist.
   if (leading_ && in_.raft.is_leader() && leading_->term == in_.raft.term())
     VESPER_CHECK(leading_->compaction <= in_.raft.log().last_index());
 }

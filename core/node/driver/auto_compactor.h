@@ -26,13 +26,13 @@ class AutoCompactor {
   };
   explicit AutoCompactor(const Inputs& inputs) : in_(inputs) {}
 
-  // Call it before Raft's work is collected. A leader's heartbeats cause enough turns.
+  // Call it before Raft::collect. Needs no timer, because a leader's heartbeats cause enough turns.
   void run_turn(Instant now);
-  // A client's compaction was applied, or came too late. While such compactions come regularly, the
-  // client decides how old the history gets.
+  // Call it when a client's compaction was applied, or failed because the revision was already
+  // compacted. While a client compacts regularly, this class does not compact by age.
   void on_client_compaction(Instant now);
-  // Earlier revisions may soon be compacted, by any leader with the same options. The
-  // compactions that etcd's flags ask for do not count.
+  // Returns the revision below which any leader with this node's options may soon compact the
+  // history. Ignores the automatic compactions that etcd's flags configure.
   kv::Revision horizon() const;
   void verify() const;
 
@@ -41,7 +41,7 @@ class AutoCompactor {
   struct Leading {
     Term term;
     Index compaction;    // the entry of the last compaction that this leader proposed
-    Instant counted_at;  // for StoreOptions::history_revisions
+    Instant counted_at;  // when StoreOptions::history_revisions was last checked
   };
 
   void note_revision(Instant now);

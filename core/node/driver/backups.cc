@@ -27,8 +27,8 @@ std::optional<BackupOpened> Backups::offered() const {
 }
 
 // Returns whether another backup may open, and closes a finished or stalled backup if necessary.
-// Two backups are always allowed, because their references to records need no more memory than the
-// table's list of changes needed before compaction.
+// Each backup needs memory for a reference to every record. Two backups are always allowed, because
+// the table's list of changes needed at least that much memory before it was compacted.
 bool Backups::make_room() {
   constexpr std::uint64_t kBackupsMax = 16;
   const kv::Store& store = in_.machine.store();
@@ -52,7 +52,7 @@ bool Backups::await_state() const {
 }
 
 bool Backups::serve() {
-  kv::Work work(4 * in_.options.slice_keys);  // faster than writes add keys
+  kv::Work work(4 * in_.options.slice_keys);  // enough to collect keys faster than writes add them
   bool has_more = false;
   for (Open& each : open_) {
     if (each.opened || (!each.backup && !in_.machine.can_capture())) continue;

@@ -27,7 +27,7 @@ class Backups {
     std::size_t part_bytes;
     const Clock& clock;
     const kv::StateMachine& machine;
-    std::function<BackupImage(BackupImage::Form)> capture;  // the applied state
+    std::function<BackupImage(BackupImage::Form)> capture;  // captures the applied state
     Answers& answers;
     WaitScales waits = {};
   };
@@ -37,24 +37,30 @@ class Backups {
   void take(RequestId id, const OpenBackup& request);
   void take(RequestId id, const ReadBackup& request);
   void take(RequestId id, const CloseBackup& request);
-  // False: this is neither the next nor the last part of a backup.
+  // Returns false, without answering, unless the request asks for the next part of an open backup
+  // or repeats the previous read.
   bool take(RequestId id, const ReadSnapshot& request);
-  // Opens a backup for the client of a snapshot that the disk has no room for.
+  // Opens a backup as a substitute for a snapshot that a client has requested, but that does not
+  // fit on the disk. offered() returns the newest such backup once it can be read.
   void offer();
   std::optional<BackupOpened> offered() const;
 
   bool empty() const { return open_.empty(); }
-  // No further entry may begin, so that the state settles.
+  // Whether a backup waits to capture the store. The caller must not begin to apply another entry
+  // meanwhile, because a capture needs a store with no change in progress.
   bool await_state() const;
-  // Does a turn's share of the work. True: there is more.
+  // Does one turn's share of preparing the backups. Returns whether work remains.
   bool serve();
-  // Before the store frees history, with as much work. True: there is more.
+  // Advances the backups past the compacted changes. Call it before the store frees history, with
+  // the same allowance of work. Returns whether work remains.
   bool follow(const kv::Work& work);
-  // As in BackupImage.
+  // The oldest revision that the store must keep for the backups. Nullopt: the store must free
+  // nothing now.
   std::optional<kv::Revision> oldest_revision() const;
-  // A snapshot replaces the store, or the node stops. Backups that are being read end.
+  // Closes the backups that are being read, and restarts the others. Call it when a snapshot
+  // replaces the store, or the node stops.
   void release_store();
-  // Rejects the requests that have waited for the state as long as a Call may.
+  // Rejects each OpenBackup whose capture has not begun within StoreOptions::call_timeout.
   void expire_requests(Instant now);
   Instant next_deadline() const;
 
@@ -65,22 +71,22 @@ class Backups {
   std::uint64_t excess_memory() const;
   void on_write_delayed(Instant now) { delayed_since_ = std::min(delayed_since_, now); }
   void on_write_admitted() { delayed_since_ = Instant::never(); }
-  // Ends backups that are abandoned or in the way. Needs no timer, because heartbeats cause enough
-  // turns.
+  // Closes backups that are abandoned, or that have held urgently needed memory for too long. Needs
+  // no timer, because heartbeats cause enough turns.
   void expire(Instant now, bool is_memory_tight);
   void verify() const;
 
  private:
   struct Open {
-    std::optional<RequestId> id;  // none: it is offered
+    std::optional<RequestId> id;  // none: offer() has opened the backup
     OpenBackup::Form form = OpenBackup::Form::kByOffset;
-    std::optional<BackupImage> backup;    // from the capture to the last part
-    std::optional<BackupOpened> opened;   // when it can be read
+    std::optional<BackupImage> backup;    // set from the capture until the last part is read
+    std::optional<BackupOpened> opened;   // set once the backup can be read
     Instant deadline = Instant::never();  // for the capture
     Instant read_at;
     // For ReadSnapshot.
     std::uint64_t offset = 0;
-    SharedBytes last_part;  // its reply may get lost
+    SharedBytes last_part;  // kept for a retry, because the reply may get lost
 
     bool awaits_state() const { return !opened && !backup; }
     bool is_done() const { return opened && !backup; }

@@ -20,7 +20,8 @@ void Forwards::on_forward(NodeId from, ByteView command) {
     return in_.reporter.ignore("an invalid write from " + name_of(from));
   }
   if (!in_.raft.is_leader()) return;
-  // The window of a faster member does not show how far this one is behind.
+  // Drops a write that scans many keys while this leader is slow to apply entries. The sender's
+  // WriteWindow does not hold such writes back, because the sender may apply entries faster.
   if (lag_.is_long && kv::scan_cost(operation, in_.machine.store().keys()) > in_.options.slice_keys)
     return;
   const Instant now = in_.clock.now();
@@ -35,7 +36,8 @@ void Forwards::on_forward(NodeId from, ByteView command) {
   retry_at_ = std::min(retry_at_, now + retry_interval());
 }
 
-// Appends or drops the write. False: neither, because there may be room soon.
+// Appends or drops the write, and returns true. Returns false if the leader is overloaded, and the
+// write should wait for a retry.
 bool Forwards::settle(const kv::CallCommand& call, bool has_put, Instant now) {
   raft::Raft& raft = in_.raft;
   const kv::Origin& origin = *call.origin;

@@ -28,29 +28,31 @@ class Forwards {
   };
   explicit Forwards(const Inputs& inputs) : in_(inputs) {}
 
-  // A command that can neither be taken nor wait is dropped: its member sends it again.
+  // Appends or queues the command. If neither is possible, the command is dropped, and the
+  // forwarding member sends it again.
   void on_forward(NodeId from, ByteView command);
-  // Call it before Raft's work is collected.
+  // Call it before Raft::collect.
   void run_turn(Instant now);
   Instant next_deadline() const { return retry_at_; }
   void verify() const;
 
  private:
-  // The newest write of a node that this leader has in its log.
+  // Identifies the last write that this leader has appended for one forwarding member.
   struct Proposed {
     Term term;
     std::uint64_t life = 0;
     std::uint64_t number = 0;
   };
   struct Held {
-    SharedBytes command;  // it has a put
+    SharedBytes command;  // always contains a put
     Instant until;
   };
   struct Queue {
     std::map<std::uint64_t, Held> by_number;
     std::size_t bytes = 0;
   };
-  // How long this node needs to apply what is committed. It times one index after the other.
+  // Detects that this node is slow to apply committed entries. It measures the delay of one commit
+  // index at a time.
   struct ApplyLag {
     ApplyLag() { sample.note(Index(), Instant()); }
 
@@ -66,7 +68,7 @@ class Forwards {
 
   const Inputs in_;
   std::map<NodeId, Proposed> proposed_;
-  std::map<NodeId, Queue> held_;  // none is empty
+  std::map<NodeId, Queue> held_;  // no queue is empty
   Instant retry_at_ = Instant::never();
   ApplyLag lag_;
   std::vector<std::byte> command_;

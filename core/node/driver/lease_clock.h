@@ -7,8 +7,9 @@
 
 namespace vesper::node {
 
-// The store's lease clock, as one leader continues it. It begins with the last committed reading,
-// so it loses the time without a leader, and never gains on the leaders' own clocks.
+// The clock on which lease deadlines are measured, during one leader's term. Each leader resumes
+// the clock from the last committed reading. So time without a leader is not counted, and the lease
+// clock never runs ahead of the leaders' own clocks.
 class LeaseClock {
  public:
   LeaseClock(Duration stored, Instant now, const raft::RaftConfig& times)
@@ -21,8 +22,9 @@ class LeaseClock {
   Duration reading(Instant at) const { return std::max(at, began_) - zero_; }
   Instant instant(Duration reading) const { return zero_ + reading; }
 
-  // Whether a reading should be stored. The pauses grow with the term: a long term writes little,
-  // and a short term loses at most a fifth of its time.
+  // Whether the leader should store a reading in the Raft log. The interval grows with the age of
+  // the term. So a long term writes few readings, and when a short term ends, at most a fifth of
+  // its time is missing from the stored clock.
   bool is_due(Instant at) const { return at >= due_; }
   void on_stored(Instant at) {
     due_ = at + std::max(least_pause_, std::min((at - began_) / 4, longest_pause_));

@@ -6,8 +6,8 @@ namespace vesper::node {
 
 namespace {
 
-// Clients ask for a new lease or session with each refused put, and would use up the room of
-// deletes.
+// On a full disk, new leases and sessions are refused like puts. Clients request one for each retry
+// of a refused put, which would use up the space that is reserved for deletes.
 bool adds_lease_or_session(ByteView bytes) {
   const Result<kv::Command> command = kv::decode_command(bytes);
   if (const auto* call = std::get_if<kv::DecodedCall>(&command.value()))
@@ -20,14 +20,15 @@ bool adds_lease_or_session(ByteView bytes) {
 // The order matters, because some steps reserve room, and one appends an entry.
 std::optional<Answer> Admission::admit(Proposal proposal, const Load& load, Instant now) {
   if (auto refusal = claim_memory(proposal, load)) return refusal;
-  if (in_.holds_back(proposal.command, now)) return Rejected();  // as in a transfer
+  if (in_.holds_back(proposal.command, now)) return Rejected();  // as during a handover
   if (auto refusal = in_.append_raise(now)) return refusal;
   if (auto refusal = claim_disk(proposal)) return refusal;
   return append(proposal, now);
 }
 
 std::optional<Answer> Admission::claim_memory(const Proposal& proposal, const Load& load) const {
-  // A leader compacts only what it has applied, so its followers must not get far ahead of that.
+  // Puts wait while the leader is behind with applying. The leader compacts only what it has
+  // applied, so the history of faster followers would otherwise outgrow its limit.
   const bool lags = in_.raft.commit() > in_.applied.plus(load.unapplied) &&
                     (load.room_to_apply == 0 || !in_.raft.has_more_committed());
   if (proposal.has_put && lags) return Overloaded{Overload::kApply};
@@ -68,13 +69,15 @@ Duration Admission::longest_wait(Instant now) {
 std::optional<Answer> Admission::append(Proposal proposal, Instant now) {
   const ByteView command = proposal.command;
   const Duration wait = longest_wait(now);
-  // The others may commit without this node's disk, so Raft's own limit is not enough here.
+  // The followers can commit without the leader's disk, so Raft's limit on uncommitted entries does
+  // not limit the WAL's backlog.
   if (in_.wal.pending_bytes() > in_.unwritten_bytes_max) return Overloaded{Overload::kDisk};
   if (in_.raft.commit() > in_.applied.plus(limits::kWaitingRequests))
     return Overloaded{Overload::kApply};
   if (proposal.is_urgent && wait > in_.request_timeout * policy::kCommitWaitOfTimeout)
     return Overloaded{Overload::kCommit};
-  // A call that has timed out leaves its member's window, but not the log.
+  // The members' write windows do not limit the uncommitted entries: a call that times out frees
+  // its place in the window, but its entry stays in the log.
   if (proposal.has_put && !proposal.is_urgent &&
       wait > in_.call_timeout * policy::kCommitWaitOfTimeout)
     return Overloaded{Overload::kCommit};

@@ -1,7 +1,7 @@
 // Decides whether the leader appends a client's command. Admission::admit runs all checks, and
-// appends the command that passes them to the Raft log. Other parts supply facts and keep accounts.
-// A put can also be refused before it gets here; core/README.md lists those places under "A put".
-// Replication owns this class.
+// appends the command that passes them to the Raft log. The disk and memory budgets do the
+// accounting. A put can also be refused before it gets here; core/README.md lists those places
+// under "A put". Replication owns this class.
 #pragma once
 
 #include <functional>
@@ -32,7 +32,7 @@ class Admission {
   // The state of the store's driver at the time of a proposal.
   struct Load {
     std::size_t unapplied = 0;      // committed entries that the driver has taken from Raft
-    std::size_t room_to_apply = 0;  // bytes of such entries that it would still take
+    std::size_t room_to_apply = 0;  // how many more bytes of entries the driver would take
     MemoryBudget& memory;
   };
   // Appends the command, or returns why not. Requires: this node is the leader.
@@ -50,7 +50,7 @@ class Admission {
 
   const Inputs in_;
   Term term_;
-  IndexLag uncommitted_;  // the proposals of that term
+  IndexLag uncommitted_;  // the proposals of `term_`
 };
 
 }  // namespace vesper::node

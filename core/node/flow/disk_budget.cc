@@ -39,7 +39,8 @@ void DiskBudget::run_turn(Instant now) {
 
 DiskBudget::Room DiskBudget::claim(Need need, std::size_t bytes) {
   if (!is_limited()) return Room::kNow;
-  // An entry that does not fit into the rest of a segment leaves that unused.
+  // An entry may cost up to twice its size: if it does not fit into the current segment, the rest
+  // of that segment stays unused.
   const std::uint64_t cost =
       bytes + std::min<std::uint64_t>(bytes, in_.wal.options().segment_bytes);
   if (cost + (need == Need::kPut ? reserve_ : 0) <= room_) {
@@ -60,7 +61,9 @@ DiskLimit DiskBudget::limit() const {
       .is_stuck = is_overdrawn_ || (in_.intake.was_refused() && in_.snapshots.making_bytes() == 0)};
 }
 
-// A leader's snapshot has no account: it takes the place of the next one.
+// Recomputes the use and the limits of the disk, and returns the next step to free space. A
+// snapshot from the leader needs no room of its own: it uses the room for this node's next
+// snapshot.
 DiskBudget::Relief DiskBudget::account() {
   const DiskPlan plan(volume_);
   const Footprint log = in_.wal.footprint();
@@ -69,17 +72,18 @@ DiskBudget::Relief DiskBudget::account() {
   if (std::exchange(use_.log, log.allocated) < log.allocated) measure_at_ = Instant();
   use_.snapshots = in_.snapshots.file_bytes();
 
-  // Segments shrink with the free space, so that none takes the last of it.
+  // Segments shrink with the free space, so that a new segment never fills the volume.
   const std::uint64_t free = left_of(plan.capacity(), log.allocated + newest);
   const std::uint64_t segment =
       std::min({in_.segment_bytes_max, plan.segment(), DiskPlan::segment_of(free / 8)});
   in_.wal.size_segments(segment);
 
-  // The limit must also hold when the next snapshot is the newest.
+  // The WAL's limit must still hold after the next snapshot has replaced the newest one.
   const std::uint64_t kept = std::max(
       {newest, in_.snapshots.making_bytes(), std::min(use_.next_snapshot, plan.snapshot())});
   use_.log_max = left_of(plan.capacity(), std::max(use_.snapshots, kept + plan.snapshot()));
-  // The WAL may take another segment meanwhile, but a smaller snapshot is always worth a try.
+  // Leaves room for one more segment, which the WAL may allocate while the snapshot is written. But
+  // a snapshot that is smaller than a segment may use any free space.
   const std::uint64_t snapshot_room =
       std::min({plan.snapshot(), free, std::max(segment, left_of(free, segment))});
   const bool fits = use_.next_snapshot <= snapshot_room;
@@ -89,7 +93,8 @@ DiskBudget::Relief DiskBudget::account() {
   // The current segment and the next one are allocated in advance.
   const std::uint64_t taken = std::max(log.allocated, log.filled + 2 * segment);
   const Relief relief = relief_for(log, fits);
-  // Space that is about to be freed is no reason to compact or to refuse.
+  // A lower snapshot_max causes compactions and refused writes. So the limit falls to the room that
+  // is free now only if no more space can be freed.
   use_.snapshot_max = fits ? plan.snapshot() : std::min(use_.snapshot_max, plan.snapshot());
   if (!fits && relief == Relief::kNone) use_.snapshot_max = snapshot_room;
   if (fits) is_overdrawn_ = false;
@@ -98,7 +103,8 @@ DiskBudget::Relief DiskBudget::account() {
 }
 
 void DiskBudget::size_next_snapshot() {
-  constexpr std::uint64_t kBytesOfMember = 512;  // with its origin, and a share of the header
+  // The bytes for one member, including its kv::Origin and a share of the snapshot's header.
+  constexpr std::uint64_t kBytesOfMember = 512;
   const kv::Store& store = in_.machine.store();
   // Each block has a checksum.
   const auto in_file = [&](std::uint64_t bytes) { return use_.metadata + bytes + bytes / 127; };
@@ -114,7 +120,7 @@ void DiskBudget::size_next_snapshot() {
 DiskBudget::Relief DiskBudget::relief_for(const Footprint& log, bool fits) const {
   const Snapshots& snapshots = in_.snapshots;
   const Index covered = snapshots.newest().last.index;
-  // Such a segment is from a time with more space, or from an older release.
+  // An oversized segment was allocated when the volume had more space, or by an older release.
   const std::uint64_t oversize = 4 * in_.wal.options().segment_bytes;
   if (log.next > oversize) return Relief::kReplaceNext;
   const bool has_older = use_.snapshots > snapshots.newest().bytes + snapshots.making_bytes();
@@ -142,7 +148,8 @@ void DiskBudget::share_room(const Footprint& log, std::uint64_t taken, Relief re
   reserve_ = overdraft / 2;
 }
 
-// After a delete, a member with less room than this node may need the smaller snapshot.
+// Requests a new snapshot once the store has shrunk to less than half of the newest snapshot. A
+// member with less disk space than this node may be able to receive only the smaller snapshot.
 void DiskBudget::replace_large_snapshot() {
   const raft::SnapshotId& newest = in_.snapshots.newest();
   if (newest.bytes <= 2 * use_.next_snapshot + DiskPlan(volume_).segment()) return;

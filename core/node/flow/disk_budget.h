@@ -1,10 +1,10 @@
-// Keeps room on a node's volume for its next snapshot, because only a snapshot frees the WAL.
-// Replication owns it. DiskLimits keeps the store small enough for that room.
+// Keeps room on a node's volume for the next snapshot, because only a snapshot frees the WAL.
+// DiskLimits keeps the store small enough for that room. Replication owns this class.
 //
 // The WAL may use the space that is left beside the newest snapshot and the largest possible next
 // snapshot. Once the WAL fills three quarters of that space, the budget frees the oldest segment:
-// it drops trailing entries, or asks for a snapshot. Entries wait if they arrive faster than space
-// is freed, and puts wait first.
+// it drops the entries that a snapshot already covers, or asks for a new snapshot. If entries
+// arrive faster than space is freed, puts are delayed first, and then all other entries.
 //
 // Nothing can be freed if the next snapshot does not fit, for example because another program took
 // the space. Then only a delete or a compaction helps, and these need the WAL. So the WAL gets an
@@ -36,10 +36,10 @@ class DiskBudget {
     const kv::StateMachine& machine;
     const Index& applied;
   };
-  // Blocking.
+  // Blocks while it measures the volume.
   explicit DiskBudget(const Inputs& inputs);
 
-  // The completion of kMeasureTicket.
+  // Call it when the disk batch with kMeasureTicket has completed.
   void on_measured(const storage::DiskDone& done);
   // Call it after the turn's entries were appended to the WAL. Needs no timer, because heartbeats
   // cause enough turns.
@@ -47,11 +47,12 @@ class DiskBudget {
 
   enum class Need : std::uint8_t { kPut, kOther };
   enum class Room : std::uint8_t { kNow, kSoon, kNone };
-  // Takes the room for a command of this size, if there is some now.
+  // Reserves WAL space for a command of this size, and returns kNow. Without space, returns kSoon
+  // if a retry may succeed, and kNone if the disk is full.
   Room claim(Need need, std::size_t bytes);
 
   bool is_limited() const { return volume_.size != 0; }
-  // No snapshot fits until keys are deleted or space is freed.
+  // Whether even a snapshot without history does not fit, until keys are deleted or space is freed.
   bool lacks_room_for_keys() const { return use_.least_snapshot > use_.snapshot_max; }
   bool is_full() const { return lacks_room_for_keys() || is_overdrawn_; }
   DiskLimit limit() const;
@@ -83,9 +84,9 @@ class DiskBudget {
   std::optional<std::uint64_t> overdraft_from_;  // Footprint::filled when the overdraft began
   bool is_overdrawn_ = false;                    // the overdraft had no room for a command
 
-  // From one call of run_turn to the next.
+  // Each run_turn resets these three members.
   std::uint64_t room_ = 0;
-  std::uint64_t reserve_ = 0;  // the part of room_ that puts leave
+  std::uint64_t reserve_ = 0;  // the part of room_ that puts must not use
   bool has_waiters_ = false;   // a claim has failed
 };
 

@@ -24,7 +24,9 @@ bool is_silent(const raft::Raft& raft, NodeId member) {
 
 }  // namespace
 
-// A stuck member cannot reach the entries that have shrunk the store. A new snapshot skips them.
+// A stuck member has no disk space for more entries, so it cannot receive the deletes that have
+// shrunk the store. The leader then makes a new, smaller snapshot, which the member can install
+// instead of the entries.
 void DiskLimits::on_limit(NodeId from, DiskLimit limit) {
   peers_.on_limit(from, limit);
   if (!limit.is_stuck || !in_.raft.is_leader()) {
@@ -74,11 +76,13 @@ void DiskLimits::derive() {
   VESPER_CHECK(!rooms_.empty());
   std::ranges::sort(rooms_);
   const std::uint64_t room = std::min(least, rooms_[(rooms_.size() - 1) / 2]);
-  // If the quorum needs a voter with a full disk, puts would use up its room for deletes.
+  // Puts are refused if the quorum needs a voter with a full disk. They would use up the space that
+  // this voter reserves for deletes.
   const bool needs_full_disk =
       full > 0 && rooms_.size() - full - silent < raft::majority_of(rooms_.size());
-  // History gets half of what the keys leave. The rest is for puts that pass a compaction, and for
-  // the WAL, so that snapshots are rarer. Deleted keys may stay there too.
+  // History gets half of the room that the keys leave. The other half is for puts that are applied
+  // before a compaction takes effect, and for the WAL, so that snapshots are rarer. The history of
+  // deleted keys may use a part of that other half too.
   const std::uint64_t half = left_of(room, use.least_snapshot) / 2;
   const std::uint64_t deleted = in_.machine.store().keys().deleted_memory();
   const std::uint64_t history =

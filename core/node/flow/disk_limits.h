@@ -32,7 +32,7 @@ class DiskLimits {
   void on_limit(NodeId from, DiskLimit limit);
   // Call it after DiskBudget::run_turn.
   void run_turn(Instant now);
-  // Only run_turn changes them.
+  // The store's limits. They change only in run_turn.
   const StoreLimits& of_store() const { return store_; }
   void verify() const;
 

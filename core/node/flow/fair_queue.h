@@ -1,5 +1,6 @@
-// Orders requests so that all flows get the same weight of service, however much each has queued
-// (self-clocked fair queueing). Within a flow, the lowest request id comes first.
+// Orders requests by self-clocked fair queueing. Each request has a weight (its cost) and belongs
+// to a flow. All flows are served the same total weight, however much each flow has queued. Within
+// a flow, the lowest request id comes first.
 #pragma once
 
 #include <map>
@@ -11,7 +12,8 @@ namespace vesper::node {
 
 class FairQueue {
  public:
-  // Many programs may share an address or a user, so a client's light requests are a flow apart.
+  // A client has separate flows for its light and its heavy requests, because one client (an
+  // address or a user) may stand for many programs.
   struct FlowId {
     std::uint64_t client = 0;
     bool is_light = false;
@@ -19,9 +21,9 @@ class FairQueue {
   };
 
   void push(FlowId id, RequestId request, std::uint64_t weight);
-  // Requires: it is not empty.
+  // Requires: the queue is not empty.
   RequestId front() const;
-  enum class Exit : std::uint8_t { kServed, kDropped };  // only the first uses up the flow's turn
+  enum class Exit : std::uint8_t { kServed, kDropped };  // only kServed is charged to the flow
   void erase(FlowId id, RequestId request, Exit exit);
   // The approximate weight that is served before a new request of this flow.
   std::uint64_t weight_before(FlowId id) const;
@@ -32,7 +34,7 @@ class FairQueue {
   struct Flow {
     std::map<RequestId, std::uint64_t> requests;  // with their weights; not empty
     std::uint64_t weight = 0;
-    std::uint64_t start = 0;  // of the first, in virtual time
+    std::uint64_t start = 0;  // the virtual start time of the first request
 
     std::uint64_t finish() const { return start + requests.begin()->second; }
   };

@@ -13,14 +13,14 @@ namespace vesper::node {
 
 class IndexLag {
  public:
-  // With a capacity of 1, it takes samples: it times one index after the other.
+  // `capacity` is the number of indexes that can be timed at once. A capacity of 1 gives sampling.
   explicit IndexLag(std::size_t capacity = SIZE_MAX) : capacity_(capacity) {}
 
   // Does nothing while `capacity` indexes wait.
   void note(Index index, Instant now) {
     if (waiting_.size() < capacity_) waiting_.push_back({index, now});
   }
-  // Ends the waits of the indexes up to this one, in the order of their notes.
+  // Ends the waits of all indexes up to `index`, in the order in which they were noted.
   void reach(Index index) {
     while (!waiting_.empty() && waiting_.front().index <= index) waiting_.pop_front();
   }
@@ -30,7 +30,7 @@ class IndexLag {
   // The age of the oldest wait. Zero: no index waits.
   Duration age(Instant now) const { return empty() ? Duration() : now - waiting_.front().since; }
 
-  // `highest`: the step can never pass this index, so a wait for a later one would never end.
+  // `highest`: the highest index that can be reached. A wait for a later index would never end.
   void verify(Index highest = Index(UINT64_MAX)) const {
     VESPER_CHECK(waiting_.size() <= capacity_);
     VESPER_CHECK(std::ranges::is_sorted(waiting_, {}, &Wait::since));

@@ -10,7 +10,7 @@ void MemoryBudget::run_turn(Instant now) {
 }
 
 std::uint64_t MemoryBudget::usable() const {
-  constexpr std::uint64_t kLeaseTimerBytes = 160;  // at a leader, which any voter may become
+  constexpr std::uint64_t kLeaseTimerBytes = 160;  // on a leader, which any voter may become
   const std::uint64_t limit = in_.options.memory_limit;
   const std::uint64_t planned = policy::kUncountedBytes + limit / policy::kUncountedDivisor;
   const std::uint64_t uncounted =
@@ -35,7 +35,8 @@ std::uint64_t MemoryBudget::keys_within(std::uint64_t size) const {
   return std::max<std::uint64_t>(size, 1) + (store.memory() - store.live_bytes());
 }
 
-// At its quota, a store keeps a little history too, or each write would need a compaction.
+// Even a store that is at its quota may keep a little history. Otherwise each write would need a
+// compaction.
 std::uint64_t MemoryBudget::history_within(std::uint64_t size) const {
   const std::uint64_t live = in_.machine.store().live_bytes();
   const std::uint64_t room =
@@ -151,7 +152,7 @@ MemoryUse MemoryBudget::use() const {
 
 void MemoryBudget::verify() const {
   limits_.verify();
-  // Zero means that there is no limit, so no real limit may shrink to it.
+  // A limit of zero means "unlimited", so a real limit must never fall to zero.
   for (const auto& [member, limit] : limits_.heard()) VESPER_CHECK(limit.bytes != 0);
   VESPER_CHECK(keys_max() > 0);
 }

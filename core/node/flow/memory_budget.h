@@ -37,28 +37,30 @@ class MemoryBudget {
 
   std::uint64_t keys_max() const;
   std::uint64_t history_max() const;
-  // The call as a leader appends it.
+  // Returns the call with the store's current limits filled in, ready for the Raft log.
   kv::CallCommand with_limits(kv::CallCommand call) const;
 
-  // Before cluster version 3, applying an entry has no limits on work. So the member that takes a
-  // write checks those limits, and a leader counts the values copied by the entries that it has not
-  // applied yet.
+  // Before cluster version 3, the state machine does not limit how much an entry scans or copies.
+  // These two functions enforce the limits beforehand instead. The member that receives a write
+  // calls early_refusal. The leader calls reserve_copies, which also counts the copies of all
+  // unapplied entries, and returns false if the total is too large.
   std::optional<kv::Failure> early_refusal(const kv::Operation& operation) const;
   bool reserve_copies(ByteView command, Index applied);
 
-  // Old versions have used up the store's share, and some of them will be freed. Until then a
-  // leader takes only the writes that make room.
+  // Whether the store exceeds its share of memory, and has history that can still be freed. While
+  // this is true, a leader accepts no puts.
   bool is_tight() const;
-  // Old versions have also used up the margin for writes in flight. A command with a put is not
-  // applied until the snapshot or the reader that keeps them has moved on.
+  // Whether applying this command must wait. A command with a put waits while the store exceeds
+  // even its margin for writes in flight, and a snapshot or a reader keeps compacted history alive.
   bool must_pause(ByteView command) const;
-  // Call it in each turn, after freeing.
+  // Call it in each turn, after the store has freed history.
   void note_shortage(Instant now, Index applied);
   Shortage shortage() const { return shortage_; }
-  // How far the store may free, if no reader needs more than `kept`.
+  // The revision up to which the store may free history. `kept` is the oldest revision that a
+  // reader needs.
   kv::Revision freeing_limit(kv::Revision kept) const;
 
-  // The limits, and the accounts of the store.
+  // The limits, and the memory that the store uses.
   MemoryUse use() const;
   void verify() const;
 
@@ -79,7 +81,7 @@ class MemoryBudget {
   Shortage shortage_ = Shortage::kNone;
   Instant short_since_;
   PeerLimits<MemoryLimit> limits_{in_.raft, in_.peers};
-  std::uint64_t copies_ = 0;  // reserved bytes
+  std::uint64_t copies_ = 0;  // the bytes that reserve_copies has reserved
   Index copies_until_;        // the last entry that reserved such bytes
 };
 

@@ -21,8 +21,9 @@ class PeerLimits {
   // A member that is down keeps its last limit, and so does one that was removed.
   const std::map<NodeId, Limit>& heard() const { return heard_; }
 
-  // Call it in each turn. While a leader is known, it sends `own` to each member that has joined:
-  // in a new term or configuration, after policy::kLimitInterval, and if the limit `is_news`.
+  // Call it in each turn. Sends `own` to each member that has joined, if the term or the
+  // configuration has changed, policy::kLimitInterval has passed, or `is_news` is true. Sends
+  // nothing while no leader is known.
   void tell(Limit own, Instant now, bool is_news = false) {
     if (!raft_.leader()) return;
     const std::pair current(raft_.term(), raft_.configurations().latest_index());
@@ -34,7 +35,8 @@ class PeerLimits {
     }
   }
 
-  // An entry for this node itself would hide the changes of its own limit.
+  // `heard_` must not contain this node, or the stored value would be used instead of the current
+  // limit.
   void verify() const { VESPER_CHECK(!heard_.contains(raft_.id())); }
 
  private:

@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::size_t kOverloadRounds = 3;
 
-// The amount that is done in `time`, if `amount` took `took`.
+// Extrapolates: if `amount` of work needed the duration `took`, returns how much is done in `time`.
 std::uint64_t amount_in(Duration time, std::uint64_t amount, Duration took) {
   const auto ticks = [](Duration span) {
     span = std::clamp(span, Duration::microseconds(10), Duration::seconds(3600));
@@ -21,12 +21,14 @@ std::uint64_t amount_in(Duration time, std::uint64_t amount, Duration took) {
 
 }  // namespace
 
-// The upper limit on scans is for estimates that were too high, as after a false compare.
+// Scans need an upper limit because their cost can be overestimated, for example when a failed
+// compare skips them. Such writes finish quickly, and would make the window grow too far.
 WriteWindow::WriteWindow(const StoreOptions& options)
     : least_{options.forwarded_bytes_max / 32 + 1, options.slice_keys * 32},
       most_{options.forwarded_bytes_max, options.slice_keys * 4096} {}
 
-// The constant part lets a window grow until the members have equal shares.
+// The size follows the measured throughput. Adding `least_` is an additive increase, which makes
+// the windows of all members converge to equal shares.
 WriteCost WriteWindow::size() const {
   return {least_.bytes + amount_in(kBytesTime, passed_.bytes, latency_),
           least_.scans + amount_in(kScansTime, passed_.scans, latency_)};
@@ -84,7 +86,8 @@ void WriteWindow::end_overload(Instant now) {
   round_ = {.since = now};
 }
 
-// The mean without the longest: one slow fsync says nothing about the next.
+// Returns the mean of the last crowded rounds, or nullopt if there are too few. The longest round
+// is left out, because one slow fsync does not predict the next.
 std::optional<WriteWindow::Round> WriteWindow::usual_round() const {
   if (crowded_.size() < kOverloadRounds) return std::nullopt;
   const Round& longest = *std::ranges::max_element(crowded_, {}, &Round::length);
@@ -105,7 +108,8 @@ std::optional<Duration> WriteWindow::overload_latency() const {
 bool WriteWindow::takes_longer(std::uint64_t waiting, Duration time) const {
   const std::optional<Round> round = usual_round();
   if (!round) return false;
-  // Such a small load is not a queue: refusals would not make writes faster.
+  // With so little in flight, the latency is not caused by queueing, and refusals would not lower
+  // it.
   if (waiting == 0 && used_.bytes < least_.bytes && used_.scans < least_.scans) return false;
   return used_.weight() + waiting > amount_in(time, round->applied, round->length);
 }

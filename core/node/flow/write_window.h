@@ -1,7 +1,8 @@
-// Limits the writes of one member that are in flight: admitted, and not yet applied here. What is
-// in the log can be neither reordered nor dropped, so the window holds only what the cluster
-// completes in a short time. The window measures the time from admission to applying, and so
-// follows the slowest of links, disks and processors. The class Writes owns it.
+// Limits one member's writes in flight: those that the member has admitted but not yet applied.
+// Entries in the Raft log can be neither reordered nor dropped, so the window admits only as much
+// as the cluster completes in a short time. The window measures the time from admission to
+// applying, and so adapts to the bottleneck, whether that is a link, a disk or a processor. The
+// class Writes owns the window.
 #pragma once
 
 #include <algorithm>
@@ -18,7 +19,7 @@ struct WriteCost {
   std::uint64_t bytes = 0;
   std::uint64_t scans = 0;  // kv::scan_cost
 
-  // One measure, to compare writes and queues.
+  // The cost as a single number, for comparing writes and queues.
   std::uint64_t weight() const { return bytes + scans; }
   bool is_light() const { return weight() < kLight; }
 };
@@ -37,7 +38,8 @@ class WriteWindow {
     Instant since;
     WriteCost used;  // the window's use at admission, including this write
   };
-  // The oldest write does not count, so that the next is always on its way behind a large one.
+  // Whether the write `next` may be admitted. The oldest write in flight is not counted, so that
+  // another write can be pipelined behind a large one.
   bool has_room(WriteCost next, WriteCost oldest) const;
   // A few light writes fit into a full window.
   bool has_spare_room(WriteCost next) const {
@@ -47,29 +49,31 @@ class WriteWindow {
   void give_back(WriteCost cost);
   void on_applied(const Slot& slot, WriteCost cost, Instant now);
   WriteCost used() const { return used_; }
-  // A cautious estimate of the time until all its bytes are applied.
+  // A cautious estimate of the time until all writes in the window are applied.
   Duration drain_time() const;
 
   // --- Overload: writes have found no room for three rounds, and the window no longer grows ---
 
   void on_crowded();
-  // The queues have run empty, or the leader has changed.
+  // Call it when no writes are queued any more, or the leader has changed.
   void end_overload(Instant now);
-  // From the admission of a write to its answer. Nullopt: there is no overload.
+  // The usual time from a write's admission to its answer. Nullopt: there is no overload.
   std::optional<Duration> overload_latency() const;
-  // Whether, in an overload, the window and the weight `waiting` behind it need more than `time`.
+  // Whether the writes in flight, plus queued writes of the total weight `waiting`, need more than
+  // `time`. Always false if there is no overload.
   bool takes_longer(std::uint64_t waiting, Duration time) const;
 
-  // `admitted`: the costs of the writes that the owner has on their way.
+  // `admitted`: the costs of the owner's writes in flight.
   void verify(const std::vector<WriteCost>& admitted) const;
 
  private:
-  // A round lasts until a write that was admitted in it is applied.
+  // A period of measurement. It ends when a write that was admitted during the period is applied.
   struct Round {
     Instant since;
     Duration length;
-    std::uint64_t applied = 0;  // their weight
-    // Set if a write has found no room. The window still grows after a shorter round.
+    std::uint64_t applied = 0;  // the weight of the writes that were applied in this round
+    // Set if a write has found no room in this round. A round that is shorter than the target makes
+    // the window grow, and so is not a sign of overload.
     std::optional<Duration> target;
   };
   WriteCost size() const;
@@ -84,7 +88,7 @@ class WriteWindow {
   WriteCost passed_;
   Duration latency_;
   Round round_;
-  std::vector<Round> crowded_;  // the last rounds that show the capacity
+  std::vector<Round> crowded_;  // the last rounds with a full window, which show the throughput
 };
 
 }  // namespace vesper::node

@@ -40,7 +40,8 @@ void CommitLatency::begin_probation() {
 }
 
 void CommitLatency::run_turn(Instant now) {
-  // After a longer pause, either another node leads, or all have paused.
+  // A gap between turns counts for at most one election timeout. After a longer gap, either another
+  // node has been elected, or all nodes were paused.
   const Duration step = std::min(now - std::exchange(last_turn_, now), election_);
   worst_ = {};
   if (in_.raft.is_leader() && sample_.term != in_.raft.term()) {
@@ -70,7 +71,8 @@ void CommitLatency::run_turn(Instant now) {
   }
 }
 
-// Below version 5 a trial carries no bytes. It can then be compared only with heartbeats.
+// Below cluster version 5, a voter's trial carries no payload. To be comparable with such a trial,
+// a sample then times only a round of heartbeats, and does not wait for entries.
 void CommitLatency::begin_sample() {
   const auto& leader = std::get<raft::Leader>(in_.raft.role());
   sample_ = {
@@ -101,7 +103,8 @@ bool CommitLatency::is_complete() const {
 }
 
 Workload CommitLatency::measured() const {
-  // A voter on trial sends neither to itself nor to this node.
+  // Divides the bytes among the receivers of a trial: all members except the voter that runs the
+  // trial, and this leader.
   const std::size_t peers = std::max<std::size_t>(in_.raft.configuration().members().size(), 3) - 2;
   const auto windows =
       static_cast<std::uint32_t>(sample_.commits / in_.raft.config().inflight_appends_max);

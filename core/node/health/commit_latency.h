@@ -1,5 +1,5 @@
-// Detects a slow leader by measuring its commit latency, whether links, disks or processors cause
-// it.
+// Detects a slow leader by measuring its commit latency. The cause may be a link, a disk or a
+// processor.
 //
 // The leader takes one sample after another. A sample ends when the entries that the log had at the
 // sample's start can be applied, and a quorum has answered the next heartbeat. The leader's **slow
@@ -22,7 +22,9 @@ namespace vesper::node {
 struct Workload {
   Duration time;
   std::uint64_t bytes = 0;
-  std::uint32_t round_trips = 1;  // that any leader would need, because its window is limited
+  // The round trips that any leader would need for this work, because the appends in flight are
+  // limited.
+  std::uint32_t round_trips = 1;
 };
 
 class CommitLatency {
@@ -40,19 +42,20 @@ class CommitLatency {
   void on_traffic(std::size_t bytes) { sample_.bytes += bytes; }
   // Both arguments are totals since the node started. `work` is in units of kv::Work.
   void on_served(std::uint64_t answers, std::uint64_t work);
-  // Writes wait where no sample sees them: in a follower's link, or for room in this node's WAL.
+  // Reports a delay that the samples cannot see: writes wait in a follower's link to this leader,
+  // or for room in this node's WAL.
   void on_complaint(Workload workload, Instant now);
   // Call it when this node has replaced a slow leader. If this node is slow too, the transfer has
   // not helped, so patience() is much longer until commits have been fast for a while.
   void begin_probation();
   void run_turn(Instant now);
 
-  // How long a mild fault must last.
+  // How much slow time must accumulate before symptom() reports it.
   Duration patience() const;
   bool has_no_slow_time() const { return slow_time_ == Duration(); }
-  // Set while this node leads, is slow, and has been so for too long.
+  // Returns the slowest recent measurement, if this leader is slow and has run out of patience().
   std::optional<Workload> symptom() const;
-  // Whether the last sample was slow although the links were as good as empty.
+  // Whether the last sample was slow although the links carried almost no traffic.
   bool is_slow_without_load() const { return is_slow_without_load_; }
   bool is_severe(Workload workload) const { return workload.time >= election_; }
   void verify() const;
@@ -64,8 +67,8 @@ class CommitLatency {
     Round round;
     Duration age;
     bool began_idle = false;
-    std::uint64_t bytes = 0;        // to all peers: in flight at its start, or sent since
-    std::uint64_t turn_effort = 0;  // of its busiest turn
+    std::uint64_t bytes = 0;        // to all peers: in flight at the start, or sent since
+    std::uint64_t turn_effort = 0;  // the work for clients in the busiest turn, converted to bytes
     Index commit;
     std::uint32_t commits = 0;  // how often `commit` has risen
   };
@@ -85,7 +88,8 @@ class CommitLatency {
   Workload worst_;  // the slowest of the current sample, `completed_` and `complaint_`
   Duration slow_time_;
   Duration probation_;  // the time with fast commits that is still needed to end the probation
-  std::map<NodeId, std::pair<Index, Index>> sent_to_;  // in this sample: (first, second]
+  // The entries sent to each peer during this sample, as the index range (first, second].
+  std::map<NodeId, std::pair<Index, Index>> sent_to_;
   std::uint64_t effort_ = 0;
 };
 

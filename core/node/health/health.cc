@@ -34,7 +34,8 @@ void Health::run_turn(Instant now) {
   following_->is_lagging = following_->commits.age(now) > policy::kLag.in(in_.raft.config());
 }
 
-// Entries come with the leader's commit index, which reveals a gap sooner than kCommitted does.
+// An AppendRequest carries the leader's commit index. So a follower can notice that it is behind
+// before the leader's next kCommitted probe arrives.
 void Health::on_message(const raft::Message& message, Instant now) {
   const auto* const append = std::get_if<raft::AppendRequest>(&message.body);
   if (following_ && append != nullptr && append->commit > in_.raft.log().last_index())
@@ -97,7 +98,8 @@ void Health::offer(Instant now) {
                        LinkProbe{LinkProbe::Step::kOffer, following_->question});
 }
 
-// A commit needs the disks of a quorum, not only its links.
+// A voter takes part in a trial only if its disk is fast enough, because a commit needs the disks
+// of a quorum as well as the links.
 bool Health::can_store_within(Duration time, Instant now) const {
   return !in_.raft.doubt() && in_.disk_health.writes_within(time, now);
 }
@@ -108,7 +110,7 @@ void Health::tell_laggards(Instant now) {
   const raft::Raft& raft = in_.raft;
   if (now < next_telling_ || !in_.features().has_follower_probes) return;
   next_telling_ = now + policy::kTellLaggards.in(in_.raft.config());
-  // Also the silent ones, which may still hear this leader and wait for it in vain.
+  // Silent followers are told too: they may still receive, and must learn that they are behind.
   for (const raft::Progress& each : std::get<raft::Leader>(raft.role()).progress) {
     if (each.member() != raft.id() && each.match() < earlier_commit_)
       in_.peers.send_frame(each.member(),
@@ -121,8 +123,8 @@ std::optional<Ailment> Health::examine(Instant now) const {
   const Duration tolerable = policy::kTolerableDelay.in(in_.raft.config());
   if (in_.applied < in_.raft.commit() && in_.disk_health.background_hangs(now))
     return Ailment::kDiskHangs;
-  // A disk counts only once the others commit without it. If all are full, clients must stay to
-  // delete keys.
+  // A disk problem counts as an ailment only once the other members commit without this node. If
+  // all disks are full, the members must keep serving, so that clients can delete keys.
   if (!following_->commits.empty()) {
     if (in_.disk_health.drops_entries(now)) return Ailment::kDiskFull;
     if (const auto of_disk = in_.disk_health.ailment(now)) return of_disk;

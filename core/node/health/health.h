@@ -24,10 +24,11 @@ class Health {
 
   CommitLatency& commit_latency() { return commit_latency_; }
   const Succession& succession() const { return succession_; }
-  // Call it after Raft has had the message, or the node has dropped it.
+  // Call it for each Raft message, after Raft has handled it or the node has dropped it.
   void on_message(const raft::Message& message, Instant now);
   void on_probe(NodeId from, const LinkProbe& probe, Instant now);
-  // As Uplink::run_turn.
+  // Call it in each turn, with the age of the oldest forwarded write in flight, and the total bytes
+  // of such writes.
   void on_forwarded(Workload forwarded, Instant now);
   // Needs no timer, because heartbeats cause enough turns.
   void run_turn(Instant now);
@@ -43,8 +44,8 @@ class Health {
   struct Following {
     Term term;
     Uplink uplink;
-    std::uint64_t question = 0;  // the id of the leader's last question
-    std::optional<Trial> trial;  // answers that question
+    std::uint64_t question = 0;  // the id of the leader's last request for a trial
+    std::optional<Trial> trial;  // the trial for that request
     // The leader's commit indexes that this node has not applied yet, and how long each has waited.
     IndexLag commits{policy::kTimedCommits};
     std::optional<Ailment> ailment;

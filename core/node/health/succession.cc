@@ -28,7 +28,7 @@ void Succession::run_turn(Instant now) {
   } else if (const auto symptom = in_.commit_latency.symptom()) {
     if (in_.features().has_trials && now >= rests_until_) ask(*symptom, now);
   }
-  // A voter takes one trial at a time.
+  // A voter runs only one trial at a time, so no challenge is sent while a question is open.
   if (!is_cut_off(now) || is_open(now) || !carries_bytes()) return challenge_.reset();
   seek_successor(Ailment::kCutOff, now);
 }
@@ -36,8 +36,9 @@ void Succession::run_turn(Instant now) {
 bool Succession::is_better(NodeId voter, Ailment ailment, Instant now) const {
   if (ailment == Ailment::kSlow) return question_->offers.contains(voter);
   if (!in_.features().has_trials || challenge_->offers.contains(voter)) return true;
-  // An entry that was appended and committed while the WAL hangs also shows that other disks work.
-  // That proof counts only later, because a shared fault does not end for all disks at once.
+  // Even without an offer, the other disks evidently work if an entry was appended and committed
+  // while this node's WAL hangs. This evidence counts only after twice kHungDisk: if all disks hung
+  // together, this node's disk may just be the last to recover.
   return failed_after_ && in_.raft.commit() > *failed_after_ &&
          in_.disk_health.log_wait(now) >= policy::kHungDisk.in(in_.raft.config()) * 2;
 }
@@ -52,7 +53,9 @@ bool Succession::is_cut_off(Instant now) const {
   return std::ranges::count_if(std::get<raft::Leader>(in_.raft.role()).progress, is_silent) > 1;
 }
 
-// Challenges the voters to reach all other voters, or a quorum whose recent writes were in time.
+// Asks the voters for a trial, and hands over to a voter that passes. If this leader is cut off,
+// the voter must reach all other voters. If this leader's disk has failed, the voter must reach a
+// quorum whose disks are fast enough.
 void Succession::seek_successor(Ailment ailment, Instant now) {
   const bool is_about_links = ailment == Ailment::kCutOff;
   const auto step = is_about_links ? LinkProbe::Step::kAskForAll : LinkProbe::Step::kAsk;
@@ -67,7 +70,8 @@ void Succession::seek_successor(Ailment ailment, Instant now) {
                           .rest = std::max(lifetime.in(in_.raft.config()), longest_trial)};
   }
   if (in_.features().has_trials) repeat(*challenge_, now);
-  // A voter may reach all others only because the silent voters have just returned.
+  // Waits one election timeout before handing over. The trial may have passed only because the
+  // silent voters have just returned, and then this leader will hear them too.
   if (is_about_links && now - challenge_->asked_at < election_) return;
   if (now >= next_try_) give_way(ailment, now);
 }
@@ -94,7 +98,8 @@ void Succession::ask(Workload symptom, Instant now) {
 
 void Succession::repeat(Question& question, Instant now) {
   if (now < question.repeat_at) return;
-  // A member of 0.3.0 would begin its trial anew.
+  // Below cluster version 5 the question is sent only once, because a member of release 0.3.0 would
+  // restart its trial at each repetition.
   question.repeat_at =
       carries_bytes() ? now + policy::kQuestionRepeat.in(in_.raft.config()) : Instant::never();
   tell_other_voters(in_.raft, in_.peers, question.probe);
@@ -109,14 +114,17 @@ bool Succession::is_open(Instant now) const {
   return question_ && now - question_->ages_from < policy::kOfferLifetime.in(in_.raft.config());
 }
 
-// Offers count only after an election timeout, and only while the leader's latency is at least half
-// of what it was: the trials may have passed because a fault of all members has just ended.
+// Whether enough voters have proved faster than this leader. The trials may have passed only
+// because a fault of all members has just ended. So offers count only after an election timeout,
+// and only while the leader's latency is still at least half of the latency that caused the
+// question.
 bool Succession::is_outdone(Instant now) const {
   if (!is_open(now) || now - question_->asked_at < election_) return false;
   const std::optional<Workload> symptom = in_.commit_latency.symptom();
   if (!symptom || symptom->time < question_->took / 2 || question_->offers.empty()) return false;
-  // A voter that was cut off before cannot answer, nor can one that does not know the members.
-  // Each offer shows that a quorum is alive.
+  // Voters that cannot answer count as if they had made an offer: those that were already cut off,
+  // and those that lack the latest configuration. That is safe, because any real offer shows that a
+  // quorum is alive.
   std::set<NodeId> against = question_->offers;
   const raft::PeerView when_asked(in_.raft.config(), question_->asked_at);
   for (const raft::Progress& each : std::get<raft::Leader>(in_.raft.role()).progress) {
@@ -127,7 +135,8 @@ bool Succession::is_outdone(Instant now) const {
   return is_quorum(in_.raft, against);
 }
 
-// A checkpoint that only removes deadlines is never held back, because keep-alives wait for it.
+// A lease checkpoint that only removes deadlines is never held back, because keep-alives wait for
+// it.
 bool Succession::holds_back(ByteView command, Instant now) const {
   if (carries_bytes() || !is_outdone(now)) return false;
   const auto checkpoint = kv::decode_lease_checkpoint(command);
@@ -135,7 +144,7 @@ bool Succession::holds_back(ByteView command, Instant now) const {
 }
 
 // Chooses the eligible voter with the longest log, and prefers voters that were not tried yet. If
-// the leader `resigns`, only a long log can win the election.
+// the leader `resigns`, only the log's length counts, because the voter must win an election.
 std::optional<NodeId> Succession::next_successor(Ailment ailment, bool resigns, Instant now) {
   const auto rank = [&](const raft::Progress& each) {
     return std::pair(resigns || !tried_.contains(each.member()), each.match());
@@ -151,8 +160,9 @@ std::optional<NodeId> Succession::next_successor(Ailment ailment, bool resigns, 
   return best->member();
 }
 
-// A transfer has failed, and each successor lacks entries that this node's disk or links withhold.
-// Without trials, the successors' own full disks could be the cause.
+// Whether a transfer has failed, and every successor still lacks entries that this node's disk or
+// links do not deliver. At a cluster version without trials, the successors' own disks could be
+// full instead, so this node's background I/O must also hang.
 bool Succession::cannot_feed_successor(Instant now) const {
   const auto is_ready = [&](const raft::Progress& each) {
     return in_.raft.may_succeed(each, now) && each.match() == in_.raft.log().last_index();

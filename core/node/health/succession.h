@@ -4,19 +4,20 @@
 // - A slow leader (commit_latency.h) asks the voters to prove that they are faster (trial.h). It
 //   transfers leadership once the faster voters and the voters that cannot answer are together a
 //   quorum. If all voters are equally slow, or the load is too high, no voter passes the trial.
-// - If the leader has long been cut off from several voters, their clients get nothing. The leader
-//   hands over to a voter that reaches all voters. With one cut link, nobody can tell which end is
-//   sick.
-// - If the leader's disk is full or hangs (disk_health.h), the leader hands over once a trial shows
-//   that a quorum of the others has working disks, or they have committed an entry without it. So
-//   storage that fails for all members causes no election.
+// - If the leader has long been cut off from several voters, those voters cannot serve their
+//   clients. The leader hands over to a voter that reaches all voters. A single cut link causes no
+//   handover, because nobody can tell which end is sick.
+// - If the leader's disk is full or hangs (disk_health.h), the leader hands over once a quorum of
+//   the others has shown that their disks work: by a trial, or by committing an entry without the
+//   leader's disk. So storage that fails for all members causes no election.
 //
-// The leader tries its successors in turn. A transfer needs the whole log at the successor, which a
-// bad link prevents. So if a transfer fails although a quorum has proved faster, the leader
-// resigns.
+// The leader tries one successor after another. A transfer succeeds only if the successor has the
+// leader's whole log, and a bad link may prevent that. So if a transfer fails although a quorum has
+// proved faster, the leader steps down.
 //
-// At cluster version 4 a trial carries no bytes. For a fair comparison, the leader then holds
-// writes back after the offers, and gives way only if it stays slow on empty links.
+// At cluster version 4 a trial carries no payload. To make the comparison fair, the leader holds
+// writes back once voters have passed the trial, and hands over only if it is still slow without
+// that load.
 #pragma once
 
 #include "core/node/flow/disk_health.h"
@@ -46,17 +47,18 @@ class Succession {
   void verify() const;
 
  private:
+  // A request to the voters to run a trial. Each voter that passes answers with an offer.
   struct Question {
     LinkProbe probe;
     Duration took;  // the commit latency that caused the question
     bool is_severe = false;
     Instant asked_at;
-    // Offers may wait in a sick link. So the question ages only after a quorum has answered this
-    // round of heartbeats.
+    // A sick link may delay the offers. So the question's age is counted from `ages_from`, the time
+    // at which a quorum had answered the heartbeat round `round`.
     Round round;
     Instant ages_from;
-    Instant repeat_at;  // a sick link may lose it
-    Duration rest;      // until the next question
+    Instant repeat_at;  // when to resend the question, which a sick link may lose
+    Duration rest;      // the pause until the next question
     std::set<NodeId> offers;
     bool has_tried_transfer = false;
   };
@@ -79,7 +81,7 @@ class Succession {
   std::optional<Index> failed_after_;  // the last entry when the disk was found to fail
   std::set<NodeId> tried_;
   Instant next_try_;
-  Instant rests_until_;  // no question before then, because writes were held back
+  Instant rests_until_;  // after writes were held back, no question is asked until this time
   Term term_;
 };
 

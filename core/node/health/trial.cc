@@ -7,7 +7,7 @@ namespace vesper::node {
 Workload far_better_than(Workload measured, const raft::RaftConfig& config) {
   Workload goal{measured.time / policy::kFarBetterFactor / measured.round_trips,
                 measured.bytes / measured.round_trips};
-  // A shorter trial shows the same rate.
+  // Scales a long or large trial down. The required rate stays the same.
   while (goal.time > config.election_timeout_min || goal.bytes > LinkProbe::kBytesMax)
     goal = {goal.time * 3 / 4, goal.bytes / 4 * 3};
   goal.bytes = std::max(goal.bytes, policy::kSeveralPackets);

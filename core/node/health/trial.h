@@ -1,8 +1,8 @@
-// A voter finds out whether it could do a leader's work much faster. It sends pings to the other
-// voters, in the bulk lane and sized to match the leader's traffic. A quorum without the leader
-// must answer each ping in time. The pings begin small and double, so a trial fails before it fills
-// a narrow link. A long ping consists of many frames, because a leader's processor also spends its
-// time on many small requests.
+// A trial is a speed test, by which a voter finds out whether it could do the leader's work much
+// faster. The voter pings the other voters on the connections that carry entries (the bulk lane). A
+// quorum without the leader must answer each ping in time. The pings begin small and double until
+// they match the leader's traffic, so a trial fails before it saturates a slow link. A large ping
+// is split into many frames, to imitate the processor load of a leader's many small requests.
 #pragma once
 
 #include <set>
@@ -14,23 +14,24 @@ namespace vesper::node {
 
 // What a trial must achieve to be far better than `measured`.
 Workload far_better_than(Workload measured, const raft::RaftConfig& config);
-// To each voter but this node and its leader.
+// Sends the probe to each voter except this node and the leader.
 void tell_other_voters(const raft::Raft& raft, FrameSink& peers, const LinkProbe& probe);
 bool is_quorum(const raft::Raft& raft, const std::set<NodeId>& nodes);
 
 class Trial {
  public:
   enum class Needs : std::uint8_t { kQuorum, kAll };
-  // The id of the frames of a ping that need no answer.
+  // The id of all frames of a ping except the last. They only add load, and get no answer.
   static constexpr std::uint64_t kBallast = 0;
 
   // Sends the first ping.
   Trial(const raft::Raft& raft, FrameSink& peers, Workload goal, Instant now,
         Needs needs = Needs::kQuorum);
 
-  // True: this answer completes the trial.
+  // Returns true if this answer makes the trial pass.
   bool on_pong(NodeId from, std::uint64_t id, Instant now);
-  // A link that loses some frames is still far better than a leader that commits nothing.
+  // Resends an unanswered ping, but only if nothing was committed since the trial began. A voter
+  // whose link loses some frames is still far better than a leader that commits nothing.
   void repeat_lost_ping(Instant now);
   bool has_passed() const { return pings_left_ == 0; }
   void verify() const;

@@ -8,17 +8,18 @@
 
 namespace vesper::node {
 
-// For one leader.
+// A follower creates a new Uplink for each leader.
 class Uplink {
  public:
   Uplink(const raft::Raft& raft, FrameSink& peers)
       : raft_(raft), peers_(peers), election_(raft.config().election_timeout_min) {}
 
-  // `forwarded`: the age of the oldest open write, and the bytes of all.
+  // `forwarded`: the age of the oldest forwarded write in flight, and the total bytes of such
+  // writes.
   // Requires: there is a leader.
   void run_turn(Workload forwarded, Instant now);
   void on_pong(NodeId from, std::uint64_t id, Instant now);
-  // Whether writes wait longer than this, and the fault is at this end.
+  // Whether writes wait in the link for longer than `time`, and the fault is at the follower's end.
   bool is_slower_than(Duration time, Instant now) const;
   void verify() const;
 
@@ -29,7 +30,7 @@ class Uplink {
   const raft::Raft& raft_;
   FrameSink& peers_;
   const Duration election_;
-  std::deque<Instant> pings_;  // without an answer
+  std::deque<Instant> pings_;  // when each unanswered ping was sent
   Instant next_ping_;
   bool was_quick_ = false;   // the last answer was fast, so the link has room for longer pings
   std::uint64_t bytes_ = 0;  // the most bytes of open writes while pings were unanswered

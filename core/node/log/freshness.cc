@@ -10,7 +10,8 @@ namespace vesper::node {
 Freshness::Freshness(const Inputs& inputs, storage::LogRecord::Commit found)
     : in_(inputs), last_(found) {
   if (found.is_fence) fence_ = found.index;
-  // The record that lifted the fence may be in the lost part of the log.
+  // A node in doubt cannot trust its fence: a record that lifted the fence may have been in the
+  // lost part of the WAL.
   if (!in_.raft.doubt()) shown_ = fence_;
 }
 
@@ -36,8 +37,10 @@ void Freshness::on_lost(RequestId read) {
 
 // --- The log ---
 
-// While a leader is known, entries in the log are about to be committed. If they wait for the disk,
-// the leader may be holding more back, and to lift a fence would take the whole backlog's time.
+// While a leader is known, a running node writes a fence only if its whole log is committed and
+// durable. Uncommitted entries will soon be committed, which would lift the fence again. Entries
+// that are not durable suggest a backlog, and the record that lifts the fence would wait behind
+// that backlog.
 bool Freshness::may_fence() const {
   const raft::Raft& raft = in_.raft;
   if (last_.is_fence || !shown_ || raft.commit() < *shown_ || raft.doubt()) return false;

@@ -1,12 +1,13 @@
-// Keeps a restarted node from answering with a state older than one that it has shown. After a
+// Keeps a restarted node from serving an older state than it served before the restart. After a
 // restart, the store begins at the last snapshot. The WAL does not tell how far the node had
 // applied, because a node may apply an entry before the entry is on its own disk. The node is
 // current again when it has applied the log up to one of these indexes:
 //
 //   - A read index that the node has obtained since the restart, which needs a quorum.
-//   - A fence in its log (storage::LogRecord::Commit). The node writes one when it is idle and when
-//     it stops, and applies no later entry until a plain commit record is durable. That record goes
-//     with the next entries, so it costs no sync of its own.
+//   - A fence: a commit record in the WAL (storage::LogRecord::Commit) by which the node promises
+//     to apply no later entry. The node writes a fence when it is idle and when it stops. A plain
+//     commit record lifts the fence as soon as that record is durable. The record is written
+//     together with the next entries, so it needs no extra fsync.
 //
 // Replication owns this class.
 #pragma once
@@ -31,21 +32,21 @@ class Freshness {
   // `found`: the last commit record in the log.
   Freshness(const Inputs& inputs, storage::LogRecord::Commit found);
 
-  // Once true, it stays so.
+  // Whether the node has caught up with its state before the restart. Never becomes false again.
   bool is_current() const { return shown_ && in_.applied >= *shown_; }
   bool may_apply(Index entry) const;
 
-  // Call it before Raft's work is collected.
+  // Asks for a read index if the node still needs one. Call it before Raft::collect.
   void ask(Instant now);
   void on_granted(raft::GrantedRead read);
   void on_lost(RequestId read);
 
-  // Appends the commit record that is due, and answers Pending::kStop. Call it once a turn, when
-  // the log has all of Raft's entries. `has_entries`: it got some in this turn. Heartbeats and
-  // election timeouts cause enough turns.
+  // Appends a commit record if one is due, and answers Pending::kStop. Call it once a turn, after
+  // Raft's entries were appended to the WAL. `has_entries`: this turn has appended entries. Needs
+  // no timer, because heartbeats and election timeouts cause enough turns.
   void record(Instant now, bool has_entries);
-  // Call it when the log has got a term or a vote. That may begin a new segment, and the one with
-  // the fence is then removed if a snapshot covers its entries.
+  // Writes the current fence again. Call it after a term or a vote was appended to the WAL. That
+  // append may begin a new segment, and the old segment with the fence may then be removed.
   void repeat_fence();
   void verify() const;
 
@@ -54,7 +55,9 @@ class Freshness {
   void append(bool is_fence);
 
   const Inputs in_;
-  std::optional<Index> shown_;  // no earlier run has applied more; not set: unknown
+  // An upper bound on the index that this node had applied before the restart. Not set: still
+  // unknown.
+  std::optional<Index> shown_;
   std::optional<RequestId> asked_;
   storage::LogRecord::Commit last_;  // the last commit record that was appended
   std::uint64_t last_number_ = 0;

@@ -8,7 +8,8 @@
 
 namespace vesper::node {
 
-// Merges `next` into `held`, if both accept entries of the same leader and term.
+// Merges `next` into `held` and returns true, if both are successful AppendReply messages to the
+// same leader in the same term.
 inline bool merge_replies(raft::Message& held, const raft::Message& next) {
   if (held.to != next.to || held.term != next.term) return false;
   auto* before = std::get_if<raft::AppendReply>(&held.body);
@@ -27,7 +28,8 @@ class HeldMessages {
     durable_ = write;
   }
 
-  // A leader that repeats its requests while this node's disk hangs gets one reply, not a queue.
+  // Merges consecutive replies, so that the queue does not grow while this node's disk hangs and
+  // the leader repeats its requests.
   void hold(raft::Message message) {
     if (!held_.empty() && held_.back().write == last_write_ &&
         merge_replies(held_.back().message, message))

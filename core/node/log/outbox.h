@@ -1,6 +1,6 @@
-// All frames leave a node through its outbox, to each peer in order. A frame may wait for later
-// ones (pacing.h). When one frame leaves, all others for that peer leave in the same turn, so that
-// they share one write. Node owns it.
+// Sends all frames of a node, in order for each peer. A frame may be delayed, to be batched with
+// later frames (pacing.h). Once any frame is sent to a peer, all other frames for that peer are
+// sent in the same turn, so that they share one socket write. Node owns the outbox.
 #pragma once
 
 #include <map>

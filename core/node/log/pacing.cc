@@ -8,7 +8,8 @@ namespace vesper::node {
 
 namespace {
 
-// Whether a majority comes before the follower in this order.
+// Whether a quorum of members ranks higher than `follower`, so that the leader does not need this
+// follower's answer.
 bool is_spare(const raft::Progress& follower, const Pacing::Leadership& leader, auto rank) {
   return raft::has_quorum(leader.configuration,
                           [&](std::size_t i) { return rank(leader.progress[i]) > rank(follower); });
@@ -30,7 +31,8 @@ void Pacing::end_turn(const raft::Raft& raft, Instant now) {
   }
 }
 
-// False also if the follower's own clients wait for the commit index.
+// Whether the heartbeat may be delayed. That is so while the leader is busy with reads, unless the
+// follower's own clients wait for the commit index.
 bool Pacing::may_wait(const raft::HeartbeatRequest& heartbeat, const raft::Progress& follower,
                       Instant now) {
   Index& told = followers_[follower.member()].told;
@@ -62,7 +64,7 @@ Duration Pacing::delay(const raft::Message& message, const Leadership& leader, I
   const auto by_match = [&](const raft::Progress& each) {
     return std::tuple(each.match(), each.member() == message.from, each.member());
   };
-  // The follower's own clients may wait for these entries.
+  // A follower whose own clients wait for these entries never gets the long delay.
   if (follower->told >= follower->awaited && is_spare(*follower, leader, by_match)) {
     return waits_.of(kWhileSpare);
   }

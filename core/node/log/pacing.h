@@ -1,6 +1,7 @@
-// Decides which messages of a busy leader may wait for later ones. A follower pays for each wake-up
-// and each sync, however few entries it gets, so fewer and larger deliveries leave time for more
-// writes. To Raft this is a slower network, and safety does not depend on it. Replication owns it.
+// Decides which messages a busy leader may delay, to batch them with later messages. Each delivery
+// costs a follower a wake-up and an fsync, however few entries it has, so fewer and larger
+// deliveries raise the throughput. To Raft the delays look like a slower network, so they cannot
+// affect safety. Replication owns this class.
 #pragma once
 
 #include <map>
@@ -15,17 +16,18 @@ class Pacing {
   // A leader is busy for kBusyTime after it had this many uncommitted entries.
   static constexpr std::uint64_t kBusyEntries = 16;
   static constexpr FixedWait kBusyTime{WaitKind::kBatching, Duration::milliseconds(20)};
-  // Clients that were just answered write again soon. So a batch waits until this share of the
-  // recent writers is in it. It waits no longer than its follower took to acknowledge an earlier
-  // batch, and no longer than kWhileGathering.
+  // Clients that were just answered write again soon. So a batch waits until it has entries from
+  // this percentage of the recent writers. The wait is limited to kWhileGathering, and to the time
+  // that the follower took to acknowledge an earlier batch.
   static constexpr std::uint64_t kGatheredPercent = 90;
   static constexpr FixedWait kWhileGathering{WaitKind::kBatching, Duration::milliseconds(2)};
-  // The delay for a follower that commits do not need, because a quorum is ahead of it. If a member
-  // of the quorum slows down, this follower overtakes it, and the two change places.
+  // The delay for a spare follower: one that is not needed for commits, because a quorum is ahead
+  // of it. If a member of that quorum falls behind the spare follower, the two swap roles.
   static constexpr FixedWait kWhileSpare{WaitKind::kBatching, Duration::milliseconds(20)};
-  // Reads need rounds of heartbeats, but only from a majority. For this time after a round for
-  // kBusyReads reads, the other followers get their rounds together. Fewer readers are served
-  // sooner if the fastest of all followers may answer.
+  // A linearizable read needs a round of heartbeats that only a quorum has to answer. So if at
+  // least kBusyReads reads were waiting within the last kBetweenRounds, heartbeats to the other
+  // followers are delayed by kBetweenRounds. With fewer reads no heartbeat is delayed, because
+  // latency is lowest if the fastest followers can answer.
   static constexpr FixedWait kBetweenRounds{WaitKind::kBatching, Duration::milliseconds(10)};
   static constexpr std::size_t kBusyReads = 3;
 
@@ -36,7 +38,7 @@ class Pacing {
     const raft::Configuration& configuration;
     const std::vector<raft::Progress>& progress;  // in the order of the configuration
     std::uint64_t uncommitted = 0;
-    std::size_t reads = 0;  // that wait for a round
+    std::size_t reads = 0;  // the reads that wait for a round of heartbeats
   };
 
   // How long this message may wait in the outbox.
@@ -55,9 +57,9 @@ class Pacing {
   };
   struct Follower {
     Batch newest;
-    std::optional<Batch> timed;  // not acknowledged yet
+    std::optional<Batch> timed;  // the unacknowledged batch whose round trip is being measured
     Duration took;
-    Index told;  // the last commit index that it got at once
+    Index told;  // the last commit index that was sent to the follower without delay
   };
   Duration gather(const raft::AppendRequest& append, Follower& follower, Instant now);
   bool may_wait(const raft::HeartbeatRequest& heartbeat, const raft::Progress& follower,

@@ -1,7 +1,7 @@
-// Asks Raft for read indexes: by the lease, by a round of heartbeats, or from the leader. The
-// requests have increasing ids, and every part of the node hears every result. It does not matter
-// which part has asked, because a read index is valid for all reads that arrived before the
-// request.
+// Asks Raft for read indexes. A read index is the index that a node must have applied before it
+// answers a linearizable read. A leader gets it from its read lease or by a round of heartbeats; a
+// follower asks the leader. The requests have increasing ids, and each result is passed to all
+// parts of the node, because a read index is valid for all reads that arrived before the request.
 #pragma once
 
 #include "core/node/api/environment.h"
@@ -14,8 +14,9 @@ class ReadIndex {
   explicit ReadIndex(raft::Raft& raft) : raft_(raft) {}
 
   RequestId next_id() const { return last_.next(); }
-  // Uses up next_id(). False: Raft refuses. Requires: `now` was read after the reads arrived,
-  // because the process may have been paused, and the lease may be over.
+  // Makes a request with the id next_id(). Returns false if Raft refuses the request.
+  // Requires: `now` was taken from the clock after the reads arrived. With an older time, a process
+  // that was paused could use an expired lease.
   bool ask(Instant now) {
     last_ = next_id();
     if (raft_.read_by_lease(now, last_)) {

@@ -15,7 +15,8 @@ std::uint64_t puts_in(const kv::Operation& operation) {
   return puts;
 }
 
-// The most that an entry adds to keys and history, without the values that it copies in the store.
+// An upper bound on the memory that an entry adds to keys and history. Stored values that the entry
+// copies are not counted.
 std::uint64_t growth_by(const raft::Entry& entry) {
   const auto call = kv::decode_call(entry.payload());
   kv::Operation operation;
@@ -25,7 +26,8 @@ std::uint64_t growth_by(const raft::Entry& entry) {
   return entry.payload().size() + records * kv::kRecordOverhead;
 }
 
-// What the node must know of the entries after its snapshot. They do not all stay in memory.
+// Sums growth_by over the entries after the snapshot while the WAL is read, because not all of
+// these entries stay in memory.
 class LogSummary final : public storage::LogVisitor {
  public:
   explicit LogSummary(Index snapshot) : snapshot_(snapshot) {}
@@ -42,9 +44,10 @@ class LogSummary final : public storage::LogVisitor {
   std::uint64_t growth_ = 0;
 };
 
-// Whether no other node can have a copy of the lost entries. The latest members that can be read
-// decide, even if their entry is to be dropped: the cluster may have grown or shrunk. If no entry
-// follows the one that left this node alone, the leader that it removed may still have everything.
+// Whether this node is the only member, so that no other node can have a copy of the lost entries.
+// The cluster may have grown or shrunk, so the latest readable configuration decides, even if
+// recovery will drop its entry. If that entry was the last in the log, the result is false: the
+// leader that the entry removed may still have the whole log.
 bool is_alone(NodeId id, const Snapshots& snapshots, const raft::Configuration& of_snapshot,
               const storage::RecoveredLog& log) {
   const auto& damaged = snapshots.members_of_damaged();
@@ -105,7 +108,8 @@ Result<StoredState> read_files(storage::Disk& disk, const storage::Identity& ide
     const std::uint64_t least = snapshots.recovered_memory();
     return does_not_fit("the store", {least, least + summary.growth()}, options.memory_limit);
   }
-  // (If an earlier run noted the doubt, there were others; their entry may be gone by now.)
+  // A doubt that an earlier run has recorded is not checked again. The cluster had other members
+  // then, but the entry that lists them may have been dropped since.
   if (if_damaged == IfDamaged::kGoOnWithOthers && log.value().doubt && !suspicion.known &&
       is_alone(identity.node, snapshots, members, log.value())) {
     return Error{ErrorCode::kCorruption,
@@ -119,15 +123,15 @@ Result<StoredState> read_files(storage::Disk& disk, const storage::Identity& ide
                      .lineage = std::move(lineage.value())};
 }
 
-// Applies the whole log to learn whether the store fits at all times. That uses up `stored`,
-// because the last entries may not be committed.
+// Applies the whole log as a dry run, to check that the store fits into memory after each entry.
+// `stored` cannot be used afterwards, because the last entries may not be committed.
 Status try_log(storage::Disk& disk, StoredState stored, std::uint64_t memory_limit) {
   const kv::Store& store = stored.machine.store();
   std::uint64_t held = stored.snapshots.recovered_memory();
   const auto fits = [&](const raft::Entry& entry) {
-    if (!apply_at_once(entry, stored.machine).ok()) return false;  // the node stops there
+    if (!apply_at_once(entry, stored.machine).ok()) return false;  // the node will stop here
     stored.log_growth -= growth_by(entry);
-    // As a running node counts it: a delete allocates no tombstones, and is never refused.
+    // Excludes tombstones, as a running node does: a delete allocates none, and is never refused.
     held = store.memory() + store.keys().history_memory() - store.keys().tombstone_memory();
     return held <= store_room(memory_limit);
   };

@@ -13,11 +13,12 @@ struct StoredState {
   kv::StateMachine machine;     // from the newest snapshot
   raft::Configuration members;  // from the newest snapshot; without one, the initial members
   storage::RecoveredLog log;
-  std::uint64_t log_growth = 0;  // about the most that this log adds to the store's memory
+  std::uint64_t log_growth = 0;  // an estimated upper bound on the memory that applying `log` adds
   storage::Founders lineage = {};
 };
 
-// What to do if the disk has lost data, now, or in an earlier run and not repaired yet.
+// What to do if the disk has lost data. This also covers a loss that an earlier run found, and that
+// is not repaired yet.
 enum class IfDamaged : std::uint8_t {
   kRefuse,
   kTakeIntactPrefix,
@@ -33,13 +34,14 @@ struct StorageOptions {
   std::uint64_t memory_limit = 0;  // 0: none
 };
 
-// Blocking. Ensures: if the result has a doubt, nothing was changed on the disk yet.
+// Blocks on the disk. Ensures: if the result's log is in doubt, the disk was not changed yet.
 // Errors: kCorruption (damage that `if_damaged` refuses, or that leaves nothing to start from;
 // names file and offset), kLimit (the state does not fit into memory), kMismatch, kIo.
 Result<StoredState> read_stored_state(storage::Disk& disk, const storage::Identity& identity,
                                       const StorageOptions& options, IfDamaged if_damaged);
 
-// Applies an entry at once, and frees what it has compacted. Errors: unreadable_entry.
+// Applies a whole entry in one call, and frees the history that the entry has compacted.
+// Errors: the result of unreadable_entry.
 Status apply_at_once(const raft::Entry& entry, kv::StateMachine& machine);
 
 // Names an entry whose command this program cannot apply, and says what to do.

@@ -1,6 +1,7 @@
-// The members that a cluster begins with, for nodes that are started by name and not by id. Each
-// initial member, and each restore of one member, derives the same ids from this list without
-// asking the others. The order of the members and of their URLs does not matter. Pure.
+// The members that a cluster begins with, for nodes that are started with a name instead of an id.
+// Every node derives the same member ids from this list without asking the others, both at
+// bootstrap and when it is restored from a backup. The order of the members and of their URLs does
+// not matter. No I/O.
 #pragma once
 
 #include <string>
@@ -20,14 +21,14 @@ struct InitialMember {
 
 class InitialCluster {
  public:
-  // Without members.
+  // An empty list of members.
   InitialCluster() = default;
   // Elements with the same name are one member. The token tells clusters with the same URLs apart.
   // Errors: kInvalid (no member, no name, a URL twice), kLimit.
   static Result<InitialCluster> make(const std::vector<InitialMember>& members,
                                      std::string_view token);
 
-  // By node id: sorted by their peer URLs.
+  // The members, sorted by their peer URLs. A member's position is its node id.
   const std::vector<InitialMember>& members() const { return members_; }
   const std::string& token() const { return token_; }
   // A hash of the peer URLs and the token. All initial members must agree on it. 0: no members.
@@ -37,7 +38,9 @@ class InitialCluster {
   // Errors: kMismatch (no member has this name, or it has other URLs).
   Result<NodeId> id_of(const InitialMember& own) const;
 
-  // All as voters, with names and peer URLs. Each tells its incarnation when it first starts.
+  // The first Raft configuration: all members are voters, with names and peer URLs. Incarnations
+  // (the random ids of data directories) are not set; each member reports its own at its first
+  // start.
   raft::Configuration configuration() const;
   // The identity of a member that is restored without the others. The cluster id depends only on
   // digest() and `backup`, a hash of all that is restored. Draw `incarnation` at random.
@@ -51,18 +54,19 @@ class InitialCluster {
   std::string token_;
 };
 
-// The file `initial-cluster` of an initial member has its digest, as a line of text. Without it,
-// the initial cluster says nothing about ids: those of an ip list follow its lines.
+// An initial member stores InitialCluster::digest in this file, as a line of text. If the file is
+// missing, ids must not be derived from the initial cluster: the cluster may have begun with an ip
+// list, whose line order defines the ids.
 inline constexpr const char* kFoundingFile = "initial-cluster";
 std::string founding_line(std::uint64_t digest);
 
 enum class ClusterState : std::uint8_t { kNew, kExisting };
 
-// All that a node is told about itself instead of its id.
+// The settings that identify a node that is started with a name instead of an id.
 struct MemberIdentity {
   raft::Profile profile;
   raft::Urls peer_urls;
-  // These two count only until the data directory belongs to a cluster.
+  // The next two fields are ignored once the data directory belongs to a cluster.
   InitialCluster initial_cluster;
   ClusterState state = ClusterState::kNew;
 };

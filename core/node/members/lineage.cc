@@ -9,7 +9,8 @@ namespace vesper::node {
 
 namespace {
 
-// Enough for all initial members that are up to connect and announce themselves.
+// How often a member announces itself before it trusts second-hand incarnations. That is long
+// enough for all running initial members to connect and announce themselves.
 constexpr std::int64_t kFirstHandAnnouncements = 10;
 
 bool is_known(Incarnation incarnation) {
@@ -35,8 +36,10 @@ bool Lineage::is_open() const {
   return !durable_.empty() && known < raft::majority_of(durable_.size());
 }
 
-// A stale member may never have met this node's id, and would take it into the earlier restore. So
-// a new member first believes only what initial members say about themselves.
+// Whether this node may merge the sender's list. A member of an earlier restore may know no
+// incarnation for this node's id. Its list would then show no conflict, and would pull this node
+// into the earlier restore. So a newly restored member at first accepts from each sender only the
+// sender's own incarnation.
 bool Lineage::trusts(NodeId sender, const storage::Founders& theirs) const {
   if (!is_open() || announcements_ >= kFirstHandAnnouncements) return true;
   for (std::uint32_t id = 0; id < theirs.size(); ++id) {
@@ -59,8 +62,9 @@ Lineage::Kinship Lineage::on_form(const Frame& frame, const Form& form) {
   if (!trusts(frame.from, theirs)) return Kinship::kSame;
   for (std::size_t id = 0; id < theirs.size(); ++id)
     merged_[id] = std::max(merged_[id], theirs[id]);
-  // Until the sender's list is durable here, the sender would find the answer behind too, and
-  // answer again.
+  // kBehind makes this node answer with its durable list. So it is not returned while a part of the
+  // sender's list is still being stored here: each node would find the other behind, and answer
+  // again.
   return is_behind && !is_being_stored ? Kinship::kBehind : Kinship::kSame;
 }
 

@@ -10,7 +10,7 @@
 // with only one data directory for each member id, as Raft assumes. Any two quorums have a member
 // id in common, so two restores that have both elected a leader never merge.
 //
-// A member that lags behind such a merge loses frames until it has the longer list too.
+// After a merge, a member that still has the shorter list drops frames until it has merged too.
 // Membership owns this class.
 #pragma once
 
@@ -38,15 +38,16 @@ class Lineage {
   void on_announced() { ++announcements_; }
 
   enum class Kinship : std::uint8_t {
-    kSame,     // or the sender is ahead, and this node follows
+    kSame,     // the sender has the same list, or a longer one that this node adopts
     kBehind,   // the sender lacks some of this node's list
     kForeign,  // another cluster, or another restore
   };
   Kinship on_form(const Frame& frame, const Form& form);
 
-  // Stores a longer list.
+  // Begins to write the merged list to disk, if the list has grown.
   void run_turn(storage::Disk& disk);
-  // Errors: the disk's, unless it is full: then the next Form causes another attempt.
+  // Returns the write's error, except for a full disk. In that case the next Form frame causes
+  // another attempt.
   Status on_written(const Status& status);
   void verify() const;
 

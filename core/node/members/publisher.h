@@ -1,7 +1,7 @@
-// Brings the members' names and client URLs into the configuration, from cluster version 3 on. A
-// member keeps sending this profile to the leader until the configuration in the member's own log
-// has the same profile. So a lost entry, or a late frame from before a restart, is corrected, and
-// an unchanged profile writes nothing. Membership owns this class.
+// Publishes each member's profile (its name and client URLs) in the Raft configuration, from
+// cluster version 3 on. A member keeps sending its profile to the leader until the configuration in
+// the member's own log has that profile. This repairs a lost entry, and a stale profile from a
+// delayed frame. An unchanged profile causes no write. Membership owns this class.
 #pragma once
 
 #include <map>
@@ -29,7 +29,8 @@ class Publisher {
   const InitialCluster& initial_cluster() const { return in_.initial_cluster; }
   // Whether configurations may have profiles, and several addresses for a member.
   bool is_allowed() const { return features_of(in_.machine.version()).has_profiles; }
-  // Requires: if the member has no incarnation yet, it may get this one.
+  // Queues a member's profile at the leader. Requires: if the configuration has no incarnation for
+  // `from` yet, the caller has checked that `incarnation` may be recorded.
   void on_publish(NodeId from, Incarnation incarnation, const raft::Profile& profile);
   bool is_waiting(NodeId member) const { return waiting_.contains(member); }
 
@@ -39,8 +40,8 @@ class Publisher {
   // leads.
   void append(Instant now);
 
-  // Adds to `members` what this node knows before it is in the log: its own profile, and the
-  // initial cluster.
+  // Returns `members` plus what this node knows but the log may not have yet: this node's own
+  // profile, and the names and URLs of the initial members.
   raft::Configuration completed(raft::Configuration members) const;
 
  private:

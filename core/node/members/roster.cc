@@ -6,11 +6,13 @@ namespace vesper::node {
 
 namespace {
 
-// A member that has restarted is ignored only until it has answered.
+// A caller is reported only after it was ignored for this time, because every restarted member is
+// ignored briefly, until this node has dialled it again.
 constexpr Duration kIgnoredBeforeReport = Duration::seconds(1);
 constexpr Duration kIgnoredCallerLifetime = Duration::seconds(10);
 
-// The log may have an address from before the cluster got TLS.
+// URLs are compared without their scheme, because the log may have an address from before the
+// cluster got TLS.
 std::string without_scheme(const std::string& url) {
   const std::size_t end = url.find("://");
   return end == std::string::npos ? url : url.substr(end + 3);
@@ -52,7 +54,8 @@ void Roster::date_list(NodeId own, const AddressList& before) {
   };
   for (auto& [id, listed] : list_) {
     const auto known = before.find(id);
-    // A node whose own listed address is new knows that its list is new.
+    // If this node's own listed address differs from the recorded one, the whole list counts as
+    // newer than the record.
     listed.is_undated = known == before.end() && differs(id) && !differs(own);
     if (has_place(recorded_urls(id), listed.url)) continue;
     if (known != before.end()) {
@@ -66,7 +69,8 @@ void Roster::date_list(NodeId own, const AddressList& before) {
 }
 
 raft::Urls Roster::recorded_urls(NodeId id) const {
-  // An empty node cannot tell whether a caller is of its cluster, so its list comes first.
+  // A node without data cannot tell whether a caller belongs to its cluster. So the node prefers
+  // its own address list to the addresses that callers report.
   const bool is_newer = own_.cluster == ClusterId()
                             ? !list_.contains(id)
                             : learned_.cluster == own_.cluster && learned_.version > own_.version;
@@ -88,12 +92,15 @@ raft::Urls Roster::urls_of(NodeId id) const {
     if (urls.empty() || listed.replaces.contains(without_scheme(urls.front()))) urls = {listed.url};
     if (listed.is_undated && !has_place(urls, listed.url)) urls.push_back(listed.url);
   }
-  // The member may have moved since this empty node was started.
+  // A node without data also tries the addresses that callers report, because the member may have
+  // moved since this node was started.
   if (own_.cluster == ClusterId() && has_listed_majority(learned_)) {
     for (const std::string& url : urls_in(learned_, id))
       if (!has_place(urls, url)) urls.push_back(url);
   }
-  // A removed member must be told so, and a leader of an earlier release passes no record on.
+  // Falls back to the address that the caller has announced. This is needed to tell a removed
+  // member of its removal, and to answer a leader of an earlier release, which sends no
+  // AddressRecord.
   if (urls.empty() && announced_.contains(id)) urls.push_back(announced_.at(id));
   return urls;
 }
@@ -132,7 +139,8 @@ void Roster::forget_moved() {
 }
 
 bool Roster::admits(const PeerClaim& caller, Instant now) {
-  // An empty node has no vote, and must hear of any cluster that exists.
+  // A node without data admits every caller: it cannot vote, and must learn of any existing
+  // cluster.
   if (own_.cluster == ClusterId()) return true;
   const auto answerer = answerers_.find(caller.id);
   if (caller.process == (answerer == answerers_.end() ? ProcessId() : answerer->second.process))

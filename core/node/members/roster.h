@@ -16,15 +16,18 @@
 
 namespace vesper::node {
 
-// Drawn at each start. 0: the process tells none, as before release 0.4.0.
+// A random id that a process chooses at its start. 0: the process sends no id, as before release
+// 0.4.0.
 using ProcessId = StrongId<struct ProcessIdTag, std::uint64_t>;
 
-// An address that this node was started with. It counts while the cluster records no other.
+// A member's address from the list that this node was started with. It is used unless the cluster
+// has recorded another address.
 struct ListedAddress {
   std::string url;
   // Older URLs that `url` overrides, because the operator wrote `url` after they were in use.
   std::set<std::string> replaces = {};
-  // It is unknown whether `url` is newer than the recorded address. The first to answer counts.
+  // True if it is unknown whether `url` is newer than the recorded address. Both are then dialled,
+  // and the address that answers first is kept.
   bool is_undated = false;
   bool operator==(const ListedAddress&) const = default;
 };
@@ -45,23 +48,26 @@ class Roster {
   // `meet` takes the addresses in this node's log, and `learn` the addresses in a caller's log.
   void meet(AddressRecord own);
   void learn(AddressRecord told);
-  // Finds the lines of an ip list that the operator has changed, by list() of the last start. Call
-  // it after the node has opened its directory.
+  // Decides for each listed address whether it is newer than the recorded address. `before` is
+  // list() of the previous run, and shows which lines the operator has changed. Call it after the
+  // node has opened its data directory.
   void date_list(NodeId own, const AddressList& before);
 
-  // Where to dial, in this order. Empty: nothing is known.
+  // The member's addresses, in the order in which to dial them. Empty: no address is known.
   raft::Urls urls_of(NodeId id) const;
   void on_answer(NodeId id, const std::string& url, ProcessId process);
   void on_call(const PeerClaim& caller);
-  // Whether a frame of this caller counts. If not, dial its id: the member may have restarted.
+  // Whether to accept a frame from this caller. If not, the owner should dial the member with the
+  // caller's id, because that member may have restarted as a new process.
   bool admits(const PeerClaim& caller, Instant now);
-  // Callers that are ignored again and again: copies, or members that have moved without an update.
+  // The callers that are ignored persistently: copies of a member, or members that have moved while
+  // their recorded address was not updated.
   std::vector<PeerClaim> ignored_callers(Instant now) const;
   // Whether this caller was ignored recently, even if too briefly for ignored_callers.
   bool has_ignored(NodeId id, const std::string& url, Instant now) const;
 
   const AddressList& list() const { return list_; }
-  // Without a cluster while the node is empty.
+  // The addresses in this node's log. The record has no cluster id while the node has no data.
   const AddressRecord& own_record() const { return own_; }
   void verify() const;
 
@@ -76,8 +82,8 @@ class Roster {
   };
 
   raft::Urls recorded_urls(NodeId id) const;
-  // Whether most members of `record` have their listed addresses, so that it describes the listed
-  // cluster.
+  // Whether most members of `record` have the addresses that `list_` gives them. If so, `record` is
+  // taken to describe this node's cluster.
   bool has_listed_majority(const AddressRecord& record) const;
   void forget_moved();
   void date_by_answer(NodeId id, const std::string& url);

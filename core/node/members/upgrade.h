@@ -1,8 +1,8 @@
 // Follows and raises the cluster version (core/FORMATS.md).
 //
-// The state machine has the version that is applied. The data directory's format is raised earlier:
-// before the log stores an entry that raises the version, committed or not. So an older program
-// never opens a log with an entry that it would skip.
+// The cluster version changes when the state machine applies an entry that raises it. The data
+// directory's format is raised earlier: before the WAL stores that entry, committed or not. So an
+// older release refuses the directory, instead of skipping entries that it does not understand.
 #pragma once
 
 #include <map>
@@ -31,7 +31,7 @@ class Upgrade {
   void take(RequestId id, const RaiseVersion& request, Instant now);
   void on_request(NodeId from, VersionRequest request) { asked_[from] = request.poll; }
   void on_reply(NodeId from, const VersionReply& reply);
-  // Call it before Raft's work is collected.
+  // Call it before Raft::collect.
   void run_turn(Instant now);
   std::optional<Answer> append_raise(Instant now);
   void answer_raise();
@@ -44,9 +44,9 @@ class Upgrade {
   void verify() const;
 
  private:
-  // The leader asks every member, learners too, for the highest version that it reads. It asks anew
-  // for each request, because a member may have gone back to an older program. A program of
-  // version 2 does not answer.
+  // The leader asks every member, including learners, for the highest cluster version that the
+  // member supports. Each request starts a new poll, because a member may have been downgraded. A
+  // release that supports only version 2 does not answer.
   struct Poll {
     std::uint64_t id = 0;
     Instant deadline;
@@ -57,10 +57,10 @@ class Upgrade {
 
   const Inputs in_;
   ClusterVersion format_ = in_.wal.format_version();
-  ClusterVersion raise_to_;  // of the last request
+  ClusterVersion raise_to_;  // the version that the last request asked for
   std::optional<Poll> poll_;
   std::map<NodeId, std::uint64_t> asked_;  // polls to answer in the next turn
-  Term raise_term_;                        // the last in which this node appended a raise
+  Term raise_term_;                        // the last term in which this node appended a raise
 };
 
 }  // namespace vesper::node
