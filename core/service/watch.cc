@@ -1,5 +1,9 @@
-// A stream of watchers. The node decides what each watcher gets (core/node/driver/watches.h). The
-// handler keeps the client's ids and options, and polls only as fast as the client reads.
+// Serves one watch stream, which can carry many watchers. The node decides what each watcher gets
+// (core/node/driver/watches.h). The handler keeps the client's ids and options, and polls the node
+// only as fast as the client reads.
+//
+// A "notice" is etcd's progress notification: a message with a revision but without events. A
+// "quiet" watcher is one that has had no recent event.
 #include <fmt/format.h>
 #include <algorithm>
 
@@ -11,10 +15,12 @@ namespace vesper::service {
 
 namespace {
 
-constexpr std::size_t kWatcherBytes = 512;  // here and in the node, without its keys
-// A quiet watcher that wants notices gets one with the first poll that ends after this time.
+// The memory of one watcher in the handler and the node together, not counting its keys.
+constexpr std::size_t kWatcherBytes = 512;
+// The default interval between notices for a quiet watcher. A notice that is due is sent when the
+// next poll of the node returns.
 constexpr FixedWait kNoticeTime{WaitKind::kNotice, Duration::seconds(5)};
-// How often a stream looks whether compaction is near its watchers, at least.
+// The longest interval between two runs of check_history().
 constexpr FixedWait kHistoryCheckTime{WaitKind::kNotice, Duration::seconds(2)};
 // A stream lags if more messages than this wait for its client. etcd's queue has this length.
 constexpr std::size_t kLagMessages = 128;
@@ -32,8 +38,9 @@ std::size_t count_messages(const node::News& news, kv::Revision until) {
   return count;
 }
 
-// The events that may share a message: those of the backlog, or else those of one revision. Many
-// clients read only the first event of a message, because etcd batches nothing else.
+// Returns the leading events that may share a message: all events up to the revision `backlog_end`,
+// or, if there are none, the events of one revision. etcd batches only in these two cases, so many
+// clients read only the first event of a message.
 std::span<const kv::Event> next_batch(std::span<const kv::Event> events, kv::Revision backlog_end) {
   const kv::Revision last = std::max(events.front().revision(), backlog_end);
   const auto is_later = [last](const kv::Event& each) { return each.revision() > last; };
@@ -45,7 +52,9 @@ struct MessageSize {
   std::uint64_t bytes = 0;
 };
 
-// As many whole revisions as fit. If the first one does not: all of it, or a fragment.
+// Sizes the next message: as many whole revisions as fit into `bytes_max`. If even the first
+// revision does not fit, the message has a fragment of it, or all of it if `takes_fragments` is
+// false.
 MessageSize next_message(std::span<const kv::Event> events, std::uint64_t bytes_max,
                          bool takes_fragments) {
   MessageSize size;
@@ -62,7 +71,8 @@ MessageSize next_message(std::span<const kv::Event> events, std::uint64_t bytes_
   return size;
 }
 
-// Go's text of the error, which etcd's client compares to know when it must log in again.
+// Formats the error as Go's gRPC library does. etcd's client compares this text to know when it
+// must log in again.
 std::string cancel_reason(kv::Failure why) {
   const char* code = "PermissionDenied";
   if (why == kv::Failure::kOldPassword) code = "Unauthenticated";
@@ -88,8 +98,8 @@ class WatchHandler final : public StreamHandler {
   struct Watcher {
     std::size_t memory = 0;
     bool takes_fragments = false;
-    kv::Revision told = 0;     // its client would continue after this revision
-    kv::Revision created = 0;  // the node's revision at that time
+    kv::Revision told = 0;     // after a reconnect, the client would resume after this revision
+    kv::Revision created = 0;  // the node's revision when the watcher was created
     std::shared_ptr<const kv::Interest> interest;
   };
 
@@ -106,14 +116,14 @@ class WatchHandler final : public StreamHandler {
     poll();
   }
 
-  // As in etcd, the stream stays open, and each of its watchers is refused.
+  // As in etcd, a bad or missing token leaves the stream open; each watcher is refused instead.
   void on_refused(const RpcError& error) override {
     has_bad_token_ = error.code == Code::kUnauthenticated;
     has_bad_token_ || error == error_of(kv::Failure::kNoUser) ? run() : finish(error);
   }
 
   void create(const CreateWatch& wanted) {
-    // Without the password: a watcher depends only on its user's rights.
+    // The node gets only the user's name, so that a password change does not end the watcher.
     node::Watch watch{stream(), wanted.id, wanted.interest, wanted.from, {.user = caller().user}};
     kv::KeyRange& keys = watch.interest.keys = {wanted.key, wanted.end};
     if (keys.key.empty()) keys.key = kv::kNoEnd;  // the least key
@@ -142,7 +152,7 @@ class WatchHandler final : public StreamHandler {
     confirm(watch, WatchCreated{watch.id});
   }
 
-  // Asks the node too, so that the replies keep the order of the requests.
+  // A refusal also makes a round trip to the node, so that replies keep the order of the requests.
   void refuse(const std::string& why) { confirm(node::WantProgress{stream()}, WatchRefused{why}); }
 
   void confirm(const node::Request& request, const ReplyBody& body) {
@@ -164,8 +174,8 @@ class WatchHandler final : public StreamHandler {
 
   // --- From the node ---
 
-  // A poll lets the node free the history of the earlier events, so no unsent event may still
-  // depend on that history.
+  // A new poll lets the node free the history behind the previous poll's events. The messages in
+  // unread_ are encoded from that history, so the poll waits until they are sent.
   void poll() {
     if (unsent() > (unread_.empty() ? context_.config.unsent_bytes : 0)) return await_client();
     unread_.clear();
@@ -206,7 +216,8 @@ class WatchHandler final : public StreamHandler {
     });
   }
 
-  // A reply has the watcher's revision, not the node's: some clients continue after it.
+  // A reply carries the revision that the watcher has reached, not the node's revision, because
+  // some clients resume after the reply's revision when they reconnect.
   void deliver(const node::Polled& news, const node::Delivery& delivery, kv::Revision lag_end) {
     if (delivery.compacted != 0 || delivery.refusal) {
       forget(delivery.id);
@@ -265,8 +276,11 @@ class WatchHandler final : public StreamHandler {
     }
   }
 
-  // --- Quiet watchers. After a broken connection, a client continues at the last revision that it
-  // has heard. So it hears a new one, even unasked, before vesper's own compaction removes that ---
+  // --- Protecting quiet watchers from compaction ---
+  //
+  // After a broken connection, a client resumes at the last revision that it was told. Before
+  // automatic compaction removes that revision, the handler sends a notice with a newer revision,
+  // even if the client has not asked for notices.
 
   void plan_history_check() {
     const Duration time = context_.store_options.history_time / 5;
@@ -282,10 +296,12 @@ class WatchHandler final : public StreamHandler {
     plan_history_check();
   }
 
-  // Each client gets a notice that it survives. python-etcd3 takes a notice with an id for
-  // an event, and ignores one for the whole stream. Node's etcd3 throws at the latter, but all its
-  // watchers want their own. Older Go clients continue at the revision of a notice, so one for the
-  // whole stream would give a busy watcher the event of that revision twice.
+  // A notice is either for one watcher or for the whole stream. The choice depends on the client:
+  // - python-etcd3 mistakes a watcher's notice for an event, so the default is a stream's notice.
+  // - etcd3 for Node.js throws on a stream's notice. All its watchers ask for notices, so such
+  //   watchers get their own.
+  // - Older Go clients resume at a notice's revision, so a stream's notice could make a busy
+  //   watcher get an event twice. Go clients (options_.rotates) get a notice for each watcher.
   void notify_at_risk(kv::Revision progress) {
     least_told_ = at_risk_;
     for (const auto& [id, watcher] : watchers_) {
@@ -303,22 +319,23 @@ class WatchHandler final : public StreamHandler {
     for (const auto& [id, is_quiet] : is_quiet_) VESPER_CHECK(watchers_.contains(id));
     for (const auto& each : unread_) each->verify();
     if (watchers_.empty()) return;
-    // The stream waits for the node or for its client, and goes on watching the compactions.
+    // The stream waits for the node or for its client, and its check for compaction is scheduled.
     VESPER_CHECK(is_polling_ || client_check_.is_pending());
     VESPER_CHECK(history_check_.is_pending());
   }
 
   std::map<node::WatchId, Watcher> watchers_;
-  std::map<node::WatchId, bool> is_quiet_;  // of those that want notices: no event since the last
+  // The watchers that want notices. True: no event since the last round of periodic notices.
+  std::map<node::WatchId, bool> is_quiet_;
   Instant noticed_at_ = context_.timers.now();
   Timers::Timer history_check_{context_.timers};
   kv::Revision at_risk_ = 0;             // earlier revisions may soon be compacted
-  kv::Revision least_told_ = INT64_MAX;  // every watcher has heard of this revision
-  // While it waits for its client.
+  kv::Revision least_told_ = INT64_MAX;  // every watcher was told at least this revision
+  // The next four members track the client's progress while the handler waits for it to read.
   Timers::Timer client_check_{context_.timers};
   std::vector<std::shared_ptr<UnreadEvents>> unread_;
-  std::size_t unsent_before_ = 0;  // at the last check
-  std::uint64_t progress_ = 0;     // in bytes, since the node was last told
+  std::size_t unsent_before_ = 0;  // unsent() at the last check of the client
+  std::uint64_t progress_ = 0;     // bytes read since the last StillReading to the node
   node::WatchId next_id_ = 0;
   std::size_t memory_ = 0;
   bool has_bad_token_ = false;

@@ -89,7 +89,7 @@ BackupPart BackupImage::take_blocks(std::size_t bytes) {
 }
 
 SharedBytes BackupImage::encode(std::size_t bytes) {
-  // With their checksums, the blocks should still fit into one part.
+  // Leaves 1/32 of `bytes` for the blocks' checksums, so that the blocks fit into one part.
   const std::size_t wanted =
       std::max<std::size_t>(bytes - bytes / 32, storage::kSnapshotBlockBytes);
   std::vector<std::byte>& content = encoder_.content();

@@ -1,6 +1,6 @@
-// Streams a backup: the state at one log entry, read from memory as fast as the client takes it
-// (core/store/table_image.h). The backup comes as the blocks of a snapshot, or as records for a
-// file format that only an API knows.
+// Streams a backup: the state machine as it was at one log entry, read from memory as fast as the
+// client takes it (core/store/table_image.h). A backup has one of two forms: the blocks of a
+// snapshot file, or plain records, which the API layer converts to etcd's database format.
 #pragma once
 
 #include <optional>
@@ -11,9 +11,9 @@
 
 namespace vesper::node {
 
-// The small parts of a state.
+// The small parts of a state machine, which are copied whole instead of being streamed.
 struct StateHead {
-  storage::SnapshotHeader source;  // only its cluster, last and log_bytes count
+  storage::SnapshotHeader source;  // only `cluster`, `last` and `log_bytes` are used
   kv::Revision revision = 1;
   kv::Revision compacted = 0;
   kv::Users users;
@@ -21,7 +21,7 @@ struct StateHead {
 };
 StateHead head_of(const kv::StateMachine& machine, const storage::SnapshotHeader& source);
 
-// How large the other parts are.
+// The size of the large parts of a state machine: its records and leases.
 struct StateSize {
   std::uint64_t records = 0;
   std::uint64_t record_bytes = 0;  // encoded
@@ -37,12 +37,12 @@ struct StateSize {
 
 struct BackupPart {
   SharedBytes blocks;
-  // The form kRecords uses the following fields instead of `blocks`. Only the first part has a
-  // head, and the size of all parts.
+  // The form kRecords uses the following fields instead of `blocks`. `head` and `size` describe the
+  // whole backup, and are set only in the first part.
   std::optional<StateHead> head;
   StateSize size;
   std::vector<kv::Record> records;  // by revision
-  std::vector<kv::Lease> leases;    // after all records; by id, as unsigned numbers
+  std::vector<kv::Lease> leases;    // sent after all records; sorted by id as unsigned
 
   bool is_last = false;
 };
@@ -50,23 +50,25 @@ struct BackupPart {
 class BackupImage {
  public:
   enum class Form : std::uint8_t { kBlocks, kRecords };
-  // `end`, `members`: as for a SnapshotWriter. Requires: machine.can_capture(). The machine is not
-  // replaced, and frees only what oldest_revision() allows.
+  // `end` gives the cluster id and the log position of the backup. Requires: machine.can_capture().
+  // While the image exists, the machine must not be replaced, and may free only the history that
+  // oldest_revision() allows.
   BackupImage(const storage::SnapshotHeader& end, const raft::Configuration& members,
               const kv::StateMachine& machine, Form form);
 
   const storage::SnapshotHeader& header() const { return header_; }
-  // Returns at most `bytes` of blocks, or records until their size reaches `bytes`. Requires:
-  // is_collected(), the last part is not taken, and `bytes` are whole blocks.
+  // Returns the next part: at most `bytes` of blocks, or records until their size reaches `bytes`.
+  // Requires: is_collected(), the last part has not been taken, and `bytes` is a multiple of the
+  // block size.
   BackupPart take(std::size_t bytes);
 
-  // --- As in TableImage ---
+  // --- TableImage's functions of the same names, applied to the keys and the leases ---
   void collect(kv::Work& work);
   bool is_collected() const { return keys_.is_collected() && leases_.is_collected(); }
   bool follow(kv::Work work) { return leases_.follow(work) || keys_.follow(work); }
   bool awaits_reader() const { return keys_.awaits_reader(); }
-  // For Store::free. Nullopt: Store::free must not be called, because it keeps no history of
-  // leases.
+  // The oldest revision that Store::free must keep readable. Nullopt: do not call Store::free at
+  // all, because it would free old lease records that the image still needs.
   std::optional<kv::Revision> oldest_revision() const;
   std::uint64_t kept_memory() const { return keys_.kept_memory() + leases_.kept_memory(); }
 
@@ -86,7 +88,7 @@ class BackupImage {
   // For blocks.
   std::vector<std::byte> before_leases_;
   std::vector<std::byte> after_leases_;
-  SharedBytes encoded_;  // and not taken: a value may be larger than a part
+  SharedBytes encoded_;  // encoded but not yet taken, because a value may be larger than a part
   std::uint64_t taken_ = 0;
   // For records.
   std::optional<StateHead> head_;

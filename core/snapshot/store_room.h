@@ -14,13 +14,13 @@ namespace vesper::node {
 // Memory reserved for the program and its buffers; at most a quarter of the limit.
 inline constexpr std::uint64_t kBesideStoreBytes = std::uint64_t{64} << 20;
 
-// A limit of 0: none.
+// The most memory that the store may take under `memory_limit`. A limit of 0 means unlimited.
 constexpr std::uint64_t store_room(std::uint64_t memory_limit) {
   if (memory_limit == 0) return UINT64_MAX;
   return (memory_limit - std::min(kBesideStoreBytes, memory_limit / 4)) / 4 * 3;
 }
 
-// The memory of keys and history, as far as it is known.
+// Lower and upper bounds for the memory that the keys and their history need.
 struct StoreNeed {
   std::uint64_t least = 0;
   std::uint64_t most = 0;

@@ -1,5 +1,5 @@
-// The invariants of the makers and the receiver of snapshots after a turn. Only the simulator and
-// tests check them.
+// Checks the invariants of the classes that make and receive snapshots and backups. The invariants
+// hold after each turn. Only the simulator and tests check them.
 #include <algorithm>
 
 #include "core/snapshot/backup.h"
@@ -45,7 +45,9 @@ void Snapshots::verify(const raft::Raft& raft, const kv::StateMachine* machine,
                                           header.last.index <= raft.durable()));
   }
   if (machine == nullptr) return;
-  // A capture that nobody reads would keep the store from freeing its history.
+  // The store is captured (held stable for a snapshot writer) only while a writer reads it, or
+  // while the capture is about to end. A forgotten capture would keep the store from freeing
+  // history.
   const kv::Store& store = machine->store();
   const bool is_captured = store.keys().is_capturing() || store.leases().is_capturing();
   VESPER_CHECK(making_ ? is_captured != making_->writer.has_all() : !is_captured || ends_capture_);
@@ -54,13 +56,16 @@ void Snapshots::verify(const raft::Raft& raft, const kv::StateMachine* machine,
 void SnapshotIntake::verify() const {
   VESPER_CHECK(!is_reloading_ || has_durable());
   VESPER_CHECK(!read_ticket_ || is_reloading_);
-  // Otherwise give_up would never end the refusal, or remove the file.
+  // A refused snapshot must stay recorded as unfinished. Otherwise give_up() would never clear
+  // was_refused_, or remove the snapshot's file.
   VESPER_CHECK(!was_refused_ || unfinished_);
   if (incoming_) {
     VESPER_CHECK(unfinished_ == incoming_->id.last.index);
     VESPER_CHECK(incoming_->loader.fed() < incoming_->id.bytes);
     VESPER_CHECK(incoming_->unsynced < options_.sync_bytes);
-    VESPER_CHECK(!has_leftover_);  // the leftover has the name of the file that is being written
+    // Removing the leftover file of a refused snapshot would remove the incoming file, because both
+    // have the same name.
+    VESPER_CHECK(!has_leftover_);
   }
   for (std::size_t i = 0; i < complete_.size(); ++i) {
     const Incoming& whole = complete_[i].incoming;

@@ -1,4 +1,5 @@
-// A disk that knows whether its background lane has work, whichever part of the node submitted it.
+// Wraps a Disk and counts the unfinished batches in its background queue (DiskLane::kBackground),
+// whichever part of the node submitted them.
 #pragma once
 
 #include "core/storage/disk.h"

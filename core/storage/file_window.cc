@@ -24,7 +24,7 @@ SharedBytes FileWindow::at(std::uint64_t offset, std::uint64_t bytes) const {
   const FileRange wanted = FileRange{offset, static_cast<std::size_t>(bytes)}.within(size());
   if (failure_->ok() && (wanted.offset < offset_ || wanted.end() > offset_ + window_.size())) {
     const Status moved = move_to(FileRange{offset, wanted.size + window_bytes_}.within(size()));
-    // The file could be opened before, so this does not count as damage.
+    // An earlier read of this file succeeded, so the failure is an I/O error, not corruption.
     if (!moved.ok()) *failure_ = Error{ErrorCode::kIo, moved.error().message};
   }
   if (!failure_->ok()) return SharedBytes::copy_of(std::vector(wanted.size, kUnreadable));

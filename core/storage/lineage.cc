@@ -6,7 +6,8 @@ namespace vesper::storage {
 
 namespace {
 
-// The file is sealed (small_file.h), and has the cluster id and a u64 for each initial member.
+// The file has the checksummed format of small_file.h. Its body is the cluster id, followed by a
+// u64 incarnation for each initial member.
 constexpr std::uint64_t kLineageMagic = 0x47'41'4e'49'4c'50'53'56ULL;  // "VSPLINAG"
 
 }  // namespace
@@ -24,7 +25,8 @@ Result<Founders> read_lineage(Disk& disk, const Identity& identity) {
   if (!body.ok()) return body.error();
   if (!body.value()) return Founders();
   ByteReader in(body.value()->view());
-  // A crash has interrupted an attempt to join another cluster.
+  // A file with another cluster id is ignored: it is left over from an attempt to join that
+  // cluster, which a crash interrupted.
   if (ClusterId(in.u64()) != identity.cluster) return Founders();
   Founders known;
   for (std::size_t i = 0; i < identity.founders.size(); ++i) known.emplace_back(in.u64());

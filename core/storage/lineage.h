@@ -1,6 +1,7 @@
-// The file `lineage` of a member that was restored without the others: the incarnations of the
-// initial members, as far as it knows them (core/node/members/lineage.h). It is replaced
-// atomically.
+// Reads and writes the file `lineage`, which keeps two restores of the same backup from mixing
+// (core/node/members/lineage.h). A member has this file if it was restored separately from the
+// other members. The file lists the known incarnations (random ids of data directories) of the
+// cluster's initial members, and is replaced atomically.
 #pragma once
 
 #include <vector>
@@ -11,13 +12,14 @@ namespace vesper::storage {
 
 inline constexpr const char* kLineageFile = "lineage";
 
-// By node id. 0: not known yet.
+// The incarnation of each initial member, indexed by node id. 0: not known yet.
 using Founders = std::vector<Incarnation>;
 
 // The operations that replace the file.
 std::vector<DiskOp> write_lineage(ClusterId cluster, const Founders& incarnations);
 
-// Blocking; start-up only. Empty: the cluster has none. Errors: kCorruption, kMismatch, kIo.
+// Returns an empty list if there is no file for this cluster. Blocking; start-up only. Errors:
+// kCorruption, kMismatch, kIo.
 Result<Founders> read_lineage(Disk& disk, const Identity& identity);
 
 }  // namespace vesper::storage

@@ -1,5 +1,6 @@
-// The invariants of the write-ahead log and its reader between two calls. Only the simulator and
-// tests check them.
+// Checks the invariants that hold between calls to the write-ahead log and its reader. Only the
+// simulator and tests check them. A "group" is a batch of WAL records that is written and synced
+// together.
 #include "core/storage/wal.h"
 #include "core/storage/wal_format.h"
 #include "core/storage/wal_reader.h"
@@ -13,7 +14,8 @@ void Wal::verify() const {
 }
 
 void Wal::verify_groups() const {
-  // Each group continues from the one before it, and the last one ends with all that is appended.
+  // Each queued group continues the state of the group before it, and the state of the last group
+  // includes everything that has been appended.
   const State* state = &submitted_;
   WriteId last;
   for (const Group& group : groups_) {
@@ -45,7 +47,8 @@ void Wal::verify_segments() const {
     VESPER_CHECK(spans_[i].segment == before.segment + 1 && spans_[i].begin > before.begin);
     VESPER_CHECK(before.has_group || before.segment == format::kFirstSegment);
   }
-  // Otherwise recovery could not tell with which sequence the log begins.
+  // The oldest segment has a group, unless it is the first segment ever. Otherwise recovery could
+  // not tell the sequence number at which the log begins.
   VESPER_CHECK(spans_.front().has_group || spans_.front().segment == format::kFirstSegment);
   VESPER_CHECK(at_.offset % kSectorBytes == 0 && at_.offset >= format::kGroupsBegin);
   VESPER_CHECK(at_.offset <= format::groups_end(at_.segment_bytes));
@@ -54,14 +57,16 @@ void Wal::verify_segments() const {
 
 void Wal::verify_space() const {
   VESPER_CHECK(!next_.is_there || (!next_.is_asked && next_.bytes >= kSegmentBytesMin));
-  // Only a full log gets try_again, without which these would wait for ever.
+  // Work waits for disk space only while is_full(). try_again() is called only then, so the work
+  // would otherwise wait for ever.
   VESPER_CHECK(is_full() || (!refused_ && !repair_waits_ && !raise_.is_refused));
   VESPER_CHECK(is_full() || !next_.is_asked || next_ticket_ != 0);
   VESPER_CHECK(!refused_ || flight_bytes_ == 0);
   VESPER_CHECK(!repair_waits_ || repair_);
   VESPER_CHECK(!raise_.waits || raise_.is_refused);
   VESPER_CHECK(!raise_.is_refused || raise_.wanted > identity_.format);
-  // A removal is put off only while something that will resume it is under way.
+  // The removal of old segments is postponed only while a write or another removal is pending,
+  // whose completion will resume it.
   VESPER_CHECK(compact_to_ == Index(0) || dropping_sequence_ != 0 || removal_ticket_ != 0);
 }
 

@@ -1,5 +1,6 @@
-// Finds the WAL's entries on disk. The index has one extent for many groups, so that its size does
-// not depend on the number of entries. Wal owns it, and adds a group when the group is durable.
+// Maps the index of a Raft entry to its place in the WAL's files. The WAL writes records in batches
+// ("groups"). WalIndex keeps one extent for many groups, so that it stays small however many
+// entries there are. Wal owns the WalIndex, and adds each group once the group is durable.
 #pragma once
 
 #include <deque>
@@ -11,13 +12,13 @@ namespace vesper::storage {
 
 class WalIndex {
  public:
-  // Consecutive groups of one segment. They contain the last write of each entry from `first` up to
-  // the next extent, and perhaps entries that were truncated.
+  // Consecutive groups of one segment. They contain the newest copy of each entry from `first`
+  // until the next extent's `first`. They may also contain entries that were later truncated.
   struct Extent {
     std::uint64_t segment = 0;
     FileRange range;
     Index first;                    // the extent's lowest entry; 0: it has none
-    std::uint64_t entry_bytes = 0;  // of their records
+    std::uint64_t entry_bytes = 0;  // the total size of the extent's entry records
 
     void note(Index entry, std::size_t bytes) {
       first = first == Index(0) ? entry : std::min(first, entry);
@@ -25,7 +26,8 @@ class WalIndex {
     }
   };
 
-  // Adds the log's next group. It joins the last extent if both fit into `extent_bytes`.
+  // Adds the log's next group. The group is merged into the last extent if the two together fit
+  // into `extent_bytes`.
   void add(const Extent& group, std::size_t extent_bytes) {
     if (group.first == Index(0)) return;
     while (!extents_.empty() && extents_.back().first >= group.first) extents_.pop_back();
@@ -47,7 +49,8 @@ class WalIndex {
     VESPER_CHECK(next != extents_.begin());
     return *std::prev(next);
   }
-  // The entries after the result, up to `last`, take at most `bytes`. Exact to one extent.
+  // Goes back from `last` by whole extents, and returns the lowest index such that the entries in
+  // (index, last] take at most `bytes`.
   Index reach_back(Index last, std::uint64_t bytes) const {
     for (auto each = after(last); each != extents_.begin();) {
       if ((--each)->entry_bytes > bytes) return last;

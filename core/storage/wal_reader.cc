@@ -15,8 +15,8 @@ bool add_entries(ByteView body, std::vector<raft::Entry>& run) {
     if (!record.ok()) return false;
     auto* const entry = std::get_if<raft::Entry>(&record.value());
     if (entry == nullptr) continue;
-    // After a truncation or a restart, an entry does not follow the entry that was written before
-    // it.
+    // After a record of kind kTruncation or kRestart, the indexes jump. Drops the earlier entries
+    // that the new entry does not continue.
     while (!run.empty() && run.back().index().next() != entry->index()) run.pop_back();
     run.push_back(std::move(*entry));
   }
@@ -51,7 +51,7 @@ Result<LogRecord::Content> take_record(ByteView& body) {
       const ByteView rest = body.subspan(in.offset());
       std::size_t size = raft::Entry::kHeaderBytes;
       if (size <= rest.size()) size += load_little<std::uint32_t>(rest.data());
-      // A copy. Otherwise all that was read would stay in memory with the entry.
+      // The entry gets its own copy, because a slice would keep the whole read buffer in memory.
       auto entry = raft::Entry::decode(SharedBytes::copy_of(in.bytes(size)));
       if (!entry.ok()) return entry.error();
       record = std::move(entry.value());
@@ -65,7 +65,8 @@ Result<LogRecord::Content> take_record(ByteView& body) {
   return record;
 }
 
-// In the background lane, so that a later removal of the segment waits for the read.
+// The read uses the disk's background queue, as the removal of segments does. So a later removal
+// cannot overtake the read.
 void WalReader::request(LogPosition entry) {
   const WalIndex::Extent& extent = wal_.index().find(entry.index);
   for (const auto& [ticket, read] : reads_) {
@@ -102,7 +103,7 @@ Status WalReader::scan(const raft::Log& log, Index after, const Visit& visit) co
     if (!run.ok()) return run.error();
     for (const raft::Entry& entry : run.value()) {
       if (entry.index() != next || !log.contains(entry.position())) continue;
-      if (wal_.index().find(next).first != read.extent.first) break;  // it was written again
+      if (wal_.index().find(next).first != read.extent.first) break;  // rewritten further on
       if (!visit(entry)) return {};
       next = next.next();
     }

@@ -1,5 +1,6 @@
-// Reads entries back from the write-ahead log after they have left memory: for a follower that
-// lags, and to apply a long log. It verifies them as recovery does, and never changes the disk.
+// Reads entries back from the write-ahead log after they have been evicted from memory. The node
+// needs such entries for a lagging follower, and to apply a long log. WalReader verifies the
+// entries as recovery does, and never writes to the disk.
 #pragma once
 
 #include <map>
@@ -8,18 +9,18 @@
 
 namespace vesper::storage {
 
-// The tickets of its batches begin here.
+// WalReader numbers its disk batches (DiskBatch::ticket) upwards from this value.
 inline constexpr std::uint64_t kReaderTickets = std::uint64_t{1} << 61;
 
 class WalReader {
  public:
   WalReader(Disk& disk, const Wal& wal) : disk_(disk), wal_(wal) {}
 
-  // Begins to read this entry and its neighbours, unless that is in progress. Requires: it is in
-  // the log, and durable.
+  // Begins to read `entry` and its neighbours, unless they are already being read. Requires: the
+  // entry is in the log, and durable.
   void request(LogPosition entry);
-  // Returns consecutive entries, with the requested one.
-  // Errors: the disk's; kCorruption, with file and offset.
+  // Returns a run of consecutive entries that includes the requested entry.
+  // Errors: any error of the disk read; kCorruption, with file and offset.
   Result<std::vector<raft::Entry>> on_disk_done(const DiskDone& done);
   bool is_reading() const { return !reads_.empty(); }
   // The memory of the reads in progress.
@@ -45,7 +46,7 @@ class WalReader {
   std::map<std::uint64_t, Read> reads_;  // by ticket
 };
 
-// Decodes the first record of a group's body and removes it there. Errors: kInvalid.
+// Decodes the first WAL record in `body`, and advances `body` past that record. Errors: kInvalid.
 Result<LogRecord::Content> take_record(ByteView& body);
 
 }  // namespace vesper::storage

@@ -1,5 +1,6 @@
-// The alarms that an operator has raised. They are part of the replicated state, and stop clients'
-// writes until they are disarmed. Leases still end, and the leader still compacts. Store owns them.
+// Holds the alarms that an operator has raised. Alarms are part of the replicated state, and a
+// raised alarm blocks clients' writes. Leases still expire, and the leader still compacts. Store
+// owns this class.
 #pragma once
 
 #include <set>
@@ -11,17 +12,20 @@ namespace vesper::kv {
 class Alarms {
  public:
   const std::set<Alarm>& raised() const { return raised_; }
-  // NOSPACE stops puts and grants. CORRUPT stops all writes, except those of rules and alarms.
+  // NOSPACE blocks puts and lease grants. CORRUPT blocks all writes, except changes to the RBAC
+  // rules and to the alarms.
   std::optional<Failure> refusal(const Operation& operation) const;
 
   std::optional<Failure> check(const SetAlarm& set) const;
   void apply(const SetAlarm& set);
 
-  // For a snapshot: nothing if none is raised. Otherwise a u32 of all ones, with which the encoded
-  // users never begin, u8 count, and for each alarm u64 member and u8 kind.
+  // Encodes the alarms for a snapshot; empty if no alarm is raised. The format is a u32 marker of
+  // all ones, a u8 count, and a u64 member and a u8 kind for each alarm. The users come next in a
+  // snapshot, and never begin with that marker.
   std::vector<std::byte> encode() const;
   static bool is_at_start_of(ByteView bytes);
-  // If that encoding is complete, loads and removes it. Errors: kInvalid.
+  // Loads the alarms at the start of `bytes`, and advances `bytes` past them. Does nothing if the
+  // encoding is still incomplete. Errors: kInvalid.
   Status load(ByteView& bytes);
   // 0 if none is raised.
   std::uint64_t state_hash() const;

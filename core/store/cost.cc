@@ -6,7 +6,7 @@ namespace vesper::kv {
 
 namespace {
 
-// The limit on the size of a request bounds the cost of single keys.
+// A single key counts as 0, because the request size limit already bounds the number of such keys.
 std::uint64_t keys_in(const KeyRange& range, const Table& keys) {
   return range.end.empty() ? 0 : static_cast<std::uint64_t>(keys.count(range));
 }
@@ -16,8 +16,9 @@ std::uint64_t scan_cost(const Compare& compare, const Table& keys) {
   return keys_in(compare.keys, keys) * (1 + compared / Work::kBytesOfKey);
 }
 
-// Pages at an earlier revision or in descending order take less work than this. But the cost
-// decides whether an entry fails, so only a new cluster version may lower it.
+// This overestimates a read with a limit at an earlier revision or in descending order. But the
+// cost decides whether a log entry fails, and all members must agree on that. So only a new cluster
+// version may lower the estimate.
 std::uint64_t scan_cost(const Range& range, const Table& keys) {
   const std::uint64_t all = keys_in(range.keys, keys);
   if (range.revision > 0 && range.revision != keys.revision()) return all;

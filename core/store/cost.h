@@ -1,24 +1,29 @@
-// What a transaction may cost, found before it begins and without walking a range. It depends only
-// on the replicated state, so all members reach the same verdict.
+// Estimates the cost of a transaction before it runs, without scanning any range, so that the store
+// can refuse a transaction that is too expensive. The estimate depends only on the replicated
+// state, so all members decide alike. Scan costs are in units of kv::Work: about one per key
+// visited.
 #pragma once
 
 #include "core/store/table.h"
 
 namespace vesper::kv {
 
-// The Work that the compares and ranges of one transaction may take: one pass over all keys, and
-// limits::kTransactionScan more.
+// The highest scan cost that a transaction may have: the number of keys in the store, plus
+// limits::kTransactionScan.
 std::uint64_t scan_allowance(const Table& keys);
 
-// The Work of a transaction's compares and ranges over the current keys, in its more expensive
-// branch. Deletes are free: no key is deleted twice.
+// The cost of a transaction's compares, plus the range reads of its more expensive branch. Deletes
+// are not counted, because a key can be deleted only once.
 std::uint64_t scan_cost(const Transaction& transaction, const Table& keys);
-// The scan cost for a write of any kind; 0 if it fails for that cost.
+// The scan cost of any write. A write that exceeds scan_allowance() costs 0, because it is refused
+// without a scan.
 std::uint64_t scan_cost(const Operation& write, const Table& keys);
 
-// The bytes that the operation's puts copy to keep their values, in the more expensive branch.
+// The bytes of old values that puts with `keeps_value` copy. For a transaction, the more expensive
+// branch counts.
 std::uint64_t copy_cost(const Operation& operation, const Table& keys);
-// A few bytes in the log can copy long values, faster than the leader's compactions follow.
+// Decides whether to refuse a write whose copy_cost() is `copied`. Without this limit, short log
+// entries that copy long values could grow the history faster than the leader compacts it.
 std::optional<Failure> copy_refusal(std::uint64_t copied, const Table& keys,
                                     std::uint64_t history_max);
 

@@ -69,7 +69,7 @@ void CountHistory::append(Delta delta) {
     writer.varint(2 * distance + (is_deletion ? 1 : 0));
     const ByteView code = writer.view();
     if (blocks_.empty() || blocks_.back().size + code.size() > blocks_.back().bytes.size()) {
-      // Doubling would leave more memory unused.
+      // Grows by a quarter, because the vector's own doubling would waste more memory.
       if (blocks_.size() == blocks_.capacity()) blocks_.reserve(blocks_.size() * 5 / 4 + 1);
       blocks_.push_back({.start = end_});
     }

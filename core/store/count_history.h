@@ -23,16 +23,17 @@ class CountHistory {
 
   // The sum of the deltas after this revision. Takes logarithmic time.
   std::int64_t sum_after(Revision revision) const;
-  // Appends those deltas, in any order.
+  // Appends the deltas after `revision` to `out`, in any order.
   void list_after(Revision revision, Deltas& out) const;
   std::size_t blocks() const { return blocks_.size(); }
 
   void add(Delta delta);
-  // Whether add() would have to merge.
+  // Whether add(delta) would have to rewrite existing blocks by calling merge().
   bool rewrites_for(Delta delta) const {
     return delta.revision < end_.revision && late_.keys != 0 && late_.revision != delta.revision;
   }
-  // Rewrites the history from the first of these revisions on. Requires: they are normalized.
+  // Inserts `deltas`, and rewrites the blocks from their earliest revision on. Requires: `deltas`
+  // is normalized.
   void merge(Deltas deltas);
   // May drop the deltas up to this revision. Takes amortized constant time.
   void forget_through(Revision revision);
@@ -56,8 +57,9 @@ class CountHistory {
 
   std::vector<Block> blocks_;
   Delta end_;  // the start of the next block
-  // A sweep (table.h) deletes keys at a revision that is no longer the newest. Its deletions add up
-  // here, so that the later blocks are not rewritten for each key.
+  // A sweep (a large range delete that runs in steps, see table.h) deletes keys at a revision that
+  // is no longer the newest. Such deletions are summed here, so that the later blocks are not
+  // rewritten for each key.
   Delta late_;
 };
 

@@ -6,7 +6,8 @@
 
 namespace vesper::kv {
 
-// The first key or range that it compares, reads or writes, as views into the bytes; empty: none.
+// Returns the first key or range that the operation compares, reads or writes, as views into
+// `operation`. The result is empty if the operation names no key.
 KeyRange first_keys(ByteView operation);
 
 }  // namespace vesper::kv

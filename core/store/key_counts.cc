@@ -1,18 +1,21 @@
-// The counts of a KeyTree: how many keys below a node are live at a revision.
+// Maintains and queries the counts of a KeyTree: how many keys below a tree node are live at a
+// revision. In this file, a node's "history" is its CountHistory, which records how its count has
+// changed.
 #include <algorithm>
 
 #include "core/store/key_tree.h"
 
 namespace vesper::kv {
 
-// One change rewrites at most this many blocks of a history, and reads at most this many old
-// versions of keys for that. Each takes a few milliseconds.
+// Limits on the work of updating a history after one change of the tree: the blocks that are
+// rewritten, and the old versions of keys that are read. Each limit is a few milliseconds of work.
 constexpr std::size_t kRewrittenBlocksMax = 2048;
 constexpr std::size_t kRereadVersionsMax = 32'768;
 
 // --- Counting ---
 
-// Nullopt: only the node's keys or children can tell.
+// The number of keys below `node` that are live at revision `at`. Nullopt: the node has no count
+// for that revision, so the caller must add up the node's keys or children.
 std::optional<std::int64_t> KeyTree::known_live(const Node& node, Revision at, Work& work) {
   if (at >= node.changed_at) return node.live;
   if (at < node.empty_before) return 0;
@@ -21,8 +24,8 @@ std::optional<std::int64_t> KeyTree::known_live(const Node& node, Revision at, W
   return node.live - node.history->sum_after(at);
 }
 
-// Among the node's first `slots` keys or children. If the others are fewer, subtracts them from the
-// node's total.
+// Counts the live keys in the node's first `slots` keys or children. If the remaining slots are
+// fewer, counts those instead, and subtracts the result from the node's total.
 std::int64_t KeyTree::live_in_first(const Node& node, std::size_t slots, Revision at, Work& work) {
   const auto sum_of = [&](std::size_t from, std::size_t to) {
     std::int64_t sum = 0;
@@ -132,8 +135,8 @@ void KeyTree::trim_histories(const Node& leaf) const {
     node->history->forget_through(oldest_);
 }
 
-// Appends the key's creations and deletions after one revision. Requires: the key was neither
-// created nor deleted after `last`.
+// Appends the key's creations and deletions that are later than `after`. Requires: the key was
+// neither created nor deleted after `last`.
 void Versions::list_deltas(Revision after, Revision last, CountHistory::Deltas& out) const {
   bool was_live = at(after) != nullptr;
   const auto offer = [&](Revision revision, bool exists) {
@@ -178,13 +181,15 @@ void KeyTree::recount(Node& node) {
     earliest = std::min(earliest, child.node->empty_before);
     last = std::max(last, child.node->changed_at);
   }
-  // A leaf's old bounds may be tighter, because not every record creates or deletes a key.
+  // A leaf keeps its previous bounds if they are tighter. `earliest` and `last` cover all records,
+  // including those that neither create nor delete a key.
   node.empty_before = node.height > 0 ? earliest : std::max(node.empty_before, earliest);
   node.changed_at = node.height > 0 ? last : std::min(node.changed_at, last);
 }
 
-// `right` was split from `left`. Only the shorter history is computed, and then subtracted from
-// the common one. Otherwise each split near a busy key would read all versions of that key.
+// Updates the counts after `right` was split from `left`. Only the half with the shorter history is
+// recomputed. The other half gets the old history minus that result. Recomputing both would read
+// all versions of a busy key at each split near that key.
 void KeyTree::split_counts(Node& left, Node& right) const {
   right.changed_at = left.changed_at;
   right.empty_before = left.empty_before;
@@ -209,7 +214,7 @@ void KeyTree::split_counts(Node& left, Node& right) const {
   longer.history->forget_through(oldest_);
 }
 
-// An estimate, to compare nodes of the same height.
+// Estimates the work of computing the node's history. Comparable only between nodes of one height.
 std::size_t KeyTree::history_length(const Node& node) {
   std::size_t length = 0;
   for (const Child& child : node.children) {

@@ -1,5 +1,6 @@
-// What a leader tells later leaders about the time of leases (core/node/driver/lease_timers.h).
-// All its times are readings of the lease clock, which runs only while a leader serves.
+// A leader records the deadlines of leases in a checkpoint, so that later leaders know how much
+// time each lease has left (core/node/driver/lease_timers.h). All times here are readings of the
+// lease clock, which runs only while the cluster has a serving leader.
 #pragma once
 
 #include <vector>
@@ -9,18 +10,18 @@
 
 namespace vesper::kv {
 
-// No reading is higher, so sums of two cannot overflow.
+// The highest reading of the lease clock, chosen so that the sum of two readings cannot overflow.
 inline constexpr Duration kLeaseClockMax = Duration::nanoseconds(INT64_MAX / 2);
 
 struct LeaseDeadline {
   LeaseId lease = 0;
-  Revision serial = 0;  // as in Lease
+  Revision serial = 0;  // distinguishes leases that had the same id
   Duration at;          // zero removes the lease's deadline
   bool operator==(const LeaseDeadline&) const = default;
 };
 
 struct LeaseCheckpoint {
-  Duration clock;                        // the store keeps the highest
+  Duration clock;                        // the lease clock; the store ignores a decrease
   std::vector<LeaseDeadline> deadlines;  // by ascending id; at most limits::kLeaseBatch
 };
 

@@ -36,7 +36,8 @@ void TableImage::collect(Work& work) {
   }
 }
 
-// A slice is sorted while its records are in the processor's cache. Reading merges the slices.
+// Collects the next run: one sorted slice of the base (see table_image.h). Each run is sorted at
+// once, while its records are in the CPU cache. take_from_base() merges the runs.
 void TableImage::collect_run(Work& work) {
   std::vector<Record> found;
   KeyTree::Place place = table_.resume(passed_);
@@ -96,15 +97,17 @@ Record TableImage::take_from_base() {
 
 // --- Following the table's compactions ---
 
-// Nullptr: the image has passed all compacted changes, or needs none.
+// The next compacted change that follow() must process. Nullptr: there is none, or the image has
+// been read completely.
 const Change* TableImage::next_compacted() const {
   if (is_read() || followed_ == table_.freed_changes() + table_.changes().size()) return nullptr;
   const Change& change = change_at(followed_);
   return change.revision() <= table_.compacted() ? &change : nullptr;
 }
 
-// To free a record that was deleted at the compacted revision, the table copies its key. With long
-// keys, that would double the memory of what the image keeps.
+// Before the table frees a record that was deleted at the compacted revision, it copies the key for
+// the tombstone. If the image still held the record, a long key would be in memory twice. So
+// follow() stops at such a change until the reader has taken it.
 bool TableImage::awaits_reader() const {
   const Change* const change = is_collected() ? next_compacted() : nullptr;
   return change != nullptr && change->deleted_at == table_.compacted() &&
@@ -122,7 +125,7 @@ bool TableImage::follow(Work& work) {
   for (; next_compacted() != nullptr && !awaits_reader(); ++followed_, work.spend()) {
     if (!work.is_left()) return true;
     const Change& change = change_at(followed_);
-    if (followed_ < next_) continue;  // what it has replaced was read before it
+    if (followed_ < next_) continue;  // already read, and so is the record that it replaced
     if (followed_ < end_) {
       own_changes_.push_back({change, change.is_deletion() ? change.record.memory() : 0});
       kept_memory_ += own_changes_.back().kept_memory;
@@ -140,7 +143,7 @@ void TableImage::keep_if_unread(const Record& replaced) {
     kept_base_.push_back(replaced);
     std::push_heap(kept_base_.begin(), kept_base_.end(), is_later());
   } else {
-    // The replaced record counts until the last change of its revision is read.
+    // The replaced record stays in kept_memory_ until the last change of its revision is read.
     auto own =
         std::ranges::upper_bound(own_changes_, replaced.revision(), {},
                                  [](const OwnChange& each) { return each.change.revision(); });

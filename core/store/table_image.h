@@ -1,9 +1,10 @@
-// The records of a table at one moment, for a reader that may take long. The table goes on
-// changing, compacting and freeing. An image shares its records, and lets go of each when it is
-// read. So it keeps alive only unread records of that moment, however much is written meanwhile.
+// Gives a slow reader the records of a table as they were at one moment, while the table goes on
+// changing and compacting. The image shares the records with the table, and releases each record
+// once it is read. So the image keeps only unread records alive, however much is written meanwhile.
 //
-// The image first collects references to the **base**: the keys from before the compacted revision.
-// It reads the changes from the table, and takes over the changes that the table is about to free.
+// An image has two parts. The **base** is the records from before the compacted revision that were
+// still current at that revision; collect() gathers references to them. The **changes** since then
+// are read directly from the table; follow() saves those that the table is about to free.
 #pragma once
 
 #include <deque>
@@ -20,10 +21,11 @@ class TableImage {
     kRevision,  // the base by revision and key, then the changes
     kLease,     // only the current records, by lease; for a table that is always compacted
   };
-  // Requires: all changes are committed and listed. The table outlives the image.
+  // Requires: the table has no uncommitted change and no range delete in progress, and outlives the
+  // image.
   TableImage(const Table& table, Order order);
 
-  // Call it until is_collected().
+  // Does one step of collecting. Call it repeatedly until is_collected().
   void collect(Work& work);
   bool is_collected() const { return has_base_ && counted_ == end_; }
   // These four require is_collected().
@@ -32,11 +34,13 @@ class TableImage {
   bool is_read() const { return runs_.empty() && next_ == end_; }
   Record take();  // requires !is_read()
 
-  // Passes the compacted changes, so that the table can free them. True: there is more.
+  // Saves what the image still needs of the changes that the table has compacted, so that the table
+  // can free them. True: `work` ran out, so call it again.
   bool follow(Work& work);
-  // Whether `follow` can pass no further change until the image's reader goes on.
+  // Whether follow() is blocked until the reader takes more records.
   bool awaits_reader() const;
-  // The table must keep what reads at this revision need; INT64_MAX: it may free all.
+  // The oldest revision that the table must keep readable for this image. INT64_MAX: the image
+  // needs no compacted history.
   Revision oldest_revision() const;
   // The memory of the unread records that the table has freed, or may free.
   std::uint64_t kept_memory() const { return kept_memory_; }
@@ -44,10 +48,10 @@ class TableImage {
   void verify() const;
 
  private:
-  // One slice of the base, sorted. The next record is the last one.
+  // One slice of the base, sorted in reverse: records.back() is read next.
   struct Run {
-    std::uint64_t rank = 0;  // of that record
-    std::size_t number = 0;  // the runs are in the order of their keys
+    std::uint64_t rank = 0;  // rank_of(records.back())
+    std::size_t number = 0;  // runs are numbered in the order of their keys
     std::vector<Record> records;
 
     bool operator>(const Run& other) const {
@@ -56,7 +60,7 @@ class TableImage {
   };
   struct OwnChange {
     Change change;
-    std::uint64_t kept_memory = 0;  // that is released when it is read
+    std::uint64_t kept_memory = 0;  // subtracted from kept_memory_ when this change is read
   };
 
   std::uint64_t rank_of(const Record& record) const;
@@ -75,13 +79,13 @@ class TableImage {
   const Table& table_;
   const Order order_;
   const Revision compacted_;
-  const Revision base_end_;  // the records of the base are older
-  // Changes, numbered since the table was made.
-  const std::uint64_t end_;  // the first that the image lacks
-  std::uint64_t next_;       // to read
+  const Revision base_end_;  // all records of the base have a lower revision
+  // Positions in the table's list of changes, counted from the table's creation.
+  const std::uint64_t end_;  // the first change that is not part of the image
+  std::uint64_t next_;       // the next change to read
   std::uint64_t counted_ = next_;
   std::uint64_t followed_ = next_;
-  std::deque<OwnChange> own_changes_;  // from next_ on
+  std::deque<OwnChange> own_changes_;  // changes that follow() has saved, from next_ on
 
   Record passed_;
   bool has_base_ = compacted_ == 0;

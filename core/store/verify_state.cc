@@ -1,5 +1,5 @@
-// The invariants of the state machine between two calls, apart from its tables (verify_table.cc).
-// Only the simulator and tests check them.
+// Checks the invariants that hold between calls to the state machine. The invariants of its tables
+// are in verify_table.cc. Only the simulator and tests check them.
 #include <algorithm>
 
 #include "core/base/hash.h"
@@ -12,10 +12,11 @@ void StateMachine::verify(Index applied) const {
   store_.verify();
   sessions_.verify(newest);
   origins_.verify(newest);
-  // Members that know only an older version could not load these.
+  // The lease clock and the token epoch stay 0 before cluster version 4, because members that run
+  // an older release could not load them.
   VESPER_CHECK(version_ >= kVersion4 ||
                (store_.lease_clock() == Duration() && store_.users().token_epoch() == 0));
-  // An entry that is done leaves no change uncommitted.
+  // Once a log entry is fully applied, the table has no unfinished revision.
   VESPER_CHECK(is_busy() || store_.keys().newest() == store_.keys().revision());
   if (is_busy()) execution_.verify();
 }
@@ -47,7 +48,8 @@ void Store::verify() const {
     VESPER_CHECK(fields.version > 0 && fields.created <= fields.revision);
     if (fields.lease == 0) continue;
     ++keys_with_lease;
-    // A view into an older record of the key would dangle when that record is freed.
+    // attached_ must point into the key's newest record. A view into an older record would dangle
+    // when that record is freed.
     const auto attached = attached_.find({fields.lease, fields.key});
     VESPER_CHECK(attached != attached_.end() && attached->second.data() == fields.key.data());
     VESPER_CHECK(lease(fields.lease).has_value());
@@ -119,7 +121,8 @@ void Users::verify() const {
   const std::vector<std::byte> bytes = encode();
   VESPER_CHECK(encoded_size_ == bytes.size());
   VESPER_CHECK(encoded_.empty() || (encoded_ == bytes && hash_ == hash64(bytes)));
-  // Otherwise nobody could change the rules again.
+  // While RBAC is enabled, the user root has the role root. Otherwise nobody could change the rules
+  // again.
   VESPER_CHECK(!is_enabled_ || (user(kRoot) != nullptr && user(kRoot)->roles.contains(kRoot)));
   decltype(holders_) holders;
   for (const auto& [name, each] : users_) {

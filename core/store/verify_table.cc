@@ -1,5 +1,6 @@
-// The invariants of a table, its tree and its readers between two calls. Only the simulator and
-// tests check them. No assertion reads a value: Table::scrub finds damaged bytes.
+// Checks the invariants that hold between calls to a table, its tree and its readers. Only the
+// simulator and tests check them. The checks never read the bytes of a value; finding damage there
+// is the job of Table::scrub.
 #include <algorithm>
 #include <functional>
 
@@ -22,7 +23,7 @@ Weight weight_of_change(const Change& change) {
   return Record::weight_of_tombstone(change.record.key(), change.deleted_at);
 }
 
-// How many changes after this revision the key's versions show.
+// Counts the key's puts and deletions after `revision`.
 std::size_t versions_after(const Versions& key, Revision revision) {
   if (key.last().revision() <= revision) return 0;
   const std::span<const Record> older = key.older();
@@ -60,7 +61,7 @@ void KeyTree::verify() const {
   verify_past(*root_);
 }
 
-// What a node says about earlier revisions agrees with its keys or children.
+// Checks that a tree node's key counts for earlier revisions agree with its keys or children.
 void KeyTree::verify_past(const Node& node) const {
   VESPER_CHECK((node.height == 0) == node.children.empty());
   VESPER_CHECK((node.history != nullptr) == (node.height > 0 && node.height <= kHistoryHeight));
@@ -104,7 +105,8 @@ void KeyTree::verify_node(const Node& node, const Node*& last_leaf) {
   }
   VESPER_CHECK(live_keys == node.live);
   if (!node.children.empty()) return;
-  // Inserting and erasing shift the tags, so a mistake shows at the last one.
+  // A tag is one byte of a key's hash. Checking the last tag is enough, because inserting or
+  // erasing a key shifts all later tags.
   VESPER_CHECK(node.keys.empty() ||
                node.tags[node.keys.size() - 1] ==
                    static_cast<std::uint8_t>(hash64(as_bytes(node.keys.back().key()))));
@@ -125,7 +127,7 @@ void Table::verify() const {
   if (sweep_) verify_sweep();
 }
 
-// The list is in order, and has a change of each revision that is not compacted.
+// changes_ is sorted by revision, and has at least one change for each uncompacted revision.
 void Table::verify_changes() const {
   const Revision complete_after = std::max<Revision>(compacted_, 1);
   Revision previous = 0;
@@ -141,8 +143,11 @@ void Table::verify_changes() const {
   VESPER_CHECK(cleared_ == 0 || changes_[cleared_ - 1].revision() <= oldest_);
 }
 
-// Each record that was ever added is either live or doomed, and either in the state or dropped. So
-// this recomputes the hash, the size of a snapshot, and the memory that counts against the quota.
+// Recomputes the table's running totals (Weight): the hash, the size of a snapshot, and the memory
+// that counts against the quota. Two sums must each equal added_, the total of all records ever
+// added:
+// - the live records plus doomed_ (replaced records and tombstones);
+// - the records that a snapshot would contain plus dropped_ (compacted records).
 void Table::verify_weights() const {
   Weight live;
   Weight state;
@@ -209,7 +214,7 @@ void Table::verify_sweep() const {
   VESPER_CHECK(memory == sweep.later_memory);
 }
 
-// --- Its readers ---
+// --- The table's readers ---
 
 void ChangeReader::verify() const {
   std::uint64_t memory = 0;

@@ -1,4 +1,4 @@
-// What the store needs to take over the data of cluster version 1 (core/FORMATS.md).
+// Lets the store load and apply data that was written in cluster version 1 (core/FORMATS.md).
 //
 // Version 1 had no revisions, and each member upgrades from a snapshot at a different index. If
 // every put of version 1 raised the revision, the members would reach different revisions. So until
@@ -15,20 +15,22 @@
 
 namespace vesper::kv {
 
-// Version 1 gave clients their session's id as it is, so it can be guessed. With this bit, a put
-// says that it names its session in that way: it reaches only a session without an owner. Its value
-// is the client's JSON text, because the session knows earlier attempts by that text.
+// Set in a put's session id if the client names its session as in version 1: by the raw id. A raw
+// id can be guessed, so such a put may use only a session that has no owner. The put's value is the
+// client's unchanged JSON text, because the session recognises a retry by that text.
 inline constexpr std::uint64_t kPlainSessionBit = std::uint64_t{1} << 63;
 
-// The text of a JSON string; nullopt: it is another value. Version 1 stored strings with their
-// quotes and escapes. This decides the result of entries, so it must never change.
+// Removes the quotes and escapes with which version 1 stored a JSON string. Nullopt: `json` is not
+// a string. The result of applying old log entries depends on this function, so its behaviour must
+// never change.
 std::optional<std::string> text_of_json_string(std::string_view json);
 
-// Stores a pair of version 1, from an entry or a snapshot.
+// Stores a key and its value from a log entry or a snapshot of version 1.
 void put_of_version_1(std::string_view key, std::string_view json, Store& store);
 
-// Loads the complete pairs at the start of a snapshot's bytes, and removes them from there. A pair
-// is u32 key length, u32 value length, key, value. Returns their hash. Errors: kInvalid.
+// Loads all complete key-value pairs at the start of `bytes`, a part of a snapshot, and advances
+// `bytes` past them. A pair is u32 key length, u32 value length, key, value. Returns the sum of the
+// pairs' hashes. Errors: kInvalid.
 Result<std::uint64_t> load_pairs_of_version_1(ByteView& bytes, Store& store);
 
 }  // namespace vesper::kv

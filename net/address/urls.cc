@@ -94,7 +94,8 @@ Result<node::InitialCluster> parse_initial_cluster(std::string_view text, std::s
       return Error{ErrorCode::kInvalid, "\"" + element + "\" is not NAME=URL"};
     const auto urls = parse_urls(element.substr(equals + 1));
     if (!urls.ok()) return urls.error();
-    // `etcdctl member add` prints no name for other members that have not started.
+    // `etcdctl member add` prints an empty name for a member that has not started yet. The URL then
+    // serves as the name.
     const std::string name(trim_blanks(element.substr(0, equals)));
     members.push_back({name.empty() ? urls.value().front() : name, urls.value()});
   }

@@ -12,7 +12,7 @@ class Backend {
  public:
   virtual ~Backend() = default;
 
-  // As in service::Service.
+  // These five have the same contracts as in service::Service (core/service/service.h).
   virtual service::CallId open(service::Request&& request, service::CallOptions&& options,
                                std::unique_ptr<service::Responder> responder) = 0;
   virtual void on_message(service::CallId id, const service::Message& message) = 0;

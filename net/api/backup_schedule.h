@@ -1,7 +1,8 @@
-// GET and POST /backup-schedule: when the last scheduled backup succeeded, and how soon the next
-// must follow. The backup job tells each member, because the schedule is not replicated. The member
-// keeps the schedule in a text file in its data directory, so that a restart does not silence the
-// alert. Router owns BackupSchedule, and calls it on the loop's thread.
+// Serves GET and POST /backup-schedule, which say when the last scheduled backup succeeded, and how
+// soon the next is due. The schedule is not replicated, so the backup job posts it to each member.
+// The member saves the schedule in a text file in its data directory, so that the alert about an
+// overdue backup survives a restart. Router owns BackupSchedule, and calls it on the event loop's
+// thread.
 #pragma once
 
 #include <cstdint>
@@ -36,7 +37,7 @@ class BackupSchedule {
 
   Runtime& runtime_;
   const std::string file_;
-  std::optional<ThreadPool> writer_;  // the loop must not wait for the disk
+  std::optional<ThreadPool> writer_;  // runs save(), so that the event loop does not block
 };
 
 }  // namespace vesper::net::api

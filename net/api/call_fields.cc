@@ -22,8 +22,9 @@ class CallFields {
     const std::string_view user = token ? token->user : call_.user;
     out_ += R"("user":)";
     user.empty() ? void(out_ += "null") : append_quoted(user, most_.key_bytes, out_);
-    // The claimed name is logged only for a wrong password. In a refused token, the bytes read as a
-    // name may be a part of another system's secret token.
+    // The name that the client claimed is logged for a wrong password, but not for a refused token.
+    // That token may be a secret of another system, and the "name" would then be a part of the
+    // secret.
     if (!call_.claimed_user.empty() && call_.error && *call_.error == service::wrong_password())
       text("claimed_user", call_.claimed_user);
     word("address", call_.address.text());
@@ -98,7 +99,8 @@ class CallFields {
     field("keys") += '[';
     out_ += begin_key(op, {key, {}}) ? "}]" : "]";
   }
-  // Takes the operation's results from parts_. Without results, both branches are listed.
+  // Lists the keys that `operation` touches, using its results in parts_. If there are no results,
+  // the branch that a transaction took is unknown, so both branches are listed.
   void list_keys(const kv::Operation& operation) {
     const kv::Part* const part = next_part_ < parts_.size() ? &parts_[next_part_++] : nullptr;
     if (const auto* txn = std::get_if<kv::Transaction>(&operation.what)) {

@@ -1,5 +1,5 @@
-// A finished call as the fields of a JSON object, for the log and the audit log
-// (apps/manual/AUDIT.md). They never contain a value, a password or a token.
+// Formats a finished call as the fields of a JSON object, for the node's log and the audit log
+// (apps/manual/AUDIT.md). The fields never contain a key's value, a password or a token.
 #pragma once
 
 #include <string>
@@ -9,11 +9,12 @@
 namespace vesper::net {
 
 struct FieldLimits {
-  std::size_t key_bytes = 0;   // of one key or name
-  std::size_t list_bytes = 0;  // once the text is so long, further keys are only counted
+  std::size_t key_bytes = 0;   // a longer key or name is truncated
+  std::size_t list_bytes = 0;  // beyond this output size, keys are counted but not listed
 };
 
-// Without braces. If the call lacks its request, only its first key is named.
+// Appends the fields to `out`, without enclosing braces. If call.request is null, the fields name
+// only the call's first key.
 void append_call_fields(const FinishedCall& call, FieldLimits most, std::string& out);
 
 }  // namespace vesper::net

@@ -9,7 +9,7 @@ namespace {
 
 // A redirect contains the value of a put only if the put's body is not longer than this.
 constexpr std::size_t kEchoedBytes = 64 * 1024;
-// The maximum for a client's request.
+// The maximum size of a request body, except for etcd's JSON methods.
 constexpr std::size_t kBodyBytes = 1024 * 1024;
 // In the order of api::Call.
 constexpr auto kRouteNames = std::to_array<std::string_view>(
@@ -35,7 +35,7 @@ class RouteResponder final : public ObservedResponder {
         ticket_(ticket),
         call_(std::move(call)) {}
 
-  // It has views into this object.
+  // The result holds views into this RouteResponder.
   service::AskNode request() const {
     return {std::visit([](const auto& each) { return each.asked(); }, call_)};
   }
@@ -73,8 +73,8 @@ std::size_t ClientApi::body_bytes_max(std::string_view target) const {
   return etcd::find_json_method(path_of(target)) ? etcd::json_bytes(context_.limits) : kBodyBytes;
 }
 
-// A follower redirects a long put without reading it: reading and repeating its value would cost
-// both sides more than the put itself.
+// A follower redirects a long put without reading the body. A redirect normally echoes the value,
+// and for a long value that would cost the follower and the client more than the put itself.
 std::optional<HttpReply> ClientApi::reply_without_body(std::string_view method,
                                                        std::string_view target, std::size_t bytes) {
   if (bytes <= kEchoedBytes || method != "PUT" || path_of(target) != "/request")

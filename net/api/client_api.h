@@ -1,5 +1,6 @@
-// The part of a member's API that needs only a Backend: etcd's calls over gRPC and JSON, the routes
-// of routes.h, and /version. A derived class is that backend, and adds its own paths and guards.
+// Serves the part of a member's API that needs only a Backend (backend.h): etcd's calls over gRPC
+// and JSON, the REST routes of routes.h, and /version. A derived class implements Backend, and adds
+// its own paths and access checks.
 #pragma once
 
 #include "net/api/etcd/calls.h"
@@ -9,7 +10,7 @@ namespace vesper::net {
 
 class ClientApi : public HttpHandler, protected Backend {
  public:
-  // The references must outlive this.
+  // The referenced objects must outlive the ClientApi.
   struct Context {
     const Reactor& loop;
     const AddressBook& addresses;
@@ -32,16 +33,17 @@ class ClientApi : public HttpHandler, protected Backend {
   void on_call_end(const GrpcCall& call) override { etcd_.on_grpc_end(call); }
   void on_grpc_received(std::size_t bytes) override { etcd_.on_grpc_received(bytes); }
   void on_grpc_sent(std::size_t bytes) override { etcd_.on_grpc_sent(bytes); }
-  // It must live for as long as calls can end.
+  // `observer` must stay alive until the last call has ended.
   void add_observer(CallObserver& observer) { observers_.push_back(&observer); }
 
  protected:
-  // As HttpHandler::handle.
+  // Handles an HTTP request. Nullopt: the reply comes later, through HttpServer::answer.
   std::optional<HttpReply> serve(HttpServer& server, HttpTicket ticket, HttpRequest&& request);
   // Passes a parsed call to the service, and answers `ticket` later.
   void ask_node(HttpServer& server, HttpTicket ticket, api::Call&& call,
                 service::CallOptions&& options, CallOrigin origin);
-  // Proxies check a backend with OPTIONS. The reply allows no page of another site anything.
+  // Whether this is an OPTIONS request with which a proxy checks that the server is up. Answering
+  // it does not by itself grant a web page any cross-origin access.
   static bool is_proxy_check(const HttpRequest& request);
   const CallObservers& observers() const { return observers_; }
   const etcd::Calls::Totals& totals() const { return etcd_.totals(); }

@@ -1,5 +1,5 @@
-// GET /debug/vars: those of etcd's variables that are not about Go. The command line is left out,
-// because this route needs no login.
+// Answers GET /debug/vars with the variables that etcd shows there, except those about Go's
+// runtime. The command line is also left out, because this route needs no login.
 #pragma once
 
 #include <fmt/format.h>

@@ -1,5 +1,5 @@
-// What is known about a client's request when it is over, whatever its protocol. ClientApi passes
-// it to its observers once for each request, on the loop's thread.
+// Describes a client's finished request, independently of its protocol. ClientApi passes one
+// FinishedCall for each request to every CallObserver, on the event loop's thread.
 #pragma once
 
 #include <chrono>
@@ -12,32 +12,34 @@ namespace vesper::net {
 
 enum class CallResult : std::uint8_t {
   kOk,
-  kRefused,  // or cancelled; it has changed nothing
-  kUnknown,  // it has failed or was cancelled, but may have taken effect
+  kRefused,  // the call was refused or cancelled, and has changed nothing
+  kUnknown,  // the call failed or was cancelled, but may have taken effect
 };
 
 // Views and pointers are valid only during CallObserver::on_finished.
 struct FinishedCall {
   static constexpr std::size_t kKeyBytes = 256;
 
-  std::string_view method;  // etcd's, such as "Range", or a route: "PUT /request". Stays valid
+  // An etcd method such as "Range", or a route such as "PUT /request". Unlike the other views, this
+  // view stays valid after on_finished.
+  std::string_view method;
   ClientAddress address;
   std::chrono::steady_clock::time_point began;
   std::chrono::steady_clock::time_point ended;
   std::string_view user;          // proved by a token, a password or a certificate; empty: none
   std::string_view claimed_user;  // named by credentials that were refused
-  std::string_view key;           // the first that it names, cut at kKeyBytes; empty: none
+  std::string_view key;           // the request's first key, cut at kKeyBytes; may be empty
   bool is_range = false;          // `key` is the start of a range
-  bool is_write = false;          // it asks for a change; a transaction, in any branch
-  bool is_long_lived = false;     // a stream or a lock: its duration is up to clients
+  bool is_write = false;          // for a transaction: whether either branch writes
+  bool is_long_lived = false;     // a stream or a lock, which lasts as long as clients want
   CallResult result = CallResult::kOk;
-  std::uint64_t request_bytes = 0;            // about those of its keys and values
-  std::uint64_t reply_bytes = 0;              // the same; for many keys, estimated from a sample
-  std::uint64_t keys_read = 0;                // returned, as records or events
-  std::uint64_t keys_in_range = 0;            // of its reads, whatever their limits and filters
+  std::uint64_t request_bytes = 0;            // approximate size of the request's keys and values
+  std::uint64_t reply_bytes = 0;              // approximate too; a long reply is only sampled
+  std::uint64_t keys_read = 0;                // records or events returned
+  std::uint64_t keys_in_range = 0;            // keys in the read ranges, before limits and filters
   const service::RpcError* error = nullptr;   // null if the result is kOk
-  const service::Reply* reply = nullptr;      // with the revision; null for a stream or a failure
-  const service::Request* request = nullptr;  // null unless an observer wants it
+  const service::Reply* reply = nullptr;      // null for a stream or a failure
+  const service::Request* request = nullptr;  // null unless an observer's wants_request() is true
 
   std::chrono::nanoseconds duration() const { return ended - began; }
 };
@@ -45,13 +47,14 @@ struct FinishedCall {
 class CallObserver {
  public:
   virtual ~CallObserver() = default;
-  // Asked when a call begins. True costs a copy of the request.
+  // Called when a call begins. Returning true makes FinishedCall::request available, at the cost of
+  // copying the request.
   virtual bool wants_request(const service::Request& /*request*/, bool /*is_write*/) const {
     return false;
   }
-  // It must not call the service.
+  // An implementation must not call back into the service.
   virtual void on_finished(const FinishedCall& call) = 0;
-  // For each message of a stream, which is not over yet.
+  // Called for each message that an open stream sends.
   virtual void on_streamed(const FinishedCall& /*so_far*/, const service::Reply& /*reply*/) {}
 };
 

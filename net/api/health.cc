@@ -11,7 +11,7 @@ namespace vesper::net::api {
 
 namespace {
 
-// By Check. Only /health has the first.
+// Indexed by the enum Check. kNoSpace needs no name, because only /health runs that check.
 constexpr std::string_view kCheckNames[] = {"", "data_corruption", "serializable_read",
                                             "linearizable_read", "non_learner"};
 
@@ -29,7 +29,8 @@ HttpReply text_reply(int status, std::string text) {
   return {.status = status, .body = std::move(text), .content_type = "text/plain; charset=utf-8"};
 }
 
-// A probe that restarts the node depends neither on other nodes nor on alarms.
+// A failed liveness probe (/livez, /health?serializable=true) gets the node restarted. So those
+// probes depend neither on other nodes nor on alarms.
 std::optional<CheckHealth> CheckHealth::parse(std::string_view target) {
   const std::string_view path = path_of(target);
   CheckHealth probe{.is_json = path == "/health"};
@@ -54,7 +55,8 @@ std::optional<CheckHealth> CheckHealth::parse(std::string_view target) {
   return probe;
 }
 
-// The thread that answers has the store in its memory, so each reply shows that the node is alive.
+// The check kLocalRead needs no actual read: this code runs on the thread that owns the in-memory
+// store, so any reply shows that the node is alive.
 HttpReply CheckHealth::reply(const service::Replica& node,
                              const std::optional<service::RpcError>& read_error) const {
   std::array<std::string, kChecks> failures;

@@ -36,7 +36,7 @@ void InitialClusterCheck::end_round() {
   const PeerRequest request{.url = asked.peer_urls.front(), .target = "/members"};
   client_.ask(request, [this, name = asked.name, listed](const PeerReply& reply) {
     const auto list = parse_member_list(reply.body);
-    // Ids are never reused, so the next one counts all members that a cluster has ever had.
+    // Member ids are never reused, so next_id is the number of members that the cluster ever had.
     if (list.ok() && !list.value().members.empty() && list.value().next_id < listed) {
       runtime_.logger().line(LogLevel::kWarning, old_directory_warning(name, listed));
     } else {

@@ -10,7 +10,7 @@ namespace vesper::net {
 
 class Runtime;
 
-// The text of that warning. `listed` is the size of the initial cluster.
+// The warning that `member` has an old data directory. `listed` is the size of the initial cluster.
 std::string old_directory_warning(std::string_view member, std::size_t listed);
 
 class InitialClusterCheck : private Reactor::User {
@@ -26,7 +26,7 @@ class InitialClusterCheck : private Reactor::User {
   Runtime& runtime_;
   PeerClient& client_;
   LoopTime ask_at_;
-  std::size_t questions_ = 0;  // so far; the members are asked in turn
+  std::size_t questions_ = 0;  // requests sent so far; selects the next member, round-robin
 };
 
 }  // namespace vesper::net

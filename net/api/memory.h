@@ -1,4 +1,4 @@
-// Where the memory of the process is, for /status and /metrics. All figures are bytes.
+// Breaks down the process's memory use, for /status and /metrics. All figures are bytes.
 #pragma once
 
 #include <string_view>
@@ -18,7 +18,7 @@ namespace vesper::net::api {
 
 struct MemoryReport {
   node::MemoryUse node;
-  std::uint64_t resident = 0;  // as the system counts it
+  std::uint64_t resident = 0;  // the resident set size, from the kernel
   std::vector<std::pair<std::string_view, std::uint64_t>> accounts;
   std::uint64_t address_space = 0;
 };

@@ -19,7 +19,8 @@ void clear_values(kv::Operation& operation) {
   for (kv::Operation& each : txn->failure) clear_values(each);
 }
 
-// No budget counts the copy, so long values stay out of it.
+// Copies a request, but leaves out the values of a long operation, because the copy is not charged
+// to any memory budget.
 std::unique_ptr<service::Request> copy_for_observers(const service::Request& request) {
   constexpr std::size_t kShortBytes = 2048;
   const auto* const execute = std::get_if<service::Execute>(&request);
@@ -31,7 +32,8 @@ std::unique_ptr<service::Request> copy_for_observers(const service::Request& req
   return std::make_unique<service::Request>(service::Execute(operation));
 }
 
-// Touching each record of a long list would delay the loop.
+// Estimates the size of a range's result from a sample of its records. Reading every record of a
+// long result would delay the event loop.
 std::uint64_t sampled_bytes(const kv::Ranged& ranged) {
   const std::size_t count = ranged.records.size();
   const std::size_t samples = std::min<std::size_t>(count, 32);
@@ -63,7 +65,8 @@ void add_reply_to(FinishedCall& call, const service::ReplyBody& body) {
   }
 }
 
-// A route gets the node's refusal as a reply.
+// Extracts the error, if any, from a reply. For REST routes, the node's refusal arrives as an
+// ordinary reply, not as an error.
 service::Ending ending_in(const service::Reply& reply) {
   const auto refused = [](std::string why) {
     return service::Ending{service::RpcError{service::Code::kFailedPrecondition, std::move(why)}};
@@ -82,7 +85,7 @@ service::Ending ending_in(const service::Reply& reply) {
 }  // namespace
 
 void CallOrigin::report_refusal(const service::RpcError& error) const {
-  // The error's own words may quote the request.
+  // The original error message may quote the request, so observers get a fixed text instead.
   const service::RpcError plain{error.code, "the request is malformed, or beyond a limit"};
   FinishedCall call{method, address, began, std::chrono::steady_clock::now()};
   call.is_write =
@@ -103,7 +106,7 @@ void ObservedResponder::observe(const service::Request& request) {
     request_ = copy_for_observers(request);
 }
 
-// The observers come first, because writing takes the reply apart.
+// The observers are called first, because write_reply() consumes the reply's records.
 void ObservedResponder::send(const service::Reply& reply) {
   add_reply_to(call_, reply.body);
   if (call_.is_long_lived && !call_.is_write) {

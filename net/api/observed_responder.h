@@ -1,5 +1,5 @@
-// The base of each protocol's Responder. It collects a FinishedCall, without an allocation, and
-// passes it to the observers before the client gets its answer.
+// The base class of each protocol's Responder. It fills in a FinishedCall without allocating
+// memory, and passes the FinishedCall to the observers before the client gets its answer.
 #pragma once
 
 #include <array>
@@ -12,11 +12,12 @@ namespace vesper::net {
 
 struct CallOrigin {
   const CallObservers& observers;
-  std::string_view method;  // as in FinishedCall
+  std::string_view method;  // becomes FinishedCall::method
   ClientAddress address;
   std::chrono::steady_clock::time_point began = std::chrono::steady_clock::now();
 
-  // For a request that does not reach the service: it is malformed, or beyond a limit.
+  // Tells the observers about a request that never reaches the service, because the request is
+  // malformed or exceeds a limit.
   void report_refusal(const service::RpcError& error) const;
 };
 
@@ -42,7 +43,7 @@ class ObservedResponder : public service::Responder {
   // The protocol's part of send and end.
   virtual void write_reply(const service::Reply& reply) = 0;
   virtual void write_end(const service::Ending& ending) = 0;
-  // Requires: the call is over, or has its only reply.
+  // Requires: the call has ended, or is a unary call whose reply has been passed to send().
   std::chrono::nanoseconds duration() const { return call_.duration(); }
 
  private:
@@ -55,7 +56,8 @@ class ObservedResponder : public service::Responder {
   std::array<char, FinishedCall::kKeyBytes> key_{};
 };
 
-// For a call of which only the error counts, such as a probe or a check of the caller.
+// Discards the reply, and reports only whether the call failed. Used for health probes and
+// permission checks.
 class EndResponder final : public ObservedResponder {
  public:
   using Then = std::function<void(const std::optional<service::RpcError>&)>;

@@ -1,4 +1,4 @@
-// What the system says about this process's file descriptors.
+// Reports this process's limit on file descriptors, and how many it has open.
 #pragma once
 
 #include <dirent.h>
@@ -18,7 +18,7 @@ inline std::uint64_t descriptors_max() {
 
 // Nullopt: /proc cannot be read.
 inline std::optional<std::uint64_t> open_descriptors() {
-  // Linux 6.2 and later tell the number without a walk.
+  // Linux 6.2 and later give the count as the directory's size, which avoids listing it.
   struct stat about {};
   if (::stat("/proc/self/fd", &about) == 0 && about.st_size > 0) return about.st_size;
   DIR* const folder = ::opendir("/proc/self/fd");
@@ -26,7 +26,7 @@ inline std::optional<std::uint64_t> open_descriptors() {
   std::uint64_t entries = 0;
   while (::readdir(folder) != nullptr) ++entries;
   ::closedir(folder);
-  return entries - 3;  // ".", "..", and the folder's own
+  return entries - 3;  // without ".", "..", and the descriptor of `folder`
 }
 
 }  // namespace vesper::net::api

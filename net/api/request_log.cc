@@ -18,7 +18,8 @@ namespace {
 
 constexpr FieldLimits kLogFields{.key_bytes = 200, .list_bytes = 1500};
 constexpr FieldLimits kAuditFields{.key_bytes = 1024, .list_bytes = std::size_t{48} * 1024};
-// A key, its end and an error may follow a full list. One byte takes up to five.
+// After the list of keys reaches its limit, a line can still get a key, a range end and an error.
+// Escaping makes each of these three up to five times as long, hence the factor 16.
 static_assert(kAuditFields.list_bytes + 16 * kAuditFields.key_bytes <= LineFile::kLineBytesMax);
 
 bool is_logged_change(const service::Request& request) {
@@ -100,7 +101,8 @@ void RequestLog::log_call(const FinishedCall& call, LogLevel level, const char* 
   log(level, event, text + fmt::format(R"(,"ms":{:.3f}}})", time.count()));
 }
 
-// Not every user may see these keys and names.
+// These lines are only for the operator, because they have keys and names that not every user may
+// see.
 void RequestLog::log(LogLevel level, const char* event, std::string_view text) {
   runtime_.logger().line(level, text, event, LogReaders::kOperator);
 }
@@ -122,7 +124,8 @@ void RequestLog::audit(const FinishedCall& call) {
   audit_->append(line_ += "}\n");
 }
 
-// Many keys take several lines, but at most half of the queue: the requests need it too.
+// Logs the keys that the end of a lease has deleted, on several lines if necessary. The lines may
+// fill at most half of the audit log's queue, to leave room for the lines of requests.
 void RequestLog::audit_lease_end(kv::LeaseId lease, bool has_expired) {
   const kv::Table& table = runtime_.store()->keys();
   const std::size_t end = table.changes().size();

@@ -20,12 +20,12 @@ class RequestLog final : public CallObserver, private Reactor::User {
  public:
   // Adds itself to the runtime's loop.
   RequestLog(Runtime& runtime, const RequestLogOptions& options);
-  // As AuditLog::start.
+  // Opens the audit log, if one is configured. Errors: kIo.
   Status start() { return audit_ ? audit_->start() : Status(); }
 
   bool wants_request(const service::Request& request, bool is_write) const override;
   void on_finished(const FinishedCall& call) override;
-  // As HttpHandler::on_refusal.
+  // Logs that a connection or a request was refused, for example because of a server limit.
   void on_refusal(std::string_view why, const ClientAddress& client);
 
  private:
@@ -35,7 +35,8 @@ class RequestLog final : public CallObserver, private Reactor::User {
     LogLevel level;
     RateLimit limit;
   };
-  // Any client can cause a warning, but only root a change.
+  // Warnings have the stricter rate limit, because any client can cause them, while only root can
+  // change users, roles or members.
   static LineKind warning(const char* event, const char* words) {
     return {event, words, LogLevel::kWarning, {10, std::chrono::seconds(1)}};
   }
@@ -43,7 +44,7 @@ class RequestLog final : public CallObserver, private Reactor::User {
     return {event, words, LogLevel::kInfo, {100, std::chrono::milliseconds(100)}};
   }
 
-  // Nullptr: it is an ordinary request.
+  // Nullptr: the call is an ordinary request, which is logged only at debug level.
   LineKind* kind_of(const FinishedCall& call);
   void log_call(const FinishedCall& call, LogLevel level, const char* event, const char* words);
   void log(LogLevel level, const char* event, std::string_view text);
@@ -71,7 +72,8 @@ class RequestLog final : public CallObserver, private Reactor::User {
   LoopTime report_at_;
 
   std::optional<AuditLog> audit_;
-  // The last line. The next one keeps its head, if that is of the same millisecond.
+  // The last audit line. Its head (the time and the node id) is reused for further lines within the
+  // same millisecond.
   std::string line_;
   std::size_t head_bytes_ = 0;
   std::chrono::sys_time<std::chrono::milliseconds> head_time_;

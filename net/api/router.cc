@@ -125,10 +125,12 @@ std::optional<HttpReply> Router::refusal_at(const HttpHead& head, Arrival arriva
     return error_reply(404, "this port is only for gRPC: use one of --listen-client-http-urls");
   if (is_of_client && !has_http_api_ && why_not_served(path, Audience::kMonitors))
     return error_reply(404, "the HTTP API of this node is switched off: use gRPC");
-  // Even the time of a reply would tell it something about a key.
+  // A page of another site cannot read the reply, but could learn about a key from the reply's
+  // timing.
   if (head.is_of_foreign_page && !head.origin && path == "/request")
     return error_reply(403, "a page of another site sent this request");
-  // Other nodes may know this one by a name of their own. They send no Origin.
+  // Peers are exempt from the check of the Host header, because they may use another host name for
+  // this node. Unlike a browser, a peer sends no Origin header.
   const bool is_of_peer =
       (is_only_for_members(path) || arrival.audience == Audience::kPeers) && !head.origin;
   const bool takes_any_host =
@@ -141,8 +143,8 @@ std::optional<HttpReply> Router::refusal_at(const HttpHead& head, Arrival arriva
   return takes_any_host ? OwnNames::refusal_of_origin(head) : names_.refusal(head);
 }
 
-// vesper's own routes stay closed to other origins. Unlike etcd's, they take the user from a client
-// certificate, which a browser sends for any page.
+// Cross-origin requests (CORS) are allowed only for etcd's routes. vesper's own routes take the
+// user from the client certificate, and a browser sends that certificate on behalf of any page.
 std::string_view Router::allowed_origin(const HttpHead& head, Arrival arrival) const {
   if (!head.origin || !has_clients(arrival.audience)) return {};
   const std::string_view path = path_of(head.target);
@@ -214,7 +216,8 @@ HttpReply Router::on_status(const HttpRequest& request) {
                             api::report_memory(runtime_.memory(), service_, server_->budgets())});
 }
 
-// It must work without a leader, so it does not wait for a login. Only users see the log.
+// /cluster must work without a leader, so it uses only credentials that can be checked at once. The
+// reply includes the node's recent log lines only if that check succeeds.
 std::optional<HttpReply> Router::on_cluster(HttpTicket ticket, const HttpRequest& request) {
   if (!server_->may_wait(ticket)) return overloaded_reply("too many requests in progress");
   const auto user = service_.user_of(auth::parse_credentials(request.credentials));
@@ -228,7 +231,8 @@ std::optional<HttpReply> Router::on_cluster(HttpTicket ticket, const HttpRequest
   return std::nullopt;
 }
 
-// Without waiting, so also without a leader. Entries that are not applied yet may change the rules.
+// Checks the credentials against the local store, which works even without a leader. Returns false
+// while committed entries are unapplied, because they may change the RBAC rules.
 bool Router::is_known_as_root(const service::Credentials& credentials) {
   const kv::Store* const store = runtime_.store();
   if (store == nullptr || view().applied < view().commit) return false;
@@ -264,7 +268,7 @@ std::optional<HttpReply> Router::run_as_root(HttpTicket ticket, const HttpReques
   if (is_known_as_root(options.credentials)) {
     go_on(std::nullopt);
   } else {
-    // Only root may list the roles.
+    // Lets the service check the caller, with a request that only root may make: listing the roles.
     const CallOrigin origin{observers(), route, request.credentials.address};
     open(service::GetRules{service::GetRules::What::kRoles}, std::move(options),
          std::make_unique<EndResponder>(origin, go_on));

@@ -1,6 +1,6 @@
 // Routes each HTTP request and gRPC call of one node to its handler. Most go to the service
-// (core/service/service.h). Router owns the service, and supplies the service's real environment.
-// The HTTP server calls Router on the loop's thread.
+// (core/service/service.h). Router owns the service, and gives it the real clock, cryptography and
+// network. The HTTP server calls Router on the event loop's thread.
 #pragma once
 
 #include "net/api/backup_schedule.h"

@@ -9,10 +9,11 @@
 
 namespace vesper::net {
 
-// When `etcdctl snapshot save` gets etcd's form of a snapshot (apps/manual/SNAPSHOTS.md).
+// Says when `etcdctl snapshot save` gets a snapshot in etcd's file format instead of vesper's
+// (apps/manual/SNAPSHOTS.md).
 enum class SnapshotForm : std::uint8_t {
-  kAutomatic,  // at cluster version 3, if etcd can check all passwords
-  kEtcd,       // unless etcd would lock root out. New passwords get a bcrypt hash too
+  kAutomatic,  // from cluster version 3 on, if etcd can check all passwords
+  kEtcd,       // always, unless etcd would lock root out; new passwords also get a bcrypt hash
   kVesper,     // never
 };
 
@@ -22,16 +23,16 @@ struct RequestLogOptions {
 };
 
 struct RouterOptions {
-  std::vector<std::string> names;  // by which clients know this node too (net/api/own_names.h)
+  std::vector<std::string> names;  // further host names of this node (net/api/own_names.h)
   std::chrono::seconds token_time = std::chrono::hours(24);
   bool renews_tokens = true;
   bool has_http_api = true;           // otherwise clients have only gRPC, probes and metrics
-  bool has_http_beside_grpc = true;   // at listeners for Audience::kClients
-  bool takes_internal_names = false;  // as OwnNames::add_internal_names
-  std::optional<std::size_t> body_bytes_max;  // of a client's HTTP request; none: each route's own
+  bool has_http_beside_grpc = true;   // false: ports for Audience::kClients serve only gRPC
+  bool takes_internal_names = false;  // also accept host names outside public DNS
+  std::optional<std::size_t> body_bytes_max;  // limit on HTTP request bodies; unset: per route
   SnapshotForm snapshot_form = SnapshotForm::kAutomatic;
-  int bcrypt_cost = 10;                                // with kEtcd; from 4 to kv::kBcryptCostMax
-  std::uint64_t (*measure_fragmentation)() = nullptr;  // as in service::Config
+  int bcrypt_cost = 10;                                // used with kEtcd; 4 to kv::kBcryptCostMax
+  std::uint64_t (*measure_fragmentation)() = nullptr;  // optional; for node::MemoryPressure
   RequestLogOptions request_log = {};
   // Web pages of these origins may use etcd's routes. "*" stands for all origins.
   std::vector<std::string> cors_origins = {};

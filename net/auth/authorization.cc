@@ -42,7 +42,8 @@ service::Authorization parse_authorization(std::string_view header) {
 }
 
 std::string format_authorization(const service::Authorization& authorization) {
-  // Not empty: that would stand for the sender's certificate.
+  // A malformed header must stay malformed. With an empty header, the receiver would take the user
+  // from the sender's certificate.
   if (std::holds_alternative<service::Garbled>(authorization)) return "?";
   std::string text;
   if (const auto* token = std::get_if<service::Token>(&authorization)) {

@@ -1,4 +1,5 @@
-// For core/service/passwords.h: SHA-256 and scrypt from OpenSSL, bcrypt from libcrypt.
+// Implements the cryptography that core/service/passwords.h needs: SHA-256 and scrypt with OpenSSL,
+// and bcrypt with libcrypt.
 #pragma once
 
 #include <optional>
@@ -15,8 +16,9 @@ class OpenSslCryptography final : public service::Cryptography {
   bool is_equal(std::string_view one, std::string_view other) const override;
 };
 
-// As service::PasswordHasher. Takes about 32 MiB and a tenth of a second.
-// Nullopt: there is no memory.
+// Computes the slow password hash for service::PasswordHasher: bcrypt if `salt` is the start of a
+// bcrypt hash, and otherwise scrypt. scrypt takes about 32 MiB and a tenth of a second. Nullopt:
+// out of memory.
 std::optional<service::Key> slow_key(std::string_view password, std::string_view salt);
 
 }  // namespace vesper::net::auth

@@ -1,14 +1,18 @@
 // The file format of bbolt, the database of etcd: named buckets, each a B+ tree of keys and values.
 // Numbers are little-endian. Page N begins at N times the page size.
 //
-//   node     u64 its first page, u16 kind, u16 count of elements, u32 count of further pages;
-//            the elements; their keys and values. An offset counts from its element
-//   branch   element: u32 offset, u32 key size, u64 page of the child
-//   leaf     element: u32 flags, u32 offset, u32 key size, u32 value size
-//   bucket   a value in the root tree: u64 root page, u64 sequence. With page 0, a leaf follows
-//   meta     pages 0 and 1, after a header: u32 magic, u32 version, u32 page size, u32 flags,
-//            the root as a bucket, u64 page of the free list, u64 count of pages, u64 transaction,
-//            u64 checksum. The valid one with the higher transaction counts
+//   node     a header (u64 number of its first page, u16 kind, u16 count of elements, u32 count of
+//            further pages), then the elements, then their keys and values
+//   branch   a node whose elements are: u32 offset, u32 key size, u64 page of the child
+//   leaf     a node whose elements are: u32 flags, u32 offset, u32 key size, u32 value size
+//   bucket   a value in the root tree: u64 root page, u64 sequence. If the root page is 0, the
+//            bucket's only leaf follows inline
+//   meta     pages 0 and 1. A node's header, then u32 magic, u32 version, u32 page size, u32 flags,
+//            the root tree as a bucket, u64 page of the free list, u64 count of pages,
+//            u64 transaction id, u64 checksum
+//
+// An element's offset is the distance from the element to its key. A reader uses the valid meta
+// page with the higher transaction id.
 #pragma once
 
 #include "core/base/bytes.h"

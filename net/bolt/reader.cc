@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::uint32_t kPageBytesMin = 128;
 constexpr std::uint32_t kPageBytesMax = 64 * 1024;
-constexpr int kDepthMax = 48;  // even a binary tree of this depth fits on no disk
+constexpr int kDepthMax = 48;  // even a binary tree of this depth would be too large for any disk
 
 Error broken(std::string what) {
   return {ErrorCode::kCorruption, std::move(what)};
@@ -146,7 +146,8 @@ Status Reader::walk_leaf(ByteView node, Walk& walk) {
   for (std::size_t at = kNodeHeaderBytes; at < header.data_offset(); at += kElementBytes) {
     ByteReader in(node.subspan(at));
     if (in.u32() != walk.flags) return broken("an element has invalid flags");
-    // bbolt leaves no gaps, so this also finds a wrong count or size.
+    // bbolt stores each key directly after the previous value. So checking the offset also detects
+    // a wrong element count, key size or value size.
     const std::uint64_t begin = at + std::uint64_t{in.u32()};
     if (begin != end) return broken("an element has an invalid offset");
     const std::uint64_t key_bytes = in.u32();

@@ -1,5 +1,6 @@
-// Reads the buckets of a bbolt file (format.h), and trusts none of its bytes. No page is read
-// twice, and elements must not overlap. So the work is linear in the size of the file. Blocking.
+// Reads the buckets of a bbolt file (format.h), which may be corrupt. The reader rejects a page
+// that is used twice, and elements that overlap, so its work is linear in the size of the file.
+// Blocking.
 #pragma once
 
 #include <map>
@@ -17,24 +18,25 @@ struct Meta {
   bool has_twin = false;  // the other meta page is valid too
 };
 
-// Whether it begins like such a file, or has a valid second meta page.
+// Whether `file` has bbolt's magic number in its first page, or has a valid second meta page.
 bool is_bolt_file(const storage::FileSource& file);
 
-// All errors are kIo, or kCorruption with the place.
+// Every error of Reader is kIo, or kCorruption with the location of the damage.
 class Reader {
  public:
   static Result<Reader> open(storage::FileSource file);
 
   const Meta& meta() const { return meta_; }
   bool has(std::string_view bucket) const { return buckets_.contains(bucket); }
-  // Visits by rising key, until an error. A missing bucket is empty. Call it once for a bucket.
+  // Visits the bucket's pairs in key order, and stops at the first error. A missing bucket counts
+  // as empty. Call for_each() at most once for each bucket.
   using Visit = std::function<Status(std::string_view key, std::string_view value)>;
   Status for_each(std::string_view bucket, const Visit& visit);
 
  private:
   struct Walk {
     const Visit& visit;
-    std::uint32_t flags = 0;  // of all its leaves' elements
+    std::uint32_t flags = 0;  // the flags that every leaf element must have
     std::string last_key;
   };
 
@@ -47,7 +49,7 @@ class Reader {
   storage::FileSource file_;
   Meta meta_;
   std::vector<bool> is_read_;                                // by page
-  std::map<std::string, std::string, std::less<>> buckets_;  // their values in the root tree
+  std::map<std::string, std::string, std::less<>> buckets_;  // name -> value in the root tree
 };
 
 }  // namespace vesper::net::bolt

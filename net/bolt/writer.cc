@@ -6,7 +6,8 @@ namespace vesper::net::bolt {
 
 namespace {
 
-constexpr std::uint64_t kNoFreeList = UINT64_MAX;  // bbolt then takes all unused pages for free
+// Says that the file has no free list. bbolt then treats all unreachable pages as free.
+constexpr std::uint64_t kNoFreeList = UINT64_MAX;
 
 std::uint64_t divide_up(std::uint64_t amount, std::uint64_t unit) {
   return (amount + unit - 1) / unit;
@@ -46,7 +47,7 @@ Writer::Writer(const Bounds& bounds, const Layout& layout)
   write_meta(kWriterTransaction);
 }
 
-// Of a node with so many bytes after its header.
+// The number of pages of a node that has `node_bytes` after its header.
 std::uint64_t Writer::pages_for(std::uint64_t node_bytes) const {
   return divide_up(kNodeHeaderBytes + node_bytes, layout_.page_bytes);
 }
@@ -123,7 +124,8 @@ void Writer::write_meta(std::uint64_t transaction) {
 Writer::Child Writer::write_leaf(const Leaf& leaf, std::uint32_t flags) {
   Child written{leaf.data.substr(0, leaf.sizes.empty() ? 0 : leaf.sizes[0].first), next_page_};
   const std::uint64_t pages = pages_for(leaf.bytes());
-  out_.reserve(out_.size() + pages * layout_.page_bytes);  // or a large value would double it
+  // Reserves the exact size, because a large value could otherwise double the capacity of out_.
+  out_.reserve(out_.size() + pages * layout_.page_bytes);
   ByteWriter out(out_);
   write_header(next_page_, NodeKind::kLeaf, leaf.sizes.size(), pages, out);
   std::size_t offset = leaf.sizes.size() * kElementBytes;
@@ -155,7 +157,8 @@ Writer::Child Writer::write_branch(std::span<const Child> children) {
   return written;
 }
 
-// Returns the root. Branches share the children evenly: bbolt fails on a branch with only one.
+// Writes all branch levels above `level`, and returns the root's page. The children are spread
+// evenly over the branches, because bbolt fails on a branch with only one child.
 std::uint64_t Writer::write_branches(std::vector<Child> level) {
   while (level.size() > 1) {
     std::vector<Child> parents;

@@ -1,9 +1,10 @@
-// Writes a bbolt file (format.h) from its first byte to its last, so that it can be a stream.
+// Writes a bbolt file (format.h) strictly from its first byte to its last, so that the file can be
+// streamed.
 //
-// The first page must name the root and the size of the file. So the caller gives bounds for each
-// bucket, the root comes last, and the pages that were not needed stay free. Leaves have many
-// pages each, so that little of them is unused and the bound is close. bbolt splits such a leaf
-// when it first changes it.
+// The first page must give the root's page and the file's size, before any data is known. So the
+// caller gives upper bounds for each bucket. The writer reserves pages for those bounds, puts the
+// root after them, and leaves unneeded pages free. Each leaf spans many pages, which wastes little
+// space on padding and keeps the reservation tight. bbolt splits such a leaf at its first change.
 #pragma once
 
 #include <map>
@@ -14,19 +15,19 @@
 
 namespace vesper::net::bolt {
 
-// bbolt's own first commit has a higher one.
+// The transaction id of a newly written file. A higher id shows that bbolt has changed the file.
 inline constexpr std::uint64_t kWriterTransaction = 1;
 
 struct Layout {
   std::uint32_t page_bytes = 4096;
-  std::size_t leaf_bytes = std::size_t{64} * 1024;  // a leaf ends when it has so many; below 1 MiB
-  std::size_t fan_out = 64;                         // at least 3
+  std::size_t leaf_bytes = std::size_t{64} * 1024;  // the size that ends a leaf; below 1 MiB
+  std::size_t fan_out = 64;                         // children per branch; at least 3
 };
 
 struct BucketBound {
   std::uint64_t elements = 0;
-  std::uint64_t bytes = 0;    // of all keys and values
-  std::size_t key_bytes = 0;  // of the longest
+  std::uint64_t bytes = 0;    // the total size of all keys and values
+  std::size_t key_bytes = 0;  // the size of the longest key
 };
 
 class Writer {
@@ -34,16 +35,17 @@ class Writer {
   using Bounds = std::map<std::string_view, BucketBound>;  // the names must outlive the writer
   Writer(const Bounds& bounds, const Layout& layout);
 
-  // Requires: within each bucket, the keys rise and the bounds hold.
+  // Requires: each bucket gets its keys in ascending order, and stays within its BucketBound.
   void add(std::string_view bucket, std::string_view key, std::string_view value);
-  // After the last `add`.
+  // Call after the last add().
   void finish();
 
-  // Removes the next bytes of the file: at most so many, and none if it needs `add` or `finish`.
+  // Returns the next bytes of the file, at most `most`. The result is empty if no bytes are ready
+  // until the next add() or finish().
   SharedBytes take(std::size_t most);
-  // How many are ready, not counting the free pages and the root.
+  // The number of bytes ready for take(), not counting the free pages and the root.
   std::size_t ready() const { return out_.size() - out_taken_; }
-  // How many are not taken yet, of the whole file.
+  // The number of bytes of the whole file that have not been taken yet.
   std::uint64_t left() const { return pages_ * layout_.page_bytes - taken_; }
 
  private:
@@ -73,7 +75,7 @@ class Writer {
 
   Layout layout_;
   std::map<std::string_view, Bucket> buckets_;
-  Leaf root_;  // from `finish` until it is written
+  Leaf root_;  // filled by finish(), and emptied when take() writes it
   std::uint64_t root_page_ = 0;
   std::uint64_t pages_ = 0;
   std::uint64_t next_page_ = 0;

@@ -13,14 +13,15 @@
 
 namespace vesper::net {
 
-// The disk gets a large file in such parts. Syncs of the log would wait behind the whole.
+// A large file is flushed to the disk in parts of this size. If it were flushed at once, an fsync
+// of the WAL would have to wait for the whole file.
 inline constexpr std::size_t kWriteBackBytes = std::size_t{1024} * 1024;
 
 inline Error io_error(const std::string& operation, const std::string& name, int error = errno) {
   return {ErrorCode::kIo, operation + " " + name + ": " + std::strerror(error)};
 }
 
-// For operations that may need space: a full disk is not a disk failure.
+// Like io_error(), but reports a full disk as kNoSpace, because that is not a disk failure.
 inline Error room_error(const std::string& operation, const std::string& name, int error = errno) {
   Error result = io_error(operation, name, error);
   if (error == ENOSPC || error == EDQUOT) result.code = ErrorCode::kNoSpace;
@@ -49,14 +50,15 @@ inline Status write_all(int file, const std::string& name, std::string_view byte
   return {};
 }
 
-// Waits until the disk has taken what was written so far. It is not durable yet.
+// Flushes the file's dirty pages to the device, and waits. Unlike fsync, this does not make the
+// data durable.
 inline Status write_back(int file, const std::string& name) {
   if (::sync_file_range(file, 0, 0, SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER) == 0)
     return {};
   return errno == ENOSYS || errno == EOPNOTSUPP ? Status() : room_error("write", name);
 }
 
-// 0, or the error if not everything could be read.
+// Fills `to` from the file. Returns 0, or an errno value if not everything could be read.
 inline int read_error(int file, std::span<std::byte> to, std::uint64_t offset) {
   while (!to.empty()) {
     const ssize_t count = ::pread(file, to.data(), to.size(), static_cast<off_t>(offset));
@@ -74,8 +76,8 @@ inline Status read_at(int file, const std::string& name, std::span<std::byte> to
   return error == 0 ? Status() : io_error("read", name, error);
 }
 
-// Checked before allocating: an attempt that must fail would take the last free space from all
-// others for a while, and it is repeated as long as the disk is full.
+// Fails unless the file system has `bytes` free. Call it before allocating space: an allocation
+// that is too large would briefly take all free space from other writers, again at every retry.
 inline Status look_for_room(int file, const std::string& name, std::uint64_t bytes) {
   const std::optional<Room> room = room_at(file);
   if (!room) return io_error("check the free space for", name);

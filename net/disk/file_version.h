@@ -10,7 +10,7 @@ namespace vesper::net {
 
 class FileVersion {
  public:
-  // Follows symbolic links. All missing files have one version.
+  // Follows symbolic links. The versions of all missing files are equal.
   static FileVersion of(const std::string& path) {
     struct stat info {};
     ::stat(path.c_str(), &info);
@@ -22,7 +22,8 @@ class FileVersion {
     return version;
   }
 
-  // The kernel's clock for files moves in ticks, so a write within the same tick keeps the version.
+  // Whether the file changed so recently that another write might not change its version. The
+  // kernel's file timestamps advance in ticks, so two writes within one tick get the same time.
   bool may_hide_a_write() const {
     constexpr std::chrono::milliseconds kTwoTicks{20};
     const auto now = std::chrono::system_clock::now().time_since_epoch();

@@ -14,12 +14,13 @@ namespace vesper::net {
 
 namespace {
 
-// It asks for no time stamp: after that, newer kernels would store a new one with the next write.
+// Does not request timestamps. Once a timestamp has been read, newer kernels store a fresh
+// timestamp at the file's next write, which is extra work for the disk.
 bool look_up_file(int directory, const std::string& name, struct statx& found) {
   return ::statx(directory, name.c_str(), AT_EMPTY_PATH, STATX_INO | STATX_SIZE, &found) == 0;
 }
 
-// After any other error, the file may be intact.
+// Whether `error` proves that the file is gone. After any other error, the file may be intact.
 bool is_missing_file(int error) {
   return error == ENOENT || error == ENOTDIR || error == ESTALE;
 }
@@ -45,7 +46,8 @@ void Inventory::remove(const std::string& name) {
   }
 }
 
-// Only a repair goes back in a segment.
+// Forgets the checksums and samples that this write may overwrite. WAL writes normally append, so
+// that happens only during a repair.
 void Inventory::before_write(const storage::WriteFile& write) {
   const std::lock_guard lock(mutex_);
   if (const auto known = writes_.files.find(write.name); known != writes_.files.end())

@@ -1,5 +1,6 @@
-// The files that a restart of a running node would need. Writes to a deleted or renamed file still
-// succeed, so PosixDisk compares the directory with this list from time to time. Thread-safe.
+// Detects that files which a restart would need have been deleted, renamed or replaced while the
+// node runs. Writes to such a file still succeed, so the node would not notice otherwise. Inventory
+// lists the files, and PosixDisk calls check() from time to time. Thread-safe.
 #pragma once
 
 #include <chrono>
@@ -14,27 +15,29 @@ namespace vesper::net {
 
 class Inventory {
  public:
-  // `directory` is the open `path`.
+  // `directory` is an open file descriptor for `path`.
   Inventory(int directory, std::string path) : directory_(directory), path_(std::move(path)) {}
 
-  // Call them after the node has given a file its name, and before it takes the name away.
+  // Call add() after creating a file or renaming it to `name`. Call remove() before deleting or
+  // renaming the file.
   void add(const std::string& name);
   void remove(const std::string& name);
   // Call them around each write.
   void before_write(const storage::WriteFile& write);
   void after_write(const storage::WriteFile& write, int file);
 
-  // Looks at the files, unless the last look is younger than this. Errors: kVanished, from then on.
+  // Compares the directory with the list, unless the last comparison is less than `age_max` old.
+  // Errors: kVanished; after that error, every later call fails too.
   Status check(std::chrono::milliseconds age_max);
-  // What the vanished files held. Nullopt: check() has not failed.
+  // The sizes and checksums of the vanished files. Nullopt: check() has not failed.
   std::optional<LastWrites> lost_writes();
 
  private:
-  // The first bytes of a write. An older copy that is written over the file keeps its inode and its
-  // size, but lacks these.
+  // The first bytes of a recent write. If an older copy is written over the file, the inode and the
+  // size stay the same, so only these bytes reveal the change.
   using Sample = std::optional<storage::WriteFile>;
 
-  // Empty: there is none.
+  // Describes what has happened to the files. Empty: nothing has changed.
   std::string find_change() const;
   bool is_overwritten(const storage::WriteFile& sample) const;
 
@@ -42,9 +45,11 @@ class Inventory {
   const std::string path_;
   std::mutex mutex_;  // guards all that follows
   LastWrites writes_;
-  Sample checked_;  // from before the last look
+  Sample checked_;  // the value of newest_ at the last comparison
   Sample newest_;
-  std::uint64_t inode_ = 0;  // of its file. Some file systems renumber those that are not open
+  // The inode of the file that newest_ was written to. Other files' inodes are not compared,
+  // because some file systems renumber files that are not open.
+  std::uint64_t inode_ = 0;
   std::chrono::steady_clock::time_point checked_at_;
   std::string change_;
 };

@@ -48,7 +48,8 @@ std::optional<LastWrites> parse_last_writes(const std::string& text) {
   return in && head == kLastWritesHead ? std::optional(writes) : std::nullopt;
 }
 
-// Recovery notices a missing snapshot or older segment by itself, and a leader can repair that.
+// Excludes missing snapshots and missing older segments from the check. Recovery notices their
+// absence by itself, and the leader can repair such a loss.
 void forget_missing_older_files(LastWrites& writes, const std::string& directory) {
   std::string last_written;
   for (const auto& [name, file] : writes.files) {

@@ -33,7 +33,7 @@ struct LastWrites {
   std::optional<Incarnation> incarnation;
   std::map<std::string, File> files;
 
-  // The newest file that is missing, unreadable or lacks a write. Empty: there is none.
+  // The newest file that is missing, is unreadable or lacks a write. Empty: the copy is complete.
   std::string outdated_file_in(const std::string& directory) const;
   // The content of the note.
   std::string text() const;
@@ -41,9 +41,11 @@ struct LastWrites {
   Status leave_note_in(const std::string& directory) const;
 };
 
-// Nullopt: the directory has no readable identity.
+// The incarnation (the random id of a data directory) in the directory's identity file. Nullopt:
+// that file cannot be read.
 std::optional<Incarnation> incarnation_in(const std::string& directory);
-// Only reads. Ignores a note about another incarnation. Errors: kMismatch, kIo.
+// Fails if the directory has a note, and its files lack a write that the note lists. Ignores a note
+// about another incarnation. Changes nothing on disk. Errors: kMismatch, kIo.
 Status check_last_writes_note(const std::string& directory);
 // Call it before a node changes the files. Errors: kIo.
 Status remove_last_writes_note(const std::string& directory);

@@ -17,8 +17,8 @@ void ReturnedFiles::before_exit(const LastWrites& writes) const {
   if (is_own(writes)) static_cast<void>(writes.leave_note_in(path_));
 }
 
-// The result covers the node's writes as well as the files, because a batch of writes may still
-// have been running when the files vanished.
+// A fingerprint by which look() notices changes. It covers `writes` as well as the files, because a
+// batch of writes may still have been running when the files vanished.
 ReturnedFiles::Sight ReturnedFiles::sight_of(const LastWrites& writes) const {
   Sight sight{writes.text(), {}};
   for (const auto& [name, file] : writes.files)
@@ -26,7 +26,8 @@ ReturnedFiles::Sight ReturnedFiles::sight_of(const LastWrites& writes) const {
   return sight;
 }
 
-// A restored backup has another incarnation.
+// Whether the directory has this node's incarnation (the random id of its data directory). A
+// restored backup has another incarnation.
 bool ReturnedFiles::is_own(const LastWrites& writes) const {
   return writes.incarnation && writes.incarnation == incarnation_in(path_);
 }
@@ -40,10 +41,11 @@ ReturnedFiles::Verdict ReturnedFiles::judge(const LastWrites& writes) const {
                 "the member or restore that backup" +
                 (noted.ok() ? "" : ". It cannot prevent such a restart: " + noted.error().message)};
   }
-  // If this process has written nothing, a copy from before its start would pass too.
+  // If this process has written nothing, there are no checksums, and even a copy from before its
+  // start passes the check above. So the verdict stays kUnknown.
   const auto is_written = [](const auto& each) { return !each.second.extents.empty(); };
   if (std::ranges::none_of(writes.files, is_written)) return {};
-  static_cast<void>(remove_last_writes_note(path_));  // otherwise the next start removes it
+  static_cast<void>(remove_last_writes_note(path_));  // if this fails, the next start removes it
   return {State::kComplete, "its files have returned, and have its last write: restart it"};
 }
 

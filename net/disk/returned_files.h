@@ -1,7 +1,7 @@
 // Watches the path of a data directory whose files have vanished, and decides whether the node's
 // files that reappear there are complete or outdated. Beside outdated files, ReturnedFiles writes a
 // note (last_writes.h) that keeps a node from starting on them. All calls block, so PosixDisk makes
-// them on the background lane.
+// them in its background queue.
 #pragma once
 
 #include <string>
@@ -15,7 +15,7 @@ namespace vesper::net {
 
 class ReturnedFiles {
  public:
-  // kUnknown: no files of this node are there, they still change, or nothing proves them complete.
+  // kUnknown: this node's files are absent, are still changing, or cannot be proved complete.
   enum class State : std::uint8_t { kUnknown, kComplete, kOutdated };
   struct Verdict {
     State state = State::kUnknown;
@@ -24,10 +24,11 @@ class ReturnedFiles {
 
   explicit ReturnedFiles(std::string path) : path_(std::move(path)) {}
 
-  // Call it at intervals. It judges files only once they are as at the call before, because the
-  // note would disturb a move or a deletion that is still running.
+  // Call look() periodically. It judges the files only if they are unchanged since the previous
+  // call, because writing the note would disturb a move or a deletion that is still running.
   const Verdict& look(const LastWrites& writes);
-  // The process has no time left to read the files, so the next start judges them by the note.
+  // Writes the note, unless the files are known to be complete. An exiting process has no time to
+  // read the files, so the next start checks them against the note.
   void before_exit(const LastWrites& writes) const;
 
  private:
@@ -38,10 +39,10 @@ class ReturnedFiles {
 
   const std::string path_;
   Sight seen_;
-  Verdict verdict_;  // on seen_
+  Verdict verdict_;  // the verdict on the files as they were in seen_
 };
 
-// For /status. Empty: kUnknown.
+// The state's name for /status; an empty string for kUnknown.
 const char* status_word(ReturnedFiles::State state);
 
 }  // namespace vesper::net

@@ -12,7 +12,8 @@ namespace vesper::net {
 
 namespace {
 
-// The root of a user namespace is an ordinary user to the file system.
+// Whether the process is root on the host. To the file system, the root of a user namespace is an
+// ordinary user.
 bool is_real_root() {
   std::uint64_t inside = 0;
   std::uint64_t outside = 0;
@@ -24,7 +25,8 @@ Room room_in(const struct statvfs& info, const struct statfs& kind) {
   static const bool kIsRoot = is_real_root();
   std::uint64_t blocks = info.f_bavail;
   if (kind.f_type == EXT4_SUPER_MAGIC && kIsRoot) {
-    // ext4 keeps 2 % of its raw size for its own use, but at most 4,096 blocks.
+    // Root may use all free blocks, except those that ext4 keeps for itself: 2 % of the raw size,
+    // but at most 4,096 blocks. f_blocks is less than the raw size, so 1/32 of it is a safe bound.
     const auto kept = std::min<std::uint64_t>({info.f_blocks / 32, 4096, info.f_bfree});
     blocks = std::max<std::uint64_t>(blocks, info.f_bfree - kept);
   }

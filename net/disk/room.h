@@ -10,12 +10,12 @@ namespace vesper::net {
 
 struct Room {
   std::uint64_t size = 0;                    // 0: no fixed size, as with ramfs
-  std::uint64_t free = 0;                    // with root's reserve, if this process may use that
-  std::optional<std::uint64_t> free_inodes;  // none: they are not limited
+  std::uint64_t free = 0;                    // includes root's reserve, if this process may use it
+  std::optional<std::uint64_t> free_inodes;  // nullopt: the file system has no limit on inodes
   bool is_memory = false;
 };
 
-// Nullopt: see errno.
+// On failure, returns nullopt and sets errno.
 std::optional<Room> room_at(int file);
 std::optional<Room> room_at(const std::string& path);
 

@@ -1,4 +1,4 @@
-// Writes a small file that a node keeps beside the files of the core.
+// Atomically replaces a small text file, such as those that a node keeps beside its WAL.
 #pragma once
 
 #include <string>

@@ -7,8 +7,8 @@
 namespace vesper::net {
 
 constexpr std::size_t kReplyBytes = INT32_MAX;
-// Go's client reports a reset inside a message as a broken server. So a begun reply goes on
-// for this long after its deadline, and the client's own timer comes first.
+// A partly sent reply may continue for this long after the call's deadline, so that the client's
+// own timer fires first. Go's client would report a stream reset in mid-message as a server fault.
 constexpr std::chrono::milliseconds kBegunReplyGrace(500);
 
 GrpcCall::GrpcCall(CallContext& context, std::int32_t stream)
@@ -19,7 +19,8 @@ GrpcCall::GrpcCall(CallContext& context, std::int32_t stream)
       input_(context.budgets.client_bodies, client_->bodies),
       output_(context.budgets.replies, client_->replies) {}
 
-// A request that is refused, or is not gRPC, ends before it counts for its connection.
+// A request that is refused, or is not gRPC, is destroyed in kReceiving. That state has no counter
+// in CallContext, so nothing needs to be undone.
 GrpcCall::~GrpcCall() {
   VESPER_CHECK(state_ == State::kOver || state_ == State::kReceiving);
   VESPER_CHECK(!has_slot_);
@@ -84,8 +85,8 @@ void GrpcCall::on_header(std::string_view name, std::string_view value) {
   context_.wake_at(head_.deadline);
 }
 
-// The host is not checked: etcd's clients name one endpoint to all, and browsers use HTTP/2 only
-// with TLS.
+// The host name is not checked, because etcd's clients send the name of one endpoint to all
+// members. DNS rebinding is not a risk here, because browsers use HTTP/2 only with TLS.
 void GrpcCall::on_headers_end() {
   head_.credentials = context_.identify(head_.credentials.authorization);
   if (client_ != context_.client) {
@@ -161,7 +162,8 @@ void GrpcCall::on_input_end() {
 
 namespace {
 
-// Not "too many requests", which promises that a write has had no effect.
+// The error for a reply that was dropped for lack of memory. "Too many requests" would be wrong,
+// because that error promises that a write has had no effect.
 GrpcError reply_dropped() {
   return {GrpcCode::kUnavailable,
           "etcdserver: the request was executed, but this member has no memory for its reply"};
@@ -191,7 +193,7 @@ void GrpcCall::fail(const GrpcError& error) {
   if (takes_answer()) send_error(error);
 }
 
-// False: there is no room, and the call is over.
+// Charges the reply to the memory budget. False: the budget is full, and the call has failed.
 bool GrpcCall::hold_reply() {
   if (output_.count()) return true;
   send_error(reply_dropped());
@@ -254,7 +256,7 @@ void GrpcCall::send_error(const GrpcError& error, std::string_view http_status) 
   context_.on_output();
 }
 
-// Every status leaves through here.
+// Every gRPC status is sent by this function, so that RetryGuard sees all of them.
 void GrpcCall::send_status(const std::optional<GrpcError>& error, std::string_view http_status) {
   const GrpcError told =
       error ? RetryGuard::status_for(*error, effect(), head_.method) : GrpcError{GrpcCode::kOk, {}};
@@ -272,8 +274,9 @@ void GrpcCall::set_timeout(std::chrono::milliseconds time) {
   context_.wake_at(stalls_at_);
 }
 
-// A client may pause a stream for minutes, but not for ever. It can repeat a read, but only this
-// reply has the result of its write.
+// Restarts the timeout for a client that does not read. The longer timeout (idle_time) applies to
+// an open stream, which a client may pause for minutes. It also applies to a write's stream or
+// short reply: a client can repeat a read, but cannot ask again for a write's result.
 void GrpcCall::await_reader() {
   read_at_ = context_.loop.now();
   const bool is_write = effect() == Effect::kPossible;
@@ -298,7 +301,8 @@ void GrpcCall::expire() {
   if (waits_for_others)
     stalls_at_ = std::max(stalls_at_, context_.progress_at + context_.limits.write_time);
   const bool is_handled = stream_ ? stream_->keeps_deadline() : state_ == State::kWaiting;
-  // Only its reply has the result of a write.
+  // The deadline is not enforced here if the handler enforces it, or if the call may have written:
+  // the client can learn the result of a write only from this reply.
   const bool is_kept = is_handled || effect() == Effect::kPossible;
   LoopTime deadline = is_kept ? kNever : head_.deadline;
   if (has_response_ && deadline < kNever - kBegunReplyGrace) deadline += kBegunReplyGrace;
@@ -310,7 +314,8 @@ void GrpcCall::shed(LoopTime stalled_since) {
   const bool awaits_reader = stream_ ? stalls_at_ != kNever : state_ == State::kSending;
   const bool is_blocked = !context_.framer.has_window(id_) || context_.sent_at <= stalled_since;
   if (!awaits_reader || !is_blocked || read_at_ > stalled_since) return;
-  // Only its reply has the result of a write. So a long one waits longer, and a short one stays.
+  // The client can learn the result of a write only from this reply. So a write's long reply gets
+  // more time before it is dropped, and a write's short reply is never dropped here.
   constexpr std::chrono::seconds kGraceOfWrite{9};
   if (effect() == Effect::kPossible &&
       (stream_ || !output_.rest() || read_at_ > stalled_since - kGraceOfWrite))
@@ -324,7 +329,8 @@ void GrpcCall::abort() {
   cancel();
   if (!has_response_) return send_error(deadline_exceeded());
   output_.clear();
-  // After CANCEL, clients would not continue their watchers.
+  // A stream is reset with INTERNAL_ERROR, because after CANCEL clients do not resume their
+  // watchers.
   was_stream ? context_.framer.fail(id_) : context_.framer.cancel(id_, effect());
 }
 

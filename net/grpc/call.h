@@ -18,8 +18,8 @@ using service::too_many_requests;
 class GrpcSession;
 struct CallContext;
 
-// One call. It counts against its client's shares for as long as the handler keeps it, even if the
-// client has cancelled it.
+// A call is charged to its client's memory budgets for as long as the handler holds the GrpcCall,
+// even if the client has cancelled the call.
 class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
  public:
   GrpcCall(GrpcSession& session, std::int32_t stream);
@@ -33,14 +33,15 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
   // Whether the call has the metadata that only etcd's Go client sends.
   bool is_of_go_client() const { return head_.is_of_go_client; }
   const Credentials& credentials() const { return head_.credentials; }
-  // Until the client's deadline. While the handler has the call, it keeps that deadline.
-  // Requires: the call is not over.
+  // The time until the client's deadline, if there is one. The handler must enforce that deadline
+  // until it answers. Requires: the call is not over.
   std::optional<std::chrono::nanoseconds> time_left() const;
   LoopTime began() const { return began_; }
-  // How it has ended.
+  // The status with which the call has ended.
   GrpcCode code() const { return code_; }
 
-  // The handler sets it when it begins a write, and again if the write is refused.
+  // Records whether the call may have changed the store. The handler sets the effect when it begins
+  // a write, and resets it if the write is refused.
   void set_effect(Effect effect) { effect_ = effect; }
   Effect effect() const;
 
@@ -66,10 +67,10 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
   GrpcCall(CallContext& context, std::int32_t stream);
 
   // --- For the session ---
-  // False: it must be refused.
+  // False: the session must refuse the call.
   bool open();
   bool is_grpc() const { return head_.is_grpc; }
-  // The next four require it.
+  // The four on_* functions that follow require takes_input().
   bool takes_input() const {
     return stream_ || state_ == State::kReceiving || state_ == State::kQueued;
   }
@@ -86,7 +87,7 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
   void shed(LoopTime stalled_since);
   void cancel();
 
-  // --- Its own steps ---
+  // --- Internal steps ---
   bool may_enter(State state) const;
   void enter(State state);
   bool takes_answer() const;
@@ -105,7 +106,7 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
   void on_part_taken();
   void abort();
 
-  CallContext& context_;  // valid unless it is over
+  CallContext& context_;  // may dangle once the state is kOver
   const std::int32_t id_;
   std::shared_ptr<HttpClients::Client> client_;
   const LoopTime began_;
@@ -117,10 +118,10 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
   Effect effect_ = Effect::kNone;
   bool has_slot_ = false;
   bool has_all_input_ = false;
-  bool has_response_ = false;  // the framer has its headers
-  bool is_answered_ = false;   // and has sent them
-  LoopTime stalls_at_;         // unless the client has sent the request, or read on
-  LoopTime read_at_;           // when its output began to wait, or the client last read on
+  bool has_response_ = false;  // the response's headers have been passed to the framer
+  bool is_answered_ = false;   // the framer has sent those headers
+  LoopTime stalls_at_;         // when the call times out if it makes no progress
+  LoopTime read_at_;           // when the client last read output, or output became ready
   std::shared_ptr<ServerStream> stream_;  // in kStreaming
 };
 

@@ -1,4 +1,5 @@
-// What all gRPC calls of one connection share. GrpcSession owns it and works through its queues.
+// Holds the state that all gRPC calls of one connection share. GrpcSession owns the CallContext,
+// and processes the queues in it.
 #pragma once
 
 #include "net/grpc/call_slots.h"
@@ -14,7 +15,7 @@ struct GrpcContext {
   HttpBudgets& budgets;
   HttpHandler& handler;
   const std::shared_ptr<HttpClients::Client>& client;  // `identify` may change it
-  std::function<void()> on_output;                     // there is something to send
+  std::function<void()> on_output;                     // called when there is something to send
   std::function<Credentials(std::string_view authorization)> identify;
 };
 
@@ -29,12 +30,12 @@ struct CallContext : GrpcContext {
   GrpcFramer framer;
   Decompressor decompressor;
   CallSlots slots;
-  std::deque<GrpcFramer::Id> measuring;  // their replies need more work before they can be sent
+  std::deque<GrpcFramer::Id> measuring;  // calls whose reply's length is still being computed
   std::size_t at_node = 0;               // unary calls that wait for their reply
   std::size_t streams = 0;
-  LoopTime progress_at;          // when the client last took a part of a long reply
-  LoopTime sent_at;              // or of any reply
-  LoopTime expires_at = kNever;  // no call's time ends earlier
+  LoopTime progress_at;          // when the client last read a part of a long reply
+  LoopTime sent_at;              // when the client last read a part of any reply
+  LoopTime expires_at = kNever;  // a lower bound for the next timeout of any call
 };
 
 }  // namespace vesper::net

@@ -14,7 +14,7 @@ void CallHead::add(std::string_view name, std::string_view value, const Reactor&
   } else if (name == "origin") {
     has_origin = true;
   } else if (name == "token" || (name == "authorization" && !has_token)) {
-    has_token = name == "token";  // the other one may be for a proxy
+    has_token = name == "token";  // "token" wins, because "authorization" may be meant for a proxy
     credentials.authorization = value.substr(0, kAuthorizationBytes);
   } else if (name == "grpc-encoding") {
     is_gzip = value == "gzip";
@@ -23,7 +23,7 @@ void CallHead::add(std::string_view name, std::string_view value, const Reactor&
   } else if (name == "client-api-version") {
     is_of_go_client = true;
   } else if (name == "grpc-timeout") {
-    // Not the loop's time: the round may have begun long before the client sent this.
+    // Reads the clock, because the cached loop.now() may be from long before this header was sent.
     if (const auto time = parse_grpc_timeout(value)) deadline = loop.read_clock() + *time;
   }
 }

@@ -1,4 +1,4 @@
-// What the headers of a gRPC call say.
+// Collects the values of a gRPC call's request headers.
 #pragma once
 
 #include "net/http/server_stream.h"
@@ -6,7 +6,7 @@
 namespace vesper::net {
 
 struct CallHead {
-  // Takes any bytes, and cuts what is too long.
+  // Records one header. Accepts arbitrary bytes, and truncates a value that is too long.
   void add(std::string_view name, std::string_view value, const Reactor& loop);
 
   std::string method;
@@ -14,7 +14,7 @@ struct CallHead {
   LoopTime deadline = kNever;
   bool is_post = false;
   bool is_grpc = false;
-  bool is_gzip = false;  // those of its messages that are compressed
+  bool is_gzip = false;  // the call's compressed messages use gzip
   bool has_token = false;
   bool has_origin = false;
   bool needs_leader = false;

@@ -8,10 +8,10 @@ namespace vesper::net {
 
 namespace {
 
-// What an open call counts in the budget for bodies, in addition to its request.
+// The fixed overhead that each open call charges to the budget for request bodies.
 constexpr std::size_t kOpenCallBytes = 1024;
 
-// Both require that the message's prefix is there.
+// The next two functions require that `framed` begins with a message's complete 5-byte prefix.
 std::size_t announced_length(std::string_view framed) {
   std::size_t length = 0;
   for (const char c : framed.substr(1, 4)) length = length << 8 | static_cast<unsigned char>(c);
@@ -63,14 +63,14 @@ void CallInput::clear() {
 }
 
 void CallInput::feed(std::string_view bytes, const Rules& rules, ServerStream& stream) {
-  // A message may end the call, which clears bytes_.
+  // Works on a local buffer, because handling a message may end the call, which clears bytes_.
   std::string buffer = take_buffer();
   std::string_view rest = buffer += bytes;
   while (!stream.is_finished() && rest.size() >= kPrefixBytes) {
     if (auto refusal = check_prefix(rest, rules)) return stream.finish(std::move(refusal));
     const std::size_t length = kPrefixBytes + announced_length(rest);
     if (rest.size() < length) break;
-    share_.resize(kOpenCallBytes);  // the stream counts what it keeps
+    share_.resize(kOpenCallBytes);  // from here on, the stream accounts for the message
     pass_on(rest.substr(0, length), rules, stream);
     rest.remove_prefix(length);
   }

@@ -1,4 +1,4 @@
-// Finds the messages in the bytes that a gRPC call receives, and counts their memory.
+// Splits the bytes that a gRPC call receives into messages, and charges their memory to a budget.
 #pragma once
 
 #include "net/grpc/decompressor.h"
@@ -16,22 +16,23 @@ class CallInput {
   };
   CallInput(Budget& budget, Budget::Account& account) : share_(budget, account) {}
 
-  // Both return false if the budget has no room. The first counts the call itself.
+  // open() charges the call's fixed overhead, and append() buffers and charges `bytes`. Both return
+  // false if the budget has no room.
   bool open() { return append({}); }
   bool append(std::string_view bytes);
   void move_to(Budget::Account& account) { share_.move_to(account); }
 
-  // --- One message. It counts for as long as this object lives: the node has a copy ---
-  // Why the bytes so far cannot become one message.
+  // --- Unary calls. The message stays charged even after clear(), because the node has a copy ---
+  // Returns an error if the bytes so far cannot be the start of exactly one valid message.
   std::optional<GrpcError> check_start(const Rules& rules) const;
-  // Call it after the last byte. Unless it fails, message() is valid.
+  // Call after the last byte. If there is no error, message() is valid afterwards.
   std::optional<GrpcError> complete(const Rules& rules);
   std::string_view message() const { return std::string_view(bytes_).substr(kPrefixBytes); }
-  // Keeps a short buffer, which saves the reply an allocation.
+  // Discards the message. A small buffer is kept, so that the reply can reuse it (take_buffer).
   void clear();
   std::string take_buffer() { return std::exchange(bytes_, {}); }
 
-  // --- A stream. It gets each whole message, or finishes with an error ---
+  // --- Streaming calls. `stream` gets each complete message, or is finished with an error ---
   void feed(std::string_view bytes, const Rules& rules, ServerStream& stream);
   void end(ServerStream& stream) const;
 

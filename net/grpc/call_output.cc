@@ -6,7 +6,9 @@ namespace vesper::net {
 
 constexpr std::size_t kFullFrameBytes = std::size_t{16} * 1024;
 constexpr std::size_t kKeptOutputBytes = 1024;
-// Room for what a frame leaves over is reserved at the start, so that no reply fails half way.
+// A long reply may encode more bytes than fit into the current frame. This much of the budget is
+// reserved for that excess from the start, so that the reply cannot fail half way for lack of
+// memory.
 constexpr std::size_t kLeftOverBytes = 2048;
 
 void CallOutput::begin(std::string_view start, std::string buffer) {

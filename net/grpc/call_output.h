@@ -34,9 +34,9 @@ class CallOutput {
 
   Budget::Share share_;
   std::string bytes_;
-  std::size_t sent_ = 0;  // of bytes_
+  std::size_t sent_ = 0;  // how much of bytes_ has been sent
   std::shared_ptr<LongReply> rest_;
-  std::size_t taken_ = 0;  // of the rest, since the last progress
+  std::size_t taken_ = 0;  // bytes of rest_ taken since take_progress() last returned true
 };
 
 }  // namespace vesper::net

@@ -46,7 +46,7 @@ class CallSlots {
   static constexpr std::size_t kQueuedBytes = std::size_t{16} * 1024 * 1024;
 
   std::size_t used_ = 0;
-  std::map<Id, std::size_t> queue_;  // with the bytes of their requests
+  std::map<Id, std::size_t> queue_;  // queued call -> bytes of its request so far
   std::size_t queued_bytes_ = 0;
 };
 

@@ -4,7 +4,8 @@
 
 namespace vesper::net {
 
-// Less than the second for which the probes of Kubernetes wait.
+// How long a sick member withholds its first frame on a new connection (see connection.h). This is
+// less than the one-second timeout of Kubernetes' probes.
 constexpr std::chrono::milliseconds kSilenceOfSickMember{750};
 
 GrpcConnection::GrpcConnection(ServerContext& server, Transport& transport, std::string input)
@@ -27,14 +28,16 @@ void GrpcConnection::feed() {
   if (!session_.receive(input_)) return transport_.close();
   empty(input_, kIdleBufferBytes);
   restart_keep_alive();
-  // Most requests only wait for the node now, and their reply will schedule a flush.
+  // A flush is usually not needed here: most requests now wait for the node, and their replies will
+  // schedule a flush.
   const bool only_waits =
       session_.is_busy() && !session_.has_more() && !session_.is_over() && session_.wants_input();
   if (!only_waits || next_deadline() < transport_.deadline()) transport_.schedule_flush();
 }
 
-// Each send wakes the client, so large pieces are much cheaper. But what the socket does not take
-// stays in memory. So they grow only while the client keeps up, and the budget has room.
+// Produces and sends the next piece of output. Large pieces are much cheaper, because each send
+// wakes the client. But any part that the socket does not accept stays in memory. So pieces grow
+// only while the client keeps up and the budget has room.
 bool GrpcConnection::send_next_piece() {
   constexpr std::size_t kLargestPiece = std::size_t{256} * 1024;
   constexpr std::size_t kLastFrameBytes = std::size_t{17} * 1024;
@@ -52,7 +55,8 @@ bool GrpcConnection::send_next_piece() {
   return transport_.send_from(server_.frames);
 }
 
-// Requests that are not gRPC, such as those for metrics, do not wait.
+// Whether this sick member still withholds its first frame. A request that is not gRPC, such as one
+// for metrics, ends the delay at once.
 bool GrpcConnection::withholds_output() {
   if (!silent_until_) return false;
   if (server_.loop.now() >= *silent_until_ || !server_.handler.sends_clients_away() ||
@@ -76,7 +80,7 @@ void GrpcConnection::flush() {
   }
   const auto timeout = is_blocked ? server_.limits.write_time : server_.limits.idle_time;
   transport_.set_deadline(std::min(transport_.active_at() + timeout, next_deadline()));
-  // A client that does not read cannot ask for more.
+  // Backpressure: while the client does not read replies, the server reads no further requests.
   if (is_blocked) return transport_.watch(EPOLLOUT);
   const std::uint32_t reads = session_.wants_input() ? std::uint32_t{EPOLLIN} : 0;
   transport_.watch(session_.has_more() ? reads | EPOLLOUT : reads);

@@ -5,7 +5,8 @@
 
 namespace vesper::net {
 
-// Some tens of milliseconds of work. Only messages that shrink 500 times can reach it in one read.
+// The most that one connection may decompress in one round of the event loop: some tens of
+// milliseconds of work. One socket read reaches this limit only at a compression ratio of 500.
 constexpr std::size_t kUnpackedBytesARound = std::size_t{32} * 1024 * 1024;
 constexpr std::size_t kUnpackedPieceBytes = std::size_t{16} * 1024;
 constexpr int kGzipWindowBits = MAX_WBITS + 16;
@@ -40,7 +41,7 @@ std::optional<GrpcError> Decompressor::unpack(std::string_view gzip, Budget::Sha
     out.append(piece.data(), size);
     if (result != Z_STREAM_END) continue;
     if (state.avail_in == 0) return std::nullopt;
-    inflateReset(&state);  // RFC 1952 section 2.2: another member follows
+    inflateReset(&state);  // another gzip stream is concatenated (RFC 1952 section 2.2)
   }
 }
 

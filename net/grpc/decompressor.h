@@ -1,5 +1,6 @@
-// Unpacks the gzip messages of one connection. A few bytes can unpack to many, so it bounds each
-// result, counts its memory while it grows, and limits the work of a round. GrpcSession owns it.
+// Decompresses the gzip messages of one connection. A small message can expand enormously. So
+// Decompressor limits the size of each result, charges the result to a memory budget as it grows,
+// and limits the work in each round of the event loop. GrpcSession owns the Decompressor.
 #pragma once
 
 #include "net/http/server_stream.h"
@@ -11,7 +12,7 @@ class Decompressor {
   Decompressor(const Reactor& loop, std::size_t message_bytes_max)
       : loop_(loop), message_bytes_max_(message_bytes_max) {}
 
-  // Appends to `out`, and lets the share grow by as much. Takes any bytes.
+  // Appends the decompressed bytes to `out`, and charges them to `share`. `gzip` may be malformed.
   std::optional<GrpcError> unpack(std::string_view gzip, Budget::Share& share, std::string& out);
 
  private:

@@ -9,13 +9,15 @@ namespace vesper::net {
 
 namespace {
 
-// On one connection. More than the budget for streams admits, so that these never take all.
+// The limit on concurrent HTTP/2 streams in one connection. The memory budget admits fewer
+// long-lived streams than this, so some streams always remain for unary calls.
 constexpr std::uint32_t kStreams = 64 * 1024;
 // Large enough that a long request never waits for the window. The budgets limit the memory.
 constexpr std::int32_t kWindowBytes = 4 * 1024 * 1024;
 constexpr std::size_t kFrameHeaderBytes = 9;
-// A connection may reset so many calls before any answer, and one more in each interval. Beyond
-// that it gets GOAWAY.
+// A rate limit on calls that the client resets before they are answered: a burst of
+// kAbandonedBurst, plus one call per kAbandonedInterval. A connection that exceeds the limit gets
+// GOAWAY.
 constexpr int kAbandonedBurst = 10'000;
 constexpr std::chrono::milliseconds kAbandonedInterval{1};
 
@@ -23,7 +25,8 @@ std::string_view text_at(const std::uint8_t* data, std::size_t size) {
   return {reinterpret_cast<const char*>(data), size};
 }
 
-// nghttp2 copies the value unless it is a constant, and never writes to either text.
+// nghttp2 never copies `name`, and copies `value` only if `is_constant` is false. It writes to
+// neither, so the const_cast is safe.
 nghttp2_nv header(std::string_view name, std::string_view value, bool is_constant = true) {
   const auto bytes = [](std::string_view text) {
     return reinterpret_cast<std::uint8_t*>(const_cast<char*>(text.data()));
@@ -95,7 +98,8 @@ struct GrpcFramer::Callbacks {
     if (ends(frame)) listener(framer).on_input_end(frame->hd.stream_id);
     return 0;
   }
-  // nghttp2 also makes frames of its own. If one breaks the guard's rule, the connection ends.
+  // Checks each outgoing frame with RetryGuard, because nghttp2 also generates frames by itself. A
+  // forbidden frame ends the connection instead of being sent.
   static int before_send(nghttp2_session*, const nghttp2_frame* frame, void* framer) {
     bool is_allowed = true;
     if (frame->hd.type == NGHTTP2_GOAWAY) {
@@ -109,7 +113,8 @@ struct GrpcFramer::Callbacks {
     }
     return is_allowed ? 0 : NGHTTP2_ERR_CALLBACK_FAILURE;
   }
-  // After an early error, the client need not send the rest (RFC 9113 section 8.1).
+  // If the response ends before the request does, a reset tells the client to stop sending (RFC
+  // 9113 section 8.1).
   static int on_sent(nghttp2_session* h2, const nghttp2_frame* frame, void* /*framer*/) {
     if (ends(frame) && nghttp2_session_get_stream_remote_close(h2, frame->hd.stream_id) == 0) {
       nghttp2_submit_rst_stream(h2, 0, frame->hd.stream_id, NGHTTP2_NO_ERROR);
@@ -120,8 +125,8 @@ struct GrpcFramer::Callbacks {
     if (listener(framer).on_close(id)) self(framer).count_abandoned();
     return 0;
   }
-  // Writes the payload straight into the output, after room for the frame's header. Unless it is
-  // empty, nghttp2 calls on_frame_header next.
+  // Writes a DATA frame's payload straight into the output, leaving room for the frame's header.
+  // Unless the payload is empty, nghttp2 calls on_frame_header() next, which fills in the header.
   static ssize_t on_read(nghttp2_session*, Id id, std::uint8_t* /*to*/, std::size_t most,
                          std::uint32_t* flags, nghttp2_data_source*, void* framer) {
     std::string& out = *self(framer).output_.text;
@@ -159,10 +164,11 @@ GrpcFramer::GrpcFramer(const Reactor& loop, Listener& listener) : loop_(loop), l
   nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, Callbacks::on_close);
   nghttp2_session_callbacks_set_send_data_callback(callbacks, Callbacks::on_frame_header);
   nghttp2_option_set_no_closed_streams(options, 1);
-  // At its own limit, which ordinary clients reach, nghttp2 queues a GOAWAY without telling us and
-  // still delivers later streams. count_abandoned replaces that limit.
+  // Disables nghttp2's rate limit on stream resets; count_abandoned() replaces it. Ordinary clients
+  // reach nghttp2's limit, and nghttp2 then silently queues a GOAWAY but still delivers later
+  // streams.
   nghttp2_option_set_stream_reset_rate_limit(options, UINT32_MAX, UINT32_MAX);
-  // etcd's own client sends an :authority that is not a host, which these checks would refuse.
+  // Disables nghttp2's HTTP checks, because etcd's client sends an :authority that is not a host.
   nghttp2_option_set_no_http_messaging(options, 1);
   VESPER_CHECK(nghttp2_session_server_new2(&session_, callbacks, this, options) == 0);
   nghttp2_session_callbacks_del(callbacks);

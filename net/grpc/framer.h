@@ -40,7 +40,8 @@ class GrpcFramer {
   GrpcFramer(const GrpcFramer&) = delete;
   GrpcFramer& operator=(const GrpcFramer&) = delete;
 
-  // As in GrpcSession.
+  // receive() parses input. produce() appends frames until `out` has about `bytes` bytes. If either
+  // returns false, the caller must close the connection at once.
   bool receive(std::string_view bytes);
   bool produce(std::size_t bytes, std::string& out);
   bool wants_input() const;
@@ -49,7 +50,7 @@ class GrpcFramer {
   void ping();
   nghttp2_session& session() { return *session_; }
 
-  // As in RetryGuard.
+  // False: a GOAWAY excludes this new stream, so its call must not begin.
   bool admit(Id id) { return guard_.admit(id); }
   bool has_window(Id id) const;
   // Sends the headers, and then asks the listener for parts.
@@ -57,7 +58,7 @@ class GrpcFramer {
   void resume(Id id);
   void send_trailers(Id id, const GrpcError& status);
   // Answers with a status alone, instead of begin_reply(), resume() and send_trailers().
-  // `http_status` must be a constant.
+  // `http_status` is not copied, so it must be a string constant.
   void send_only_status(Id id, const GrpcError& status, Effect effect,
                         std::string_view http_status);
   // Three ways to reset a stream. After refuse(), clients send the call to another node.
@@ -78,7 +79,7 @@ class GrpcFramer {
     std::string* text = nullptr;
     std::size_t wanted = 0;
   } output_;                  // valid during produce()
-  LoopTime abandoned_until_;  // when the leaky bucket of abandoned calls is empty
+  LoopTime abandoned_until_;  // when the leaky bucket of count_abandoned() will be empty
 };
 
 }  // namespace vesper::net

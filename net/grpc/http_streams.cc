@@ -8,7 +8,8 @@
 
 namespace vesper::net {
 
-constexpr std::size_t kExchangeBytes = 1024;  // in the budget, in addition to its request
+// The fixed overhead that each exchange (a request and its reply) charges to the memory budget.
+constexpr std::size_t kExchangeBytes = 1024;
 constexpr std::size_t kExchangesARound = 16;
 
 struct HttpStreams::Exchange {
@@ -20,13 +21,14 @@ struct HttpStreams::Exchange {
         client(shares->client),
         unsent(budgets.replies, client->replies) {}
 
-  // A short reply always fits: it may be that of a write.
+  // Charges the reply to the budget. False: the budget is full. The first kExchangeBytes are free,
+  // so that a short reply, which may be the result of a write, is never dropped.
   bool count_reply() {
     const std::size_t bytes =
         reply.body.size() + reply.rest.size() + (reply.long_body ? reply.long_body->memory() : 0);
     return unsent.resize(bytes - std::min(bytes, kExchangeBytes));
   }
-  // From the body, then from the shared value, then from the rest.
+  // Copies the next bytes of the reply: first reply.body, then `value`, then reply.rest.
   std::size_t copy_to(std::span<std::uint8_t> to) {
     char* const out = reinterpret_cast<char*>(to.data());
     const std::size_t own = reply.body.copy(out, to.size(), sent);
@@ -54,11 +56,11 @@ struct HttpStreams::Exchange {
   bool wants_body = true;
   LoopTime deadline = kNever;
   std::size_t body_bytes_max = 0;
-  std::uint64_t content_length = 0;  // as in HttpHead
-  std::string_view allowed_origin;   // as in HttpHandler
+  std::uint64_t content_length = 0;  // 0 if the request has no such header
+  std::string_view allowed_origin;   // for the CORS headers; empty: send none
   HttpRequest request;
-  HttpReply reply;       // its body is the next part
-  std::size_t sent = 0;  // of that
+  HttpReply reply;       // reply.body holds the part that is being sent
+  std::size_t sent = 0;  // how much of reply.body has been sent
   std::shared_ptr<ServerStream> stream;
   std::shared_ptr<const UnsentValues::Value> value;
   std::string_view value_left;
@@ -67,7 +69,8 @@ struct HttpStreams::Exchange {
 HttpStreams::HttpStreams(ServerContext& server, Transport& transport, nghttp2_session& session)
     : server_(server), transport_(transport), session_(session) {}
 
-// The end of one stream may answer another request.
+// exchanges_ is emptied before its elements are destroyed, because destroying one stream may answer
+// another request, which looks into exchanges_.
 HttpStreams::~HttpStreams() {
   for (const auto& [id, exchange] : exchanges_) abandon(*exchange);
   std::exchange(exchanges_, {}).clear();
@@ -137,7 +140,7 @@ std::optional<HttpReply> HttpStreams::read_head(Exchange& exchange) {
   exchange.content_length = head.content_length;
   exchange.allowed_origin = server_.handler.allowed_origin(head, transport_.arrival());
   if (auto refusal = server_.handler.refusal_at(head, transport_.arrival())) return refusal;
-  if (head.content_length > exchange.body_bytes_max) return std::nullopt;  // 413 follows
+  if (head.content_length > exchange.body_bytes_max) return std::nullopt;  // on_data() sends 413
   return server_.handler.reply_without_body(head.method, head.target, head.content_length);
 }
 
@@ -240,7 +243,7 @@ void HttpStreams::shed(LoopTime stalled_since) {
     const bool holds_memory = each->value || each->stream || each->unsent.amount() > 0;
     const bool is_blocked = nghttp2_session_get_stream_remote_window_size(&session_, id) <= 0 ||
                             nghttp2_session_get_remote_window_size(&session_) <= 0;
-    // Each part that the client takes sets the deadline anew.
+    // The deadline is write_time after the client's last read, so it shows when the stall began.
     if (each->state == Exchange::State::kSending && holds_memory && is_blocked &&
         each->deadline <= stalled_since + server_.limits.write_time)
       stalled.push_back(id);
@@ -352,7 +355,8 @@ ssize_t HttpStreams::take_part(Exchange& exchange, std::span<std::uint8_t> to,
   return NGHTTP2_ERR_DEFERRED;
 }
 
-// Clients repeat no request after this code.
+// Resets the stream with INTERNAL_ERROR, because clients do not automatically retry after that
+// code.
 void HttpStreams::reset(Exchange& exchange) {
   exchange.state = Exchange::State::kOver;
   exchange.deadline = kNever;

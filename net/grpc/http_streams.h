@@ -40,7 +40,7 @@ class HttpStreams {
   void shed(LoopTime stalled_since);
   LoopTime next_deadline() const { return expires_at_; }
 
-  // --- As in HttpServer ---
+  // --- HttpServer's functions of the same names, for the requests of this connection ---
   bool may_wait(HttpTicket ticket);
   void answer(HttpTicket ticket, const HttpReply& reply);
   void begin_stream(HttpTicket ticket, std::shared_ptr<ServerStream> stream);
@@ -76,7 +76,7 @@ class HttpStreams {
   Headers headers_;
   std::map<Id, std::unique_ptr<Exchange>> exchanges_;
   std::deque<Id> due_;
-  bool is_running_ = false;  // what becomes due meanwhile waits for the next round
+  bool is_running_ = false;  // in run(); exchanges scheduled meanwhile wait for the next run()
   LoopTime expires_at_ = kNever;
 };
 

@@ -9,7 +9,7 @@ namespace vesper::net {
 
 namespace {
 
-// clientv3 repeats these writes after any UNAVAILABLE, as if they were reads.
+// etcd's Go client (clientv3) retries these writes after any UNAVAILABLE, as if they were reads.
 constexpr std::array<std::string_view, 4> kRetriedWrites{
     "/etcdserverpb.Maintenance/Alarm", "/etcdserverpb.Lease/LeaseGrant",
     "/etcdserverpb.Lease/LeaseRevoke", "/etcdserverpb.Maintenance/MoveLeader"};

@@ -18,7 +18,8 @@ class RetryGuard {
   // The status that the client gets for this error.
   static service::RpcError status_for(const service::RpcError& error, Effect effect,
                                       std::string_view method);
-  // Whether a status may come without headers before it. Retry policies apply only then.
+  // Whether the status may be sent without response headers before it ("Trailers-Only"). gRPC's
+  // retry policies apply only to such responses.
   static bool allows_trailers_only(Effect effect) { return effect == Effect::kNone; }
   // Whether a stream may be reset with `code`, the error code of RST_STREAM.
   static bool allows_reset(std::uint32_t code, Effect effect);

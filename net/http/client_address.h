@@ -1,4 +1,4 @@
-// Where a connection comes from, as a small value that each of its requests carries.
+// The remote address of a connection. It is small, so each request can carry a copy.
 #pragma once
 
 #include <array>
@@ -19,7 +19,7 @@ struct ClientAddress {
   std::string text() const;
   auto operator<=>(const ClientAddress&) const = default;
 
-  std::array<unsigned char, 16> ip{};  // IPv4 uses the first four
+  std::array<unsigned char, 16> ip{};  // IPv4 uses the first four bytes
   std::uint16_t port = 0;
   Family family = Family::kUnknown;
 };

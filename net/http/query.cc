@@ -25,7 +25,8 @@ bool has_parameter(std::string_view target, std::string_view name,
   });
 }
 
-// The decoder of cpp-httplib is internal, and lets a broken escape pass: that would be another key.
+// cpp-httplib's decoder is not used: it is private to that library, and it accepts a malformed
+// escape, so that a request could address a key that the client did not mean.
 std::optional<std::string> form_decoded(std::string_view text) {
   std::string decoded;
   for (std::size_t at = 0; at < text.size(); ++at) {

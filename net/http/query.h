@@ -1,4 +1,4 @@
-// The query of a request's target, encoded as a web form: name=value&name=value.
+// Parses the query string of an HTTP request's target: name=value&name=value, as in a web form.
 #pragma once
 
 #include <optional>
@@ -15,7 +15,7 @@ struct Parameter {
 };
 std::vector<Parameter> parameters_of(std::string_view target);
 
-// Without `value`, any value counts.
+// Whether the query has the parameter `name`. If `value` is given, the value must match too.
 bool has_parameter(std::string_view target, std::string_view name,
                    std::optional<std::string_view> value = {});
 

@@ -1,5 +1,6 @@
-// What all connections of one server share: limits, budgets, and the queues in which they wait for
-// the end of a round. HttpServer owns it and works through the queues.
+// Holds the state that all connections of one server share: limits, budgets, and the queues in
+// which connections wait for the end of a round (one iteration of the event loop). HttpServer owns
+// the ServerContext, and processes the queues.
 #pragma once
 
 #include <deque>
@@ -12,17 +13,21 @@
 
 namespace vesper::net {
 
-// The work of one round. What exceeds a limit waits, so that the node and its peers do not.
+// Counts the I/O of one round. I/O beyond a limit waits for a later round, so that clients cannot
+// delay the node's own work or its messages to peers.
 struct Round {
-  // Of bodies that are read, and of long replies that are sent: one or two milliseconds of work.
+  // The limit on request bodies read in a round, and separately on long replies sent. This many
+  // bytes are one or two milliseconds of work.
   static constexpr std::size_t kBulkBytes = 1024 * 1024;
   static constexpr std::size_t kPieces = 256;
-  // After this time, a round postpones reading, except from nodes and once from each client.
+  // Once a round has lasted this long, further reads are postponed. Reads from other nodes are
+  // exempt, and so is one read for each client.
   static constexpr std::chrono::milliseconds kReadTime{1};
 
   bool may_send_bulk() const { return bytes_sent < kBulkBytes; }
-  // A short request takes several rounds, and waits for one piece in each. When the round has had
-  // its share of bulk, there is still room for short replies.
+  // How much output a connection produces at a time. Pieces are small, because a short request
+  // takes several rounds, and waits behind a piece in each round. After kBulkBytes, pieces get
+  // smaller still, but stay large enough for a short reply.
   std::size_t piece_bytes() const { return may_send_bulk() ? 16 * 1024 : 4 * 1024; }
 
   std::size_t bytes_read = 0;
@@ -48,7 +53,8 @@ struct ServerContext {
                       .replies = Budget(limits.reply_bytes)};
   HttpClients clients;
   UnsentValues values{budgets.replies};
-  // Requests over HTTP/2 whose clients have left, until the handler answers them.
+  // The budget shares of HTTP/2 requests whose clients have left. They stay charged until the
+  // handler answers.
   std::map<HttpTicket, std::unique_ptr<RequestShares>> abandoned;
   std::vector<char> scratch = std::vector<char>(kSocketReadBytes);
   std::string frames;  // the output of one HTTP/2 connection, during its flush
@@ -56,11 +62,11 @@ struct ServerContext {
   bool is_draining = false;
   std::vector<io::Dispatcher*> io_threads;
 
-  std::deque<ConnectionId> postponed;      // they have input for which a round had no time
-  io::ReadQueue<ConnectionId> handshakes;  // they have input for a TLS handshake
+  std::deque<ConnectionId> postponed;      // connections whose read was put off to a later round
+  io::ReadQueue<ConnectionId> handshakes;  // connections with input for a TLS handshake
   std::priority_queue<Timer, std::vector<Timer>, std::greater<>> timers;
   std::deque<ConnectionId> flushes;
-  std::deque<ConnectionId> closed;  // kept until the round ends (Reactor::Source)
+  std::deque<ConnectionId> closed;  // destroyed only at the end of the round (see Reactor::Source)
 };
 
 }  // namespace vesper::net

@@ -4,7 +4,7 @@
 
 namespace vesper::net {
 
-// Fewer bytes at a time do not count as activity.
+// A read or write of fewer bytes than this does not count as activity of the connection.
 constexpr std::size_t kProgressBytes = 1024;
 
 Transport::Transport(ServerContext& server, Reactor::Source& source, Accepted accepted)
@@ -47,7 +47,7 @@ Credentials Transport::identify(std::string_view authorization) {
   std::string name = server_.handler.user_of(found);
   if (name.empty() || client_->is(name)) return found;
   Client user = server_.clients.find(std::move(name));
-  // Beyond the user's share, it goes on counting for its address.
+  // If the user has no room for another connection, this one stays charged to its previous client.
   if (!server_.budgets.connections.admits(user->connections, 0)) return found;
   seat_.move_to(user->connections);
   unsent_.move_to(user->replies);
@@ -59,7 +59,8 @@ Credentials Transport::identify(std::string_view authorization) {
 bool Transport::prepare_to_read() {
   if (is_prepared_) return true;
   is_prepared_ = channel_.local().pass_gate([this] { schedule_flush(); });
-  // Members and probes must not wait behind the clients of an I/O thread.
+  // Only clients' sockets move to an I/O thread, so that members and probes never queue behind
+  // clients.
   if (is_prepared_ && serves_clients() && !server_.io_threads.empty())
     channel_.lend(*std::ranges::min(server_.io_threads, {}, &io::Dispatcher::connections),
                   client_->hash());
@@ -70,7 +71,8 @@ std::size_t Transport::receive(std::string& input, std::size_t most) {
   const std::size_t before = input.size();
   const bool goes_on = channel_.receive(std::span(server_.scratch).first(most), input);
   const std::size_t count = input.size() - before;
-  // A client that ended only its sending side has all replies: nothing is read while one is due.
+  // Closing is safe even if the client has only shut down its sending side. Nothing is read while a
+  // reply is pending, so that client already has all its replies.
   if (!goes_on && (count == 0 || !channel_.is_established())) {
     close();
     return 0;
@@ -97,9 +99,10 @@ void Transport::schedule_flush() {
 
 bool Transport::may_send_large(std::size_t bytes) const {
   const Budget& budget = server_.budgets.replies;
-  // With an I/O thread, each piece costs a round trip between the threads. So a client that reads
-  // keeps its large pieces while stalled clients hold half of the budget, as shedding allows them
-  // to.
+  // Large pieces normally stop when a quarter of the budget is used. But with an I/O thread, small
+  // pieces are slow, because each costs a round trip between the threads. So a client with little
+  // unsent output gets a limit of 5/8, which is above the half that stalled clients may hold before
+  // the server drops their replies.
   const bool is_favoured = channel_.is_lent() && client_->replies.used < budget.bound() / 64;
   const std::size_t limit = is_favoured ? budget.bound() / 8 * 5 : budget.bound() / 4;
   return server_.round.may_send_bulk() && !channel_.is_congested() && budget.used() + bytes < limit;
@@ -150,7 +153,8 @@ bool Transport::count_piece(std::optional<std::size_t> count, std::size_t held) 
   return false;
 }
 
-// A later deadline keeps the timer, which is set again when it fires. So a request costs nothing.
+// Only an earlier deadline adds a timer. For a later deadline, on_timer() re-arms the existing
+// timer when it fires. So a typical request does not touch the timer queue.
 void Transport::set_deadline(LoopTime time) {
   deadline_ = time;
   if (time < timer_) server_.timers.emplace(timer_ = time, id_);
@@ -165,7 +169,8 @@ void Transport::set_read_timeout(std::chrono::milliseconds time) {
 bool Transport::on_timer(LoopTime time) {
   if (time != timer_) return false;
   timer_ = kNever;
-  // After a pause of the whole process, an I/O thread needs a moment to pass on what has arrived.
+  // A timer that fires very late suggests that the whole process was paused. The deadline is then
+  // extended once, so that the I/O thread can pass on the input that arrived meanwhile.
   constexpr std::chrono::milliseconds kGrace{100};
   if (channel_.is_lent() && grace_until_ < deadline_ && deadline_ < server_.loop.now() - kGrace)
     grace_until_ = server_.loop.now() + kGrace;

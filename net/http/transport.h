@@ -53,9 +53,9 @@ class Transport {
     if (!reply.limit.empty()) server_.handler.on_refusal(reply.limit, address_);
   }
 
-  // Call before receive(). At the first input, it waits for the gate of TLS, and lends a client's
-  // socket to an I/O thread, if there is one. False: the protocol's flush() will run after the
-  // wait.
+  // Call before receive(). At the first input, checks that a TLS handshake may start
+  // (TlsSession::pass_gate), and lends a client's socket to an I/O thread, if there is one. False:
+  // the handshake must wait; the protocol's flush() will run when the wait is over.
   bool prepare_to_read();
   // Appends what has arrived, and returns its size. Closes if the connection has ended.
   std::size_t receive(std::string& input, std::size_t most = kSocketReadBytes);
@@ -108,7 +108,7 @@ class Transport {
   void switch_to(Successor successor) { successor_ = successor; }
   void close() { switch_to(Successor::kClosed); }
 
-  // --- For its owner ---
+  // --- For the Connection that owns this Transport ---
   std::optional<Successor> take_successor() { return std::exchange(successor_, {}); }
   void on_flush() { is_flush_scheduled_ = false; }
   // Called for each of this connection's entries in ServerContext::timers. True: the deadline has
@@ -134,14 +134,14 @@ class Transport {
   std::string output_;
   std::shared_ptr<const UnsentValues::Value> value_;
   std::string rest_;
-  std::size_t sent_ = 0;  // of output_, value_ and rest_
+  std::size_t sent_ = 0;  // bytes sent of output_, value_ and rest_, taken as one sequence
   bool is_prepared_ = false;
   LoopTime grace_until_;  // see on_timer()
   bool is_flush_scheduled_ = false;
   std::optional<Successor> successor_;
   LoopTime active_at_;
   LoopTime deadline_ = kNever;
-  LoopTime timer_ = kNever;  // its one valid entry in ServerContext::timers
+  LoopTime timer_ = kNever;  // identifies the current entry in ServerContext::timers
 };
 
 }  // namespace vesper::net

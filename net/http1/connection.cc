@@ -2,11 +2,12 @@
 
 namespace vesper::net {
 
-// Every HTTP/2 connection begins with it, and no valid request of HTTP/1 does.
+// Every HTTP/2 connection begins with these bytes, and no valid HTTP/1 request does.
 constexpr std::string_view kHttp2Start = "PRI * HTTP/2.0\r\n";
 constexpr std::string_view kTlsStart = "\x16\x03";
 constexpr const char* kTooManyBodies = "too many requests with long bodies in progress";
-// Read size for a head, in which most requests fit. The rest of a long body may not be needed.
+// The size of a read while a request's head is expected. Most requests fit whole. A larger read
+// could be wasted, because a request with a long body may be refused by its head alone.
 constexpr std::size_t kHeadReadBytes = 16 * 1024;
 
 Http1Connection::Http1Connection(ServerContext& server, Http1Queues& queues, Transport& transport)
@@ -22,9 +23,10 @@ Http1Connection::~Http1Connection() {
 
 void Http1Connection::on_readable() {
   const bool is_body = state_ == State::kBody;
-  // Until the reply, further input stays in the system's buffer, even the connection's end.
+  // While a request is being handled, further input and even EOF stay in the kernel's buffer.
   if (!is_body && state_ != State::kHead) return transport_.pause_input();
-  // A postponed read may come before the reply is sent. The end of the input would then drop it.
+  // A postponed read can run while the previous reply is still unsent. That read is skipped,
+  // because reading EOF would close the connection and drop the reply.
   if (!is_body && requests_ > 0 && transport_.has_output()) return;
   if (is_body && server_.round.bytes_read >= Round::kBulkBytes) return;
   if (!transport_.prepare_to_read()) return transport_.pause_input();
@@ -37,7 +39,8 @@ void Http1Connection::on_readable() {
   if (count > 0) read_request();
 }
 
-// True: the handshake has failed. The client gets TLS's alert, or words that it can read.
+// Returns true if the TLS handshake has failed. The client then gets a TLS alert, or a plain HTTP
+// error if it has sent plain text.
 bool Http1Connection::refuse_failed_handshake() {
   const Channel& channel = transport_.channel().local();
   if (!channel.has_tls_failed()) return false;
@@ -71,7 +74,8 @@ void Http1Connection::on_deadline() {
   if (state_ == State::kQueued) return refuse(overloaded_reply(kTooManyBodies));
   if (state_ != State::kBody) return transport_.close();
   if (!place_) return refuse(error_reply(408, "the body took too long"));
-  // A slow client may continue without its place, if it is patient or no others wait.
+  // A slow client loses its place (its reservation in LongBodies). It may go on sending the body
+  // without a place if no other request is queued, or if is_patient().
   if (!queues_.turns.empty() && !is_patient()) return refuse(overloaded_reply(kTooManyBodies));
   place_.reset();
   set_read_timeout();
@@ -117,7 +121,8 @@ void Http1Connection::set_read_timeout() {
 void Http1Connection::read_pipelined() {
   state_ = State::kHead;
   read_request();
-  // flush() continues to read. A long value has a turn of its own to be sent.
+  // flush() goes on to read the next request. A reply with a long value needs no flush here,
+  // because it is already in queues_.long_values.
   if (!transport_.has_value()) transport_.schedule_flush();
 }
 
@@ -140,7 +145,7 @@ void Http1Connection::read_request() {
 bool Http1Connection::read_head() {
   const HttpReader::Got got = reader_.read_head();
   if (got == HttpReader::Got::kRefused) refuse(reader_.take_refusal());
-  // Set once, at the first byte: further bytes do not extend the time.
+  // The head's timeout is set once, at the first byte. Further bytes do not extend it.
   if (got == HttpReader::Got::kMore && reader_.has_bytes() && !std::exchange(has_begun_, true))
     set_read_timeout();
   if (got != HttpReader::Got::kHead) return false;
@@ -180,7 +185,7 @@ bool Http1Connection::admit_body() {
     state_ = State::kQueued;
     queued_at_ = server_.loop.now();
     queues_.turns.add(transport_, is_patient());
-    // A client that gives up during a long wait leaves the queue.
+    // A patient request may wait long, so watch for a hang-up, which removes it from the queue.
     is_patient() ? transport_.watch(EPOLLRDHUP) : transport_.pause_input();
   }
   set_read_timeout();
@@ -191,11 +196,11 @@ bool Http1Connection::take_turn() {
   if (!take_place(reader_.body_bytes())) return false;
   state_ = State::kBody;
   set_read_timeout();
-  transport_.schedule_flush();  // which continues to read
+  transport_.schedule_flush();  // flush() resumes reading
   return true;
 }
 
-// True also if the body needs no place.
+// Reserves room in LongBodies for a body of `bytes`. True: reserved, or too short to need that.
 bool Http1Connection::take_place(std::size_t bytes) {
   if (place_ || bytes < LongBodies::kLongBytes) return true;
   Budget::Account& account = transport_.client()->long_bodies;
@@ -207,7 +212,8 @@ bool Http1Connection::take_place(std::size_t bytes) {
 void Http1Connection::read_body() {
   const HttpReader::Got got = reader_.read_body(*body_);
   if (got == HttpReader::Got::kRefused) return refuse(reader_.take_refusal());
-  // Also if the body is here already: the replies must not depend on how the bytes arrived.
+  // "100 Continue" is sent even if the body has already arrived, so that the replies do not depend
+  // on how the input was split into reads.
   if (reader_.take_wants_continue()) {
     transport_.output() += "HTTP/1.1 100 Continue\r\n\r\n";
     transport_.schedule_flush();
@@ -228,7 +234,7 @@ void Http1Connection::handle() {
     const std::chrono::nanoseconds left = *request.timeout - (server_.loop.now() - *queued_at_);
     request.timeout = std::max(left, std::chrono::nanoseconds(1));
   }
-  // A patient body that has been read without a place waits in the node's backlog instead.
+  // A patient request that gets no place is not refused. It waits in the node's backlog instead.
   if (!take_place(request.body.size()) && !is_patient())
     return respond(overloaded_reply(kTooManyBodies));
   if (place_) place_->asked(server_.loop.now());
@@ -274,7 +280,8 @@ void Http1Connection::respond(const HttpReply& reply) {
   if (!reply.value.empty() && !form_.is_head && !transport_.attach_value(reply.value, reply.rest))
     return respond(overloaded_reply("too many bytes of replies in progress"));
   upgrade_ = reply.stream;
-  // A reserved seat is for one request, or for the link of a node.
+  // A connection from the reserve for peers (Seat::kReserved) closes after one request, unless that
+  // request upgrades it to a link between nodes.
   form_.close |= transport_.has_reserved_seat() && !upgrade_;
   append_reply(reply, form_, transport_.output());
   if (reply.websocket) {

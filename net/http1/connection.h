@@ -1,5 +1,6 @@
-// A connection that speaks HTTP/1, as each does at first. It reads one request, passes it to the
-// handler, and sends the reply before the next. net/server/connection.h explains its events.
+// Serves an HTTP/1 connection. Every connection starts in this protocol. Http1Connection reads one
+// request, passes it to the handler, and replies before it handles the next request.
+// net/server/connection.h says when its event handlers are called.
 #pragma once
 
 #include "net/http/server_stream.h"
@@ -10,12 +11,12 @@
 
 namespace vesper::net {
 
-// Where the connections of one server wait for their turn.
+// The queues in which one server's connections wait for the server to call them.
 struct Http1Queues {
   LongBodies long_bodies;
-  Turns turns;                           // for take_turn()
-  std::deque<ConnectionId> pipelined;    // for read_pipelined()
-  std::deque<ConnectionId> long_values;  // for flush()
+  Turns turns;                           // waiting for take_turn()
+  std::deque<ConnectionId> pipelined;    // waiting for read_pipelined()
+  std::deque<ConnectionId> long_values;  // waiting for flush()
 };
 
 class Http1Connection {
@@ -28,9 +29,9 @@ class Http1Connection {
   void on_deadline();
 
   void read_pipelined();
-  // False: there is still no room for its long body.
+  // Resumes a request in kQueued. False: there is still no room for the request's long body.
   bool take_turn();
-  // As in HttpServer. These require is_waiting().
+  // These implement HttpServer's may_wait(), answer() and begin_stream(). Requires: is_waiting().
   bool may_wait();
   void respond(const HttpReply& reply);
   void begin_stream(std::shared_ptr<ServerStream> stream);
@@ -39,7 +40,7 @@ class Http1Connection {
   bool waits_for(HttpTicket ticket) const { return is_waiting() && ticket.request == requests_; }
   bool sends_pieces() const { return long_reply_ || stream_; }
   bool is_idle() const;
-  // For its successor.
+  // What the next protocol takes over when the connection switches protocols.
   std::string unread() const { return std::string(reader_.waiting()); }
   std::shared_ptr<ByteStream> upgrade() const { return upgrade_; }
   std::shared_ptr<ServerStream> stream() const { return stream_; }
@@ -53,9 +54,9 @@ class Http1Connection {
     kHead,       // reads a request's head, or waits for one
     kQueued,     // waits for permission to read a long body
     kBody,       // reads the body
-    kWaiting,    // for the handler
-    kAnswered,   // a reply in pieces has not sent its head yet
-    kSending,    // the pieces
+    kWaiting,    // waits for the handler's answer
+    kAnswered,   // has a long reply or a stream, but has not sent the reply's head yet
+    kSending,    // sends a long reply or a stream, piece by piece
   };
 
   bool refuse_failed_handshake();
@@ -64,6 +65,7 @@ class Http1Connection {
   void read_request();
   bool read_head();
   bool admit_body();
+  // Whether this request's long body may wait beyond HttpLimits::answer_time under overload.
   bool is_patient() const { return server_.handler.is_patient(reader_.head().target); }
   std::chrono::milliseconds queue_time() const;
   bool take_place(std::size_t bytes);

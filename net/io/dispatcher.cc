@@ -4,7 +4,8 @@
 
 namespace vesper::net::io {
 
-// About a millisecond of the thread's work, for which a short reply may have to wait.
+// The I/O thread is congested when this much output waits for it. That is about a millisecond of
+// work, by which a short reply may be delayed.
 constexpr std::size_t kCongestedBytes = std::size_t{1024} * 1024;
 // During congestion, only this many connections get EPOLLOUT in a round, in rotation.
 constexpr std::size_t kCongestedWriters = 8;
@@ -24,7 +25,8 @@ SocketId Dispatcher::adopt(ServedChannel& owner, Adopt order) {
 
 void Dispatcher::send(SocketId id, std::string bytes) {
   unacknowledged_ += weight_of(bytes);
-  // During congestion, a connection may have only one Send in flight.
+  // During congestion, a connection may have only one Send in flight, so the acknowledgement must
+  // wake the event loop.
   order(id, Send{.bytes = std::move(bytes), .is_awaited = is_congested()});
 }
 
@@ -57,7 +59,7 @@ ServedChannel* Dispatcher::find(SocketId id) const {
 void Dispatcher::end_round() {
   for (Report& report : mail_.reports.take()) take(report);
   const std::size_t favoured = std::min(kCongestedWriters, polled_.size());
-  // A connection's handler may add to the list, or close any connection.
+  // Iterates by index, because a handler may append to polled_, or close any connection.
   for (std::size_t i = 0, count = polled_.size(); i < count; ++i) {
     ServedChannel* const channel = find(polled_[i]);
     if (channel == nullptr) continue;

@@ -29,7 +29,7 @@ class Dispatcher final : private Reactor::User {
   // --- For a ServedChannel ---
   SocketId adopt(ServedChannel& owner, Adopt order);
   void send(SocketId id, std::string bytes);
-  // For Consumed and Recall.
+  // Queues an order for the I/O thread. ServedChannel calls this for Consumed and Recall.
   void order(SocketId id, auto body) {
     orders_.emplace_back(id, std::move(body));
     is_due_ = true;

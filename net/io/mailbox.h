@@ -1,5 +1,5 @@
-// Passes batches of messages from one thread to another, in order. The senders bound its size
-// (net/io/messages.h).
+// Passes batches of messages from one thread to another, in order. The mailbox has no size limit of
+// its own; the senders' flow control keeps it small (net/io/messages.h).
 #pragma once
 
 #include <algorithm>
@@ -14,10 +14,10 @@ template <class Message>
 class Mailbox {
  public:
   using Batch = std::vector<Message>;
-  // `wake`: makes the receiving thread run a round.
+  // `wake` must wake the receiving thread, so that the thread calls take().
   explicit Mailbox(std::function<void()> wake) : wake_(std::move(wake)) {}
 
-  // Empties `batch`. Without wake(), the receiver gets the messages whenever it runs next.
+  // Moves all messages out of `batch`. Does not wake the receiver; call wake() for that.
   void put(Batch& batch) {
     const std::lock_guard lock(mutex_);
     if (waiting_.empty()) return waiting_.swap(batch);

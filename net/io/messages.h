@@ -1,10 +1,10 @@
-// All that the event loop and an I/O thread say to each other. The event loop sends orders, and the
-// I/O thread sends reports. Each message is about one connection, and owns its data.
+// Defines the messages between the event loop and an I/O thread. The event loop sends orders, and
+// the I/O thread sends reports. Each message is about one connection, and owns its data.
 //
-// Two windows bound the messages of a connection, as TCP's windows do. The event loop sends output
-// only while less than kSendWindow is unacknowledged, and the I/O thread reads only while less than
-// kReadWindow is unacknowledged. The last message may reach beyond its window, by one piece of
-// output or one read. Those are about 16 KiB, and longer only while the thread's queues are short.
+// Each connection has flow control with two windows, as in TCP. The event loop sends output only
+// while less than kSendWindow is unacknowledged, and the I/O thread reads only while less than
+// kReadWindow is unacknowledged. So a window can be exceeded by one message. A message holds up to
+// about 16 KiB, or more while the thread's queues are short.
 #pragma once
 
 #include <variant>
@@ -17,33 +17,34 @@ namespace vesper::net::io {
 inline constexpr std::size_t kSendWindow = std::size_t{16} * 1024;
 inline constexpr std::size_t kReadWindow = std::size_t{4} * 1024;
 
-// What a message with these bytes takes of a window, including the message's own memory.
+// How much of a window a message uses: its bytes, plus a fixed overhead.
 inline std::size_t weight_of(std::string_view bytes) {
   constexpr std::size_t kMessageBytes = 128;
   return kMessageBytes + bytes.size();
 }
 
-// Counts the connections that one I/O thread has been given, from 1.
+// Identifies a connection within one I/O thread. Ids are assigned in sequence, from 1.
 enum class SocketId : std::uint64_t {};
 
 // --- Orders ---
 
-// The first order. The thread shares its time fairly between the values of `client`.
+// Hands a connection to the I/O thread; always the connection's first order. `client` identifies
+// the client, so that the thread can share its time fairly between clients.
 struct Adopt {
   Channel channel;
   std::uint64_t client = 0;
 };
 struct Send {
   std::string bytes;
-  bool is_awaited = false;  // its acknowledgement must wake the event loop
+  bool is_awaited = false;  // the Sent report for this order must wake the event loop
 };
 // Acknowledges input.
 struct Consumed {
   std::size_t weight = 0;
 };
-// Asks for Returned, as soon as the socket has accepted all output.
+// Asks the thread to give the Channel back (Returned), once the socket has accepted all output.
 struct Recall {};
-// The last order, also after Returned or Broken.
+// The last order for a connection. It is sent even after the report Returned or Broken.
 struct Close {
   bool drops_output = false;
 };
@@ -78,7 +79,7 @@ struct Sent {
   std::size_t accepted = 0;  // bytes that the socket has taken
   std::size_t held = 0;      // the memory of output that the socket has refused
 };
-// Follows Recall, or a failed TLS handshake.
+// Gives the Channel back to the event loop, after Recall or a failed TLS handshake.
 struct Returned {
   Channel channel;
 };

@@ -14,10 +14,11 @@
 
 namespace vesper::net::io {
 
-// The time that one queue gets in each round. A step of a handshake takes about as long.
+// The time limit for one call of ReadQueue::serve(). One step of a handshake takes about as long.
 inline constexpr std::chrono::milliseconds kTimeSlice{1};
 
-// kReserved: on a port or in a seat that only members and probes can use.
+// Selects one of the three queues. kReserved is for connections that only members and probes can
+// use.
 enum class ReadKind : std::uint8_t { kFirst, kLater, kReserved };
 
 inline ReadKind next_read_of(const Channel& channel) {
@@ -36,7 +37,7 @@ class ReadQueue {
     line.waiting.emplace(client, connection);
   }
 
-  // Passes connections to `read` for one time slice, and at least one.
+  // Passes queued connections to `read` until kTimeSlice is over, but at least one connection.
   void serve(const Reactor& loop, auto read) {
     if (empty()) return;
     const LoopTime until = loop.read_clock() + kTimeSlice;
@@ -47,7 +48,7 @@ class ReadQueue {
 
  private:
   struct Line {
-    std::deque<std::uint64_t> turns;           // of clients
+    std::deque<std::uint64_t> turns;           // the waiting clients, in round-robin order
     std::multimap<std::uint64_t, Id> waiting;  // by client
   };
 
@@ -63,7 +64,7 @@ class ReadQueue {
     return first;
   }
 
-  std::map<ReadKind, Line> lines_;  // none is empty
+  std::map<ReadKind, Line> lines_;  // a Line is erased when it becomes empty
   ReadKind served_last_ = ReadKind::kFirst;
 };
 

@@ -19,7 +19,7 @@ ServedChannel::~ServedChannel() {
   if (loan_) end_loan({});
 }
 
-// --- Where the Channel is ---
+// --- Moving the Channel between the event loop and an I/O thread ---
 
 void ServedChannel::lend(Dispatcher& thread, std::uint64_t client) {
   loop_.forget(local_.socket());
@@ -97,13 +97,14 @@ bool ServedChannel::receive(std::span<char> scratch, std::string& plain) {
   return true;
 }
 
-// The owner closes at the end of the input. A client that has shut down only its sending side must
-// get its replies first.
+// The end of the input is hidden until all output is sent, because Transport closes the connection
+// on seeing it. A client that has shut down only its sending side must get its replies first.
 bool ServedChannel::shows_end_of_input() const {
   return loan_->has_input_ended && !is_sending() && held() == 0;
 }
 
-// While the owner does not read, the window stays shut, and further input stays in the system.
+// Input is acknowledged only while Transport is reading. Otherwise the read window (messages.h)
+// fills up, and further input stays in the kernel's buffer.
 void ServedChannel::acknowledge_input() {
   if (loan_->received >= kReadWindow / 2 && unread_.empty() && (watched_ & EPOLLIN) != 0)
     loan_->thread.order(loan_->id, Consumed{std::exchange(loan_->received, 0)});
@@ -136,7 +137,8 @@ std::optional<std::size_t> ServedChannel::send(std::string& piece) {
     piece.erase(0, taken);
     return count;
   }
-  // The windows count bytes, so a short piece must not take a large buffer along.
+  // A piece that fills less than half of its buffer is copied instead of moved, because the send
+  // window counts only the bytes and not the buffer's capacity.
   const bool fills_buffer = piece.size() >= piece.capacity() / 2;
   const std::size_t count = hand_over(fills_buffer ? std::exchange(piece, {}) : std::string(piece));
   piece.clear();
@@ -145,14 +147,15 @@ std::optional<std::size_t> ServedChannel::send(std::string& piece) {
 
 void ServedChannel::send_last(const Socket::Pieces& pieces) {
   std::size_t taken = 0;
-  // A shared value is not copied for each of its readers.
+  // Bypasses the send window, unless the output has a shared value (pieces[1]). Such a value would
+  // be copied whole for every connection that sends it.
   if (loan_ && pieces[1].empty() && held() == 0)
     taken = hand_over(std::string(pieces[0]).append(pieces[2]));
   if (taken == 0) send(pieces, taken, kSendWindow);
 }
 
-// Returns the count for send(). Bytes that the socket refuses at first count again when it accepts
-// them, so that a slow reader still shows progress.
+// Passes `bytes` to the I/O thread, and returns the count for send(). Bytes that the socket refuses
+// at first are counted again when it accepts them, so that a slow reader still shows progress.
 std::size_t ServedChannel::hand_over(std::string bytes) {
   const std::size_t count = bytes.size() + std::exchange(loan_->drained, 0);
   if (bytes.empty()) return count;

@@ -24,12 +24,14 @@ class ServedChannel {
   void watch(std::uint32_t events);
   std::uint32_t watched() const { return watched_; }
 
-  // Requires: nothing has been received or sent, and the Channel has passed its gate.
+  // Hands the Channel to an I/O thread. Requires: nothing has been received or sent, and
+  // Channel::pass_gate() has returned true.
   void lend(Dispatcher& thread, std::uint64_t client);
-  // True: the Channel is local. False: it will be after its output is sent; `on_change` follows.
+  // Asks the I/O thread to return the Channel. True: the Channel is already local. False: the
+  // Channel returns once its output is sent, and `on_change` is called then.
   bool recall();
   bool is_lent() const { return loan_ != nullptr; }
-  // Closed while it is lent.
+  // While is_lent(), this returns an empty, closed Channel.
   Channel& local() { return local_; }
 
   // Appends the available input to `plain`. False: the connection has ended. Input that an I/O
@@ -61,7 +63,7 @@ class ServedChannel {
   // Whether an I/O thread has output that it has not offered to the socket yet.
   bool is_sending() const { return loan_ && loan_->unacknowledged > 0; }
 
-  // `drops_output`: as Channel::drop_output.
+  // With `drops_output`, the kernel discards unsent bytes instead of trying to deliver them.
   void close(bool drops_output);
   bool is_open() const { return loan_ || local_.is_open(); }
   bool is_established() const { return loan_ ? loan_->is_established : local_.is_established(); }
@@ -81,8 +83,8 @@ class ServedChannel {
     bool is_established = false;  // receive() sets it, as it does for a local Channel
     SocketId id = {};
     std::shared_ptr<const TlsPeer> peer = {};
-    std::size_t received = 0;        // the weight of input that is not acknowledged
-    std::size_t unacknowledged = 0;  // the weight of output
+    std::size_t received = 0;        // weight_of() the input that is not acknowledged yet
+    std::size_t unacknowledged = 0;  // weight_of() the output that awaits a Sent report
     std::size_t held = 0;
     std::size_t drained = 0;  // bytes of held output that were sent since the last send()
     bool is_queued = false;

@@ -7,7 +7,8 @@ namespace vesper::net::etcd {
 
 namespace {
 
-// The reverse of member_id. Any other number gives an id that no member has.
+// Converts the etcd member id in `field` to a NodeId; the inverse of member_id(). An id that is out
+// of range gives a NodeId that no member has.
 NodeId node_in(std::string_view protobuf, const Field& field) {
   const std::int64_t id = field_of(protobuf, field);
   return NodeId(id < 1 || id > limits::kNodeIds ? limits::kNodeIds
@@ -53,7 +54,7 @@ Parsed read_move_leader(std::string_view protobuf) {
   return service::MoveLeader{node_in(protobuf, kMoveLeaderRequest["targetID"])};
 }
 
-// The enums have etcd's order.
+// The casts below are valid because Action and AlarmKind have the same values as etcd's enums.
 Parsed read_alarm(std::string_view protobuf) {
   const std::int64_t action = field_of(protobuf, kAlarmRequest["action"]);
   const std::int64_t kind = field_of(protobuf, kAlarmRequest["alarm"]);
@@ -64,7 +65,7 @@ Parsed read_alarm(std::string_view protobuf) {
                                {member, static_cast<kv::AlarmKind>(kind)}};
 }
 
-// No version of etcd can take a member's place, so no target is valid.
+// Always refuses: a vesper member cannot be downgraded to any version of etcd.
 Parsed read_downgrade(std::string_view protobuf) {
   constexpr std::int64_t kCancel = 2;
   if (field_of(protobuf, kDowngradeRequest["action"]) == kCancel)

@@ -1,19 +1,21 @@
-// What etcd 3.4 to 3.7 keeps in the buckets of its database (net/bolt/format.h). Numbers in keys
-// are big-endian, and most values are protobuf.
+// Describes the buckets of the bbolt database (net/bolt/format.h) in which etcd 3.4 to 3.7 keeps
+// its data. Numbers in keys are big-endian, and most values are protobuf. A "change key" names one
+// put or delete: u64 revision, '_', u64 position within the revision, and 't' for a delete.
 //
-//   key        a change: u64 revision, '_', u64 place in it, 't' if it deletes -> KeyValue
-//   lease      its id -> kStoredLease
-//   meta       the compacted revision, written like a change; from 3.6 on, the format's version
-//   auth       whether the rules are enabled, and their revision
-//   authUsers  the name -> kStoredUser
-//   authRoles  the name -> kStoredRole
+//   key        change key -> KeyValue
+//   lease      lease id -> kStoredLease
+//   meta       the compacted revision, as a change key; from 3.6 on, also the format's version
+//   auth       whether RBAC is enabled, and the revision of its rules
+//   authUsers  user name -> kStoredUser
+//   authRoles  role name -> kStoredRole
 //
-// Three more buckets have what only vesper knows. etcd ignores them, and keeps them.
+// vesper adds three buckets of its own, which etcd preserves but does not read.
 //
-//   vesper           the source (u64 cluster, term, index, bytes of the log), the sessions, and
-//                    the u64 token epoch unless it is 0
-//   vesperJson       the changes whose value is JSON, from /request
-//   vesperPasswords  a user's name -> its verifier; it counts while etcd's password is unchanged
+//   vesper           the backup's source (u64 each: cluster id, term, index, bytes of the log),
+//                    the sessions, and the u64 token epoch unless it is 0
+//   vesperJson       the change keys of the puts that stored a JSON value through /request
+//   vesperPasswords  user name -> vesper's password verifier; ignored if the user's password in
+//                    authUsers has changed since
 #pragma once
 
 #include <string>
@@ -33,7 +35,7 @@ inline constexpr std::string_view kRoles = "authRoles";
 inline constexpr std::string_view kOwn = "vesper";
 inline constexpr std::string_view kOwnJson = "vesperJson";
 inline constexpr std::string_view kOwnPasswords = "vesperPasswords";
-// A new cluster takes nothing from these, but etcd's tools expect them.
+// A restore reads nothing from these buckets, but etcd's tools expect them to exist.
 inline constexpr std::string_view kUnused[] = {"alarm", "cluster", "members", "members_removed"};
 
 inline constexpr std::string_view kFinishedCompaction = "finishedCompactRev";
@@ -72,7 +74,7 @@ inline std::string big_endian(std::uint64_t number) {
   for (int shift = 56; shift >= 0; shift -= 8) bytes += static_cast<char>(number >> shift);
   return bytes;
 }
-// Of the first eight bytes.
+// Decodes the first eight bytes.
 inline std::uint64_t from_big_endian(std::string_view bytes) {
   std::uint64_t number = 0;
   for (const char each : bytes.substr(0, 8)) number = number << 8 | static_cast<std::uint8_t>(each);
@@ -85,7 +87,7 @@ inline std::string change_key(kv::Revision revision, std::uint64_t place) {
   return big_endian(static_cast<std::uint64_t>(revision)) + '_' + big_endian(place);
 }
 
-// No password matches it, in etcd or in vesper.
+// A placeholder for a password hash. No password matches it, in etcd or in vesper.
 inline constexpr std::string_view kLockedPassword = "!";
 inline std::string_view stored_password(std::string_view verifier) {
   if (verifier == kv::kCertificateOnly) return {};

@@ -10,11 +10,11 @@ using Warn = std::function<void(const std::string& what)>;
 // Called for each record that is loaded.
 using OnRecord = std::function<void(std::uint64_t records_in_all)>;
 
-// Errors: those of read_all; kInvalid (its records contradict each other).
+// Errors: those of read_all(); kInvalid if the database's records contradict each other.
 Result<node::Backup> load(bolt::Reader& file, const Warn& warn, const OnRecord& on_record = {});
 
 // Warns about each user whose password vesper cannot check.
-// Errors: kMismatch (that would lock root out; says what to do).
+// Errors: kMismatch if root would be locked out; the message says what to do.
 Status check_passwords(const kv::Users& users, const Warn& warn);
 
 // Adds the file's name to an error from reading a backup.

@@ -12,7 +12,8 @@ namespace vesper::net::etcd::database {
 
 namespace {
 
-// Of revisions, terms and indexes. It leaves room for the gaps of restorations.
+// The highest revision, term or index that is accepted. A restore may raise these numbers, so the
+// limit is far below overflow.
 constexpr std::uint64_t kNumberMax = std::uint64_t{1} << 60;
 
 Error damaged(std::string what) {
@@ -74,7 +75,8 @@ class ContentsReader {
     });
   }
 
-  // A compaction that was only scheduled has been acknowledged, and may be partly done.
+  // A scheduled compaction counts like a finished one, because etcd has acknowledged it to the
+  // client, and may already have removed some history.
   Status on_meta(Text key, Text value) {
     if (key == kFinishedCompaction || key == kScheduledCompaction) {
       const auto revision = revision_in(value);
@@ -90,8 +92,9 @@ class ContentsReader {
                      ", and this program reads 3.4 to 3.7. Use vesperctl import"};
   }
 
-  // After etcd has run on the file, only the index and the token epoch count: no session's id may
-  // be issued again, and no token may return.
+  // Reads vesper's own bucket. If etcd has written to the file since, the sessions and the cluster
+  // id are out of date, and are ignored. The log position is still used, so that no session id is
+  // issued twice. The token epoch is still used, so that no revoked token becomes valid again.
   Status on_own(Text key, Text value) {
     const bool is_current = file_.meta().transaction <= bolt::kWriterTransaction;
     if (key == kSessions && is_current) ByteWriter(head().sessions).bytes(as_bytes(value));
@@ -168,7 +171,7 @@ class ContentsReader {
     VESPER_TRY(check_name(key, field_of<Text>(value, kStoredRole["name"])));
     const Text role = *roles_.emplace(key).first;
     rules_.push_back({kv::AddRole{role}});
-    // etcd may list a range twice. Its users then have both rights.
+    // etcd may list a range twice in one role. The role then has the rights of both entries.
     std::map<std::pair<Text, Text>, std::int64_t> rights;
     for (FieldReader in(keep(value)); in.next();) {
       Text each;
@@ -225,7 +228,7 @@ class ContentsReader {
     return {};
   }
 
-  // Strict, because damage here could open the store.
+  // Rejects any unknown key or value, because overlooked corruption here could disable RBAC.
   Status on_auth(Text key, Text value) {
     if (key == kAuthRevision && value.size() == 8 && from_big_endian(value) <= kNumberMax) {
       auth_revision_ = from_big_endian(value);
@@ -246,7 +249,7 @@ class ContentsReader {
   std::vector<std::pair<std::uint64_t, std::uint64_t>> json_changes_;
   std::uint64_t auth_revision_ = 0;
   std::uint64_t token_epoch_ = 0;
-  std::vector<kv::ChangeRules> rules_;  // with views into the next three
+  std::vector<kv::ChangeRules> rules_;  // holds views into kept_, roles_ and verifiers_
   std::deque<std::string> kept_;
   std::set<std::string, std::less<>> roles_;
   std::map<std::string, std::string, std::less<>> verifiers_;

@@ -1,4 +1,4 @@
-// Reads the state in a database of etcd (database.h). Blocking.
+// Reads the keys, leases, users and roles from an etcd database file (database.h). Blocking.
 #pragma once
 
 #include "core/offline/flat_state.h"
@@ -7,17 +7,17 @@
 namespace vesper::net::etcd::database {
 
 struct Contents {
-  // The cluster of its source is 0, unless vesper wrote the file and etcd has not opened it since.
+  // state.head.source.cluster is 0, unless vesper wrote the file and etcd has not opened it since.
   node::FlatState state;
-  // What is odd in the file, and what the state has instead.
+  // Describes each irregularity in the file, and how the reader has handled it.
   std::vector<std::string> warnings;
 };
 
-// Errors: kCorruption (with the place), kIo, kLimit (vesper cannot hold something in it), kMismatch
-// (another program's database, or that of a later etcd).
+// Errors: kCorruption (with the location), kIo, kLimit (the data exceeds a limit of vesper),
+// kMismatch (the file is from another program, or from a later version of etcd).
 Result<Contents> read_all(bolt::Reader& file);
 
-// A key or a name for a message: short, in quotes, and with escapes.
+// Formats a key or a name for an error message: truncated, quoted and escaped.
 std::string quoted_name(std::string_view name);
 
 }  // namespace vesper::net::etcd::database

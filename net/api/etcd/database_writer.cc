@@ -28,7 +28,8 @@ std::string encode_role(std::string_view name, const kv::Users::Role& role) {
   for (const auto& each : role) {
     to.message(kStoredRole["keyPermission"], [&] {
       to.number(kPermission["permType"], static_cast<int>(each.second) - 1);
-      // In etcd, a range from the empty key has no keys.
+      // In etcd, a range that starts at the empty key matches nothing, so it starts at "\0"
+      // instead.
       const std::string_view first = each.first.first;
       to.bytes(kPermission["key"], first.empty() ? std::string_view("\0", 1) : first);
       to.bytes(kPermission["range_end"], each.first.second);
@@ -37,7 +38,8 @@ std::string encode_role(std::string_view name, const kv::Users::Role& role) {
   return value;
 }
 
-// Without a storage version: then every etcd from 3.4 on takes the file for one that it can read.
+// Builds the buckets that depend only on `head`. The storage version is left out on purpose, so
+// that every etcd from 3.4 on accepts the file.
 SmallBuckets small_buckets(const node::StateHead& head) {
   SmallBuckets all{{kMeta, {}}, {kUsers, {}}, {kRoles, {}}};
   for (const std::string_view name : kUnused) all.try_emplace(name);
@@ -63,8 +65,9 @@ SmallBuckets small_buckets(const node::StateHead& head) {
 
 bolt::Writer begin_file(const node::StateHead& head, const node::StateSize& size,
                         const bolt::Layout& layout) {
-  // Besides key, value, version and lease, a record has at least 19 bytes. A KeyValue has six tags,
-  // two lengths of at most four bytes, and two revisions.
+  // `growth` bounds how much larger a record gets in etcd's format. Both formats have the key,
+  // value, version and lease. vesper adds at least 19 bytes to those. etcd adds the bucket's key,
+  // six protobuf tags, two lengths of at most four bytes each, and two revisions.
   const auto revision_bytes = static_cast<std::uint64_t>(
       protozero::length_of_varint(static_cast<std::uint64_t>(head.revision)));
   constexpr std::size_t kKeyBytes = kChangeKeyBytes + 1;
@@ -106,7 +109,7 @@ void Writer::add(const kv::Record& record) {
     to.bytes(kKeyValue["key"], fields.key);
   } else {
     kv::KeyValue plain = fields;
-    plain.form = kv::Form::kText;  // the form has a bucket of its own
+    plain.form = kv::Form::kText;  // JSON values are marked in the bucket kOwnJson instead
     to.before_value(plain);
     to.bytes(kKeyValue["value"], fields.value);
     to.number(kKeyValue["lease"], fields.lease);
@@ -123,8 +126,9 @@ void Writer::add(const kv::Lease& lease) {
   file_.add(kLeases, big_endian(static_cast<std::uint64_t>(lease.id)), value_);
 }
 
-// etcd's tools take the last change for the revision. So after a bump they need an empty one, which
-// etcdutl writes too.
+// etcd's tools read the store's revision from the last change in the file. If a restore has raised
+// the revision beyond the last change, an empty change records that revision, as with etcdutl's
+// --bump-revision.
 void Writer::finish() {
   if (compacted_ > std::max<kv::Revision>(revision_, 1))
     file_.add(kKeys, change_key(compacted_, 0), "");

@@ -1,4 +1,4 @@
-// Writes a state as a database of etcd (database.h), in pieces.
+// Writes the store's contents as an etcd database file (database.h), piece by piece.
 #pragma once
 
 #include "core/offline/flat_state.h"
@@ -10,30 +10,32 @@ class Writer {
  public:
   Writer(const node::StateHead& head, const node::StateSize& size, const bolt::Layout& layout = {});
 
-  // Requires: they come in the order of a FlatState, and are those that `size` has counted.
+  // Requires: records come by ascending revision, and leases by ascending unsigned id. They must be
+  // the records and leases that the constructor's `size` describes.
   void add(const kv::Record& record);
   void add(const kv::Lease& lease);
   void finish();
-  // To take its bytes.
+  // The caller takes the output from here.
   bolt::Writer& file() { return file_; }
   const bolt::Writer& file() const { return file_; }
 
  private:
   bolt::Writer file_;
   const kv::Revision compacted_;
-  kv::Revision revision_ = 0;  // of the last record, and its place in that revision
-  std::uint64_t place_ = 0;
+  kv::Revision revision_ = 0;  // the revision of the last record added
+  std::uint64_t place_ = 0;    // that record's position within its revision
   std::string value_;
 };
 
-// All at once. `write` gets the file's pieces, each with the number of bytes after it.
+// write_all() writes the whole file in one call. `write` gets each piece of the file, with the
+// number of bytes that remain after that piece.
 using WritePiece = std::function<Status(const SharedBytes& piece, std::uint64_t left)>;
 Status write_all(const node::FlatState& state, const WritePiece& write,
                  const bolt::Layout& layout = {});
 
 // The users whose passwords etcd cannot check, because they have no bcrypt hash.
 std::vector<std::string> locked_users(const kv::Users& users);
-// The rules are enabled, and root is one of those.
+// Whether RBAC is enabled and root is among the locked_users().
 bool locks_root_out(const kv::Users& users);
 
 }  // namespace vesper::net::etcd::database

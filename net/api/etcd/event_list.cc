@@ -2,12 +2,13 @@
 
 namespace vesper::net::etcd {
 
-// The work of one call: events that are measured, and reads of UnreadEvents.
+// Limits on the work of one call to measure() or write(): the number of events measured, and the
+// number of calls to UnreadEvents::read.
 constexpr std::size_t kEventsAtOnce = 512;
 constexpr int kReadsAtOnce = 32;
 
-// The text of one event, with gaps for its values. So neither its length nor a part of it needs a
-// copy of them.
+// The encoding of one event, with gaps where the new and the previous value belong. The values are
+// not copied until write() outputs them.
 class EventText {
  public:
   explicit EventText(bool is_json) : to_{is_json, text_} {}
@@ -30,7 +31,8 @@ class EventText {
     return text_.size() + size_of(gaps_[0].value) + size_of(gaps_[1].value);
   }
 
-  // Appends from `offset` on, until `out` has about `end` bytes. Returns the next offset.
+  // Appends the encoding from its byte `offset` on, until `out` has about `end` bytes. Returns the
+  // offset at which to continue.
   std::size_t write(std::size_t offset, std::size_t end, std::string& out) const {
     const std::size_t before = out.size();
     std::size_t skipped = offset;
@@ -77,7 +79,8 @@ class EventText {
     gap.offset += close(field, start, text_.size() - start + all.value.size());
   }
 
-  // Ends a nested message. Returns how many bytes it has inserted at its start.
+  // Ends the nested message that begins at `start`. In protobuf, inserts the tag and length there.
+  // Returns the number of bytes inserted.
   std::size_t close(const Field& field, std::size_t start, std::size_t length) {
     std::string prefix;
     to_.is_json ? to_.json("}") : FieldOutput{false, prefix}.begin_bytes(field, length);
@@ -98,7 +101,8 @@ bool is_same(const kv::Record& one, const kv::Record& other) {
 
 }  // namespace
 
-// The texts of recent events in protobuf. Only of short ones: it keeps their records alive.
+// Caches the protobuf encodings of recent events. Only short events are cached, because the cache
+// keeps their records in memory.
 class EventTexts {
  public:
   // Valid until the next call. Nullptr: the event is too long.
@@ -191,7 +195,7 @@ bool EventList::measure() {
       work.spend_bytes(event.key().size());
       return true;
     };
-    events_->read(*ahead_, std::cref(take));  // a reference needs no allocation
+    events_->read(*ahead_, std::cref(take));  // std::cref avoids an allocation
   }
   return measured_ == count_;
 }

@@ -18,17 +18,18 @@ std::shared_ptr<EventTexts> make_event_texts();
 
 class EventList final : public LongReply {
  public:
-  // What it keeps of each message.
+  // What the list stores for each message, instead of the events themselves.
   struct Envelope {
     kv::Revision revision = 0;
     std::uint32_t events = 0;
     bool is_fragment = false;
   };
 
-  // Requires: first.unread.
+  // Requires: first.unread is not null.
   EventList(bool is_json, const Responder& responder, kv::Revision revision,
             const service::WatchEvents& first, std::shared_ptr<EventTexts> texts);
-  // Appends a message. False: its events come from another position.
+  // Appends a message. Returns false and adds nothing if the message has another `unread` than the
+  // first message.
   bool add(kv::Revision revision, const service::WatchEvents& message);
 
   bool measure() override;
@@ -47,8 +48,8 @@ class EventList final : public LongReply {
   const std::shared_ptr<EventTexts> texts_;  // may be null
   const std::shared_ptr<service::UnreadEvents> events_;
   std::vector<Envelope> envelopes_;
-  std::size_t begun_ = 0;  // of the envelopes
-  // The rest is about the current message.
+  std::size_t begun_ = 0;  // how many of envelopes_ have been started
+  // The remaining members describe the message that is being written.
   std::string start_;  // the text before its events
   std::size_t count_ = 0;
   std::optional<service::UnreadEvents::Position> ahead_;  // at the first unmeasured event

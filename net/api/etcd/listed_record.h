@@ -1,5 +1,6 @@
-// Encodes a record as one KeyValue of a response, in protobuf or JSON, apart from its value, which
-// the caller copies in pieces. The length is calculated, so that a record is encoded only once.
+// Encodes a record as one KeyValue of a response, in protobuf or JSON. ListedRecord writes the
+// bytes before the value (the head) and after it (the tail); the caller copies the value in pieces.
+// size() calculates the length without encoding, so that each record is encoded only once.
 #pragma once
 
 #include <fmt/format.h>
@@ -12,7 +13,7 @@ namespace vesper::net::etcd {
 
 class ListedRecord {
  public:
-  // `field`: the one that has the record in the response. The record must outlive this object.
+  // `field` is the response's field that holds the record. The record must outlive this object.
   ListedRecord(const Field& field, const kv::Record& record, bool keys_only, bool is_first)
       : field_(field), record_(record.fields()), is_first_(is_first) {
     if (keys_only) record_.value = {};

@@ -2,7 +2,8 @@
 
 namespace vesper::net::etcd {
 
-// Well below the 4 MiB that most clients accept. A longer record has a message of its own.
+// The target size of a message, well below the 4 MiB that most clients accept. A longer record gets
+// a message of its own.
 constexpr std::uint64_t kRangeMessageBytes = std::uint64_t{1536} * 1024;
 
 RangeStream::RangeStream(Responder responder, std::shared_ptr<kv::Outcome> outcome)
@@ -13,7 +14,8 @@ RangeStream::RangeStream(Responder responder, std::shared_ptr<kv::Outcome> outco
 }
 
 void RangeStream::take_message() {
-  // Only now: the service audits the outcome for what is still to be sent.
+  // The previous message's records are released only now that they are sent, because the service
+  // measures the memory of an unsent reply by the records that remain in outcome_.
   for (; sent_ < taken_; ++sent_) all_.records[sent_] = {};
   kv::Ranged part{.keys_only = all_.keys_only};
   for (std::uint64_t bytes = 0; !is_last(); ++taken_) {

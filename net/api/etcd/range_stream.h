@@ -9,7 +9,7 @@ namespace vesper::net::etcd {
 
 class RangeStream final : public LongReply {
  public:
-  // Requires: it is the outcome of a kv::Range.
+  // Requires: `outcome` is the outcome of a kv::Range.
   RangeStream(Responder responder, std::shared_ptr<kv::Outcome> outcome);
 
   bool measure() override;
@@ -25,10 +25,10 @@ class RangeStream final : public LongReply {
   const Responder responder_;
   const std::shared_ptr<kv::Outcome> outcome_;
   kv::Ranged& all_;
-  std::size_t taken_ = 0;  // of its records
+  std::size_t taken_ = 0;  // how many of all_.records have been put into messages
   std::size_t sent_ = 0;
   std::optional<Response> message_;
-  std::optional<std::string> prefix_;  // of the message, once that is measured
+  std::optional<std::string> prefix_;  // the tag and length of message_; set by measure()
 };
 
 }  // namespace vesper::net::etcd

@@ -21,11 +21,12 @@ constexpr std::size_t kShortBytes = std::size_t{16} * 1024;
 // About this many bytes of a list are encoded or measured in one step.
 constexpr std::size_t kListBytesAtOnce = std::size_t{32} * 1024;
 
-// The last field of a reply, if it may be long.
+// A repeated field that ends a reply, and may have many elements.
 struct List {
   const Field* field = nullptr;
   std::size_t size = 0;
-  std::function<void(std::size_t, const FieldOutput&)> element;  // owns what it writes
+  // Encodes the element with the given index. The function keeps the elements' data alive.
+  std::function<void(std::size_t, const FieldOutput&)> element;
 };
 
 // A reply that ends with a long list. Each element is encoded twice: first to measure the reply's

@@ -1,4 +1,4 @@
-// The service's replies as etcd's messages, in protobuf or JSON.
+// Encodes the service's replies as etcd's messages, in protobuf or JSON.
 #pragma once
 
 #include "core/service/replies.h"
@@ -8,9 +8,10 @@
 
 namespace vesper::net::etcd {
 
-// Clients choose their ways by it. kubeadm needs 3.5.24, and the Go client of 3.7 may ask for 3.6.
+// The etcd version that vesper reports. Clients enable features by this version. kubeadm requires
+// at least 3.5.24, and the Go client of etcd 3.7 may require 3.6.
 inline constexpr std::string_view kEtcdVersion = "3.6.5";
-// Of the cluster, and of its storage.
+// Reported as etcd's cluster version and storage version.
 inline constexpr std::string_view kEtcdMinorVersion = "3.6.0";
 
 using service::member_id;
@@ -21,7 +22,8 @@ struct ReplyFormat {
   Responder responder;
 };
 
-// Nullptr: `text` is now the whole message. A long one is written as fast as the client reads.
+// Encodes a short reply into `text`, and returns nullptr. For a long reply, returns a LongReply,
+// which encodes the message as fast as the client reads it.
 std::unique_ptr<LongReply> encode(const service::Reply& reply, const ReplyFormat& format,
                                   std::string& text, const std::shared_ptr<EventTexts>& texts = {});
 

@@ -13,7 +13,8 @@ namespace {
 
 bool gets_database(const service::SnapshotToSave& snapshot, SnapshotForm form, Logger& logger) {
   const std::vector<std::string> locked = database::locked_users(snapshot.users);
-  // At version 2, the operator may still go back to a release that reads only vesper's form.
+  // Before cluster version 3, the automatic choice is vesper's form, because the operator may still
+  // downgrade to a release that reads no other form.
   if (form == SnapshotForm::kAutomatic) return snapshot.version >= kVersion3 && locked.empty();
   if (database::locks_root_out(snapshot.users)) {
     logger.line(LogLevel::kWarning,

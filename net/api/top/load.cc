@@ -8,7 +8,9 @@ namespace vesper::net::top {
 
 namespace {
 
-constexpr std::uint32_t kRequestsOfOneCall = 3;  // with a login, and perhaps a retry
+// A connection that is opened for a single call makes up to this many requests: a login, the call,
+// and perhaps a retry.
+constexpr std::uint32_t kRequestsOfOneCall = 3;
 constexpr std::uint64_t kHeavyRequest = kHeavyWork * kv::Work::kBytesOfKey;
 
 }  // namespace
@@ -36,7 +38,8 @@ void LoadMeter::advance(LoopTime now) {
   period_ends_ += (idle_periods + 1) * kPeriod;
 }
 
-// Also counts a request of that connection.
+// Counts one request of the connection, and returns whether the connection has now made more
+// requests than a single call needs.
 bool LoadMeter::is_lasting(std::uint64_t connection) {
   ConnectionSet& set = connections_[connection % kConnectionSets];
   const auto tag = static_cast<std::uint32_t>(connection >> 32);

@@ -11,10 +11,10 @@ namespace vesper::net::top {
 namespace {
 
 constexpr std::size_t kPrefixFolders = 3;
-constexpr std::size_t kRandomIdBytes = 8;  // at least
+constexpr std::size_t kRandomIdBytes = 8;  // the minimum length of a random id
 constexpr std::size_t kShortNameBytes = 3;
 
-// A word consists of these; 0: none of them.
+// The classes of bytes that make up a word. In kWordParts, 0 marks a byte that separates words.
 enum WordPart : std::uint8_t { kDigit = 1, kHexLetter = 2, kOtherLetter = 4, kNotAscii = 8 };
 
 constexpr auto kWordParts = [] {
@@ -37,7 +37,8 @@ bool is_folder_mark(char byte) {
   return byte == '/' || byte == ':';
 }
 
-// How much of a word comes before its id. Folders such as v1, k8s and v1beta1 have none.
+// The number of bytes in `word` before a number or a random id begins; word.size() if the word has
+// neither. Folder names such as v1, k8s and v1beta1 are kept whole.
 std::size_t bytes_before_id(std::string_view word, unsigned parts, bool ends_key) {
   const bool is_long = word.size() >= kRandomIdBytes;
   if (is_long && (parts & kOtherLetter) == 0) return 0;
@@ -65,7 +66,7 @@ std::string_view prefix_of(std::string_view key) {
   constexpr std::string_view kRegistry = "/registry/";
   key = key.substr(0, kPrefixBytes);
   if (key.starts_with(kRegistry)) return kubernetes_prefix(key, kRegistry.size());
-  std::size_t end = 0;  // of the last folder, or else of the first word
+  std::size_t end = 0;  // the end of the last folder, or of the first word if there is no folder
   for (std::size_t at = 0, folders = 0; folders < kPrefixFolders; ++at) {
     const std::size_t begin = at;
     unsigned parts = 0;

@@ -1,4 +1,4 @@
-// Groups keys under prefixes that mean something to an operator. Pure.
+// Groups keys under prefixes that mean something to an operator, for the report of GET /top.
 #pragma once
 
 #include <cstddef>
@@ -8,8 +8,9 @@ namespace vesper::net::top {
 
 inline constexpr std::size_t kPrefixBytes = 96;
 
-// The key's first three folders, which end with / or :, or for Kubernetes its kind of object. A key
-// without folders gives its first word. The prefix ends before a number, an id or binary data.
+// Returns the key's first three folders; a folder ends with '/' or ':'. For a Kubernetes key, the
+// prefix ends after the kind of object. For a key without folders, the prefix is the first word. A
+// prefix is cut short before a number, a random id or binary data.
 std::string_view prefix_of(std::string_view key);
 
 }  // namespace vesper::net::top

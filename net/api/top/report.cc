@@ -13,7 +13,8 @@ namespace vesper::net::top {
 
 namespace {
 
-// Clients without a port differ only in what they do.
+// The key by which rows are merged. A row without a port covers several connections, so its
+// operation, prefix and work per request are also part of the key.
 auto row_name(const ClientLoad& row) {
   const bool is_heavy = !row.has_port && row.rates.work() >= kHeavyWork * row.rates.requests;
   return std::tuple(row.user, row.address, is_heavy,
@@ -27,7 +28,7 @@ std::string row_name(const PrefixLoad& row) {
 template <class Row>
 void rank_rows(std::vector<Row>& rows) {
   const auto work = [](const Row& row) { return row.rates.work(); };
-  std::ranges::sort(rows, std::greater(), work);  // the busiest part describes a joined row
+  std::ranges::sort(rows, std::greater(), work);  // a merged row keeps its busiest row's texts
   std::map<decltype(row_name(rows[0])), std::size_t> places;
   std::vector<Row> joined;
   for (Row& row : rows) {

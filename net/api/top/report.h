@@ -1,4 +1,5 @@
-// The load of one member or of all, as rows of text and rates, and its form in JSON.
+// Holds the report of GET /top: the load on one member or on the whole cluster, by client and by
+// key prefix. Also converts the report to and from JSON.
 #pragma once
 
 #include <set>
@@ -9,10 +10,11 @@
 
 namespace vesper::net::top {
 
-// In each list of a reply.
+// The maximum number of rows in each list of a report.
 inline constexpr std::size_t kReportRows = 100;
 
-// Among clients without a port, requests with so much work have their own row.
+// A request is heavy if its work (Rates::work) is at least this much. Where rows cover several
+// connections, heavy and light requests get separate rows.
 inline constexpr std::uint64_t kHeavyWork = 100;
 
 // Per second.
@@ -21,15 +23,15 @@ struct Rates {
   double keys = 0;
   double bytes = 0;
 
-  // A request, a key and a KiB count the same.
+  // One figure for the load: each request, each key and each KiB counts as 1.
   double work() const;
   void add(const Rates& other);
 };
 
 struct ClientLoad {
   std::string user;
-  std::string address;    // without a port if it has used several connections
-  std::string operation;  // these two make most of its work
+  std::string address;    // has no port if the row covers several connections
+  std::string operation;  // `operation` on `prefix` causes most of this client's work
   std::string prefix;
   Rates rates;
   std::set<std::uint64_t> members;
@@ -46,14 +48,16 @@ struct Report {
   std::vector<ClientLoad> clients;
   std::vector<PrefixLoad> prefixes;
 
-  // Joins the rows with the same name, and keeps the busiest, in order.
+  // Merges the rows of the same client or prefix, and keeps the kReportRows busiest, busiest first.
   void rank();
   void write(JsonObject& json) const;
-  // Adds what a member has written. False: it is something else, and nothing was added.
+  // Adds a report that another member has made with write(). False: `json` is not such a report,
+  // and nothing was added.
   bool add_written(std::string_view json);
 };
 
-// Any bytes as text that is safe in a terminal, escaped and cut as in the log.
+// as_shown() makes arbitrary bytes safe for a terminal: it escapes them as the log does, and shows
+// at most kShownBytes of them.
 inline constexpr std::size_t kShownBytes = 128;
 std::string as_shown(std::string_view bytes);
 

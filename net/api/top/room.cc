@@ -8,9 +8,9 @@ namespace vesper::net::top {
 namespace {
 
 constexpr std::chrono::milliseconds kSliceInterval{1};
-constexpr std::chrono::seconds kRoomFreshTime{2};  // at least
+constexpr std::chrono::seconds kRoomFreshTime{2};  // the minimum time for which a result is cached
 constexpr int kRestsPerWalk = 10;
-// A key can have millions of versions. The size of the others is estimated.
+// A key can have millions of versions, so the size of its history is estimated from this many.
 constexpr std::size_t kSampledVersions = 64;
 
 PrefixRoom room_of_key(const kv::Versions& key, const kv::Table& table, kv::Work& work) {

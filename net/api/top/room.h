@@ -13,7 +13,7 @@ namespace vesper::net::top {
 struct PrefixRoom {
   std::string prefix;
   std::uint64_t keys = 0;
-  std::uint64_t bytes = 0;  // as they count against the store's limit
+  std::uint64_t bytes = 0;  // live records' memory, as counted against the store's limit
   std::uint64_t history_bytes = 0;
 
   std::uint64_t all_bytes() const { return bytes + history_bytes; }

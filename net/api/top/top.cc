@@ -10,14 +10,17 @@ namespace vesper::net::top {
 
 namespace {
 
-// Anybody can make a member send the proof for a status, and it never expires. So not that one.
+// The request for another member's load. It is authenticated with proof_for_change().
+// proof_for_status() would be too weak: anybody can make a member send that proof, and it never
+// expires.
 constexpr api::Survey::Question kLoadQuestion{
     .target = kMemberPath,
     .proof = [](const Runtime& runtime) { return api::proof_for_change(runtime, {}); },
     .reply_bytes_max = kReportRows * 4096,
     .asks_itself = false};
 
-// Whether it is a read that ends at its limit. Any other scans or counts its whole range.
+// Whether the call is a range read that can stop once it has `limit` keys. Any other read scans or
+// counts its whole range.
 bool has_stopped_at_limit(const FinishedCall& call) {
   const auto* const asked = std::get_if<service::Execute>(call.request);
   kv::Operation operation;
@@ -106,7 +109,8 @@ HttpReply Top::member_reply() {
 }
 
 void Top::ask_cluster(std::function<void(const HttpReply&)> then) {
-  room_.ask(runtime_.loop().now());  // a small store is measured before the members answer
+  // Starts the memory scan now, so that for a small store it ends before the members answer.
+  room_.ask(runtime_.loop().now());
   survey_.ask(
       [this, then = std::move(then)](const auto& members) { then(cluster_reply(members)); });
 }

@@ -15,7 +15,7 @@ inline constexpr std::string_view kMemberPath = "/top/member";
 
 class Top : public CallObserver, private Reactor::User {
  public:
-  // Make it before the loop starts.
+  // Construct Top before the event loop starts.
   Top(Runtime& runtime, PeerClient& client);
 
   bool wants_request(const service::Request& request, bool is_write) const override;
