@@ -4,7 +4,8 @@
 
 namespace vesper::net {
 
-// While a heartbeat is timed, short frames are decoded twice.
+// Round trips are sampled only at this interval, because a measurement has a cost: until the reply
+// arrives, each short frame from the peer is decoded a second time here.
 constexpr std::chrono::milliseconds kRoundTripInterval{200};
 constexpr std::size_t kHeartbeatReplyBytesMax = 128;
 
@@ -25,7 +26,7 @@ void PeerVitals::on_message(const raft::Message& message, Duration heartbeat_int
   Peer* const peer = heartbeat == nullptr ? nullptr : find(message.to);
   if (peer == nullptr) return;
   const RoundOfTerm round(message.term, heartbeat->round);
-  // The reply to a repeated round may be that to its first heartbeat.
+  // A resent heartbeat is not timed, because the reply could belong to the first transmission.
   if (round == peer->last) return;
   const LoopTime now = std::chrono::steady_clock::now();
   const std::chrono::nanoseconds gap = now - std::exchange(peer->last_at, now);
@@ -54,7 +55,8 @@ void PeerVitals::on_received(const SharedBytes& frame) {
     round.second = reply->round;
   if (round == *peer->timed)
     peer->round_trips.add(std::chrono::steady_clock::now() - peer->timed_at);
-  if (round >= *peer->timed) peer->timed.reset();  // after a later one, it is lost
+  // A later round or term also ends the measurement: the awaited reply then counts as lost.
+  if (round >= *peer->timed) peer->timed.reset();
 }
 
 }  // namespace vesper::net

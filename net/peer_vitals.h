@@ -1,4 +1,4 @@
-// What a node measures about each other member, for /metrics. Vitals owns it.
+// Measures the traffic and the round-trip time to each other member, for /metrics. Vitals owns it.
 #pragma once
 
 #include <map>
@@ -17,22 +17,22 @@ class PeerVitals {
   struct Peer {
     std::uint64_t bytes_sent = 0;
     std::uint64_t bytes_received = 0;
-    Histogram round_trips;  // from a heartbeat to its reply, so only while this node leads
+    Histogram round_trips;  // from a heartbeat to its reply; measured only while this node leads
 
-    RoundOfTerm last;  // heartbeat
+    RoundOfTerm last;  // identifies the last heartbeat sent to the peer
     LoopTime last_at;
-    std::optional<RoundOfTerm> timed;  // the one whose reply is awaited
+    std::optional<RoundOfTerm> timed;  // the heartbeat whose round trip is being measured
     LoopTime timed_at;
   };
 
   void meet(const raft::Configuration& members, NodeId self);
-  // Raft has made the message.
+  // Call it for each outgoing Raft message.
   void on_message(const raft::Message& message, Duration heartbeat_interval);
   void on_sent(NodeId to, ByteView frame);
   void on_received(const SharedBytes& frame);
 
   const std::map<NodeId, Peer>& all() const { return peers_; }
-  // Those that left more than two intervals after the one before.
+  // How many heartbeats were sent more than two heartbeat intervals after the previous one.
   std::uint64_t late_heartbeats() const { return late_heartbeats_; }
 
  private:

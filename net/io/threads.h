@@ -1,5 +1,7 @@
-// The I/O threads of a node, each with a loop and a Worker, and the event loop's Dispatcher for
-// each. vesperd owns them. net/INTERNALS.md, "I/O threads", gives the overview.
+// Owns the I/O threads of a node, which do socket calls and TLS for the node's main event loop.
+// Each thread runs a Worker in a loop of its own, and the main event loop talks to that Worker
+// through a Dispatcher. vesperd owns this class. net/INTERNALS.md, "I/O threads", gives the
+// overview.
 #pragma once
 
 #include <deque>
@@ -13,8 +15,8 @@ class Threads {
  public:
   static constexpr std::size_t kDescriptorsEach = 2;
 
-  // `event_loop` must outlive this object, and this object must outlive the server. Dispatcher
-  // explains when to create it.
+  // `event_loop` must outlive this object, and this object must outlive the server. The constructor
+  // creates the Dispatchers, so dispatcher.h says when to call it.
   Threads(EventLoop& event_loop, std::size_t count) {
     for (std::size_t i = 0; i < count; ++i) threads_.emplace_back(event_loop);
   }
@@ -35,7 +37,7 @@ class Threads {
     std::chrono::nanoseconds cpu_time{};
     std::size_t connections = 0;
   };
-  // One for each thread. Only the event loop may call.
+  // Returns the load of each I/O thread. Call it only on the main event loop's thread.
   std::vector<Load> loads() const {
     std::vector<Load> all;
     for (const Thread& each : threads_)

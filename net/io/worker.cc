@@ -19,7 +19,7 @@ LoopTime Worker::next_deadline() const {
   return context_.reads.empty() && context_.handshakes.empty() ? kNever : context_.loop.now();
 }
 
-// The last orders have the last replies of a node that stops.
+// The pending orders are still carried out, because they contain the stopping node's last replies.
 void Worker::on_stop() {
   obey_orders();
   sockets_.clear();
@@ -45,8 +45,9 @@ void Worker::give_turns(ReadQueue<SocketId>& queue) {
   });
 }
 
-// Unless a report is urgent, acknowledgements wait for the event loop's next round until they add
-// up to a send window. That spares the event loop a round for each short reply.
+// Wakes the event loop only for an urgent report, or when the other reports add up to a send
+// window. Otherwise the acknowledgement of each short reply would cost the event loop an extra
+// round.
 void Worker::send_reports() {
   if (context_.reports.empty()) return;
   mail_.reports.put(context_.reports);

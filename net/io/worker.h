@@ -1,6 +1,6 @@
-// The work of one I/O thread: TLS handshakes, encryption and socket calls for the connections that
-// the event loop has given to it. In each round, established connections come before handshakes.
-// The thread knows no protocol, and nothing of the node.
+// Does the work of one I/O thread: TLS handshakes, encryption and socket calls for the connections
+// that the main event loop has given to the thread. Each round of the thread's loop serves
+// established connections before handshakes. A Worker knows nothing about HTTP, gRPC or Raft.
 #pragma once
 
 #include <unordered_map>
@@ -11,7 +11,7 @@ namespace vesper::net::io {
 
 class Worker final : private Reactor::User {
  public:
-  // `loop`: that of the I/O thread. Both arguments must outlive the worker.
+  // `loop` is the I/O thread's own loop. Both arguments must outlive the worker.
   Worker(Reactor& loop, Mailboxes& mail);
 
  private:

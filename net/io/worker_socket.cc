@@ -4,8 +4,8 @@
 
 namespace vesper::net::io {
 
-// No budget counts input that waits for the event loop. So only kLongReadsMax connections of a
-// thread may read more than kShortReadBytes ahead.
+// Input that waits for the event loop is not charged to any memory budget. To bound that input, at
+// most kLongReadsMax connections of a thread may read ahead by more than kShortReadBytes.
 constexpr std::size_t kShortReadBytes = std::size_t{16} * 1024;
 constexpr std::size_t kLongReadsMax = 16;
 
@@ -90,7 +90,8 @@ void WorkerSocket::watch(std::uint32_t events) {
 
 // --- Input ---
 
-// A client that does not read cannot ask for more, not even for messages of TLS.
+// Reading stops while output is blocked. Otherwise a client that does not read could make ever more
+// output pile up, including the replies of the TLS layer itself.
 bool WorkerSocket::may_read() const {
   return channel_.is_open() && !has_input_ended_ && !is_blocked_ && unconsumed_ < kReadWindow;
 }

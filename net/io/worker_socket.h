@@ -1,5 +1,6 @@
-// One connection on an I/O thread. It carries out the event loop's orders with the connection's
-// Channel, and reports the results. Worker owns it.
+// Serves one connection on an I/O thread. A WorkerSocket carries out the event loop's orders on the
+// connection's Channel, and reports the results. Worker owns it. messages.h defines the orders, the
+// reports, and the weight of a message, which is its size for flow control.
 #pragma once
 
 #include "net/io/messages.h"
@@ -8,7 +9,7 @@
 
 namespace vesper::net::io {
 
-// What all connections of one I/O thread share. Worker works through the queues.
+// The state that all connections of one I/O thread share. Worker serves the two queues.
 struct WorkerContext {
   static constexpr std::size_t kLongReadBytes = std::size_t{64} * 1024;
 
@@ -16,11 +17,12 @@ struct WorkerContext {
   ReadQueue<SocketId> reads = {};
   ReadQueue<SocketId> handshakes = {};
   std::vector<char> scratch = std::vector<char>(kLongReadBytes);
-  std::size_t long_reads = 0;  // that the event loop has not acknowledged
+  std::size_t long_reads = 0;  // long reads that the event loop has not acknowledged yet
   Mailbox<Report>::Batch reports = {};
   // Whether a report since the last wake-up needs the event loop's attention.
   bool has_urgent_report = false;
-  // The weight of the other reports since then, including the output that they acknowledge.
+  // The weight of the non-urgent reports since the last wake-up, including the output that they
+  // acknowledge.
   std::size_t quiet_weight = 0;
 };
 
@@ -50,7 +52,7 @@ class WorkerSocket final : private Reactor::Source {
   void watch_more() { watch(watched_ | wanted_events()); }
   void give_back();
   void fail();
-  // Does not wake the event loop by itself.
+  // Queues a report that is not urgent, so the event loop need not wake up for it.
   void report_quietly(auto body, std::size_t weight) {
     context_.reports.emplace_back(id_, std::move(body));
     context_.quiet_weight += weight;
@@ -64,10 +66,11 @@ class WorkerSocket final : private Reactor::Source {
   const SocketId id_;
   const std::uint64_t client_;
   Channel channel_;  // closed after Returned or Broken
-  // An event that is no longer wanted stays here until it occurs, which saves most system calls.
+  // The events registered with epoll. An event that is no longer wanted is removed only when it
+  // next occurs, which saves most system calls.
   std::uint32_t watched_ = EPOLLIN | EPOLLRDHUP;
   std::string output_;
-  std::size_t taken_ = 0;       // of output_, by the channel
+  std::size_t taken_ = 0;       // bytes of output_ that the channel has taken
   std::size_t unconsumed_ = 0;  // the weight of input that is not acknowledged
   bool is_blocked_ = false;     // the socket has refused output
   bool is_queued_ = false;

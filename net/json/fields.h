@@ -1,4 +1,5 @@
-// Reads the fields of a parsed reply. One that is missing or has another type is empty.
+// Reads the fields of a parsed JSON reply. A field that is missing or has the wrong type reads as
+// zero or empty.
 #pragma once
 
 #include <rapidjson/document.h>
@@ -8,7 +9,7 @@
 
 namespace vesper::net {
 
-// Null: it is not JSON.
+// Returns a null document if `text` is not valid JSON.
 template <unsigned kFlags = 0>
 rapidjson::Document parse_json(std::string_view text) {
   rapidjson::Document document;
@@ -18,7 +19,7 @@ rapidjson::Document parse_json(std::string_view text) {
 
 class JsonFields {
  public:
-  JsonFields(const rapidjson::Value& object) : object_(object) {}  // NOLINT: a view of it
+  JsonFields(const rapidjson::Value& object) : object_(object) {}  // NOLINT: an implicit view
 
   const rapidjson::Value& operator[](const char* name) const {
     static const rapidjson::Value kMissing;

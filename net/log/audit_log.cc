@@ -15,7 +15,8 @@
 namespace vesper::net {
 
 struct AuditLog::Writer {
-  // Lines gather for so long, so that a request costs neither a wake-up nor a write.
+  // The writer batches lines for this long, so that a request causes no wake-up or write of its
+  // own.
   static constexpr std::chrono::milliseconds kPause{10};
   static constexpr std::chrono::milliseconds kRetry{250};
   static constexpr std::chrono::milliseconds kClosingTime{150};
@@ -75,7 +76,7 @@ struct AuditLog::Writer {
     return true;
   }
 
-  // False: the rest cannot be written.
+  // Writes some of `lines`, and removes them. Returns false if the rest cannot be written.
   bool write_some(std::string_view& lines, Lock& lock) {
     if (state == State::kClosed) return false;
     lock.unlock();
@@ -99,10 +100,10 @@ struct AuditLog::Writer {
   State state = State::kOpen;
   std::string queue;
   std::uint64_t pending = 0;   // lines that are neither written nor dropped
-  std::uint64_t overflow = 0;  // dropped after those in the queue
-  std::uint64_t gap = 0;       // dropped after the last line in the file
+  std::uint64_t overflow = 0;  // lines dropped since the last line was queued
+  std::uint64_t gap = 0;       // dropped lines that the file does not report yet
   std::uint64_t dropped = 0;
-  int error = 0;  // 0: the queue was full
+  int error = 0;  // why the last line was dropped: an errno, or 0 for a full queue
 };
 
 AuditLog::AuditLog(std::string path, std::size_t queue_bytes)

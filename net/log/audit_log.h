@@ -20,11 +20,12 @@ class AuditLog {
   AuditLog(const AuditLog&) = delete;
   AuditLog& operator=(const AuditLog&) = delete;
 
-  // Errors: kIo, if the path cannot be opened. A full disk or a pipe without a reader is no error.
+  // Errors: kIo, if the path cannot be opened. A full disk or a pipe without a reader is not an
+  // error.
   Status start();
-  // Requires: it ends with its only newline, and is within LineFile::kLineBytesMax.
+  // Requires: `line` ends with its only newline, and has at most LineFile::kLineBytesMax bytes.
   void append(std::string_view line);
-  // Waits for the queued lines, but only for a short time. The others count as dropped.
+  // Waits briefly for the queued lines to be written. Lines still unwritten then count as dropped.
   void close();
 
   std::uint64_t dropped() const;
@@ -37,7 +38,8 @@ class AuditLog {
 
   const std::string path_;
   const std::size_t queue_bytes_;
-  const std::shared_ptr<Writer> writer_;  // outlives this if a write hangs
+  // Shared with the thread, which outlives this object if a write hangs.
+  const std::shared_ptr<Writer> writer_;
   std::thread thread_;
 };
 

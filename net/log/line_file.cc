@@ -11,7 +11,8 @@
 
 namespace vesper::net {
 
-// After its rename, logrotate gets some time to create the new file: it complains if there is one.
+// logrotate renames the file and then creates a new one, and complains if the new file already
+// exists. So if the path is missing, this function gives logrotate 100 ms to create the file.
 bool LineFile::is_rotated() const {
   struct stat named {};
   for (int attempt = 0; ::stat(path_.c_str(), &named) != 0; ++attempt) {
@@ -21,7 +22,7 @@ bool LineFile::is_rotated() const {
   return named.st_dev != opened_.st_dev || named.st_ino != opened_.st_ino;
 }
 
-// A crash may have cut the last write.
+// Whether the file's last line is incomplete, as after a crash during a write.
 bool LineFile::ends_within_line() const {
   if (!S_ISREG(opened_.st_mode) || opened_.st_size == 0) return false;
   const FileDescriptor reader(::open(path_.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
@@ -29,7 +30,8 @@ bool LineFile::ends_within_line() const {
   return ::pread(reader.get(), &last, 1, opened_.st_size - 1) == 1 && last != '\n';
 }
 
-// Under systemd, /dev/stdout names a socket, which cannot be opened.
+// Duplicates stdout or stderr, if that stream is a socket and the path names it. Under systemd,
+// /dev/stdout is a socket, and open() fails on sockets.
 FileDescriptor LineFile::standard_stream() const {
   struct stat named {};
   struct stat own {};
@@ -55,7 +57,8 @@ int LineFile::open() {
   struct stat found {};
   if (error == ENXIO && ::stat(path_.c_str(), &found) == 0 && S_ISFIFO(found.st_mode))
     return EAGAIN;
-  // The new file may not have its owner yet. The old one will do for as long as it has a name.
+  // Opening may fail because logrotate has not set the new file's owner yet. The old file then
+  // stays in use, unless it has been deleted.
   return file_.is_open() && ::fstat(file_.get(), &found) == 0 && found.st_nlink > 0 ? 0 : error;
 }
 
@@ -71,7 +74,7 @@ int LineFile::write_to_file(std::string_view& lines) {
   if (written < 0) return errno;
   const std::size_t whole = lines.substr(0, static_cast<std::size_t>(written)).rfind('\n') + 1;
   lines.remove_prefix(whole);
-  // A full disk has taken a part of a line.
+  // If a full disk has accepted only a part of a line, remove that part again.
   if (const off_t part = written - static_cast<off_t>(whole); part > 0) {
     const off_t end = ::lseek(file_.get(), 0, SEEK_CUR);
     if (end == ::lseek(file_.get(), 0, SEEK_END))
@@ -80,7 +83,8 @@ int LineFile::write_to_file(std::string_view& lines) {
   return lines.empty() ? 0 : ENOSPC;
 }
 
-// A pipe takes up to PIPE_BUF bytes whole or not at all. A longer line waits until it is empty.
+// A write of up to PIPE_BUF bytes to a pipe is atomic. A longer line is written only when the pipe
+// is empty, so that the whole line fits.
 int LineFile::write_to_pipe(std::string_view& lines) {
   std::size_t size = lines.substr(0, PIPE_BUF).rfind('\n') + 1;
   if (size == 0) {

@@ -1,5 +1,5 @@
-// Appends whole lines to a file or a pipe, and follows the path when the file is rotated. Its calls
-// may block, so AuditLog gives it a thread.
+// Appends whole lines to a file or a pipe, and reopens the path when the file is rotated. The calls
+// may block, so AuditLog makes them on a separate thread.
 #pragma once
 
 #include <sys/stat.h>
@@ -14,13 +14,15 @@ namespace vesper::net {
 
 class LineFile {
  public:
-  // The capacity of a pipe.
+  // A line must fit into an empty pipe, which has this capacity.
   static constexpr std::size_t kLineBytesMax = std::size_t{64} * 1024;
 
   explicit LineFile(std::string path) : path_(std::move(path)) {}
 
-  // Both return 0 or an errno. EAGAIN: the pipe is full or has no reader; try again.
-  // Opens what the path names now, unless that is open.
+  // open() and write() return 0 or an errno. EAGAIN means that the pipe is full or has no reader,
+  // and that the caller should retry.
+  //
+  // Opens the file that the path names now, unless that file is already open.
   int open();
   // Writes some of the lines, and removes them from the front. Requires: each ends with a newline.
   int write(std::string_view& lines);

@@ -10,7 +10,8 @@ namespace vesper::net {
 
 namespace {
 
-// Controls, line separators, what is invisible or changes the direction of text, and surrogates.
+// The ranges of code points to escape: controls, line separators, invisible characters, marks of
+// text direction, and surrogates.
 constexpr std::array<std::pair<char32_t, char32_t>, 10> kUnprintable{{{0x80, 0x9f},
                                                                       {0xad, 0xad},
                                                                       {0x61c, 0x61c},
@@ -22,7 +23,7 @@ constexpr std::array<std::pair<char32_t, char32_t>, 10> kUnprintable{{{0x80, 0x9
                                                                       {0xfff9, 0xffff},
                                                                       {0xe0000, 0x1fffff}}};
 
-// The length of the printable character of several bytes at the start. 0: there is none.
+// Returns the length of the printable multi-byte character at the start of `bytes`, or 0 if none.
 std::size_t printable_sequence(std::string_view bytes) {
   const auto [point, length] = first_utf8_sequence(bytes);
   for (const auto& [from, to] : kUnprintable)

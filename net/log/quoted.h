@@ -1,6 +1,6 @@
-// Any bytes as a JSON string that is safe in a log, also after a tool has decoded it. Printable
-// UTF-8 stays as it is. In the decoded string, each other byte and the backslash read \xNN, and
-// \... marks the place where a long text is cut.
+// Quotes arbitrary bytes as a JSON string that is safe to show in a log, even after a tool has
+// decoded the JSON. Printable UTF-8 is kept. In the decoded string, a backslash or an unprintable
+// byte appears as \xNN, and a truncated text ends with "\...".
 #pragma once
 
 #include <cstddef>
@@ -9,7 +9,7 @@
 
 namespace vesper::net {
 
-// `most`: so many of the bytes are shown.
+// Truncates the input after `most` bytes.
 void append_quoted(std::string_view bytes, std::size_t most, std::string& out);
 
 inline std::string quoted_for_log(std::string_view bytes, std::size_t most = 200) {

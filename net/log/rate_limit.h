@@ -1,5 +1,6 @@
-// A token bucket for one kind of log line, which counts the lines that it suppresses. Give each
-// kind its own, so that a flood of one cannot hide another. Not thread-safe.
+// Limits the rate of one kind of log line with a token bucket, and counts the suppressed lines.
+// Give each kind of line its own RateLimit, so that a flood of one kind cannot hide another kind.
+// Not thread-safe.
 #pragma once
 
 #include <algorithm>
@@ -26,9 +27,9 @@ class RateLimit {
     full_at_ = std::max(full_at_, now) + interval_;
     return true;
   }
-  // Since the last call of either.
+  // Returns the number of suppressed lines, and resets that number.
   std::uint64_t take_suppressed() { return std::exchange(suppressed_, 0); }
-  // The same as the end of a line; empty for none.
+  // Like take_suppressed(), but returns a note to append to a log line; empty if the number is 0.
   std::string take_note() {
     const std::uint64_t count = take_suppressed();
     return count == 0 ? "" : " (" + std::to_string(count) + " such lines were suppressed)";

@@ -1,5 +1,5 @@
-// Runs tasks that may block. It begins with one thread, and adds one whenever a task would have to
-// wait, up to a limit. Tasks begin in the order in which they were posted.
+// Runs tasks that may block. The pool begins with one thread, and adds a thread whenever a task
+// would have to wait, up to a limit. Tasks begin in the order in which they were posted.
 #pragma once
 
 #include <condition_variable>
@@ -26,7 +26,7 @@ class ThreadPool {
     for (std::thread& each : threads_) each.join();
   }
 
-  // The thread also destroys the task.
+  // The thread that runs the task also destroys it.
   void post(Task task) {
     const std::lock_guard lock(mutex_);
     tasks_.push_back(std::move(task));
@@ -35,7 +35,7 @@ class ThreadPool {
     try {
       add_thread();
     } catch (const std::system_error&) {
-      // The system has no thread now, so the task waits for one of ours.
+      // The system cannot create a thread now, so the task waits for an existing thread.
     }
   }
 

@@ -10,7 +10,8 @@ constexpr std::uint32_t kAddressRecordMagic = 0x41505356;        // "VSPA"
 constexpr std::uint64_t kAddressFileMagic = 0x5352444441505356;  // "VSPADDRS"
 constexpr const char* kAddressFile = "addresses";
 
-// For each line: u32 id, its URL, u32 a count, and so many addresses that it replaces.
+// Each line of the ip list is encoded as: u32 node id, the URL, u32 count, and `count` earlier
+// addresses that the URL replaces.
 std::vector<std::byte> encode_address_list(const node::AddressList& list) {
   std::vector<std::byte> bytes;
   ByteWriter out(bytes);

@@ -1,4 +1,5 @@
-// What a Roster (core/node/members/roster.h) tells its peers, and what it keeps for the next start.
+// Encodes the members' addresses, which a Roster (core/node/members/roster.h) keeps. There are two
+// formats: a record that a node sends to its peers, and a file that it keeps for its next start.
 #pragma once
 
 #include "core/node/members/roster.h"
@@ -6,15 +7,17 @@
 
 namespace vesper::net {
 
-// The content of a piece (seal.h) in place of frames, only for a peer that names its process:
+// An address record travels in a sealed piece (seal.h) of its own, instead of frames. It is sent
+// only to a peer that gave a process id in the handshake. The layout is:
 // "VSPA", u64 cluster, u64 term, u64 index, u8 is_committed, and the configuration.
 std::vector<std::byte> encode_address_record(const node::AddressRecord& record);
 bool is_address_record(ByteView piece);
 // Errors: kInvalid.
 Result<node::AddressRecord> decode_address_record(ByteView piece);
 
-// Compares the ip list with that of the last start, which the sealed file `addresses` has, and
-// replaces that file. Blocking. Errors: the disk's; a file that cannot be read counts as missing.
+// Lets `roster` find the lines of the ip list that have changed since the last start. Reads the
+// previous list from the file `addresses`, and stores the current list there. Blocks.
+// Errors: any error from writing the file. A file that cannot be read counts as missing.
 Status date_ip_list(NodeId own, node::Roster& roster, PosixDisk& disk);
 
 }  // namespace vesper::net

@@ -1,4 +1,4 @@
-// Asks another member over HTTP, for what the links between members cannot carry.
+// Sends HTTP requests to another member, for matters that do not travel over the peer links.
 #pragma once
 
 #include <map>
@@ -23,28 +23,31 @@ struct PeerRequest {
 struct PeerReply {
   int status = 0;  // 0: there is no complete reply
   std::string body;
-  std::string problem;       // why not, as words that follow the URL
+  std::string problem;       // why there is no reply, worded to follow the URL in a message
   bool is_rejected = false;  // the request has had no effect
   bool asks_for_retry = false;
 };
 
-// Blocks, and a resolver may exceed the timeouts. `tls` is needed only for https://.
+// Blocks until the reply or a timeout. A slow DNS lookup may exceed the timeouts. `tls` is needed
+// only for https://.
 PeerReply ask_peer(const PeerRequest& request, SSL_CTX* tls);
 
-// Does that beside the event loop. It must outlive the loop's thread, which alone calls it.
+// Runs ask_peer() on a thread pool, so that the event loop does not block. Only the loop's thread
+// may call a PeerClient, and the PeerClient must outlive that thread.
 class PeerClient {
  public:
   // `tls` may be null.
   PeerClient(EventLoop& loop, NodeTls* tls) : loop_(loop), tls_(tls) {}
 
-  // `then` runs once, in a later round.
+  // `then` runs once, in a later round of the event loop.
   void ask(PeerRequest request, std::function<void(const PeerReply&)> then);
 
  private:
   EventLoop& loop_;
   NodeTls* const tls_;
-  // Enough that no request waits for another: two Surveys have at most kNodes each in progress,
-  // and Relay, PeerAccess and InitialClusterCheck have one each.
+  // Enough threads that no request waits for another. Among the users of this class, two Surveys
+  // have at most kNodes requests each in progress, and Relay, PeerAccess and InitialClusterCheck
+  // have one each.
   ThreadPool threads_{2 * limits::kNodes + 3};
 };
 

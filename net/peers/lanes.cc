@@ -23,8 +23,8 @@ PeerLanes::PeerLanes(const OwnIdentity& own, NodeId to, const std::vector<NodeAd
 
 void PeerLanes::send(ByteView frame) {
   const bool is_bulk = node::lane_of(frame) == node::Lane::kBulk;
-  // An empty piece opens a link and keeps it open, also in a firewall's table. So a write after a
-  // pause waits for no handshake.
+  // The link that does not carry this frame may get an empty send. That opens the link and keeps it
+  // open, also in a firewall's connection table, so a write after an idle time needs no handshake.
   if (!is_bulk || !control_.is_open()) control_.send(is_bulk ? ByteView() : frame);
   if (!is_bulk && loop_.now() < touch_at_) return;
   bulk_.send(is_bulk ? frame : ByteView());
@@ -39,7 +39,8 @@ void PeerLanes::set_addresses(const std::vector<NodeAddress>& addresses) {
 void PeerLanes::end_round() {
   bulk_.take_along(control_);
   control_.end_round();
-  // After a partition, TCP would pause for seconds before it tries the old connection again.
+  // A timeout on the control link suggests a partition, so reconnect the bulk link too. On the old
+  // connection, TCP's backoff would delay the next retransmission by seconds.
   if (misses_ != control_.misses()) {
     misses_ = control_.misses();
     bulk_.start_over();

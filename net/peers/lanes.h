@@ -34,8 +34,8 @@ class PeerLanes {
   PeerLink control_;
   PeerLink bulk_;
   EventLoop& loop_;
-  LoopTime touch_at_;         // when the bulk link has been idle for too long
-  std::uint64_t misses_ = 0;  // of the control link, at the end of the last round
+  LoopTime touch_at_;         // when the idle bulk link needs an empty send to stay open
+  std::uint64_t misses_ = 0;  // the control link's count of timeouts at the last end_round()
 };
 
 }  // namespace vesper::net

@@ -18,7 +18,8 @@ class ClosingConnection {
   }
   void flush() {
     if (is_lingering_ || !transport_.send_all() || !transport_.channel().recall()) return;
-    // A connection with a reserved seat never lingers, because other nodes need that seat.
+    // A connection in a reserved seat (a slot kept for other nodes) never lingers, because another
+    // node may need the seat.
     is_lingering_ =
         !transport_.has_reserved_seat() && (must_linger_ || transport_.channel().has_input());
     if (!is_lingering_) return transport_.close();
@@ -33,9 +34,9 @@ class ClosingConnection {
   }
 
  private:
-  // For kPauseTime nothing is read: most clients close at once, and need not send the rest of a
-  // long body. Then input is discarded for kDiscardTime: other clients read the reply only after
-  // they have sent everything.
+  // Lingering has two phases. For kPauseTime nothing is read: most clients see the reply and close,
+  // without sending the rest of a long body. Then input is read and discarded for kDiscardTime,
+  // because some clients read the reply only after they have sent everything.
   static constexpr std::chrono::milliseconds kPauseTime{100};
   static constexpr std::chrono::milliseconds kDiscardTime{2000};
 

@@ -11,7 +11,7 @@ Connection::Connection(ServerContext& server, Http1Queues& queues, Transport::Ac
 template <class Event>
 void Connection::dispatch(Event event) {
   if (!transport_.channel().is_open()) return;
-  switch_protocol();  // a reply may have chosen one since the last event
+  switch_protocol();  // a reply since the last event may have chosen another protocol
   std::visit(event, protocol_);
   switch_protocol();
 }
@@ -66,7 +66,8 @@ void Connection::read_postponed() {
   if (transport_.is_reading()) dispatch([](auto& to) { to.on_readable(); });
 }
 
-// Thousands may wait for seconds, so their sockets must not be reported in each round.
+// Thousands of handshakes may wait in the queue for seconds. Their input is paused, so that epoll
+// does not report all these sockets in every round.
 void Connection::queue_handshake() {
   transport_.pause_input();
   if (!std::exchange(is_postponed_, true))
@@ -115,8 +116,8 @@ void Connection::send_last() {
 void Connection::close() {
   if (!transport_.channel().is_open()) return;
   transport_.close_socket();
-  // A request counts until it is answered. Otherwise a client could fill the node with requests
-  // that it abandons.
+  // A connection with an unanswered request still counts against the limits, until the answer
+  // comes. Otherwise a client could fill the node with requests that it abandons.
   if (!http1() || !http1()->is_waiting()) release();
 }
 

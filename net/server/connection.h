@@ -28,7 +28,7 @@ class Connection : private Reactor::Source {
   void close();
   // Frees the replies of which the client has read nothing since `stalled_since`.
   void shed(LoopTime stalled_since);
-  // Before the server stops: sends what it can without waiting.
+  // Call it before the server stops. Sends as much output as is possible without blocking.
   void send_last();
 
   // Nullptr: the connection speaks another protocol.
@@ -40,9 +40,10 @@ class Connection : private Reactor::Source {
   bool has_socket() { return transport_.channel().is_open(); }
   // Whether another node has proved its identity on this connection.
   bool is_trusted() const;
-  // Whether the connection has an ordinary seat, and has waited at least `time` for its client.
+  // Whether the connection has waited at least `time` for its client. Always false in a reserved
+  // seat, which is a slot kept for other nodes.
   bool is_idle_for(std::chrono::milliseconds time);
-  // Whether a gRPC call or a reply in pieces is in progress.
+  // Whether output is being sent, or a gRPC call, a WebSocket or a streamed reply is in progress.
   bool is_unfinished() const;
 
  private:

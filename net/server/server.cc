@@ -17,16 +17,19 @@ namespace vesper::net {
 
 namespace {
 
-// The system's maximum: a client that is rejected here retries only after a second.
+// The listen backlog is as long as the system allows, because a client that finds it full retries
+// only after a second.
 constexpr int kBacklog = 65'535;
-// About a millisecond of work. One read can bring hundreds of requests.
+// The limit of pipelined requests in one round: about a millisecond of work. A single read can
+// bring hundreds of requests.
 constexpr int kPipelinedARound = 128;
 constexpr int kAcceptsARound = 256;
-constexpr int kProbeSeconds = 60;  // of silence, until TCP asks whether the client is still there
-// What the system holds for a client that does not read. No budget counts these bytes.
+constexpr int kProbeSeconds = 60;  // idle time before each TCP keep-alive probe
+// Limits the unsent bytes in the kernel for each connection, because no memory budget counts them.
 constexpr int kUnsentBytes = 32 * 1024;
-// If a new connection has no room, so many open ones are examined. One of them may be ended if it
-// has kept the server waiting for kIdleTime, and its client has more than kFewConnections.
+// To make room for a new connection, the server examines up to kExamined open connections. It may
+// close one that has been idle for kIdleTime, if that connection's client has more than
+// kFewConnections.
 constexpr int kExamined = 256;
 constexpr std::chrono::milliseconds kIdleTime{250};
 constexpr std::size_t kFewConnections = 128;
@@ -70,7 +73,8 @@ Status HttpServer::serve() {
 
 Status HttpServer::listen(Listener& listener) {
   const int socket = listener.socket.get();
-  // Connections inherit it. Without it, the watch of a vanished client would last for ever.
+  // Accepted connections inherit TCP keep-alive from the listener. Without keep-alive, the watch of
+  // a vanished client would last for ever.
   const int on = 1;
   ::setsockopt(socket, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
   ::setsockopt(socket, IPPROTO_TCP, TCP_KEEPIDLE, &kProbeSeconds, sizeof kProbeSeconds);
@@ -90,7 +94,8 @@ void HttpServer::accept(Listener& listener) {
     FileDescriptor socket(::accept4(listener.socket.get(), reinterpret_cast<sockaddr*>(&from),
                                     &size, SOCK_CLOEXEC | SOCK_NONBLOCK));
     if (socket.is_open()) {
-      // The path that a caller has chosen must not pass for an IP address.
+      // A client of a Unix socket chooses its own path. Clear it, so it cannot pass for an IP
+      // address.
       if (from.ss_family == AF_UNIX) from = {.ss_family = AF_UNIX};
       take_in(listener, std::move(socket), from);
       continue;
@@ -110,7 +115,7 @@ bool HttpServer::awaits_descriptors() const {
   return open > context_.limits.connections + kClosingPerThread * context_.io_threads.size();
 }
 
-// A listener that is still watched would be ready again at once.
+// Stops polling the listener for kAcceptPause. Otherwise epoll would report it again at once.
 void HttpServer::pause(Listener& listener) {
   context_.loop.change(listener.socket.get(), 0, listener);
   accept_again_ = context_.loop.now() + kAcceptPause;
@@ -129,7 +134,7 @@ void HttpServer::take_in(const Listener& listener, FileDescriptor socket,
   const int on = 1;
   ::setsockopt(socket.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   ::setsockopt(socket.get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kUnsentBytes, sizeof kUnsentBytes);
-  // The system gives up these bytes too, also after the connection was closed.
+  // After the write timeout, the kernel discards undelivered output, even if the socket is closed.
   const auto timeout = static_cast<unsigned>(context_.limits.write_time.count());
   ::setsockopt(socket.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout, sizeof timeout);
   std::unique_ptr<TlsSession> tls =
@@ -148,7 +153,8 @@ void HttpServer::add(Channel channel, Transport::Client client, Seat seat, Audie
   if (seat == Seat::kReserved) unproven_.push_back(id);
 }
 
-// Ends idle connections of clients that have at least as many as this one. False: there is no room.
+// Makes room for a connection of `client`, by closing idle connections of clients that have at
+// least as many connections. Returns false if there is still no room.
 bool HttpServer::make_room(const HttpClients::Client& client) {
   for (int i = 0; !context_.budgets.connections.admits(client.connections, 1); ++i) {
     if (connections_.empty() || i == kExamined) return false;
@@ -163,8 +169,9 @@ bool HttpServer::make_room(const HttpClients::Client& client) {
   return true;
 }
 
-// Ends connections in reserved seats that have given no proof, for which a node needs only a
-// moment: the oldest of the client that has the most. False: nodes have all seats.
+// Frees a reserved seat (a slot kept for other nodes) by closing connections that have not
+// authenticated as a node; a real node does so almost at once. The client with the most reserved
+// seats loses its oldest such connection. Returns false if authenticated nodes hold all seats.
 bool HttpServer::make_peer_room(const HttpClients::Client& client) {
   const auto held = [this](ConnectionId id) { return find(id)->client().peer_connections.used; };
   std::erase_if(unproven_, [this](ConnectionId id) { return !find(id) || find(id)->is_trusted(); });
@@ -177,7 +184,8 @@ bool HttpServer::make_peer_room(const HttpClients::Client& client) {
   return true;
 }
 
-// For connections beyond the limit. They are not worth a handshake.
+// Sends a plain-text refusal to a connection beyond the limit. On a TLS port no refusal is sent,
+// because that would cost a handshake.
 void HttpServer::refuse_connection(int socket) {
   std::string text;
   append_reply(overloaded_reply(kTooManyConnections), {.close = true}, text);
@@ -265,7 +273,7 @@ void HttpServer::end_round() {
   for (io::Dispatcher* const thread : context_.io_threads) thread->send_orders();
 }
 
-// In their own order: that of epoll would favour the same connections in every round.
+// Reads in queue order, because epoll's order would favour the same connections in every round.
 void HttpServer::read_postponed() {
   if (context_.postponed.empty()) return;
   const LoopTime until = context_.loop.read_clock() + Round::kReadTime;
@@ -285,7 +293,8 @@ void HttpServer::shed_replies() {
 void HttpServer::give_turns() {
   const auto takes = [this](const Transport& next) { return find_http1(next.id())->take_turn(); };
   while (http1_.turns.give(LongBodies::kClientsLeast, takes)) continue;
-  // Long values start one after another, after those in progress: in parallel, all would be late.
+  // Replies with long values start one at a time, behind the replies in progress. If they were sent
+  // in parallel, all of them would finish late.
   if (!http1_.long_values.empty() && context_.round.may_send_bulk())
     context_.flushes.push_back(take_first(http1_.long_values));
 }

@@ -2,8 +2,8 @@
 // limits their number, and serves them in turn in the rounds of the loop. A handler replies at once
 // or later; replies are sent together at the end of a round, with one send per connection.
 //
-// The server of cpp-httplib is not used (vesperctl uses its client): it executes parts of bodies as
-// requests, delays a stop and needs a thread for each connection.
+// The server of cpp-httplib is not used, because that server can mistake parts of a body for
+// requests, is slow to stop, and needs a thread for each connection.
 #pragma once
 
 #include <cstdint>
@@ -19,46 +19,50 @@ namespace vesper::net {
 
 class HttpServer : private Reactor::User {
  public:
-  // Adds itself to the loop: users that were added before end their round first. Loop and handler
-  // must outlive the server, and the loop's thread must have ended before the server does.
+  // Registers with `loop`, which calls the end_round() of its users in the order of registration.
+  // `loop` and `handler` must outlive the server, and the loop's thread must end before the server
+  // is destroyed.
   HttpServer(Reactor& loop, HttpLimits limits, HttpHandler& handler);
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;
 
-  // Binds the port; 0: the system chooses one. The system refuses connections until
-  // serve(). Errors: kIo, naming the address and the reason.
+  // Binds the port. If `port` is 0, the system chooses one. Connections are refused until serve().
+  // Errors: kIo, naming the address and the reason.
   Status bind(const std::string& host, std::uint16_t port);
-  // The same with a socket from bind_socket().
+  // Like bind(), but with a socket from bind_socket().
   void use(FileDescriptor bound, Audience audience = Audience::kAll);
-  // From now on the last of these ports speaks only TLS.
-  // Requires: there is one, and `tls` outlives the server.
+  // Makes the most recently added port accept only TLS.
+  // Requires: a port has been added, and `tls` outlives the server.
   void use(NodeTls& tls) { listeners_.back().tls = &tls; }
-  // The last of these ports takes plain text beside its TLS.
+  // Lets the most recently added port accept plain text as well as TLS.
   void allow_plain_text() { listeners_.back().allows_plain_text = true; }
   // From now on these I/O threads take the sockets of clients. They must outlive the server.
   void use(std::vector<io::Dispatcher*> threads) { context_.io_threads = std::move(threads); }
   // For each I/O thread, this many descriptors beyond HttpLimits::connections may wait to be
   // closed.
   static constexpr std::size_t kClosingPerThread = 16;
-  // Starts to listen. Clients are served while the loop runs. Requires: bound, and the loop's
-  // thread is not running. Call once. Errors: kIo.
+  // Starts to listen. Clients are served while the loop runs. Call once.
+  // Requires: a port is bound, and the loop's thread is not running. Errors: kIo.
   Status serve();
-  // The first one.
+  // The port that was added first.
   std::uint16_t port() const { return listeners_.empty() ? 0 : listeners_.front().port; }
 
-  // --- The loop's thread ---
+  // --- Only for the loop's thread ---
   std::size_t connections() const { return connections_.size() - context_.closed.size(); }
   bool has_socket(ConnectionId id) { return find(id) != nullptr && find(id)->has_socket(); }
   const HttpBudgets& budgets() const { return context_.budgets; }
   HttpClients& clients() { return context_.clients; }
-  // Serves a connection. Requires: the budget for such seats admits the client.
+  // Serves a connection. `seat` selects the connection budget to charge: the ordinary one, or the
+  // reserve for other nodes. Requires: that budget has room for the client.
   void add(Channel channel, Transport::Client client, Seat seat,
            Audience audience = Audience::kAll);
-  // Call before a request waits for its reply. False: too many do, or too many of this client.
+  // Call before a request waits for its reply. Returns false if too many requests are waiting, in
+  // total or from this client.
   bool may_wait(HttpTicket ticket);
   // Sends a reply that the handler did not return at once. Ignored if the client has disconnected.
   void answer(HttpTicket ticket, const HttpReply& reply);
-  // Instead of a reply, from within HttpHandler::handle: the messages of the stream are the body.
+  // Answers a request with a body that consists of the stream's messages. Call it from within
+  // HttpHandler::handle, instead of returning a reply.
   void begin_stream(HttpTicket ticket, std::shared_ptr<ServerStream> stream);
   // Call before a stop: tells gRPC clients to go to other nodes.
   void go_away();
@@ -90,7 +94,7 @@ class HttpServer : private Reactor::User {
   bool make_room(const HttpClients::Client& client);
   bool make_peer_room(const HttpClients::Client& client);
   static void refuse_connection(int socket);
-  // Nullptr: it has ended.
+  // Returns nullptr if the connection has ended.
   Connection* find(ConnectionId id);
   Http1Connection* find_http1(ConnectionId id);
   void read_postponed();
@@ -101,10 +105,11 @@ class HttpServer : private Reactor::User {
   Http1Queues http1_;
   std::list<Listener> listeners_;
   LoopTime accept_again_ = kNever;
-  LoopTime shed_at_;  // not before
+  LoopTime shed_at_;  // the earliest time at which shed_replies() acts again
   std::uint64_t accepted_ = 0;
   ConnectionId examined_next_{};
-  std::vector<ConnectionId> unproven_;  // in reserved seats; some have proved themselves since
+  // The connections in reserved seats that may not have authenticated as a node yet.
+  std::vector<ConnectionId> unproven_;
   std::unordered_map<ConnectionId, Connection> connections_;
 };
 

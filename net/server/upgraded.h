@@ -40,10 +40,11 @@ class UpgradedConnection {
   bool is_trusted() const { return stream_->is_trusted(); }
 
  private:
-  // There are few nodes, and a buffer that grows anew for each batch copies it again.
+  // A peer keeps an input buffer up to this size, because growing it for each batch would copy the
+  // data again. There are few peers, so the memory is small.
   static constexpr std::size_t kPeerBufferBytes = std::size_t{512} * 1024;
 
-  // A node that vanished must not keep its connection. A living one reconnects when it needs to.
+  // The timeout closes the connection of a vanished node. A live node reconnects when it needs to.
   void set_timeout() {
     transport_.set_read_timeout(is_trusted() ? limits_.idle_time : limits_.peer_time);
   }
@@ -51,7 +52,7 @@ class UpgradedConnection {
   void feed() {
     const auto taken = stream_->take(input_);
     if (!taken.ok()) return transport_.close();
-    // Only bytes that are proved to come from a node extend the time.
+    // Only input from an authenticated node restarts the timeout.
     if (is_trusted() && taken.value() > 0) set_timeout();
     if (input_.erase(0, taken.value()).empty())
       empty(input_, is_trusted() ? kPeerBufferBytes : kIdleBufferBytes);

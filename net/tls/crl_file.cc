@@ -19,7 +19,7 @@ using Crls = std::vector<CrlFile::Crl>;
 constexpr std::size_t kCrlFileBytes = std::size_t{128} * 1024 * 1024;
 constexpr char kDerSequenceTag = 0x30;
 
-// Without its sign, as etcd compares them.
+// Leaves out the serial number's sign, because etcd ignores the sign when it compares serials.
 std::string bytes_of_serial(const ASN1_INTEGER* serial) {
   const unsigned char* const bytes = ::ASN1_STRING_get0_data(serial);
   return {bytes, bytes + ::ASN1_STRING_length(serial)};
@@ -56,7 +56,7 @@ Result<Crls> parse_der_crls(const std::string& path, std::string_view bytes) {
   return crls;
 }
 
-// Other text after the last block may be what is left of another CRL.
+// Rejects any ending other than an END line or a comment, because it may be a truncated CRL.
 Status check_pem_ending(const std::string& path, std::string_view bytes) {
   const Result<std::string> decoded = decode_text(path, bytes);
   if (!decoded.ok()) return decoded.error();
@@ -93,8 +93,9 @@ Result<Crls> read_crls(const std::string& path) {
                                                   : parse_pem_crls(path, bytes.value());
 }
 
-// A certificate that the other side has sent counts whoever signed the CRL, as in etcd. One that
-// only the CA file has needs the right issuer: a root with the serial number 1 is common.
+// As in etcd, a certificate that the other side has sent is revoked if its serial number is listed,
+// whoever issued the CRL. For a certificate that comes only from the CA file, the issuer must match
+// too, because many unrelated roots have the serial number 1.
 bool revokes(const CrlFile::Crl& crl, const X509_STORE_CTX& handshake) {
   const auto is_listed = [&](const X509* certificate) {
     return std::ranges::binary_search(crl.serials,
@@ -116,13 +117,14 @@ bool revokes(const CrlFile::Crl& crl, const X509_STORE_CTX& handshake) {
 }  // namespace
 
 void CrlFile::refresh() {
-  const FileVersion now = FileVersion::of(path_);  // first, so that no change is missed
+  const FileVersion now = FileVersion::of(path_);  // before reading, so no change is missed
   if (now == version_) return;
   version_ = now.may_hide_a_write() ? std::nullopt : std::optional(now);
   Result<Crls> other = read_crls(path_);
   const std::scoped_lock lock(crls_mutex_);
   std::swap(crls_, other);
-  // Such as a lack of descriptors, which passes without a change of the file.
+  // Retry after an I/O error. Its cause, such as a lack of descriptors, can end while the file
+  // stays unchanged.
   if (!crls_.ok() && crls_.error().code == ErrorCode::kIo) version_.reset();
 }
 

@@ -1,5 +1,6 @@
-// A file of certificate revocation lists (CRLs), PEM or DER. Only check() reads the file,
-// and there is no fallback to an older content. Any thread may call.
+// Checks certificates against a file of certificate revocation lists (CRLs), in PEM or DER. Only
+// check() reads the file. If the file becomes unusable, all certificates are refused: the older
+// content is not kept. Thread-safe.
 #pragma once
 
 #include <openssl/types.h>
@@ -26,10 +27,10 @@ class CrlFile {
   explicit CrlFile(std::string path) : path_(std::move(path)) {}
 
   // Reads the file again if it has changed, and so may block.
-  // Errors: the file is missing, blank, cut short or too large. They name it.
+  // Errors: the file is missing, blank, truncated or too large. The message names the file.
   Status check();
-  // An X509_V_* code for the other side of a handshake, by the last check().
-  // Requires: OpenSSL has verified its chain.
+  // Checks the other side's certificates against the CRLs that the last check() has read, and
+  // returns an X509_V_* code. Requires: OpenSSL has verified the certificate chain.
   int judge(const X509_STORE_CTX& handshake);
 
  private:

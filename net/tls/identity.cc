@@ -30,7 +30,8 @@ std::vector<std::string> alternative_names(const X509& certificate, int type) {
   return names;
 }
 
-// The pattern that stands for this name, which is in lower case. A malformed name has only itself.
+// Returns the wildcard pattern that matches `name`: "*.b.c" for "a.b.c". Returns `name` itself if
+// it is malformed or has no dot. Requires: `name` is in lower case.
 std::string wildcard_for(const std::string& name) {
   const std::string labels = '.' + name + '.';
   const bool is_well_formed =
@@ -40,7 +41,7 @@ std::string wildcard_for(const std::string& name) {
   return is_well_formed && dot != std::string::npos ? '*' + name.substr(dot) : name;
 }
 
-// For OpenSSL, a root's key usage is enough.
+// Demands the CA flag, except in X.509 v1. OpenSSL would accept a root by its key usage alone.
 bool is_marked_as_authority(X509& certificate) {
   return (::X509_get_extension_flags(&certificate) & (EXFLAG_CA | EXFLAG_V1)) != 0;
 }
@@ -53,17 +54,18 @@ bool has_usage(X509& certificate, TlsUsage usage) {
 }
 
 bool is_for_host(X509& certificate, const std::string& host, Trust trust) {
-  // OpenSSL would take .example.test for every host below it, and skip spaces around an address.
+  // Reject what OpenSSL would match too freely: it treats .example.test as any host in that domain,
+  // and ignores spaces around an IP address.
   if (host.empty() || host.starts_with('.') || host.find(' ') != std::string::npos) return false;
   const int fits = ::X509_check_ip_asc(&certificate, host.c_str(), 0);
-  if (fits >= 0) return fits == 1;  // otherwise it is not an IP address
+  if (fits >= 0) return fits == 1;  // a negative result: `host` is not an IP address
   const std::string name = ascii_lower_case(without_final_dot(host));
   const std::string wildcard = wildcard_for(name);
   for (const std::string& each : alternative_names(certificate, GEN_DNS)) {
     const std::string pattern = ascii_lower_case(each);
     if (pattern == name || pattern == wildcard) return true;
   }
-  // With an ip list, a*.example.test is a wildcard too.
+  // A node with an ip list (Trust::kUsers) also accepts partial wildcards, such as a*.example.test.
   return trust == Trust::kUsers &&
          ::X509_check_host(&certificate, name.data(), name.size(),
                            X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, nullptr) == 1;
@@ -117,7 +119,8 @@ int find_trusted_issuer(X509** issuer, X509_STORE_CTX* check, X509* certificate)
 }
 
 int verify_chain(X509_STORE_CTX& check, TlsUsage usage, Trust trust) {
-  // Host names and usages are taken from OpenSSL, and checked below. It keeps IP addresses.
+  // Turn off OpenSSL's checks of the host name and the usages, because the code below does them.
+  // OpenSSL still checks an expected IP address.
   X509_VERIFY_PARAM* const wanted = ::X509_STORE_CTX_get0_param(&check);
   const char* const name = ::X509_VERIFY_PARAM_get0_host(wanted, 0);
   const std::string host = name == nullptr ? "" : name;

@@ -19,13 +19,14 @@ bool has_usage(X509& certificate, TlsUsage usage);
 // `host`: a name or an IP address.
 bool is_for_host(X509& certificate, const std::string& host, Trust trust);
 bool names_a_host(const X509& certificate);
-// A full name may end with a dot, but never does in a certificate.
+// A fully qualified host name may end with a dot, but a name in a certificate never does.
 std::string without_final_dot(const std::string& host);
 // The subject's last common name. Empty: there is none, the name is too long or contains a NUL, or
 // `trust` is kUsers and the subject has several.
 std::string common_name_in(const X509& certificate, Trust trust);
-// For X509_STORE_set_get_issuer. As in Go, a trusted CA is the issuer if it has the right name and
-// its key has made the signature. OpenSSL goes by key identifiers, which a renewal may change.
+// The callback for X509_STORE_set_get_issuer. As in Go, a trusted CA is the issuer if it has the
+// right name and its key has made the signature. OpenSSL's own lookup compares key identifiers,
+// which may change when a CA is renewed.
 int find_trusted_issuer(X509** issuer, X509_STORE_CTX* check, X509* certificate);
 // Builds the chain, and checks its signatures, dates, usages and the expected host. Returns an
 // error code of OpenSSL, or X509_V_OK.

@@ -15,7 +15,7 @@ class TlsPeer {
         user_(user_in(certificate_.get(), trust)),
         is_vesper_(is_vesper) {}
 
-  // False: TLS only encrypts on this connection.
+  // If false, TLS only encrypts this connection, and authenticates nobody.
   bool are_certificates_checked() const { return trust_ != Trust::kNobody; }
   // Errors: kInvalid, if the peer's certificate is not that of a node at `host`.
   Status check_is_node_at(const std::string& host) const {
@@ -23,8 +23,9 @@ class TlsPeer {
   }
   // The user that the peer's certificate names; empty: none.
   const std::string& user() const { return user_; }
-  // Whether that user counts in etcd's JSON API. With etcd's flags it does only for vesper's own
-  // programs: an HTTP proxy would lend its certificate to everybody behind it.
+  // Whether user() authenticates requests of etcd's JSON API. With etcd's flags (Trust::kNames),
+  // that is true only for vesper's own programs. Any other peer might be an HTTP proxy, and all
+  // clients behind the proxy would get the rights of its certificate.
   bool has_user_for_json() const { return is_vesper_ || trust_ != Trust::kNames; }
 
  private:

@@ -22,7 +22,7 @@ Result<std::vector<PemBlock>> split_pem(const std::string& path,
     std::string_view text = line.text;
     if (text.starts_with(kPemEnd)) {
       if (!is_open) return error_in_line(path, line.number, "this END has no line with BEGIN");
-      // After `cat`, the next block begins in this line if a file had no last newline.
+      // If files without a final newline were concatenated, the next BEGIN is on this same line.
       const std::size_t next = std::min(text.find(kPemBegin), text.size());
       blocks.back().text.append(trim_blanks(text.substr(0, next))).append("\n");
       text.remove_prefix(next);

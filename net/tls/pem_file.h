@@ -1,5 +1,6 @@
-// Splits a PEM file into its blocks, for OpenSSL to decode. OpenSSL's own reader skips a block in
-// silence if it is indented or follows a byte order mark, and its errors name no line.
+// Splits a PEM file into its blocks, for OpenSSL to decode. OpenSSL's own reader is not used for
+// this, because it silently skips a block that is indented or follows a byte order mark, and its
+// errors give no line number.
 #pragma once
 
 #include <cstddef>
@@ -12,18 +13,18 @@
 namespace vesper::net {
 
 struct PemBlock {
-  std::size_t line = 0;  // of its BEGIN
+  std::size_t line = 0;  // the number of the block's BEGIN line
   std::string text;
 };
 
-// The blocks whose label ends with `kind`, such as "PRIVATE KEY"; at least one. Ignores text
-// between blocks. Errors: kIo, kLimit, kInvalid; all name the file.
+// Returns the blocks whose label ends with `kind`, such as "PRIVATE KEY", and fails if there is
+// none. Ignores text between blocks. Errors: kIo, kLimit, kInvalid; all name the file.
 Result<std::vector<PemBlock>> read_pem_file(const std::string& path, std::string_view kind);
-// The same for bytes that were read from `path`.
+// Like read_pem_file(), for bytes that were already read from `path`.
 Result<std::vector<PemBlock>> parse_pem_file(const std::string& path, std::string_view bytes,
                                              std::string_view kind);
 
-// For OpenSSL's readers of a block. Or they would ask on the terminal for a password.
+// The password callback for OpenSSL's PEM readers. Without it, they would prompt on the terminal.
 inline int refuse_password(char* /*buffer*/, int /*size*/, int /*is_writing*/, void* /*user*/) {
   return -1;
 }

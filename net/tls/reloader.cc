@@ -10,14 +10,16 @@ namespace vesper::net {
 
 namespace {
 
-// A new certificate may become valid a little later, without another change of its file.
+// A failed reload is retried after this pause even if no file has changed, because a new
+// certificate's validity may begin a little later.
 constexpr std::chrono::seconds kReloadPause{1};
 
-// Nodes and vesperctl refuse a handshake message of twice this size.
+// Limits the CA names in a handshake. Nodes and vesperctl refuse a message of twice this size.
 constexpr int kAuthorityNamesBytes = 4 * 1024;
 
-// So that a client with several certificates can choose. All or none: it would not send a
-// certificate whose authority is left out.
+// Announces the trusted CAs in the handshake, so that a client with several certificates can choose
+// one. If the names are too long, none is announced: given a partial list, a client would withhold
+// a certificate whose CA is missing from the list.
 void name_authorities(SSL_CTX& context) {
   STACK_OF(X509)* const all = ::X509_STORE_get1_all_certs(::SSL_CTX_get_cert_store(&context));
   int bytes = 0;
@@ -56,7 +58,8 @@ Status check_own_certificate(SSL_CTX& context, const std::string& host, TlsUsage
       ends.authority = std::min(ends.authority, end_of(sk_X509_value(path, i)));
     return {};
   }
-  // Clients may know another authority than the one that signs for them.
+  // The failure does not matter if no node verifies this certificate. Clients may verify it with a
+  // CA other than the one that this node trusts for client certificates.
   if (host.empty() || trust_of(context) == Trust::kNobody) {
     ends = {end_of(own), end_of(own)};
     return {};
@@ -96,7 +99,7 @@ TlsReloader::Loaded TlsReloader::loaded() const {
 }
 
 Status TlsReloader::load_files() {
-  versions_ = look_at_files();  // first, so that no change is missed
+  versions_ = look_at_files();  // before reading, so that no change is missed
   return use_if_valid(make_context(options_.files, options_.rules));
 }
 
@@ -135,7 +138,8 @@ Status TlsReloader::reload_authorities() {
   return {};
 }
 
-// While a part cannot be used, as between the copies of a key and its certificate, its old stays.
+// Reloads the authorities and the certificate separately. A part that is unusable keeps its old
+// value, for example when the operator has copied a new key but not yet its certificate.
 void TlsReloader::reload() {
   versions_ = look_at_files();
   const Status authorities = reload_authorities();

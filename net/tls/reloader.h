@@ -21,12 +21,13 @@ struct TlsOptions {
   TlsFiles files;                 // without a certificate, the node signs one itself
   bool serves_anonymous = false;  // clients need no certificate
   TlsRules rules;
-  // If set, the node calls with these files, and with Trust::kSides.
+  // If set, the node's outgoing connections use these files, with Trust::kSides.
   std::optional<TlsFiles> calling_files;
   TlsOptions calling() const;
 };
 
-// In seconds since 1970: of this node's certificate, and the first of those that sign it.
+// Expiry times, in seconds since 1970. `own` is the expiry of this node's certificate, and
+// `authority` is the earliest expiry among the CAs in its chain.
 struct TlsEnds {
   std::int64_t own = 0;
   std::int64_t authority = 0;
@@ -43,7 +44,7 @@ class TlsReloader {
 
   TlsReloader(TlsOptions options, std::string host, Logger& logger, TlsUsage usage)
       : options_(std::move(options)), host_(std::move(host)), usage_(usage), logger_(logger) {}
-  // Call first. Errors: kInvalid, if the other nodes would not accept this one.
+  // Call first. Errors: kInvalid, if the other nodes would not accept this node's certificate.
   Status load();
   void refresh();
   Loaded loaded() const;
@@ -52,7 +53,7 @@ class TlsReloader {
   using Versions = std::array<FileVersion, 3>;
   Status load_files();
   Versions look_at_files() const;
-  // Uses it from now on, if the other nodes would accept its certificate.
+  // Switches to the context `made`, if the other nodes would accept its certificate.
   Status use_if_valid(Result<TlsContext> made);
   void use(TlsContext made);
   Status reload_authorities();
@@ -63,11 +64,11 @@ class TlsReloader {
   const std::string host_;
   const TlsUsage usage_;
   Logger& logger_;
-  std::unique_ptr<TlsReloader> caller_;  // of TlsOptions::calling_files
+  std::unique_ptr<TlsReloader> caller_;  // reloads TlsOptions::calling_files
   TlsContext context_;
   TlsEnds ends_;
-  Versions versions_{};  // at the last attempt to load
-  std::string failure_;  // of that attempt
+  Versions versions_{};  // the files' versions at the last attempt to load
+  std::string failure_;  // why the last reload failed; empty after a success
   std::string crl_failure_;
   std::chrono::steady_clock::time_point retry_at_;
 };

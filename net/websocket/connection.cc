@@ -7,7 +7,7 @@
 namespace vesper::net {
 
 constexpr std::uint16_t kCloseTryAgainLater = 1013;
-// What wslay holds for a connection.
+// The memory that wslay allocates for each connection.
 constexpr std::size_t kWebSocketBytes = std::size_t{9} * 1024;
 
 struct WebSocketConnection::Callbacks {
@@ -36,7 +36,8 @@ struct WebSocketConnection::Callbacks {
   static void on_end(Frames, const wslay_event_on_msg_recv_arg* message, void* user) {
     if (!wslay_is_ctrl_frame(message->opcode)) self(user).on_message();
   }
-  // wslay cannot end a message with an empty frame, so the last byte waits for the line's end.
+  // wslay cannot end a message with an empty frame. So the last byte of an incomplete line is held
+  // back, and the final frame always has something to carry.
   static ssize_t read_line(Frames, std::uint8_t* to, std::size_t most,
                            const wslay_event_msg_source*, int* is_last, void* user) {
     const auto lines = std::string_view(self(user).lines_).substr(self(user).framed_, most + 1);
@@ -66,7 +67,8 @@ WebSocketConnection::WebSocketConnection(ServerContext& server, Transport& trans
                                         .on_frame_recv_chunk_callback = Callbacks::on_chunk,
                                         .on_msg_recv_callback = Callbacks::on_end};
   VESPER_CHECK(wslay_event_context_server_init(&frames_, &callbacks, this) == 0);
-  // Otherwise it allocates the length that a frame claims, outside of every budget.
+  // With buffering, wslay would allocate any length that a frame claims, outside the memory
+  // budgets.
   wslay_event_config_set_no_buffering(frames_, 1);
   stream_->begin(ServerStream::Framing::kNone, server.budgets, transport.client(),
                  [this] { transport_.schedule_flush(); });
@@ -88,11 +90,13 @@ void WebSocketConnection::on_readable() {
 bool WebSocketConnection::receive() {
   unread_ = input_;
   int result = 0;
-  // wslay also returns when a frame's header is incomplete at the end of its own buffer.
+  // One call may not consume all input: wslay also returns when its buffer ends within a frame
+  // header.
   while (result == 0 && !unread_.empty() && wslay_event_want_read(frames_) != 0)
     result = wslay_event_recv(frames_);
   empty(input_, kIdleBufferBytes);
-  return result == 0 || wslay_event_want_write(frames_) != 0;  // the reason for the end
+  // After an error, stay open if wslay still has to send the close frame with the reason.
+  return result == 0 || wslay_event_want_write(frames_) != 0;
 }
 
 void WebSocketConnection::on_part(std::string_view part) {
@@ -118,7 +122,7 @@ void WebSocketConnection::on_message() {
     return;
   }
   joined_ = 0;
-  message_share_.resize(kWebSocketBytes);  // the stream counts what it keeps
+  message_share_.resize(kWebSocketBytes);  // the stream itself accounts for bytes that it keeps
   if (kind == kFinished) stream_->on_request(message_);
   empty(message_, kIdleBufferBytes);
   message_due_ = kNever;
@@ -159,7 +163,7 @@ bool WebSocketConnection::produce() {
 }
 
 void WebSocketConnection::flush() {
-  if (!receive()) return transport_.close();  // what came with the handshake
+  if (!receive()) return transport_.close();  // handles input that came with the handshake
   if (!transport_.has_output()) {
     transport_.mark_active();
     if (!produce()) return transport_.close();
@@ -169,7 +173,8 @@ void WebSocketConnection::flush() {
     return transport_.schedule_flush();
   }
   if (!transport_.send_piece(lines_.size())) return;
-  // A client that does not read cannot ask for more, not even for a pong.
+  // Stop reading while output is pending. Otherwise a client that does not read could make replies
+  // or pongs pile up.
   if (transport_.has_output()) {
     transport_.set_deadline(transport_.active_at() + server_.limits.write_time);
     return transport_.watch(EPOLLOUT);

@@ -1,6 +1,7 @@
-// One call over a WebSocket. Each message of the client is a request to the stream, and each line
-// of the stream is a message to the client. wslay does the frames, the pings and the closing.
-// net/server/connection.h explains its events.
+// Carries one call over a WebSocket. Each message from the client becomes a request to the call's
+// ServerStream, and each line of the stream's output becomes a message to the client. The library
+// wslay handles frames, pings and the closing handshake. net/server/connection.h explains
+// on_readable(), flush() and on_deadline().
 #pragma once
 
 #include "net/http/server_stream.h"
@@ -41,18 +42,18 @@ class WebSocketConnection {
   wslay_event_context* frames_ = nullptr;
 
   std::string input_;
-  std::string_view unread_;  // of input_, while wslay reads it
+  std::string_view unread_;  // the rest of input_, while wslay reads it
   bool is_control_frame_ = false;
-  std::string message_;     // as far as it has arrived
-  std::size_t joined_ = 0;  // so much of it is from earlier messages
+  std::string message_;     // the current request, as far as it has arrived
+  std::size_t joined_ = 0;  // bytes of message_ from earlier messages of the same request
   Budget::Share message_share_;
-  LoopTime message_due_;  // of the first message, and of one that has begun
+  LoopTime message_due_;  // the deadline for the first message, or for a partly received one
 
-  std::string lines_;       // the last may be incomplete
-  std::size_t framed_ = 0;  // of these, during produce()
+  std::string lines_;       // the stream's output; the last line may be incomplete
+  std::size_t framed_ = 0;  // bytes of lines_ that produce() has passed to wslay
   bool has_replied_ = false;
   bool has_all_lines_ = false;
-  bool is_in_line_ = false;  // wslay has begun its message
+  bool is_in_line_ = false;  // wslay has begun the message for a line, and not finished it
 };
 
 }  // namespace vesper::net

@@ -10,7 +10,7 @@
 namespace vesper::sim {
 
 struct Meaning {
-  // Each has a list in sim/INVARIANTS.md.
+  // Each area has its own list in sim/INVARIANTS.md.
   enum class Area : std::uint8_t {
     kScenario,
     kProcess,

@@ -1,4 +1,4 @@
-// How the texts of checkers write times, shares and sets of nodes.
+// Formats times, percentages and sets of nodes for the messages of checkers.
 #pragma once
 
 #include <fmt/format.h>

@@ -12,7 +12,7 @@ namespace vesper::sim {
 
 Witnesses operator+(Witnesses first, const Witnesses& more);
 
-// The last write to these keys, or to those of the operation, up to a revision.
+// The last write, up to the revision `until`, to `keys` or to the keys that `operation` uses.
 Witnesses last_write(const StoreModel& model, kv::KeyRange keys, kv::Revision until);
 Witnesses last_write(const StoreModel& model, const kv::Operation& operation, kv::Revision until);
 // The write at which the events of a watcher first differ from the model's.

@@ -27,7 +27,7 @@ class JsonMembers {
   // elements; 0 allows any number.
   rapidjson::Value::ConstArray list(const char* name, const char* what, std::size_t length = 0);
 
-  // For the elements of a list.
+  // Like number(), text() and hash(), for an element of a list. `name` is for the error message.
   std::uint64_t number_of(const rapidjson::Value* value, const char* name);
   std::string text_of(const rapidjson::Value* value, const char* name);
   std::uint64_t hash_of(const rapidjson::Value* value, const char* name);

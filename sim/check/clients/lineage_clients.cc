@@ -34,7 +34,8 @@ void LineageClients::on_applied(Instant at, const node::NodeView& view, const ra
   }
 }
 
-// There is no model of a restored store, so grants and ends are read from the node's own.
+// There is no model of a restored store. So this function finds granted and ended leases by
+// comparing the leases in the node's store with the set after the previous entry.
 void LineageClients::follow_leases(Instant at, NodeId node, const raft::Entry& entry,
                                    History& history) const {
   const auto records = lineages_.process_of(node).machine()->store().all_leases();
@@ -47,12 +48,12 @@ void LineageClients::follow_leases(Instant at, NodeId node, const raft::Entry& e
     const kv::Lease lease = kv::lease_in(each);
     history.living.insert(lease.id);
     if (ended.erase(lease.id) == 1) continue;
-    // The time of a lease from the backup may be used up.
+    // A lease from the backup may have no time left, so its grant is backdated by its whole TTL.
     const Duration used = history.last == Index() ? Duration::seconds(lease.seconds) : Duration();
     tell(at - used, {kv::Grant{lease.id, lease.seconds}});
   }
   for (const kv::LeaseId id : ended) tell(at, {kv::Revoke{id}});
-  tell(at, {kv::Put()});  // any entry shows that the lineage works
+  tell(at, {kv::Put()});  // a dummy put tells the lease checker that the lineage makes progress
 }
 
 void LineageClients::on_submitted(Instant at, NodeId node, RequestId id,
@@ -84,7 +85,7 @@ bool LineageClients::is_right(const Asked& asked, const node::Answer& answer) {
     return std::any_of(first, puts.end(), [&](const auto& each) { return each.second == value; });
   };
   if (asked.value) return is_among(later, *asked.value);
-  // Before its first put, the key has the backup's value.
+  // If no put preceded the get, the key may still have the backup's value, which is unknown here.
   return later == puts.begin() || (value_of(answer) != nullptr &&
                                    is_among(std::prev(later), hash64(value_of(answer)->view())));
 }

@@ -41,7 +41,7 @@ class LineageClients final : public Checker {
     const History* history;
     Index last;
     std::string key;
-    std::optional<std::uint64_t> value;  // of a put
+    std::optional<std::uint64_t> value;  // for a put: the hash of its value
   };
 
   // Nullptr: the node is in no lineage yet, or in one that has forked.

@@ -8,7 +8,8 @@ namespace vesper::sim {
 
 namespace {
 
-// Empty: the reply's revision says nothing about the member's present state.
+// Names the kind of reply, for the text of a violation. Returns an empty name if the reply's
+// revision says nothing about the member's present state.
 std::string_view state_shown_by(const service::ReplyBody& body) {
   if (is_any_of<service::Executed>(body)) return "the reply to an operation";
   if (is_any_of<service::WatchCreated>(body)) return "a new watcher";
@@ -59,13 +60,15 @@ void RevisionChecker::on_reply(Instant at, const Attempt& attempt, const service
   if (const std::string_view what = state_shown_by(reply.body); !what.empty()) {
     on_shown(at, attempt.member, reply.revision, what, call);
   } else if (is_any_of<service::WatchEvents>(reply.body)) {
-    remember(attempt.member, {reply.revision, call});  // a watcher may ask for old events
+    // The revision is recorded but not checked, because a watcher may ask for old events.
+    remember(attempt.member, {reply.revision, call});
   } else if (is_any_of<service::SnapshotPart>(reply.body)) {
     on_snapshot_part(at, attempt, reply);
   }
 }
 
-// Another rule judges whether the file is valid.
+// Checks the revision of a completely downloaded snapshot. An invalid file is ignored here, because
+// another checker reports it.
 void RevisionChecker::on_snapshot_part(Instant at, const Attempt& attempt,
                                        const service::Reply& reply) {
   const auto& part = std::get<service::SnapshotPart>(reply.body);

@@ -20,9 +20,10 @@ class RevisionChecker final : public Checker {
   RevisionChecker(std::size_t nodes, kv::SessionBounds sessions)
       : members_(nodes), sessions_(sessions) {}
 
-  // The member runs in this directory and cluster.
+  // Notes the member's data directory and cluster. If either is new, earlier replies are forgotten.
   void on_directory(const node::NodeView& view);
-  // `what` is the kind of reply, for people.
+  // Checks a revision that a client was shown. `what` names the kind of reply in a violation's
+  // text.
   void on_shown(Instant at, NodeId member, kv::Revision revision, std::string_view what,
                 const OperationRef& operation);
 
@@ -46,7 +47,7 @@ class RevisionChecker final : public Checker {
     bool is_damaged = false;
     Shown highest;
     Shown before_start;
-    std::map<std::uint64_t, node::SnapshotLoader> saved;  // so far, by attempt
+    std::map<std::uint64_t, node::SnapshotLoader> saved;  // snapshot downloads, by attempt id
   };
 
   void remember(NodeId member, const Shown& shown);

@@ -129,7 +129,8 @@ Flaws flaws_of(const kv::Operation& operation) {
 
 Flaws flaws_of(ByteView encoded, kv::Operation& decoded) {
   if (encoded.size() > limits::kOperationBytes) return {kv::Failure::kTooLarge};
-  // The decoder may stop early if even the widest limits are exceeded.
+  // The decoder may stop early in a transaction that exceeds even the widest limits. `decoded` is
+  // then incomplete, so that flaw is taken from the decoder's result.
   const bool is_huge = kv::decode_operation(encoded, decoded, RequestLimits::widest()) ==
                        kv::Failure::kTooManyOperations;
   Flaws flaws = flaws_of(decoded);

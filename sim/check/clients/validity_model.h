@@ -8,7 +8,7 @@
 
 namespace vesper::sim {
 
-// The store may report any of these failures. Empty: the operation is valid.
+// The reasons why an operation is invalid; empty if it is valid. The store may report any of them.
 using Flaws = std::set<kv::Failure>;
 Flaws flaws_of(const kv::Operation& operation);
 // Also checks the size, and fills `decoded` with views into `encoded` as far as decoding gets.

@@ -11,7 +11,7 @@ namespace vesper::sim {
 namespace input_bits {
 namespace {
 
-// --- The fields of each struct. The structured binding does not compile unless it names all ---
+// --- The fields of each struct. A list that omits a field does not compile ---
 
 template <class Type>
 struct Fields {};
@@ -128,7 +128,7 @@ constexpr std::string_view last_word(std::string_view signature, std::string_vie
   return signature.substr(signature.find_last_of(separators) + 1);
 }
 
-// With its innermost namespace, as in "kv::Put".
+// The type's name with its innermost namespace, as in "kv::Put".
 template <class Type>
 std::string type_name() {
   const std::string_view name = last_word(type_signature<Type>(), " ");
@@ -151,7 +151,7 @@ constexpr auto enumerator_names() {
 
 using Names = std::vector<std::string>;
 
-// A number, an id or a string.
+// The general case is a number, an id or a string. Its one bit is set by any non-default value.
 template <class Type>
 struct Bits {
   static_assert(!std::is_aggregate_v<Type> || std::is_same_v<Type, service::Key>,
@@ -214,7 +214,8 @@ struct Bits<std::optional<Type>> {
   }
 };
 
-// Transactions are recursive, so mark_inputs visits their elements.
+// A vector has one bit, for "not empty". The elements of a transaction cannot have nested bits,
+// because transactions are recursive, so mark_inputs visits them separately.
 template <class Element>
 struct Bits<std::vector<Element>> : Bits<std::size_t> {
   static_assert(!std::is_aggregate_v<Element> || std::is_same_v<Element, kv::Compare> ||
@@ -284,7 +285,7 @@ struct VariantBits<std::variant<Types...>> {
 template <class... Types>
 struct Bits<std::variant<Types...>> : VariantBits<std::variant<Types...>> {};
 
-// --- The types that mark_inputs takes, one after another ---
+// --- The types that mark_inputs takes. Their ranges of bits follow one another ---
 
 template <class Own, std::size_t kFirst>
 struct Root : Own {

@@ -1,6 +1,7 @@
-// Records which inputs a run uses. An input is an alternative of a variant, a value of an enum or a
-// bool, or any other field of a request with a value other than zero or empty. The list of inputs
-// is derived from the request types, and each input has one bit in Marks.
+// Measures which features of requests a run uses, for coverage reports. Each feature is called an
+// input: an alternative of a variant, a value of an enum or a bool, or any other field being
+// neither zero nor empty. The list of inputs is derived from the request types, and each input has
+// one bit in Marks.
 #pragma once
 
 #include <string>
@@ -11,7 +12,8 @@
 
 namespace vesper::sim {
 
-// The contents of an Execute, an AskNode and a node::Call need a call of their own.
+// Sets the bits of the inputs that the argument uses. The operation or request inside an Execute,
+// an AskNode or a node::Call is not visited: pass it to mark_inputs separately.
 void mark_inputs(const service::Request& request, Marks& marks);
 void mark_inputs(const service::CallOptions& options, Marks& marks);
 void mark_inputs(const service::Message& message, Marks& marks);

@@ -15,7 +15,7 @@ namespace vesper::sim {
 
 class Chronicle final : public WorldObserver {
  public:
-  // Each time is that of a fault that still lasts, or of the last change.
+  // When each fault that is still active on a link began, and when its settings last changed.
   struct Link {
     std::optional<Instant> cut;
     std::optional<Instant> partitioned;
@@ -28,11 +28,11 @@ class Chronicle final : public WorldObserver {
     std::optional<Instant> clock_stopped;
     std::optional<Instant> drift_changed;
     Duration longest_jump;
-    Instant jumped;  // by longest_jump
+    Instant jumped;  // when longest_jump happened
     bool leads = false;
-    Instant elected;  // when it last began to lead
+    Instant elected;  // when the node last became leader
   };
-  // Faults of one kind at one instant, such as the cuts of one step.
+  // Faults of one kind at one instant, such as all cuts of links by one step of a scenario.
   struct Strike {
     Instant at;
     Fault first;
@@ -41,18 +41,18 @@ class Chronicle final : public WorldObserver {
 
   const Link& link(NodeId from, NodeId to) const { return links_[place_of(from, to)]; }
   const Machine& machine(NodeId node) const { return machines_[node.value()]; }
-  // The last few, oldest first, and the number of faults before them.
+  // The last few strikes, oldest first. forgotten_faults() counts the faults before them.
   const std::deque<Strike>& strikes() const { return strikes_; }
   std::size_t forgotten_faults() const { return forgotten_faults_; }
   // When a leader last stepped down, crashed, stopped or was paused.
   std::optional<Instant> leader_lost() const { return leader_lost_; }
 
-  // Longer than a healthy cluster needs to commit an entry and to apply it everywhere.
+  // A time that is longer than a healthy cluster needs to commit an entry and apply it everywhere.
   Duration patience() const { return patience_; }
-  // When an entry was last applied for the first time. This function and long_applied() assume that
-  // the world has only one history of the log.
+  // When the newest applied entry was first applied by any node. This function and long_applied()
+  // assume that the world has only one history of the log.
   Instant progressed() const { return newest_.at; }
-  // An entry that some node has applied at least patience() ago, and not much earlier.
+  // Roughly the newest entry that some node applied at least patience() ago.
   Index long_applied(Instant now) const;
 
   void on_world(const WorldConfig& config) override;

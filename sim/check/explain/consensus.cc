@@ -1,5 +1,5 @@
-// The state of Raft: each node's role and log, whose log is stale, why nobody is elected, and why
-// nothing commits.
+// Describes the state of Raft for the explanation of a failed run: each node's role and log, whose
+// log is stale, why nobody is elected, and why nothing commits.
 #include "core/raft/raft.h"
 #include "sim/check/explain/topics.h"
 #include "sim/check/liveness/blame.h"
@@ -10,14 +10,15 @@ namespace {
 
 using Nodes = std::vector<NodeId>;
 
-// Nullptr: the node is down, has stopped, or is in no cluster yet. It may be paused.
+// Returns nullptr if the node is down, has stopped, or is in no cluster yet, but not if it is
+// paused.
 const raft::Raft* raft_of(const World& world, NodeId id) {
   if (id.value() >= world.config().all_nodes() || !world.is_up(id) || world.has_stopped(id))
     return nullptr;
   return world.node(id).raft();
 }
 
-// Of the nodes that have a Raft log, those that are wanted.
+// The nodes that have a Raft log and satisfy `is_wanted`.
 Nodes nodes_where(const World& world, const auto& is_wanted) {
   Nodes found = all_machines(world.config());
   std::erase_if(found, [&](NodeId id) { return raft_of(world, id) == nullptr || !is_wanted(id); });
@@ -60,12 +61,13 @@ std::string role_of(const node::NodeView& view) {
   return view.leader ? role + " of " + name_of(*view.leader) : role;
 }
 
-// What the node lacks of the log of `best`; empty if it only trails as a healthy follower does.
+// Describes how node `id` lags behind node `best`; empty if the lag is normal for a healthy
+// follower.
 std::string lag_of(const Scene& scene, NodeId id, NodeId best) {
   const World& world = scene.world;
   const raft::Log& log = raft_of(world, id)->log();
   const raft::Log& best_log = raft_of(world, best)->log();
-  // The violation may be a commit index beyond the log.
+  // Clamp the commit index: the violation being explained may be that it is beyond the log's end.
   const Index committed = std::min(raft_of(world, best)->commit(), best_log.last_index());
   Index due = committed;
   if (!world.had_disaster()) due = std::min(due, scene.chronicle.long_applied(world.now()));
@@ -79,7 +81,7 @@ std::string lag_of(const Scene& scene, NodeId id, NodeId best) {
                            ? fmt::format(", which {} can send only as a snapshot", name_of(best))
                            : "");
   }
-  // A node learns from a leader what is committed.
+  // Without a leader, a node cannot learn what is committed, so unapplied entries are normal.
   const Index applied = world.view(id).applied;
   if (applied >= due || !world.leader()) return {};
   return fmt::format("has applied only {} of {} committed entries", applied.value(),
@@ -105,7 +107,8 @@ Nodes supporters_of(const World& world, NodeId id) {
   return voters;
 }
 
-// A timeout makes a node forget its leader and campaign, unless its disk is still storing a term.
+// Whether the node's election timeout has yet to expire. After a timeout, the node would have
+// forgotten its leader, and would have campaigned unless its disk was still storing a term.
 bool awaits_timeout(const Scene& scene, NodeId id) {
   const node::NodeView& view = scene.world.view(id);
   if (view.role != node::Role::kFollower) return false;
@@ -131,7 +134,7 @@ std::string why_not_yet(const Scene& scene, const Nodes& eligible) {
   return text;
 }
 
-// For a cluster in which no leader reaches a quorum.
+// Says which nodes could win an election, or why none can. Requires: no leader reaches a quorum.
 Clauses prospects(const Scene& scene) {
   const World& world = scene.world;
   const Nodes connected = nodes_where(world, [&](NodeId id) {
@@ -210,7 +213,7 @@ Clauses nodes(const Scene& scene) {
   return clauses_of(said);
 }
 
-// Empty while the members are still the founders.
+// Lists the voters and learners. Empty if the cluster still has just its initial voters.
 Clauses members(const Scene& scene) {
   const World& world = scene.world;
   const std::optional<NodeId> leader = world.leader();
@@ -244,10 +247,11 @@ Clauses stale_logs(const Scene& scene) {
   return clauses_of(said);
 }
 
-// The proof that a passing run prints at its end.
+// Says which faults keep the cluster from making progress. A passing run prints the same analysis
+// at its end.
 Clauses stuck(const Scene& scene) {
   const World& world = scene.world;
-  if (world.had_disaster()) return {};  // the proof knows only one history
+  if (world.had_disaster()) return {};  // the analysis assumes a single history of the log
   if (auto unformed = why_not_formed(world, scene.ledger)) return {std::move(*unformed)};
   const Group cluster = whole_cluster(world);
   const std::optional<NodeId> leader = world.leader();

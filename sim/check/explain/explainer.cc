@@ -9,7 +9,7 @@ namespace vesper::sim {
 namespace explain {
 namespace {
 
-// The trace names only the subject of such a fault: "disk of n1".
+// describe() gives only the subject of such a fault ("disk of n1"), so the caller adds "change".
 bool changes_settings(const Fault& fault) {
   return std::visit(
       []<class Each>(const Each& each) {
@@ -19,7 +19,7 @@ bool changes_settings(const Fault& fault) {
       fault);
 }
 
-// Faults that have ended may be the cause too.
+// Lists the most recent faults, because even a fault that has ended may have caused the failure.
 Clauses last_faults(const Scene& scene) {
   Clauses clauses;
   if (const std::size_t earlier = scene.chronicle.forgotten_faults(); earlier > 0)
@@ -41,7 +41,7 @@ Clauses refused(const Scene& scene) {
   return scene.refusals.describe_last(since);
 }
 
-// The store of the node that has applied the most.
+// Describes compaction and memory in the store of the node that has applied the most entries.
 Clauses store(const Scene& scene) {
   const World& world = scene.world;
   const node::Node* newest = nullptr;
@@ -80,7 +80,8 @@ Clauses expired_lease(const LeaseChecker& leases) {
           last->earlier == 0 ? "" : fmt::format("{} expired before it", last->earlier)};
 }
 
-// Empty if there is nothing to say. A user's text in a clause cannot begin another line.
+// Returns the line "topic: clause; clause", or nothing if there is no clause. Control characters
+// become spaces, so that a user's text in a clause cannot begin another line.
 std::string line_of(std::string_view topic, Clauses clauses) {
   std::erase(clauses, "");
   if (clauses.empty()) return {};

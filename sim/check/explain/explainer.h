@@ -1,6 +1,6 @@
 // Says why a run has failed: what the violated rule means, and what is remarkable about the cluster
-// at that moment. The runner owns one, adds its observers to the world, and asks it once. It only
-// reads the world, so it changes no run.
+// at that moment. The runner owns an Explainer, adds observers() to the world, and calls explain()
+// once. An Explainer only reads the world, so it never changes a run.
 #pragma once
 
 #include <cstddef>
@@ -20,12 +20,12 @@ class Explainer {
   explicit Explainer(std::size_t machines) : ledger_(machines) {}
 
   Observers observers() { return {&ledger_, &chronicle_, &refusals_}; }
-  // Lines "TOPIC: text" that each end in a newline. Call it between events.
+  // Returns lines of the form "TOPIC: text\n". Call it only between two events of the simulation.
   std::string explain(std::string_view violation, const World& world,
                       const LeaseChecker& leases) const;
 
  private:
-  FaultLedger ledger_;  // its own, because a live run does not feed that of the checkers
+  FaultLedger ledger_;  // not shared with the checkers, whose ledger gets no events in a live run
   Chronicle chronicle_;
   Refusals refusals_;
 };

@@ -1,4 +1,5 @@
-// What ails each machine: its process, its disk, its processor and its clock.
+// Describes what is wrong with each machine's process, disk, processor and clock, for the
+// explanation of a failed run.
 #include <cstdlib>
 
 #include "sim/check/explain/topics.h"
@@ -9,7 +10,7 @@ namespace vesper::sim::explain {
 
 namespace {
 
-// A clock that is this far off is remarkable even without lease reads.
+// A clock drift above this is always reported. With lease reads, a smaller drift may be too.
 constexpr std::int64_t kLargeDriftPpm = 10'000;
 
 class MachineReport {
@@ -37,7 +38,7 @@ class MachineReport {
 
  private:
   void say(std::string text) { said_.add(id_, std::move(text)); }
-  // A delay of this length shows in the cluster's behaviour.
+  // Whether the delay is long enough to affect the cluster's behaviour.
   bool is_long(Duration delay) const {
     return delay >= world_.config().node.raft.heartbeat_interval;
   }

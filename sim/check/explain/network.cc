@@ -1,5 +1,6 @@
-// Who reaches whom: the links that are cut, or that hold, lose or delay messages. Links in the same
-// state are named together, so that a partition takes one clause.
+// Describes the network for the explanation of a failed run: the links that are cut, or that hold,
+// lose or delay messages. Links in the same state are named together, so that a partition takes one
+// clause.
 #include <set>
 
 #include "sim/check/explain/topics.h"
@@ -61,7 +62,8 @@ Clauses state_of(const Scene& scene, Ends ends) {
   return state;
 }
 
-// Names a set of links in few words, by taking the largest simple parts from it.
+// Describes a set of links briefly, by splitting it into groups such as "among {n0, n1, n2}" or
+// "from n0 to {n1, n2}".
 class LinkNames {
  public:
   LinkNames(const std::vector<Ends>& links, const std::vector<NodeId>& nodes) : nodes_(nodes) {
@@ -93,7 +95,8 @@ class LinkNames {
     return receivers;
   }
 
-  // The receivers of the first sender, and all nodes that have links to each of them.
+  // Removes a block of links, and returns its senders and receivers. The receivers are all targets
+  // of the first sender in `links`. The senders are all nodes with a link to every receiver.
   std::pair<Nodes, Nodes> take_block(std::set<Ends>& links) const {
     const Nodes receivers = first_receivers(links);
     Nodes senders = nodes_;

@@ -42,7 +42,7 @@ struct WordsOfRequest {
   static constexpr bool kIsAnyOf = (std::is_same_v<Kind, Kinds> || ...);
 };
 
-// The fixed reason of an answer that a limit or the store has caused. Empty: it is another answer.
+// Returns why a limit or the store has refused a request, or an empty text for any other answer.
 struct WhyDeclined {
   std::string_view operator()(const node::Overloaded& answer) const {
     return node::describe(answer.why);
@@ -100,7 +100,7 @@ void Refusals::note_refused_vote(Instant at, const node::NodeView& voter,
   const raft::Raft* const raft = raft_of(voter.id);
   if (raft == nullptr || reply.to.value() >= peers_.size()) return;
   const std::optional<Ballot>& ballot = peers_[reply.to.value()].ballot;
-  if (!ballot) return;  // the request is from an earlier life of the candidate
+  if (!ballot) return;  // the candidate has restarted since it sent the request
   vote_ = {.at = at,
            .voter = voter.id,
            .candidate = reply.to,
@@ -117,7 +117,8 @@ std::optional<Instant> Refusals::campaigned(NodeId node) const {
   return ballot ? std::optional(ballot->at) : std::nullopt;
 }
 
-// The rules are those of core/raft/election.cc. A lasting reason comes before a passing one.
+// Follows the voting rules of core/raft/election.cc. If several reasons apply, a lasting one (such
+// as an outdated log) is preferred to a temporary one.
 std::string Refusals::reason_of(const RefusedVote& refused) {
   const LogPosition offered = refused.ballot.last_log;
   if (refused.is_in_doubt) return "its own log is in doubt";
@@ -171,7 +172,8 @@ void Refusals::on_request_answered(Instant at, NodeId node, RequestId id,
     } else if (raft == nullptr || !raft->leader()) {
       unavailable_ = refused("it knows no leader");
     } else if (refused({}).asked.needs_quorum) {
-      // A watch or a backup is also rejected when its own client closes it.
+      // Other requests are left out: a watch or a backup is also rejected when its client closes
+      // it.
       unavailable_ = refused("its leader is changing, or did not complete the request in time");
     }
   } else if (const std::string_view why = std::visit(WhyDeclined(), answer); !why.empty()) {

@@ -45,7 +45,7 @@ class Refusals final : public WorldObserver {
     LogPosition last_log;
   };
   struct Peer {
-    const node::Node* node = nullptr;  // while it is up
+    const node::Node* node = nullptr;  // null while the node is down
     std::optional<Ballot> ballot;
   };
   // A reply that refuses a vote does not say why. reason_of() derives the reason from this copy of
@@ -76,7 +76,7 @@ class Refusals final : public WorldObserver {
   struct RefusedRequest {
     Instant at;
     Asked asked;
-    std::string_view literal;  // the reason, unless it is `composed`
+    std::string_view literal;  // the reason, if it is a fixed text; otherwise see `composed`
     std::string composed;
   };
   static constexpr std::size_t kAskedKept = 512;

@@ -1,5 +1,6 @@
-// The topics of an explanation. Each function returns what is remarkable about its topic, as
-// clauses of one line; usually there are none. Only Explainer calls them.
+// Declares one function for each topic in the explanation of a failed run. Each function returns
+// what is unusual about its topic, as clauses that Explainer joins into one line. Often there is no
+// clause. Only Explainer calls these functions.
 #pragma once
 
 #include <algorithm>
@@ -42,7 +43,7 @@ inline std::string since(std::optional<Instant> at) {
   return at ? " since " + time_text(*at) : "";
 }
 
-// Collects the subjects of which the same is said, so that it is said once.
+// Groups subjects (nodes or links) that have the same text, so that the text is printed only once.
 template <class Subject>
 class Alike {
  public:
@@ -53,14 +54,14 @@ class Alike {
     if (found == groups_.end()) found = groups_.insert(found, {std::move(text), {}});
     found->second.push_back(subject);
   }
-  // In the order of their first subjects.
+  // The groups are in the order in which their texts were first added.
   const std::vector<Group>& groups() const { return groups_; }
 
  private:
   std::vector<Group> groups_;
 };
 
-// "{n0, n1}: text"
+// Returns one clause for each group, such as "{n0, n1}: text".
 inline Clauses clauses_of(const Alike<NodeId>& said) {
   Clauses clauses;
   for (const auto& [text, subjects] : said.groups())

@@ -8,16 +8,17 @@ namespace vesper::sim {
 
 namespace {
 
-// A frame without a payload.
+// The size of a frame without a payload.
 constexpr std::uint64_t kFramingBytes = 128;
-// The window of a snapshot. Not the core's constant: the checker must notice if that shrinks.
+// How many chunks of a snapshot a leader must keep in flight. This repeats limits::kInflightChunks
+// on purpose, so that the checker notices if the core's limit shrinks.
 constexpr std::int64_t kPromisedPieces = 16;
 
 Duration times(Duration each, std::uint64_t count) {
   return each * static_cast<std::int64_t>(count);
 }
 
-// An exponential delay is longer once in a million draws.
+// An exponential delay has no maximum, so use a bound that one draw in a million exceeds.
 Duration longest_of(const DelaySpec& delay) {
   const Duration least = delay.min.value();
   if (delay.distribution == Distribution::kExponential)
@@ -25,7 +26,8 @@ Duration longest_of(const DelaySpec& delay) {
   return std::max(least, delay.max.value());
 }
 
-// A link with a bandwidth keeps order, so a message waits for the slowest one before it.
+// A link with limited bandwidth delivers in order, so a message waits for the slowest one before
+// it. With exponential delays, the usual delay is then well above the mean.
 Duration usual_delay_of(const LinkSpec& link) {
   const Duration least = link.delay.min.value();
   const bool has_long_tail = link.delay.distribution == Distribution::kExponential;
@@ -66,7 +68,8 @@ Capacity::Capacity(const WorldConfig& config, const std::vector<NodeId>& nodes) 
       reorders_ |= !link.bandwidth.value().is_limited() &&
                    link.delay.distribution != Distribution::kConstant;
       bandwidth_ = slower_of(bandwidth_, link.bandwidth.value());
-      // A queue that is shorter than the window drops what it has, and a probe follows.
+      // A short queue limits the window: the link drops the excess, and the leader must probe
+      // again.
       if (const std::uint64_t queue = link.queue.value().bytes; queue > 0)
         window_bytes_ = std::min(window_bytes_, queue / 2 + 1);
     }
@@ -84,7 +87,8 @@ bool Capacity::is_limited() const {
          per_input_ + per_kib_ + per_key_ > Duration();
 }
 
-// Snapshots may take half of a disk, and a leader handles the bytes once for each node.
+// The disk's time counts twice, because snapshots may take half of its throughput. The CPU's time
+// counts once for each node, because a leader handles the bytes for each of them.
 Duration Capacity::time_to_pass(std::uint64_t bytes) const {
   return bandwidth_.time_for(bytes) + throughput_.time_for(bytes) * 2 +
          times(per_kib_ * config_.all_nodes() + per_key_, bytes / 1024);
@@ -99,7 +103,7 @@ Duration Capacity::time_for(LogAmount amount, Duration round_trip,
   const std::uint64_t windows =
       appends / raft.inflight_appends_max +
       std::min(amount.entries + bytes / window_bytes_, bytes / window_bytes);
-  // A segment may stay half empty. The next one is created, written and named, each with a sync.
+  // A WAL segment may stay half empty. Each new segment costs fsyncs to create, write and name it.
   const std::uint64_t segments = 2 * bytes / config_.node.wal.segment_bytes;
   return time_to_pass(bytes) + times(mean_sync_ * 4, segments) + times(round_trip, windows) +
          times(turn_delay_, appends);
@@ -120,11 +124,12 @@ std::uint64_t Capacity::admitted_bytes() const {
       {node.raft.uncommitted_bytes_max, node.unwritten_bytes_max, node.store.forwarded_bytes_max});
 }
 
-// Members tell each other of their disks once a second, so they cannot turn one over much faster.
+// The last summand limits the rate of writes to one disk's size in kTurnoverMs. Members report
+// their disk space only once a second, so they cannot reuse a whole disk much faster.
 Duration Capacity::time_to_commit(LogAmount amount) const {
   constexpr std::uint64_t kTurnoverMs = 16'000;
   const node::NodeConfig& node = config_.node;
-  // Short appends overtake each other, and then go one in each round trip.
+  // If the link reorders appends, the leader falls back to probing, with one append per round trip.
   const std::uint64_t probes = reorders_ ? amount.entries / node.raft.append_entries_max : 0;
   return times(mean_round_trip(), probes) +
          time_for(amount, mean_round_trip(), std::min(window_bytes_, admitted_bytes() / 2 + 1)) +
@@ -140,7 +145,8 @@ Duration Capacity::time_for_snapshot(std::uint64_t bytes) const {
          times(turn_delay_, disk_steps) + times(mean_delay_ * 2, reorders_ ? pieces : 0);
 }
 
-// The smallest window of a member has 32 slices of scans, and a 32nd of the largest one's bytes.
+// Assumes that each member's write window has shrunk to its minimum: scans of 32 slices of keys,
+// and 1/32 of forwarded_bytes_max.
 Duration Capacity::time_to_apply() const {
   constexpr std::uint64_t kShortWriteBytes = 32;
   const node::StoreOptions& store = config_.node.store;
@@ -153,7 +159,8 @@ Duration Capacity::time_to_apply() const {
 
 bool Capacity::carries_heartbeats() const {
   const raft::RaftConfig& raft = config_.node.raft;
-  // A turn may take a request of each client, and has slices for writes, reads and watchers.
+  // In the longest turn, a node handles a request of each client, and one slice of keys each for
+  // writes, reads and watchers.
   std::uint64_t inputs = std::uint64_t{4} * config_.all_nodes();
   std::uint64_t bytes = 0;
   for (const ClientsSpec& each : config_.clients) {

@@ -71,7 +71,8 @@ bool FaultLedger::follows_fault(const Node& of, ErrorCode reason) const {
 
 void FaultLedger::on_altered(Instant at, NodeId node) {
   is_any_altered_ = true;
-  nodes_[node.value()].damaged = at;  // the node's store shares the altered bytes with its log
+  // The node's log counts as damaged too, because it shares the altered bytes with the store.
+  nodes_[node.value()].damaged = at;
 }
 
 void FaultLedger::on_fault(Instant at, const Fault& fault) {

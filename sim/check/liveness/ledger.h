@@ -29,12 +29,14 @@ class FaultLedger final : public WorldObserver {
     std::optional<Instant> stalled;    // since when its disk is stalled
     std::optional<Instant> full;       // since when its disk is full
     std::optional<Instant> led_until;  // Instant::never() while it leads
-    bool was_full = false;             // at some time since the last start
-    bool was_forced = false;  // into a new cluster, which needs a snapshot beside the whole log
+    bool was_full = false;             // the disk was full at some time since the last start
+    // The node was forced into a new cluster. That needs disk space for a snapshot beside the whole
+    // log.
+    bool was_forced = false;
     std::uint64_t life = 0;
   };
   const Node& node(NodeId id) const { return nodes_[id.value()]; }
-  // Whether the world has a cause for the reason that the node gave. Requires: it has stopped.
+  // Whether a fault or the node's removal explains why it stopped. Requires: the node has stopped.
   bool explains_stop(const World& world, NodeId node) const;
   // When a fault last changed which links work.
   Instant links_changed_at() const { return links_changed_at_; }

@@ -1,8 +1,11 @@
-// Divides the running nodes into the groups in which quorums are counted after a disaster, and
-// checks the stops of these nodes. A group is either the nodes that have applied entries of one
-// lineage (sim/check/safety/lineages.h), or the nodes of one restore. A restored node that has
-// heard from another restore with the same cluster id may have joined that restore, so the node
-// counts only in the group of its lineage.
+// Divides the running nodes into groups after a disaster (a restore or a forced new cluster), so
+// that quorums can be counted within each group. There are two kinds of group:
+// - the nodes that have applied entries of one lineage, which is one history of the Raft log
+//   (sim/check/safety/lineages.h);
+// - the nodes that were restored together. A node leaves this group when it hears from another
+//   restore with the same cluster id, because it may have joined that restore.
+//
+// This class also checks the nodes that stop themselves:
 //   quorum-stops    no member of a quorum stops itself; nor does a node that was restored with a
 //                   new cluster id and has had no leader. A node is exempt if its disk had a
 //                   fault, or if it was removed from its lineage
@@ -28,7 +31,7 @@ class LineageGroups final : public Checker {
   // Grows when a directory applies its first entry, or first hears from another restore. Both can
   // change groups().
   std::uint64_t version() const { return exposed_.size() + have_applied_.size(); }
-  // The node has stopped itself in the last event, and leaves its groups.
+  // Checks the stop of a node in the last event, and removes the node from its groups.
   void judge_stop(NodeId node, const FaultLedger::Stop& stop, bool is_explained,
                   const Works& works);
   const Marks& marks() const { return marks_; }
@@ -47,14 +50,14 @@ class LineageGroups final : public Checker {
   bool was_removed(const Directory& directory) const;
 
   const LineageChecker& lineages_;
-  std::map<NodeId, raft::Configuration> configurations_;  // of the nodes that run
+  std::map<NodeId, raft::Configuration> configurations_;  // for each running node
   std::set<const Directory*> have_applied_;
-  std::set<const Directory*> exposed_;  // to another restore
-  // Each node that a directory has seen removed.
+  std::set<const Directory*> exposed_;  // directories that have heard from another restore
+  // For each removed node, the directories that have seen its removal.
   std::multimap<NodeId, const Directory*> removals_;
-  // Directories that count in no group. Each has been told of an outdated directory of a peer, by
-  // an old frame or by a member that has met another restore with the same token. The node cannot
-  // know that the information is outdated, so it may refuse the peer's present directory.
+  // Directories that count in no group, because their node may rightly refuse a peer. Such a node
+  // was told of a directory that the peer no longer has, and cannot know that. The outdated news
+  // came from an old frame, or from a member that has met another restore with the same cluster id.
   std::set<const Directory*> with_outdated_peer_;
   Marks marks_;
 };

@@ -19,8 +19,8 @@ Duration longest_request(const World& world, NodeId node) {
          Duration::milliseconds(100);
 }
 
-// How long a fault that ends now still has effects: a turn is late, entries wait for a disk, or
-// what waits in a link is rejected and sent again.
+// How long the effects of a fault can last if the fault ends now. A turn may still be late, entries
+// may wait for a disk, and frames queued in a link may be rejected and sent again.
 Duration aftermath_of(const World& world, const Capacity& capacity) {
   Duration longest;
   for (const NodeId from : all_machines(world.config())) {
@@ -105,7 +105,7 @@ void Liveness::count_time(Instant now) {
 
 void Liveness::survey(const World& world) {
   violations_.set_now(world.now());
-  // Queues and disks also change without an event.
+  // Survey periodically too, because the state of queues and disks changes without notice.
   next_survey_ = world.now() + election_deadline() / 4;
   judge_stops(world);
   groups_ = world.had_disaster() ? lineage_groups_.groups() : std::vector{whole_cluster(world)};
@@ -114,9 +114,10 @@ void Liveness::survey(const World& world) {
   const Instant fault_at = world.last_fault_at();
   const Reach worst = worst_reach(world);
   RateChecker::Terms terms{.deadline = deadline(fault_at)};
-  // A lost message is repeated after a heartbeat.
+  // Allow time for lost messages, which are resent after a heartbeat.
   if (worst < Reach::kClear) terms.slack = config_.node.raft.heartbeat_interval * 4;
-  // A leader gives way only if it is noticeably slow, and far slower than another voter would be.
+  // Allow for a somewhat slow leader. A leader hands over only if it is noticeably slow, and far
+  // slower than another voter would be.
   if (worst < Reach::kFair)
     terms.slack = terms.slack + kTolerableSlowness + capacity_.mean_round_trip() * 8;
   situation_ = {.has_leader = true, .last_fault_at = fault_at + capacity_.time_to_refill(fault_at)};
@@ -172,7 +173,7 @@ void Liveness::admit(const World& world, const Group& group, RateChecker::Terms&
     return marks_.hit(*why_sick_may_stay(world));
   if (leader) {
     terms.serving[leader->value()] = terms.leaders[leader->value()] = true;
-    // The quorum may need a member that first needs the snapshot, whose pieces take round trips.
+    // Allow time to send a snapshot, because the quorum may depend on a member that needs one.
     terms.deadline =
         terms.deadline + capacity_.time_for_snapshot(world.view(*leader).snapshot_bytes);
   }
@@ -195,10 +196,11 @@ void Liveness::admit(const World& world, const Group& group, RateChecker::Terms&
 void Liveness::judge_stops(const World& world) {
   for (const NodeId node : std::exchange(stopped_, {})) {
     const std::optional<FaultLedger::Stop>& stop = faults_.node(node).stop;
-    if (!stop) continue;  // a step has started it again
+    if (!stop) continue;  // the scenario has already restarted the node
     const bool is_explained = faults_.explains_stop(world, node);
     if (world.had_disaster()) {
-      // The stopped node need not have known of a peer that had only just started.
+      // A peer that had only just started does not count: the stopped node may not have known of
+      // it.
       const Works is_known = [&](NodeId a, NodeId b) {
         return at_least(world, Reach::kPoor)(a, b) &&
                (a != b ||

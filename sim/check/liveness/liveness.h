@@ -16,29 +16,30 @@ namespace vesper::sim {
 
 class Liveness final : public Checker {
  public:
-  // `demands_recovery`: see FinalSpec::recovery. The references must outlive this.
+  // `demands_recovery`: see FinalSpec::recovery. `config` and `lineages` must outlive this object.
   Liveness(const WorldConfig& config, const LineageChecker& lineages, bool demands_recovery);
 
   Observers observers(bool may_have_disaster);
-  // The observers that assume one history of the log, which a disaster ends.
+  // The observers that assume a single history of the log. They do not apply after a disaster (a
+  // restore or a forced new cluster).
   Observers of_one_history() { return {&load_}; }
   // Call it after each event. Without `has_deadlines`, only the stops of nodes and the waits of
   // single requests are checked.
   void observe(const World& world, bool has_deadlines);
-  // Nullptr: none of the checkers has one.
+  // The first violation among the checkers of liveness, or nullptr.
   const Violation* first_violation() const;
   Marks marks() const;
 
   const FaultLedger& faults() const { return faults_; }
   const RateChecker& rate() const { return rate_; }
-  // As of the last observe.
+  // The groups of nodes in which quorums are counted, as of the last observe().
   const std::vector<Group>& groups() const { return groups_; }
-  // Since when a quorum has been healthy, no fault has begun or ended, and no partial fault
-  // (reach.h) has lasted.
+  // The start of the current calm period. In a calm period a quorum is healthy, no fault begins or
+  // ends, and no partial fault (reach.h) is active.
   Instant calm_since() const { return calm_since_; }
   // Whether all members are healthy and connected, and the load is light.
   bool are_all_well() const { return are_all_healthy_ && !rate_.is_overloaded(); }
-  // How long a healthy quorum may take to elect a leader; and to serve again after a fault.
+  // How long a healthy quorum may take to elect a leader, and to serve again after a fault.
   Duration election_deadline() const;
   Duration deadline(Instant fault_at) const;
 
@@ -64,21 +65,21 @@ class Liveness final : public Checker {
   RateChecker rate_{config_};
   LoadChecker load_{config_};
 
-  std::vector<NodeId> stopped_;  // in this event
+  std::vector<NodeId> stopped_;  // nodes that have stopped since the last survey()
   std::uint64_t changes_of_nodes_ = 0;
   std::tuple<std::uint64_t, bool, bool>
-      surveyed_;  // the world's changes, and what withholds messages
+      surveyed_;  // at the last survey(): the count of changes, is_intercepting(), held() > 0
   std::uint64_t surveyed_faults_ = 0;
   Instant next_survey_;
-  std::uint64_t delayed_frames_ = 0;  // such a fault lasts until its frame arrives
+  std::uint64_t delayed_frames_ = 0;  // the world's count of delayed frames at the last observe()
   bool has_deadlines_ = true;
   std::vector<Group> groups_;
   Situation situation_;
   bool is_calm_ = false;
   bool are_all_healthy_ = false;
-  bool has_data_ = true;  // a quorum of disks has all that it acknowledged
+  bool has_data_ = true;  // a quorum of nodes still has all data that it acknowledged
   Instant calm_since_;
-  Duration aftermath_;  // at the last survey
+  Duration aftermath_;  // how long faults would have had after-effects, as of the last survey()
   Instant settled_at_;  // when the after-effects of all faults so far are over
   Instant counted_to_;
   Marks marks_;

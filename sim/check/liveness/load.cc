@@ -21,7 +21,7 @@ bool is_running(const World& world, NodeId node) {
   return world.is_up(node) && !world.has_stopped(node) && world.node(node).raft() != nullptr;
 }
 
-// A member that is down is no excuse: the others are a quorum.
+// A member that is down does not count as a fault here, because the others still form a quorum.
 bool has_lasting_fault(const World& world) {
   for (const raft::Member& each : world.members().members()) {
     if (!is_running(world, each.id)) continue;
@@ -52,7 +52,8 @@ void LoadChecker::excuse(Instant at) {
   pieces_.clear();
 }
 
-// A leader needs up to two timeouts to notice that a fault has taken its quorum.
+// Whether the last fault is too old to explain an election. A leader needs up to two election
+// timeouts to notice that it has lost its quorum.
 bool LoadChecker::is_settled(Instant at) const {
   return at - excused_at_ > config_.node.raft.election_timeout_max * 2;
 }
@@ -102,10 +103,11 @@ void LoadChecker::watch_leader(const World& world) {
 }
 
 void LoadChecker::on_node_event(Instant at, const node::NodeEvent& event) {
-  // Among equal machines, no other leader would do better.
+  // If all machines are equal, load does not justify a handover: no other leader would do better.
   const bool are_equal = config_.links.empty() && config_.disks.empty() && config_.cpus.empty();
   const auto* handover = std::get_if<node::HandsOver>(&event.body);
-  // A write that a fault has delayed counts as hung after four timeouts.
+  // A fault can cause a handover this late, because a node needs four election timeouts to decide
+  // that a disk write hangs.
   const bool follows_fault = at - excused_at_ <= config_.node.raft.election_timeout_max * 5;
   if ((handover != nullptr && (!handover->why || !are_equal || follows_fault)) ||
       (std::holds_alternative<node::MembersInForce>(event.body) &&
@@ -120,14 +122,15 @@ void LoadChecker::on_submitted(Instant at, NodeId node, RequestId id, const node
                                OperationId /*operation*/) {
   const auto* asked = std::get_if<node::KeepAlive>(&request);
   if (asked == nullptr || !asked->renews || !leadership_ || !is_settled(at)) return;
-  if (node != leadership_->leader && !races_.contains(node)) return;  // no member
+  if (node != leadership_->leader && !races_.contains(node)) return;  // the node is not a member
   renewals_[id] = {asked->lease, at};
   const auto found = kept_.find(asked->lease);
   if (found == kept_.end()) return;
   Kept& kept = found->second;
   if (at - kept.renewed_at > kept.gap_max) return;
-  // etcd's client gives a lease up after its time without an answer. A renewal may wait for the
-  // batch before it, the check before its own, and its own; each waits until the log is applied.
+  // etcd's client gives a lease up after one TTL (2 * gap_max) without an answer. Slow machines get
+  // longer, because a renewal may wait three times for the log to be applied: for the previous
+  // batch of renewals, for the leadership check in progress, and for its own leadership check.
   if (at - kept.answered_at >
       std::max(kept.gap_max * 2, kept.gap_max + Capacity(config_).time_to_apply() * 3)) {
     violations_.set_now(at);
@@ -146,7 +149,7 @@ void LoadChecker::on_request_answered(Instant at, NodeId /*node*/, RequestId id,
   const auto renewal = renewals_.extract(id);
   const auto* time = std::get_if<node::LeaseTime>(&answer);
   if (!renewal || time == nullptr) return;
-  // The other half is for the way to the leader.
+  // Renewals must arrive within half of the TTL. The other half is allowed for reaching the leader.
   const Duration half = Duration::seconds(time->granted) / 2;
   if (half < config_.node.raft.election_timeout_min) return;
   Kept& kept = kept_[renewal.mapped().lease];
@@ -189,7 +192,7 @@ LogAmount LoadChecker::between(Index from, Index to) const {
   return {place(to) - place(from), bytes_up_to_[place(to)] - bytes_up_to_[place(from)]};
 }
 
-// There is always time for a snapshot: the leader may cut the log that the member is fetching.
+// Always allows time for a snapshot, because the leader may discard entries that the member needs.
 LoadChecker::Race LoadChecker::begin_race(const World& world, NodeId member) {
   const NodeId leader = leadership_->leader;
   const Index base = world.view(leader).base;
@@ -213,20 +216,21 @@ void LoadChecker::watch_member(const World& world, NodeId member) {
                             capacity.time_for(between(race.from, last));
     if (now - race.began < needed * 2) return;
     race.goal = last;
-    // The leader must first notice what is missing.
-    // The first piece may be lost, and a knob may have stretched the wait that detects that.
+    // Allow time for the leader to notice what the member lacks. The first chunk may be lost, and
+    // the scenario may have lengthened the timeout that detects the loss.
     const raft::RaftConfig& times = config_.node.raft;
     const Duration loss_check = times.waits.of(WaitKind::kLossCheck, times.election_timeout_max);
     race.due = now + std::max(times.election_timeout_max, loss_check) + capacity.round_trip() * 4;
   }
   const Index reached = world.node(member).raft()->commit();
-  // A disk with a size holds only so much of the log, and clients come first (apps/manual/DISK.md).
+  // On a disk of limited size, a node discards entries that a lagging member needs, rather than
+  // refuse the writes of clients (apps/manual/DISK.md).
   const auto is_outgrown = [&](NodeId id) {
     const node::DiskUse use = world.node(id).disk_use();
     return use.capacity != 0 &&
            2 * between(race.from, Index(UINT64_MAX)).framed_bytes() > use.log_max;
   };
-  // The goal may travel in one message with later entries.
+  // The entry `race.goal` may arrive late, because it shares a message with later entries.
   const auto time_for_batch = [&] {
     const std::uint64_t later =
         between(race.goal, Index(UINT64_MAX)).bytes +
@@ -238,7 +242,7 @@ void LoadChecker::watch_member(const World& world, NodeId member) {
     if (race.needs_snapshot) marks_.hit("member caught up over a slow link");
     race = begin_race(world, member);
   } else if (is_outgrown(member) || is_outgrown(leader)) {
-    // The imagined transfer would need another snapshot too.
+    // The reference transfer (see Race) would need another snapshot too.
     race = begin_race(world, member);
   } else if (now > race.due && now > race.due + time_for_batch()) {
     violations_.report("catch-up",
@@ -250,16 +254,17 @@ void LoadChecker::watch_member(const World& world, NodeId member) {
   }
 }
 
-// Within its budget, the leader must keep the log from a member's snapshot up to its own newest,
-// unless that is far more than another snapshot.
+// Checks that a member needs only one snapshot. The leader must keep the entries between the
+// snapshot that it sends and its own newest snapshot. It is exempt if these entries exceed its
+// budget, or are far larger than a snapshot.
 void LoadChecker::on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) {
-  // Right after a fault, the leader may still take the member for silent.
+  // Right after a fault, the leader may still consider the member unreachable.
   if (ready.chunks_received.empty() || !races_.contains(view.id) ||
       at - excused_at_ < config_.node.raft.election_timeout_min)
     return;
   const LogPosition last = ready.chunks_received.back().snapshot.last;
   const Piece before = pieces_[view.id];
-  if (last.index < std::max(before.snapshot, races_[view.id].from)) return;  // it was delayed
+  if (last.index < std::max(before.snapshot, races_[view.id].from)) return;  // a stale chunk
   pieces_[view.id] = {last.index, newest_snapshot_};
   const bool is_abandoned = view.commit < before.snapshot;
   if (last.index == before.snapshot || (!is_abandoned && last.index > before.newest)) return;

@@ -22,14 +22,14 @@ class World;
 
 class LoadChecker final : public Checker {
  public:
-  // The configuration must outlive this.
+  // `config` must outlive this object.
   explicit LoadChecker(const WorldConfig& config) : config_(config) {}
 
   bool is_in_force(Instant at) const {
     return at < next_look_ + config_.node.raft.election_timeout_min && is_settled(at);
   }
-  // Call it after each event. Since `undisturbed_since`, a quorum has worked and no step has
-  // disturbed it.
+  // Call it after each event. `undisturbed_since` is the time since which a quorum has worked
+  // without a fault.
   void observe(const World& world, Instant undisturbed_since);
   const Marks& marks() const { return marks_; }
 
@@ -53,7 +53,7 @@ class LoadChecker final : public Checker {
     Term term;
     bool operator==(const Leadership&) const = default;
   };
-  // A lease whose renewals have all been sent in time, since one that was answered.
+  // A lease that must not expire: one renewal was answered, and all later ones were sent in time.
   struct Kept {
     Duration gap_max;
     Instant renewed_at;
@@ -70,10 +70,10 @@ class LoadChecker final : public Checker {
   struct Race {
     Instant began;
     Index from;
-    Duration ahead;  // for a snapshot, and for what was in the link's queue
-    Duration busy;   // of both processors, when it began
+    Duration ahead;  // extra time for a snapshot, and for the link's queue
+    Duration busy;   // the CPU time that the leader and the member had used at `began`
     bool needs_snapshot = false;
-    Index goal;  // where it has ended
+    Index goal;  // the entry at which the hypothetical transfer has ended
     Instant due = Instant::never();
   };
 
@@ -97,12 +97,12 @@ class LoadChecker final : public Checker {
   Instant next_look_;
   Instant excused_at_;
   std::optional<Leadership> leadership_;
-  Index newest_snapshot_;                  // of the leader, at the last look
-  std::uint64_t snapshot_bytes_ = 0;       // likewise
-  std::uint64_t waits_ = 0;                // of frames and turns, at the last look
-  std::map<RequestId, Renewal> renewals_;  // without an answer
+  Index newest_snapshot_;                  // the leader's newest snapshot, as last observed
+  std::uint64_t snapshot_bytes_ = 0;       // the size of the leader's snapshot
+  std::uint64_t waits_ = 0;                // queued frames plus late turns, as last observed
+  std::map<RequestId, Renewal> renewals_;  // renewals that are not answered yet
   std::map<kv::LeaseId, Kept> kept_;
-  std::vector<std::uint64_t> bytes_up_to_{0};  // by index, of all payloads
+  std::vector<std::uint64_t> bytes_up_to_{0};  // by index: total payload bytes up to that entry
   std::map<NodeId, Duration> busy_;
   std::map<NodeId, Race> races_;
   std::map<NodeId, Piece> pieces_;

@@ -25,7 +25,8 @@ std::vector<NodeId> working_nodes(const Group& group, const Works& works) {
   return nodes;
 }
 
-// The first `taken` of the nodes reach all of them.
+// Whether `nodes` contains a quorum whose members all reach each other, found by backtracking. The
+// first `taken` nodes are already chosen, and each of them reaches all of `nodes`.
 bool contain_quorum(const Group& group, const Works& works, std::vector<NodeId> nodes,
                     std::size_t taken) {
   if (are_quorum(group, std::span(nodes).first(taken))) return true;

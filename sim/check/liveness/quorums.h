@@ -9,7 +9,8 @@
 
 namespace vesper::sim {
 
-// The nodes of one history. A world has several only after a disaster (lineage_groups.h).
+// The nodes that share one history of the log. A world has several groups only after a disaster,
+// which is a restore or a forced new cluster (lineage_groups.h).
 struct Group {
   std::vector<NodeId> nodes;
   // The voters of each configuration in force. A quorum has a majority of each of these lists.
@@ -20,16 +21,17 @@ struct Group {
 
 // Requires: there was no disaster.
 Group whole_cluster(const World& world);
-// The group's leader. If the group is the nodes of one restore, the leader may be outside of it.
+// The group's leader. A group of nodes that were restored together may have a leader outside it.
 std::optional<NodeId> leader_of(const World& world, const Group& group);
 
 // works(a, b) says whether the link between two nodes is good enough, and works(a, a) whether the
 // node itself is.
 using Works = std::function<bool(NodeId, NodeId)>;
-// The world must outlive the result.
+// Accepts the nodes and links that are rated `least` or better. `world` must outlive the result.
 Works at_least(const World& world, Reach least);
 
-// Whether some working nodes, among them `with`, are a quorum and all reach each other.
+// Whether some working nodes form a quorum and all reach each other. If `with` is given, that node
+// must be among them.
 bool has_quorum(const Group& group, const Works& works, std::optional<NodeId> with = {});
 // Whether the leader works, and forms a quorum with the working nodes that it reaches. These nodes
 // need not reach each other.

@@ -54,7 +54,7 @@ void RateChecker::on_request_answered(Instant at, NodeId /*node*/, RequestId id,
   const auto asked = open_.extract(id);
   const auto* redirect = std::get_if<node::Elsewhere>(&answer);
   if (!asked || (redirect != nullptr && terms_.leaders[redirect->leader.value()])) return;
-  // The invariant `way-out` checks such refusals.
+  // A refusal for a really full disk counts as a success here. The invariant `way-out` checks it.
   const bool is_excused =
       is_any_of<node::DiskFull>(answer) && is_any_disk_filled(asked.mapped().bytes);
   if (is_excused) marks_.hit("excused: full disk");
@@ -83,7 +83,8 @@ void RateChecker::on_request_answered(Instant at, NodeId /*node*/, RequestId id,
     close_window(at, flow);
 }
 
-// apps/manual/DISK.md promises the keys 40 % of the smallest disk, and a write a tenth.
+// Whether some disk may rightly refuse a write of `more` bytes. The thresholds are a little below
+// the promises of apps/manual/DISK.md: 40 % of the smallest disk for keys, and 10 % for one write.
 bool RateChecker::is_any_disk_filled(std::size_t more) const {
   return std::ranges::any_of(disks_, [&](const auto& each) {
     const std::uint64_t size = each.second->size().value_or(UINT64_MAX);

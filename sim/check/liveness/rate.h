@@ -26,7 +26,7 @@ class RateChecker final : public Checker {
     Duration slack;  // extra wait for each request, beyond what the baseline allows
   };
 
-  // The configuration must outlive this.
+  // `config` must outlive this object.
   explicit RateChecker(const WorldConfig& config) : config_(config) {}
 
   void set_terms(const Terms& terms) { terms_ = terms; }
@@ -38,7 +38,7 @@ class RateChecker final : public Checker {
   // Whether `service-rate` applies: requests were answered lately, and the cluster is not
   // overloaded.
   bool is_in_force(Instant now) const { return !was_overloaded_ && now < counts_until_; }
-  // The first violation of `service-rate`. violation() has the first one of `progress`.
+  // The first violation of `service-rate`. A violation of `progress` is in violation() instead.
   const std::optional<Violation>& shortfall() const { return shortfalls_.first(); }
 
   const Marks& marks() const { return marks_; }
@@ -57,17 +57,17 @@ class RateChecker final : public Checker {
     std::int64_t requests = 0;
     std::int64_t successes = 0;
     Duration waited;
-    std::int64_t shed = 0;  // timed out or refused for a limit, which only lowers the rate
+    std::int64_t shed = 0;  // requests that timed out or hit a limit; they only lower the rate
   };
-  // Since the start.
+  // Totals since the start of the run.
   struct Load {
     LogAmount offered;
-    Duration busy;                // of leaders
+    Duration busy;                // CPU time of leaders
     std::uint64_t shortages = 0;  // turns without enough memory
   };
   struct Window {
     Instant began;
-    Load load;  // at that time
+    Load load;  // the totals at `began`
     Tally tally;
   };
   // The requests of one kind.
@@ -83,7 +83,7 @@ class RateChecker final : public Checker {
   struct Asked {
     Flow* flow;
     Instant at;
-    std::size_t bytes = 0;  // of a write
+    std::size_t bytes = 0;  // the size, if the request is a write
   };
 
   Duration longest_wait(const Flow& flow) const;
@@ -95,7 +95,7 @@ class RateChecker final : public Checker {
   const Capacity capacity_{config_};
   const bool carries_puts_ = capacity_.carries_puts();
   Terms terms_;
-  Instant first_success_ = Instant::never();  // the baseline counts later requests
+  Instant first_success_ = Instant::never();  // the baseline counts requests after this time
   Instant counts_until_;
   bool has_baseline_ = false;
   bool was_overloaded_ = false;
@@ -107,7 +107,7 @@ class RateChecker final : public Checker {
   const std::array<Flow*, 4> flows_{&puts_, &gets_, &calls_, &keep_alives_};
   std::map<RequestId, Asked> open_;
   Violations shortfalls_;
-  std::map<NodeId, const SimDisk*> disks_;  // those with a size
+  std::map<NodeId, const SimDisk*> disks_;  // only the disks of limited size
   Marks marks_;
 };
 

@@ -21,7 +21,7 @@ constexpr std::uint64_t kAllArrive = 1'000'000;
 constexpr std::uint64_t kFairRoundTrips = 600'000;
 constexpr std::uint64_t kHardlyAnyArrive = 100;
 
-// A small append, and the heartbeats beside it.
+// The bytes and inputs of a minimal exchange: a small append, and the heartbeats beside it.
 constexpr std::uint64_t kExchangeBytes = 512;
 constexpr std::int64_t kExchangeInputs = 8;
 
@@ -43,13 +43,14 @@ class OneWay {
     return arriving(
         {link_.burst.drop.value().per_million * bad / std::max<std::uint64_t>(bad + good, 1)});
   }
-  // Bursts that outlast a timeout do not average out.
+  // If bursts of loss last longer than a timeout, the loss within a burst counts, not the average.
   std::uint64_t arriving_at_worst() const {
     const bool are_long = link_.burst.mean_bad.value() >= shortest_timeout(world_);
     return are_long ? arriving(link_.burst.drop.value()) : arriving_on_average();
   }
   Duration time() const {
-    // A queue counts only where a fault has narrowed the link; elsewhere it is the nodes' own work.
+    // Time in the queue counts only if a fault has changed the bandwidth. Otherwise the nodes have
+    // caused the queue themselves, and it must not excuse them.
     const Duration queue =
         link_.bandwidth == configured().bandwidth ? Duration() : world_.backlog(from_, to_);
     return queue + mean_of(link_.delay) + link_.bandwidth.value().time_for(kExchangeBytes);
@@ -62,7 +63,7 @@ class OneWay {
     return is_withheld() && is_recent(world_.network().intercepted(from_, to_).passed);
   }
 
-  // The best that a round trip with this direction can be.
+  // Rates this direction alone. A round trip cannot have a better rating.
   Reach reach() const {
     if (world_.network().is_silent(from_, to_) || arriving_on_average() <= kHardlyAnyArrive)
       return Reach::kDead;
@@ -85,7 +86,7 @@ class OneWay {
            (link_.burst.drop.value() > Parts() && link_.burst != usual.burst);
   }
 
-  // Empty: it loses nothing.
+  // Describes the losses in this direction; empty if there are none.
   std::string losses() const {
     const std::string ends = fmt::format("from {} to {}", name_of(from_), name_of(to_));
     if (world_.network().is_silent(from_, to_)) return "frame after frame is lost " + ends;
@@ -108,7 +109,7 @@ class OneWay {
       share = share * (kAllArrive - lost.per_million) / kAllArrive;
     return share;
   }
-  // A node repeats in this time what it still needs, so an older loss explains no stall.
+  // Within ten election timeouts a node resends what it needs, so an older loss explains no stall.
   bool is_recent(std::optional<Instant> at) const {
     return at && world_.is_intercepting() &&
            world_.now() - *at <= world_.config().node.raft.election_timeout_max * 10;
@@ -134,7 +135,7 @@ bool takes_part(const World& world, NodeId node) {
 }
 
 bool has_broken_disk(const World& world, NodeId node) {
-  // Without its background lane, the log gets no next segment.
+  // A stall of the disk's background queue blocks the WAL too, because that queue creates segments.
   constexpr auto kBackground = storage::DiskLane::kBackground;
   const SimDisk& disk = world.disk(node);
   if (world.is_log_stalled(node) || (disk.is_stalled(kBackground) && !disk.is_idle(kBackground)))
@@ -143,7 +144,8 @@ bool has_broken_disk(const World& world, NodeId node) {
   if (machine == nullptr || (!disk.has_limit() && !disk.size())) return false;
   // A restored node must store its lineage before it follows a leader.
   if (disk.has_limit() && is_in(world, node, Transient::kRestore)) return true;
-  // Between two tries to store a snapshot, a node does not know that it has no room.
+  // A node that needs a snapshot may lack room although `disk_full` is false: between two attempts
+  // to store the snapshot, the node does not know.
   const NodeId followed = world.view(node).leader.value_or(node);
   const NodeId leader = takes_part(world, followed) ? followed : node;
   const raft::Raft* const source = world.node(leader).raft();
@@ -151,7 +153,8 @@ bool has_broken_disk(const World& world, NodeId node) {
                               world.view(node).commit < source->log().base().index &&
                               !world.node(node).raft()->log().contains(source->log().base());
   if (!world.view(node).disk_full && !needs_snapshot) return false;
-  // The store outgrows a smaller disk while its member is away, and at any time before version 4.
+  // The store can outgrow one member's smaller disk. That happens while the member is away, or at
+  // any time before cluster version 4.
   if (machine->version() < kVersion4 && world.view(node).disk_full) return true;
   return disk.has_limit() || (node != leader && world.node(leader).disk_use().next_snapshot >
                                                     world.node(node).disk_use().snapshot_max);
@@ -186,7 +189,7 @@ std::string obstacles_between(const World& world, NodeId a, NodeId b) {
   const OneWay out(world, a, b);
   const OneWay back(world, b, a);
   std::vector<std::string> all{out.losses(), back.losses()};
-  if (out.arriving_at_worst() == 0) all.pop_back();  // it adds nothing
+  if (out.arriving_at_worst() == 0) all.pop_back();  // no request arrives, so replies do not matter
   std::erase(all, "");
   if (const Duration time = out.time() + back.time(); time * 2 >= shortest_timeout(world)) {
     all.push_back(fmt::format("a round trip between {} and {} takes {} ms, with a timeout of {} ms",
@@ -209,7 +212,7 @@ std::optional<std::string> why_too_slow(const World& world, NodeId node) {
   const CpuSpec cpu = own_or(world.config().cpus, node, world.config().cpu);
   const Duration spike =
       mean_of(disk.spike) / 1'000'000 * static_cast<std::int64_t>(disk.spikes.value().per_million);
-  // A write waits for the sync before its own.
+  // The time is doubled because a write first waits for the fsync that is in progress.
   const Duration of_disk =
       (mean_of(disk.sync) + spike + disk.throughput.value().time_for(kExchangeBytes)) * 2;
   const Duration of_cpu = world.turn_delay_max(node) + cpu.per_input.value() * kExchangeInputs +

@@ -1,6 +1,7 @@
-// Rates how well each machine and link works, for the checks of liveness. A rating follows from the
-// simulated delays, losses and faults. It depends neither on the scenario's words for a fault, nor
-// on how well the nodes cope, so a node cannot excuse its own stall.
+// Rates how well each machine and link works, for the checks of liveness. A rating follows only
+// from the simulated delays, losses and faults. It does not depend on how the scenario names a
+// fault. Nor does it depend on the nodes' behaviour, so a node that stalls cannot lower what is
+// expected of it.
 #pragma once
 
 #include <cstdint>
@@ -23,12 +24,12 @@ enum class Reach : std::uint8_t {
 };
 
 std::vector<NodeId> all_machines(const WorldConfig& config);
-// The node's process runs on its own data. Its log may be in doubt.
+// Whether the node runs, is not paused, and has not had its disk wiped. Its log may be in doubt.
 bool takes_part(const World& world, NodeId node);
 inline bool can_vote(const World& world, NodeId node) {
   return takes_part(world, node) && !world.view(node).doubt;
 }
-// Whether no fault slows its disk or processor, or disturbs its clock.
+// Whether no fault slows the node's disk or processor, or disturbs its clock.
 bool is_as_configured(const World& world, NodeId node);
 // Rates the node's disk, processor and clock. Requires: takes_part.
 Reach reach_of(const World& world, NodeId node);
@@ -41,15 +42,17 @@ inline bool must_cooperate(const World& world, NodeId a, NodeId b) {
 // dead. If the result is below kFair, the world has a partial fault.
 Reach worst_reach(const World& world);
 
-// "the link from n0 to n1 loses 90% of its messages". Empty: only a cut, or nothing, is in the way.
+// Describes losses and delays, such as "the link from n0 to n1 loses 90% of its messages". Cuts are
+// not described. Empty if there is nothing to report.
 std::string obstacles_between(const World& world, NodeId a, NodeId b);
-// Whether a step has lately dropped, held or long delayed a message in this direction.
+// Whether a scenario step has recently dropped, held or long delayed a message in this direction.
 bool is_withheld(const World& world, NodeId from, NodeId to);
-// Whether a step withholds some messages between the two nodes and lets others pass. If heartbeats
-// pass, no node can tell that another leader would do better.
+// Whether a scenario step withholds some messages between the two nodes and lets others pass. Such
+// a fault can excuse a stall: while heartbeats pass, no node can tell that another leader would do
+// better.
 bool is_filtered(const World& world, NodeId a, NodeId b);
 
-// Why the node's machine cannot answer within the timeouts over any link; nothing if it can.
+// Says why the node's disk or processor alone is too slow for the timeouts; nullopt if neither is.
 std::optional<std::string> why_too_slow(const World& world, NodeId node);
 
 // Whether the disk accepts no writes because it is stalled or full. Requires: the node is up.

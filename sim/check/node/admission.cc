@@ -1,6 +1,7 @@
-// How a member admits the writes of its clients to the log.
-//   admission  it has a bounded amount on its way, and proposes none whose client has left
-//   fairness   while one client's write waits, no other client gets much more than a turn
+// Checks how a member admits the writes of its clients to the log.
+//   admission  the member limits the bytes of writes in flight, and admits no cancelled write
+//   fairness   while one client's write waits, no other client overtakes it by much more than one
+//              full window of writes
 #include "core/node/flow/write_window.h"
 #include "core/store/cost.h"
 #include "sim/check/node/facts.h"
@@ -19,12 +20,16 @@ class AdmissionInvariants final : public NodeInvariants {
     bool has_put = false;
     bool is_passed = false;  // forwarded or proposed
     bool is_cancelled = false;
-    std::map<FlowId, std::uint64_t> overtaken = {};  // by these bytes, as the first of its flow
+    // For each other flow, the bytes admitted while this write was the first to wait in its own
+    // flow.
+    std::map<FlowId, std::uint64_t> overtaken = {};
   };
 
   void on_request(OpenRequest& asked) override {
     if (const auto* cancel = std::get_if<node::Cancel>(&asked.request)) {
-      // A put of /request sends the calls before it at once, and this checker sees them only later.
+      // Ignore a cancellation while a put of the REST API is open. Such a put sends the calls
+      // before it at once, so the call may already be admitted although this checker has not seen
+      // that yet.
       const auto write = writes_.find(cancel->call);
       if (write != writes_.end() && !has_puts()) write->second.is_cancelled = true;
     }
@@ -41,7 +46,7 @@ class AdmissionInvariants final : public NodeInvariants {
   }
 
   bool has_puts() const { return facts_.has_open<node::Put, node::Register>(); }
-  // The option is a target, which light writes and one heavy write may exceed.
+  // forwarded_bytes_max is only a target, which light writes and one heavy write may exceed.
   std::uint64_t window_max() const { return 2 * options_.forwarded_bytes_max + heaviest_; }
 
   void on_answer(const OpenRequest& asked, const node::Answer& /*answer*/) override {
@@ -67,12 +72,15 @@ class AdmissionInvariants final : public NodeInvariants {
     const Write& passed = found->second;
     facts_.require(!passed.is_cancelled, "admission", "admits a write whose client has left");
     passed_bytes_ += passed.cost.bytes;
-    if (facts_.node.counts().backlog == 0 || has_puts()) return;  // their turns are not visible
+    // Fairness is not checked while REST puts are open, because their admission is not visible
+    // here.
+    if (facts_.node.counts().backlog == 0 || has_puts()) return;
     std::set<FlowId> flows{passed.flow};
     for (auto& [other, each] : writes_) {
       if (each.is_passed || !flows.insert(each.flow).second) continue;
-      if (each.has_put && !passed.has_put) continue;  // it may wait for memory or disk space
-      // Counted at the end of the turn, because the write may be refused in it.
+      if (each.has_put && !passed.has_put) continue;  // a put may wait for memory or disk space
+      // Starvation is reported only at the end of the turn, because the node may yet refuse the
+      // write.
       each.overtaken[passed.flow] += passed.cost.bytes;
       if (each.overtaken[passed.flow] > window_max() + 2 * heaviest_) starved_.push_back(other);
     }
@@ -90,7 +98,7 @@ class AdmissionInvariants final : public NodeInvariants {
   const node::StoreOptions& options_ = facts_.config.store;
   std::map<RequestId, Write> writes_;  // the open calls
   std::uint64_t passed_bytes_ = 0;
-  std::uint64_t heaviest_ = 0;  // so far
+  std::uint64_t heaviest_ = 0;  // the largest weight of any write so far
   std::vector<RequestId> starved_;
 };
 

@@ -1,8 +1,8 @@
-// A node's answers that are not results.
-//   refusal  each refusal, redirect and timeout has a true reason, at the arrival or the answer;
+// Checks a node's refusals, redirects and timeouts.
+//   refusal  each of these answers has a cause that held when the request arrived or was answered;
 //            a leader refuses new puts while its earlier ones time out
 //   wakeup   a node asks for a turn at the timeout of each request
-//   status   it counts its streams and its failed writes
+//   status   a node counts its streams and its failed writes correctly
 #include "sim/check/node/facts.h"
 
 namespace vesper::sim {
@@ -29,7 +29,8 @@ class AnswerInvariants final : public NodeInvariants {
     if (is_any_of<node::RaiseVersion, node::PrepareStop>(asked.request))
       asked.meet(kInProgress, facts_.has_open<node::RaiseVersion, node::PrepareStop>());
     if (is_any_of<node::Get, node::MakeSnapshot>(asked.request)) {
-      // A follower does not show its reads, and keeps those of requests that are over.
+      // A follower does not expose its waiting reads, and they can outlive their requests. So the
+      // count of all its reads since the start serves as an upper bound.
       const std::uint64_t reads =
           raft.is_leader() ? facts_.as_leader()->own_reads : facts_.node.view().follower_reads + 1;
       asked.meet(kReads, reads >= config.raft.waiting_reads_max);
@@ -38,7 +39,7 @@ class AnswerInvariants final : public NodeInvariants {
     const Index last = raft.log().last_index();
     asked.meet(kWrites,
                facts_.write_bytes > (asked.access ? config.store.waiting_write_bytes_max : 0));
-    if (asked.access) return;  // a call waits for room in the log
+    if (asked.access) return;  // the limits below make a Call wait, but never refuse it
     asked.meet(kCommit, raft.commit() < last);
     asked.meet(kApply, facts_.applied < last);
     asked.meet(kMemory, facts_.is_short_of_memory());
@@ -110,7 +111,7 @@ class AnswerInvariants final : public NodeInvariants {
                    "answers a poll early, and without news");
   }
 
-  // Empty: the answer is a result, or has a cause.
+  // Describes what is wrong with the answer. Empty if the answer is a result, or has a valid cause.
   std::string unexplained(const OpenRequest& asked, const node::Answer& answer) const {
     const auto* refusal = std::get_if<node::Overloaded>(&answer);
     if (refusal != nullptr && !asked.met_limits[static_cast<std::size_t>(refusal->why)])
@@ -142,7 +143,7 @@ class AnswerInvariants final : public NodeInvariants {
     if (is_any_of<Call, OpenStream, ListMembers, ReadSnapshot, OpenBackup, PrepareStop>(
             asked.request))
       return false;
-    // The checkers of the service know when a stream may end.
+    // Requests of streams are left to sim/check/service, which knows when a stream may end.
     if (is_any_of<Poll, Watch, Unwatch, WantProgress, StillReading, CloseStream>(asked.request))
       return true;
     if (!asked.leader || asked.epoch != facts_.epoch) return true;
@@ -162,11 +163,11 @@ class AnswerInvariants final : public NodeInvariants {
     if (facts_.open.empty()) return;
     const Instant next = facts_.node.next_deadline();
     for (const OpenRequest& each : facts_.open) {
-      // A call may wait for as long as the writes before it move.
+      // The timeout of a writing call restarts whenever another write completes.
       const Instant since =
           each.access == kv::Access::kWrite ? std::max(each.at, written_at_) : each.at;
-      // The leader's heartbeats wake it for a change that it has not begun. A backup may list its
-      // keys for longer.
+      // Two requests need no timer. A membership change that has not begun is looked at with each
+      // of the leader's heartbeats. A backup may take longer than the timeout to list its keys.
       if (next > since + timeout_of(each) &&
           !is_any_of<node::ChangeMembers, node::OpenBackup>(each.request))
         facts_.report("wakeup", "would sleep through the timeout of a request",

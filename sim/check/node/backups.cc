@@ -1,9 +1,10 @@
-// Backups from a node's memory (apps/manual/SNAPSHOTS.md), and the memory that a saved state needs.
-//   backup-possible  a node opens one whatever its disk does, and ends it early only for a cause;
-//                    one takes the place of a promised snapshot that does not fit on the disk
-//   backup-content   it has exactly the state at its entry, however the store has changed since
-//   backup-blocks    the memory that it keeps does not stop writes for long
-//   restart-memory   loading a state demands no more memory than its records take
+// Checks the backups that a node serves from its memory (apps/manual/SNAPSHOTS.md).
+//   backup-possible  a node opens a backup whatever the state of its disk, and aborts it only for a
+//                    cause; if a promised snapshot does not fit on the disk, the node offers a
+//                    backup instead
+//   backup-content   a backup has exactly the state at its entry, even if the store changes later
+//   backup-blocks    the memory that a backup holds does not block writes for long
+//   restart-memory   loading a saved state demands no more memory than its records take
 #include "core/node/driver/backups.h"
 
 #include "core/base/hash.h"
@@ -20,7 +21,7 @@ class BackupInvariants final : public NodeInvariants {
 
   struct State {
     std::uint64_t hash = 0;
-    std::uint64_t digest = 0;  // of its records and leases, in order
+    std::uint64_t digest = 0;  // a hash over the state's records and leases, in order
   };
   struct Download {
     State expected;
@@ -57,7 +58,7 @@ class BackupInvariants final : public NodeInvariants {
 
   void on_answer(const OpenRequest& asked, const node::Answer& answer) override {
     if (const auto* promised = std::get_if<node::SnapshotPromised>(&answer)) {
-      // The node may have had no room for a further backup.
+      // With other backups open, the node may be at its limit, so no substitute backup is demanded.
       promised_ = downloads_.empty() && by_offset_.empty() ? promised->index : Index();
       if (facts_.directory.was_limited || facts_.disk.size() != 0)
         by_offset_.push_back(facts_.now());
@@ -142,9 +143,9 @@ class BackupInvariants final : public NodeInvariants {
   }
 
   std::size_t opening_ = 0;
-  std::map<Index, State> states_;  // that those may have captured
+  std::map<Index, State> states_;  // states that unanswered OpenBackup requests may have captured
   std::map<RequestId, Download> downloads_;
-  std::vector<Instant> by_offset_;  // when each may have been opened
+  std::vector<Instant> by_offset_;  // the times at which a kByOffset backup may have been opened
   Index promised_;
   Overdue opens_{facts_, "backup-possible", "open a backup",
                  Duration::seconds(2) + facts_.config.store.slice_pause * 500};

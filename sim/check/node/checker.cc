@@ -1,4 +1,5 @@
-// Keeps the facts of each node, and passes its events to the invariants. It has two of its own:
+// Keeps the NodeFacts of each node up to date, and passes the node's events to the invariants in
+// this folder. This file checks two invariants itself:
 //   needless-write  the WAL is written only for Raft's work, or for a new commit index
 //   wakeup          a message that waits for a batch leaves within 20 ms
 #include "sim/check/node/checker.h"
@@ -12,7 +13,8 @@ namespace vesper::sim {
 
 namespace {
 
-// By the layout in core/node/api/wire.h, because decoding all frames would slow the simulator.
+// Reads the header's bytes directly (core/node/api/wire.h has the layout), because decoding all
+// frames would slow the simulator.
 bool is_raft_frame(ByteView frame, ClusterId cluster) {
   return frame[4] == std::byte{1} &&
          load_little<std::uint64_t>(frame.data() + 16) == cluster.value();
@@ -68,7 +70,7 @@ class NodeDispatcher final : public NodeChecker {
     Life* const life = enter(at, node);
     if (life == nullptr) return;
     const auto found = std::ranges::find(life->open, id, &OpenRequest::id);
-    if (found == life->open.end()) return;  // it came before the node was a member
+    if (found == life->open.end()) return;  // the request came before the node was a member
     const OpenRequest asked = std::move(*found);
     life->open.erase(found);
     if (asked.writes()) life->write_bytes -= asked.bytes;
@@ -92,7 +94,7 @@ class NodeDispatcher final : public NodeChecker {
     node::Frame frame;
     if (life == nullptr || !node::decode_frame(SharedBytes::copy_of(step.bytes), frame).ok())
       return;
-    if (is_sent && frame.cluster != life->cluster) return;  // the simulator has made it up
+    if (is_sent && frame.cluster != life->cluster) return;  // the simulator has forged this frame
     const auto* probe = std::get_if<node::LinkProbe>(&frame.body);
     if (probe && !is_sent && probe->step == node::LinkProbe::Step::kOffer)
       life->may_hold_back = life->machine.version() < kVersion5;
@@ -118,13 +120,14 @@ class NodeDispatcher final : public NodeChecker {
 
   void on_log_submitted(Instant at, const node::NodeView& view, std::uint64_t /*ticket*/,
                         WriteId last) override {
-    constexpr int kIdleWritesMax = 8;  // for a fence, a new segment or a new format
+    constexpr int kIdleWritesMax = 8;  // allows for a fence record, a new segment or a new format
     Life* const life = enter(at, view.id);
     if (life == nullptr) return;
     const std::pair state(view.commit, last);
     const bool has_work = view.durable < view.last || view.doubt || view.disk_full;
     if (std::exchange(life->written, state) != state || has_work) life->idle_writes = 0;
-    // Old segments go one by one, and so does a backlog that a snapshot has overtaken.
+    // A write that frees disk space or memory is not needless. A node may need many such writes to
+    // remove old segments, or to drain a backlog of entries that a snapshot already covers.
     const auto held = [life] { return life->disk.used() + life->node.memory().log; };
     if (life->idle_writes > 0 && std::exchange(life->log_bytes, held()) > held())
       life->idle_writes = 0;
@@ -197,7 +200,7 @@ class NodeDispatcher final : public NodeChecker {
     lives_[id]->invariants.push_back(lease_invariants(*lives_[id], leases_));
   }
 
-  // Nullptr: the node does not run as a member.
+  // Prepares the node's facts for an event. Returns nullptr if the node does not run as a member.
   Life* enter(Instant at, NodeId node) {
     Life* const life = lives_[node.value()].get();
     if (life == nullptr || life->node.stopped()) return nullptr;

@@ -52,7 +52,8 @@ class CompactionInvariants final : public NodeInvariants {
     facts_.require(to > table.compacted() && !awaits_compaction(), "needless-entry",
                    "compacts up to revision {}, although that is done or in progress", to);
     proposed_ = entry.position();
-    // A later entry of this turn may have removed the voter whose limit was the cause.
+    // Skip the check if the members changed later in this turn: the memory limit of a removed voter
+    // may have caused the compaction.
     if (facts_.raft.configurations().latest_index() > entry.index()) return;
     if (table.history_memory() > facts_.node.memory().history_max || to <= surplus_revision())
       return;
@@ -86,7 +87,7 @@ class CompactionInvariants final : public NodeInvariants {
   kv::Revision compacted_ = 0;
   std::deque<std::pair<Instant, kv::Revision>> reached_;
   LogPosition proposed_;
-  // The node's first turn may have applied a client's compaction.
+  // The checkers do not see the node's first turn, which may have applied a client's compaction.
   bool has_other_compactor_ = facts_.table().compacted() > 0;
   Instant must_pause_until_;
   Overdue too_large_{facts_, "auto-compaction", "compact a history that is too large"};

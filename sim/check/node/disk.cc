@@ -1,6 +1,6 @@
-// A node's budget on a disk with a size (apps/manual/DISK.md).
-//   disk-budget  its accounts are those of its files; it goes by the space that is there; what it
-//                announces leaves room for two snapshots
+// Checks how a node budgets a disk of limited size (apps/manual/DISK.md).
+//   disk-budget  the node's count of used bytes matches its files; its capacity matches the
+//                available space; and the limit that it announces leaves room for two snapshots
 #include "core/storage/snapshot_format.h"
 #include "sim/check/node/facts.h"
 

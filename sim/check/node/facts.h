@@ -1,5 +1,6 @@
-// What the checkers of this folder know about one life of a node, from its first turn as a member.
-// NodeChecker keeps it up to date. All instants are by the node's clock.
+// Holds what the checkers of this folder know about one life of a node. A life lasts from the
+// node's first turn as a member until its process ends. NodeChecker keeps the facts up to date. All
+// instants are by the node's clock.
 #pragma once
 
 #include <fmt/format.h>
@@ -17,15 +18,15 @@ using node::is_any_of;
 // A request that the node has not answered yet.
 struct OpenRequest {
   RequestId id;
-  node::Request request;             // its views have expired
-  std::optional<kv::Access> access;  // of a valid Call
-  std::size_t bytes = 64;            // an upper bound, with the head of its command
+  node::Request request;             // its string views dangle, so do not read them
+  std::optional<kv::Access> access;  // set only for a valid Call
+  std::size_t bytes = 64;            // an upper bound on the size, with the command's header
   Instant at;
   std::uint64_t epoch = 0;
   std::optional<NodeId> leader;
   std::uint64_t restored = 0;
   bool is_cancelled = false;
-  // The causes of a refusal at its arrival.
+  // The valid reasons for a refusal that existed when the request arrived.
   std::bitset<node::kOverloads.size()> met_limits;
   bool met_full_disk = false;
   bool met_obstacle = false;
@@ -38,20 +39,23 @@ struct OpenRequest {
   }
 };
 
-// What outlasts a crash.
+// The facts about a node's data directory, which survive a crash.
 struct DirectoryFacts {
-  bool was_limited = false;  // the disk's space, at any time
+  bool was_limited = false;  // a fault has limited the disk's space at some time
   bool was_damaged = false;
-  Index highest_entry;         // that it has ever had: a segment keeps entries that were truncated
-  std::optional<Index> fence;  // the node must serve this state without a quorum
+  // The highest index that the log has ever had. A segment may still hold truncated entries up to
+  // it.
+  Index highest_entry;
+  // After a restart, the node must serve the state at this index without a quorum.
+  std::optional<Index> fence;
 };
 
 struct NodeFacts {
   const node::Node& node;
   const SimDisk& disk;
   DirectoryFacts& directory;
-  ClusterVersion& highest_format;  // that any node has had
-  Index& highest_commit;           // likewise
+  ClusterVersion& highest_format;  // the highest format that any node has had
+  Index& highest_commit;           // the highest commit index that any node has had
   Violations& violations;
   Marks& marks;
   const node::NodeConfig& config = node.config();
@@ -60,19 +64,19 @@ struct NodeFacts {
   const ClusterId cluster = node.view().cluster;
   const Duration heartbeat = config.raft.heartbeat_interval;
   const Duration election = config.raft.election_timeout_max;
-  // The length of a wait in this run, which a knob may have scaled.
+  // The length in this run of a wait that lasts `real` in production. A scenario may scale waits.
   Duration wait(WaitKind kind, Duration real) const { return config.raft.waits.of(kind, real); }
 
   Instant last_turn = node.now();
   Index applied = node.view().applied;
-  std::uint64_t restored = 0;  // snapshots from leaders
+  std::uint64_t restored = 0;  // counts the snapshots installed from leaders
   std::uint64_t epoch = 0;     // counts the changes of `leadership`
   std::pair<Term, std::optional<NodeId>> leadership;
   std::deque<OpenRequest> open;  // oldest first
-  std::size_t write_bytes = 0;   // of the writes among them
-  // At version 4, a leader may hold writes back after a voter has offered to take over.
+  std::size_t write_bytes = 0;   // the total size of the writes in `open`
+  // At cluster version 4, a leader may hold writes back after a voter has offered to take over.
   bool may_hold_back = false;
-  Index incoming;  // the last entry of a leader's snapshot, which replaces the store
+  Index incoming;  // the last entry of the latest snapshot that a leader has begun to send here
 
   Instant now() const { return node.now(); }
   const kv::Table& table() const { return machine.store().keys(); }
@@ -84,13 +88,13 @@ struct NodeFacts {
   }
   // Whether the node has no reason to ignore the frame.
   bool must_accept(const node::Frame& frame) const;
-  // What backups keep beyond their own share of the memory.
+  // The bytes that open backups hold beyond their own share of the memory.
   std::uint64_t backup_excess() const;
-  // With that, history has used up the store's share of the memory.
+  // Whether the store, the replies and backup_excess() together exceed the store's share of memory.
   bool is_short_of_memory() const;
-  // It leads, and is not about to hand over.
+  // Whether the node leads, and is not about to hand over.
   bool is_active_leader() const;
-  // Whether its disk may refuse a write.
+  // Whether the node's disk may refuse a write for lack of space.
   bool may_lack_space() const { return disk.size() || disk.has_limit() || node.view().disk_full; }
   // The node is an active leader without a backlog, so no limit keeps it from appending an entry.
   bool can_append() const;
@@ -104,14 +108,15 @@ struct NodeFacts {
               const Witnesses& witnesses = {}) const;
 };
 
-// Measures how long some work stays undone. It counts samples, so that a pause or a jump of the
-// clock makes nothing late.
+// Reports a violation if some work stays undone for longer than `patience`. Time is measured by
+// counting samples, each as one heartbeat interval, so that a pause or a clock jump makes nothing
+// late.
 class Overdue {
  public:
   struct Sample {
     bool is_due = false;
     bool is_possible = true;     // otherwise this sample does not count
-    std::uint64_t progress = 0;  // the count begins again when it changes
+    std::uint64_t progress = 0;  // a change of this value restarts the count
   };
 
   Overdue(const NodeFacts& facts, const char* invariant, const char* work, Duration patience = {})
@@ -133,20 +138,20 @@ class NodeInvariants {
   explicit NodeInvariants(const NodeFacts& facts) : facts_(facts) {}
   virtual ~NodeInvariants() = default;
 
-  // The request is not in NodeFacts::open during these two.
+  // During these two calls, the request is not in NodeFacts::open.
   virtual void on_request(OpenRequest& /*asked*/) {}
   virtual void on_answer(const OpenRequest& /*asked*/, const node::Answer& /*answer*/) {}
-  // These two leave out the Raft messages of the node's cluster.
+  // These two are not called for the Raft messages of the node's own cluster.
   virtual void on_received(const node::Frame& /*frame*/) {}
   virtual void on_sent(const node::Frame& /*frame*/) {}
-  // A leader has appended the entry. Its store has not changed since.
+  // The node has appended the entry as leader. The node's store has not changed since then.
   virtual void on_proposed(const raft::Entry& /*entry*/, const kv::DecodedCall* /*call*/) {}
-  // Only for a Ready with a write or with a part of a snapshot.
+  // Called only for a Ready that has a WAL write or a chunk of a snapshot.
   virtual void on_stored(const raft::Ready& /*ready*/) {}
   virtual void on_applied(const raft::Entry& /*entry*/, kv::Verdict /*verdict*/) {}
   virtual void on_event(const node::NodeEvent& /*event*/) {}
   virtual void on_turn_end() {}
-  // After a turn, at most once in a heartbeat interval.
+  // Called after a turn, at most once in a heartbeat interval.
   virtual void on_sample(const node::NodeView& /*view*/) {}
 
  protected:

@@ -18,7 +18,7 @@ class ForwardingInvariants final : public NodeInvariants {
     std::uint64_t waiting = 0;
     std::uint64_t epoch = 0;   // NodeFacts::epoch when a request last went to the leader
     std::uint64_t steps = 0;   // counts messages and results, as a measure of progress
-    std::uint64_t number = 0;  // of the newest message
+    std::uint64_t number = 0;  // the sequence number of the newest message
     Instant round_at;          // the earliest possible start of the node's resend timer
   };
 
@@ -28,7 +28,7 @@ class ForwardingInvariants final : public NodeInvariants {
   }
 
   void on_request(OpenRequest& asked) override {
-    if (facts_.raft.is_leader()) led_at_ = asked.at;  // it may be deposed before the turn ends
+    if (facts_.raft.is_leader()) led_at_ = asked.at;  // the node may be deposed in this turn
     if (Flow* const flow = flow_of(asked); flow && flow->waiting++ == 0) flow->epoch = 0;
     if (asked.access == kv::Access::kRead && facts_.raft.leader() && !facts_.raft.is_leader() &&
         facts_.config.raft.waiting_reads_max >= limits::kWaitingReads)
@@ -49,7 +49,8 @@ class ForwardingInvariants final : public NodeInvariants {
       const auto asked = std::ranges::find(facts_.open, origin.request, &OpenRequest::id);
       facts_.require(asked != facts_.open.end() && !asked->is_cancelled, "needless-message",
                      "forwards a write for which no client waits");
-      // The writes of one round leave together, in the order of their numbers.
+      // Writes are sent in the order of their numbers, so a number that does not rise begins a
+      // resend.
       on_passed(writes_, origin.number <= writes_.number);
       writes_.number = origin.number;
     } else if (const auto* request = std::get_if<node::LeaseRequest>(&frame.body)) {
@@ -105,7 +106,8 @@ class ForwardingInvariants final : public NodeInvariants {
 
   bool is_held(const Flow& flow) const {
     if (flow.waiting == 0 || flow.epoch == facts_.epoch) return false;
-    // Puts of /request may fill the window.
+    // Writes may rightly wait in the backlog, because puts of the REST API can fill the write
+    // window.
     return &flow != &writes_ || facts_.node.counts().backlog < flow.waiting;
   }
 

@@ -1,8 +1,9 @@
-// How a node uses its disk and its time (apps/manual/FAILURES.md).
-//   disk-full  it reports a full disk only until there is space again
-//   handover   the ailment for which a leader hands over, or a follower refuses calls, is true
-//   fence      after an idle time or a graceful stop, it restarts without needing a quorum
-//   wakeup     it asks for a turn soon while it has entries to apply, and not when it has no work
+// Checks how a node reports its health and schedules its turns (apps/manual/FAILURES.md).
+//   disk-full  a node reports a full disk only until there is space again
+//   handover   if a leader hands over or a follower refuses calls because of an ailment, such as a
+//              hung disk, the node really has that ailment
+//   fence      after an idle time or a graceful stop, a node restarts without needing a quorum
+//   wakeup     a node asks for a turn soon if it has entries to apply, and sleeps if it has no work
 #include "sim/check/node/facts.h"
 
 namespace vesper::sim {
@@ -86,7 +87,8 @@ class HealthInvariants final : public NodeInvariants {
 
   void on_turn_end() override {
     const Duration pause = std::max(facts_.config.store.slice_pause, freeing_pause_);
-    // Each sample may meet the first of two turns, so a sleep between them counts.
+    // Count the sleeps between samples. Otherwise a node would seem to spin if each sample happened
+    // to fall on the first of two quick turns.
     if (hurries_ && facts_.node.next_deadline() > facts_.last_turn + pause) ++sleeps_;
     if (std::exchange(restored_, facts_.restored) != facts_.restored) {
       appended_at_ = facts_.last_turn;
@@ -138,13 +140,14 @@ class HealthInvariants final : public NodeInvariants {
   const std::optional<Index> fence_ = std::exchange(facts_.directory.fence, std::nullopt);
   Instant appended_at_ = facts_.now();
   Instant rested_at_ = facts_.now();  // when the disk last had space and no work
-  Term measured_in_;                  // it has probed the link to its leader
-  Term outdone_in_;                   // a voter has offered to take over
+  Term measured_in_;                  // the last term in which the node probed its leader's link
+  Term outdone_in_;                   // the last term in which a voter offered to take over
   std::uint64_t sleeps_ = 0;
-  bool hurries_ = false;  // at the last sample
+  bool hurries_ = false;  // at the last sample, the node wanted its next turn almost at once
   bool is_stopping_ = false;
   std::uint64_t restored_ = 0;
-  // A node with a budget may report a full disk in its first turn, which no checker sees.
+  // On a disk of limited size, a node may report a full disk in its first turn, which no checker
+  // sees.
   bool may_have_told_ = facts_.disk.size().has_value();
   bool is_told_full_ = may_have_told_ && facts_.node.view().disk_full;
   Overdue recovery_{facts_, "disk-full", "notice that its disk has space",

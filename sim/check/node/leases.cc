@@ -10,14 +10,14 @@ class LeaseInvariants final : public NodeInvariants {
       : NodeInvariants(facts), ledger_(ledger) {}
 
  private:
-  // From the turn in which a leader applies its first entry.
+  // The node's time as leader, from the turn in which it applies the first entry of its term.
   struct Leadership {
     Term term;
     Instant began;
     Duration clock;
     std::int64_t samples = 0;
-    Round round;                                      // at the last one
-    Index last;                                       // likewise
+    Round round;                                      // the heartbeat round at the last sample
+    Index last;                                       // the log's last index at the last sample
     std::map<kv::Revision, Instant> checkpointed_at;  // by the serial of the lease
   };
 
@@ -92,7 +92,8 @@ class LeaseInvariants final : public NodeInvariants {
     for (const kv::Record& each : store().all_leases()) check_age(kv::lease_in(each));
   }
 
-  // Two leaders may each let almost its whole time pass before a third gives it a deadline.
+  // Allows four times the TTL, because two leaders may each let almost a whole TTL pass before a
+  // third leader stores a deadline for the lease.
   void check_age(const kv::Lease& lease) {
     LeaseLedger::Idle& idle = ledger_.idle[lease.id];
     if (idle.cluster != facts_.cluster || idle.serial != lease.serial)

@@ -1,8 +1,8 @@
-// Checks how leaders time the leases. (sim/check/clients/leases.h checks that none ends early.)
+// Checks how leaders time the leases. (sim/check/clients/leases.h checks that no lease ends early.)
 //   lease-abandoned  a lease that nobody renews ends, however often the leader changes
 //   lease-clock      the lease clock runs only while a node leads
-//   needless-entry   a leader gives a lease no deadline while it is renewed, and stores the clock
-//                    only while a lease has one
+//   needless-entry   a leader stores no deadline for a lease that is being renewed, and stores the
+//                    lease clock only while some lease has a deadline
 #pragma once
 
 #include <map>
@@ -11,7 +11,8 @@
 
 namespace vesper::sim {
 
-// All nodes share it. Its times count only while a leader could end leases.
+// Records how long each lease has gone without a renewal. All nodes share one ledger. Its clock,
+// `served`, advances only while some leader is able to end leases.
 struct LeaseLedger {
   struct Idle {
     ClusterId cluster;

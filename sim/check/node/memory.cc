@@ -1,7 +1,7 @@
-// A node's budget (apps/manual/MEMORY.md).
-//   memory-limit    a leader allows no write more memory than it has itself. (That all
-//                   go by the smallest voter is checked at the end of a run.)
-//   memory-account  the accounts cover all records of the store, and fall when the work is done
+// Checks a node's memory budget (apps/manual/MEMORY.md).
+//   memory-limit    the memory limit that a leader attaches to a write is below the leader's own
+//                   limit. (The end of a run checks that all nodes use the smallest voter's limit.)
+//   memory-account  the node counts all records of its store, and frees memory when work is done
 //   memory-bound    while history waits to be freed, a full store takes no puts and does not grow
 #include "core/base/memory_plan.h"
 #include "core/node/api/steady.h"
@@ -38,7 +38,7 @@ class MemoryInvariants final : public NodeInvariants {
     const bool is_over = use.compacted > 0 && use.store() > most;
     const std::uint64_t puts = facts_.machine.store().counts().puts;
     const bool has_put = std::exchange(puts_, puts) < puts;
-    // One entry may pass the bound. The next put waits, at least until something is freed.
+    // One entry may exceed the bound. The next put must then wait until some memory is freed.
     const auto before = std::exchange(
         over_at_, is_over ? std::optional(facts_.table().freed_memory()) : std::nullopt);
     facts_.require(
@@ -56,7 +56,7 @@ class MemoryInvariants final : public NodeInvariants {
     for (auto place = table.tree().find({}); place.get() != nullptr; place.advance()) {
       (place.get()->is_live() ? live : old) += place.get()->newest().memory();
       for (const kv::Record& each : place.get()->older()) old += each.memory();
-      ++entries_to_audit_;  // so that the cost for an entry is constant
+      ++entries_to_audit_;  // more keys make audits rarer, so the cost per entry is constant
     }
     facts_.require(live == table.live_memory() && old <= use.history + use.compacted,
                    "memory-account",
@@ -76,7 +76,7 @@ class MemoryInvariants final : public NodeInvariants {
       reading_[still->stream] = facts_.now();
   }
 
-  // Watchers between two polls, or replies and backups that may share the keys of a large delete.
+  // The certificate only names a user: kNodeUnit does not make that user root.
   bool may_have_steady_readers(const node::MemoryUse& use) {
     std::erase_if(reading_, [&](auto each) {
       return facts_.now() - each.second >= facts_.config.raft.waits.of(node::kStallTime);
@@ -124,9 +124,9 @@ class MemoryInvariants final : public NodeInvariants {
   const node::StoreOptions& options_ = facts_.config.store;
   bool had_backup_ = false;
   bool was_short_ = false;
-  std::optional<std::uint64_t> over_at_;  // the freed bytes when an entry passed the bound
+  std::optional<std::uint64_t> over_at_;  // freed_memory() when an entry exceeded the bound
   std::uint64_t puts_ = 0;
-  std::map<RequestId, Instant> reading_;  // streams without a poll, and their last progress
+  std::map<RequestId, Instant> reading_;  // for each stream between two polls: its last progress
   std::uint64_t entries_to_audit_ = 1;
   Overdue eviction_{facts_, "memory-account", "release the memory of applied entries"};
   Overdue freeing_{facts_, "memory-account", "free compacted history",

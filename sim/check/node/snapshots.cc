@@ -1,8 +1,8 @@
-// When a node makes snapshots, and what it keeps (apps/manual/FAILURES.md).
-//   snapshot-due  the cause that it gives for each is true; it makes the one that it has promised,
-//                 and does not let its log grow without end
-//   retention     it removes old entries, their segments, and old or incomplete snapshots, unless a
-//                 follower or an operator still reads them
+// Checks when a node makes snapshots, and which files it keeps (apps/manual/FAILURES.md).
+//   snapshot-due  a node gives a true reason for each snapshot, makes each snapshot that it has
+//                 promised, and does not let its log grow without limit
+//   retention     a node removes old entries, their segments, and old or incomplete snapshots,
+//                 unless a follower or an operator still reads them
 #include "core/storage/snapshot_format.h"
 #include "core/storage/wal_format.h"
 #include "sim/check/node/facts.h"
@@ -85,7 +85,7 @@ class SnapshotInvariants final : public NodeInvariants {
   }
 
   void on_sample(const node::NodeView& view) override {
-    // For a leader's snapshot, it frees its store in slices.
+    // A node that receives a leader's snapshot frees its old store over several turns.
     const bool is_freeing =
         facts_.incoming != Index() && facts_.node.next_deadline() <= facts_.now();
     const bool rests = facts_.disk.is_idle() && !view.disk_full && view.durable >= view.applied &&
@@ -102,7 +102,7 @@ class SnapshotInvariants final : public NodeInvariants {
                       std::min(view.snapshot.value(), options_.trailing_entries));
     cutting_.check({view.base < trail && facts_.raft.needed_after(view.base) >= trail, rests,
                     view.base.value()});
-    // Listing the files is expensive.
+    // Check the files only at every fourth idle sample, because listing them is expensive.
     if (rests && ++rests_ % 4 == 0)
       check_files(view, sends || facts_.now() - read_at_ <= kept_for_operator_);
   }
@@ -119,7 +119,7 @@ class SnapshotInvariants final : public NodeInvariants {
                        file.name != storage::snapshot_name(view.snapshot));
     }
     leftovers_.check({has_leftover});
-    // The newest segments are in use or prepared.
+    // Up to three segments may be in use or prepared, so none of them is due for removal.
     if (segments.size() < 4) return;
     if (segments.front() != oldest_segment_.first)
       oldest_segment_ = {segments.front(), facts_.directory.highest_entry};
@@ -133,9 +133,9 @@ class SnapshotInvariants final : public NodeInvariants {
   Index newest_ = facts_.node.view().snapshot;
   std::uint64_t newest_bytes_ = facts_.node.view().snapshot_bytes;
   std::uint64_t log_bytes_ = 0;
-  std::uint64_t grown_bytes_ = 0;      // since the newest
-  std::uint64_t surplus_entries_ = 0;  // since the log has outgrown the newest
-  std::uint64_t size_ = 0;             // of keys and history
+  std::uint64_t grown_bytes_ = 0;      // bytes of entries applied since the newest snapshot
+  std::uint64_t surplus_entries_ = 0;  // entries applied since grown_bytes_ exceeded newest_bytes_
+  std::uint64_t size_ = 0;             // the memory of keys and history
   bool has_shrunk_ = false;
   bool has_full_peer_ = false;
   Index promised_;
@@ -146,7 +146,8 @@ class SnapshotInvariants final : public NodeInvariants {
     Instant at;
   } served_;
   std::uint64_t rests_ = 0;
-  std::pair<std::uint64_t, Index> oldest_segment_{UINT64_MAX, {}};  // it has no later entry
+  // The number of the oldest segment, and an upper bound on the indexes in that segment.
+  std::pair<std::uint64_t, Index> oldest_segment_{UINT64_MAX, {}};
   Overdue making_{facts_, "snapshot-due", "make a snapshot"};
   Overdue cutting_{facts_, "retention", "discard the entries of its snapshot"};
   Overdue leftovers_{facts_, "retention", "remove an old or incomplete snapshot"};

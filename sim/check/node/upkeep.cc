@@ -1,8 +1,11 @@
-// What members tell each other, and what a leader appends, without a client.
-//   needless-message  a hello, a profile, a fingerprint or a reply has a cause
-//   needless-entry    a configuration changes something, a check point is due, a lease ends once
+// Checks the background work that no client asks for. That includes hellos, with which a node looks
+// for its cluster; profiles, in which members describe themselves; and check points, which are
+// entries at which members compare fingerprints (hashes) of their states.
+//   needless-message  a node sends a hello, a profile, a fingerprint or a reply only for a cause
+//   needless-entry    a leader appends no unchanged configuration, no early check point, and no
+//                     second end of a lease
 //   upkeep            profiles are published, learners promoted and states compared in time
-//   status            the node's view agrees with its parts
+//   status            the node's NodeView agrees with its Raft state and its state machine
 #include "sim/check/node/facts.h"
 
 namespace vesper::sim {
@@ -13,10 +16,10 @@ class UpkeepInvariants final : public NodeInvariants {
   using NodeInvariants::NodeInvariants;
 
   struct Peer {
-    std::uint64_t lease_requests = 0;  // unanswered
-    std::uint64_t fingerprints = 0;    // that it is owed because its state differs
+    std::uint64_t lease_requests = 0;  // the peer's requests that are not answered yet
+    std::uint64_t fingerprints = 0;  // extra fingerprints allowed because the peer's state differs
     Index fingerprint;
-    bool is_astray = false;  // it has asked for the cluster, or named another one
+    bool is_astray = false;  // the peer has sent a frame with no cluster id, or with another one
   };
 
   void on_received(const node::Frame& frame) override {
@@ -40,7 +43,8 @@ class UpkeepInvariants final : public NodeInvariants {
       needs(is_unpublished() && frame.to == facts_.raft.leader(), "its profile");
       ++profiles_;
     } else if (is_any_of<node::Hello>(frame.body)) {
-      // A learner looks for its leader, and a later member for the initial members.
+      // A hello is needed when a learner looks for its leader, or when a member that joined later
+      // looks for the initial members.
       const bool is_lost =
           !facts_.raft.leader() && !facts_.raft.configuration().is_voter(frame.from);
       needs(is_lost || facts_.config.is_joining(), "a hello");

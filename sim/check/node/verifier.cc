@@ -4,8 +4,9 @@ namespace vesper::sim {
 
 namespace {
 
-// With these two, a hunt spends under a tenth of its time in Node::verify, whatever the size of the
-// nodes' states. Counting turns instead of time makes a failure repeat with its seed.
+// These two constants keep Node::verify below a tenth of a hunt's time, whatever the size of the
+// nodes' states. The interval is counted in turns, not in real time, so that a seed reproduces a
+// failure.
 constexpr std::uint64_t kTurnsBetweenChecks = 24;
 constexpr std::uint64_t kItemsForATurn = 4;
 

@@ -13,11 +13,11 @@ class Verifier final : public WorldObserver {
  public:
   explicit Verifier(std::size_t nodes) : turns_left_(nodes) {}
 
-  // What a node has read from its disk is verified at once.
+  // After a start, the state from the disk is verified at the end of the first turn.
   void on_start(Instant /*at*/, NodeId node, std::uint64_t /*life*/) override {
     turns_left_[node.value()] = 0;
   }
-  // So is a leader's snapshot.
+  // A snapshot from a leader is verified at the end of the turn that installs it.
   void on_restored(Instant /*at*/, const node::NodeView& view, LogPosition /*last*/,
                    std::uint64_t /*state_hash*/) override {
     turns_left_[view.id.value()] = 0;
@@ -25,7 +25,7 @@ class Verifier final : public WorldObserver {
   void on_turn_end(Instant at, const node::Node& node, const SimDisk& disk) override;
 
  private:
-  std::vector<std::uint64_t> turns_left_;  // by node: until it is verified again
+  std::vector<std::uint64_t> turns_left_;  // by node: turns until the next verification
 };
 
 }  // namespace vesper::sim

@@ -1,6 +1,7 @@
-// How the cluster version is raised (apps/manual/UPGRADE.md).
-//   version  a leader raises it exactly when an operator asks and each member has confirmed that it
-//            reads the new one; members answer at once and truly; no directory is behind its state
+// Checks how the cluster version is raised (apps/manual/UPGRADE.md).
+//   version  a leader raises the version if and only if an operator asks and each member has
+//            confirmed that it supports the new version; members report their versions at once and
+//            correctly; no data directory holds data that is newer than the directory's format
 #include "sim/check/node/facts.h"
 
 namespace vesper::sim {
@@ -16,7 +17,7 @@ class VersionInvariants final : public NodeInvariants {
     std::optional<std::uint64_t> poll;
     std::map<NodeId, Instant> asked;
     std::set<NodeId> confirmed;
-    bool may_have_ignored = false;  // a confirmation
+    bool may_have_ignored = false;  // the leader may rightly have ignored a confirmation
   };
 
   void on_request(OpenRequest& asked) override {
@@ -61,7 +62,8 @@ class VersionInvariants final : public NodeInvariants {
         members.members(), [&](const auto& each) { return raise_->confirmed.contains(each.id); });
   }
 
-  // The members may change within a turn, so only settled ones count.
+  // A raise is demanded only under a committed configuration, because the members may change within
+  // a turn.
   bool must_raise() const {
     return is_confirmed(facts_.raft.configuration()) && !raise_->may_have_ignored &&
            facts_.raft.configurations().latest_index() <= facts_.raft.commit();
@@ -87,7 +89,7 @@ class VersionInvariants final : public NodeInvariants {
     if (entry.kind() != raft::EntryKind::kCommand) return;
     const std::optional<ClusterVersion> to = kv::raises_to(entry.payload());
     if (!to) return;
-    check_format();  // it may crash before the end of this turn
+    check_format();  // now, because the node may crash before the end of this turn
     const std::pair raise(entry.term(), *to);
     facts_.require(*to > facts_.machine.version() && std::exchange(proposed_, raise) != raise,
                    "needless-entry", "raises the version to {} again", to->value());
@@ -147,7 +149,7 @@ class VersionInvariants final : public NodeInvariants {
   ClusterVersion stored_;
   std::optional<Raise> raise_;
   std::set<std::uint64_t> polls_;
-  std::map<NodeId, bool> askers_;  // true: the node must have accepted the request
+  std::map<NodeId, bool> askers_;  // nodes that await a reply; true if the reply is mandatory
   std::pair<Term, ClusterVersion> proposed_;
   Overdue completion_{facts_, "version", "complete a raise"};
 };

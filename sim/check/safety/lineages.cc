@@ -125,7 +125,8 @@ void LineageChecker::on_leader(Directory& leader, const node::NodeView& view) {
                   {.nodes = {view.id, known->second->node}});
   }
   if (!is_new || lineage.applied.empty()) return;
-  // A leader of an old term may hear late of its votes.
+  // Only the newest term's leader must have all applied entries: delayed votes can still elect a
+  // leader of an older term.
   const auto& [last, applied] = *lineage.applied.rbegin();
   if (view.last >= last || lineage.leaders.rbegin()->first != view.term) return;
   report_within(
@@ -156,8 +157,9 @@ void LineageChecker::on_turn_end(Instant /*at*/, const node::Node& node, const S
   machines_[node.config().id.value()].late_senders.clear();
 }
 
-// The directory that has asked. Several of one node may have campaigned in that term: then it is
-// the one that is known to the sender, or else the newest with its cluster id.
+// Returns the directory whose request `reply` answers. Several directories of one node may have
+// campaigned in the reply's term. The function then prefers a directory that `sender` has heard
+// from or worked with, and otherwise the newest directory with the sender's cluster id.
 LineageChecker::Directory* LineageChecker::addressee(const Directory& sender,
                                                      const raft::Message& reply) {
   const auto has_asked = [&](const Directory& each) {

@@ -9,9 +9,9 @@
 //                         cluster with at least the revision that its node had on its disk
 //   election-safety, leader-completeness, state-machine-safety
 //                         as in safety.h, within each lineage
-// A node that is restored again loses its votes and entries, and a member that never met the node's
-// earlier directory cannot know that. A lineage that has worked with both directories has forked,
-// and is exempt from the last three rules.
+// One case is exempt from the last three rules. A node that is restored a second time gets a new
+// directory, without its votes and entries. A member that never met the old directory cannot notice
+// that loss. If a lineage has worked with both directories, it counts as forked, and is exempt.
 #pragma once
 
 #include <deque>
@@ -33,28 +33,29 @@ class LineageChecker final : public Checker {
     NodeId node;
     ClusterId cluster;
     Incarnation incarnation;
-    // Of a restored one: 1 for the first restore with its cluster id. A node that is restored
-    // again begins the next.
+    // Which restore with this cluster id has made the directory, counted from 1; 0 if it was not
+    // restored. The next restore begins when some node is restored a second time.
     std::uint32_t restore = 0;
     std::optional<LineageId> lineage;
     bool has_applied = false;
     bool is_damaged = false;
-    std::optional<StoreContents> promised;  // until it is first opened
+    std::optional<StoreContents> promised;  // expected after a restore; cleared at the first start
     kv::Revision durable_revision = 0;
     std::set<Term> campaigns;
-    std::map<NodeId, Directory*> partners;  // with which it has exchanged votes or entries
+    // The directories with which this one has exchanged votes or entries.
+    std::map<NodeId, Directory*> partners;
   };
 
   explicit LineageChecker(std::size_t nodes) : machines_(nodes) {}
 
-  // The one that the node has now; nullptr: it is in no cluster.
+  // The node's current directory, or nullptr if the node is in no cluster.
   const Directory* directory_of(NodeId node) const { return machines_[node.value()].directory; }
-  // Nullptr: there has been none.
+  // Returns nullptr if no such directory has ever existed.
   const Directory* find(NodeId node, ClusterId cluster, Incarnation incarnation) const;
   // Whether a node was restored more than once with this cluster id.
   bool is_restored_again(ClusterId cluster) const;
   bool has_forked(LineageId lineage) const;
-  // Requires: it runs.
+  // Requires: the node is running.
   const node::Node& process_of(NodeId node) const { return *machines_[node.value()].process; }
   const Marks& marks() const { return marks_; }
 
@@ -80,7 +81,8 @@ class LineageChecker final : public Checker {
   struct Machine {
     Directory* directory = nullptr;
     const node::Node* process = nullptr;
-    // Replaced directories whose late frames have arrived since its last turn.
+    // Replaced directories of other nodes, whose delayed frames have arrived since this node's last
+    // turn.
     std::vector<Directory*> late_senders;
   };
   struct Applied {
@@ -91,7 +93,7 @@ class LineageChecker final : public Checker {
   struct Lineage {
     std::map<Term, const Directory*> leaders;
     std::map<Index, Applied> applied;
-    std::vector<const Directory*> directories;  // that have ever belonged to it
+    std::vector<const Directory*> directories;  // all that have ever belonged to the lineage
   };
 
   Directory& directory_in(const node::NodeView& view);

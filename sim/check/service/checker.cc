@@ -1,9 +1,11 @@
-// Keeps the facts, and passes each event to the rules that it concerns. Its own rules:
-//   nothing-left   each stream in a node belongs to an open, long-lived call, and the node is
-//                  told of each put that is cancelled
-//   graceful-stop  a leader that drains hands over; the process ends when its calls have, or after
-//                  half a second
-//   limit          "too many requests" comes only near a limit, and no more calls are admitted
+// Keeps the facts about each member's service up to date, and passes each event to the checkers in
+// this folder. This file checks these invariants itself:
+//   nothing-left   each stream in a node belongs to an open, long-lived call, and the node is told
+//                  of each put that is cancelled
+//   graceful-stop  a stopping leader hands over; the process ends when its calls have ended, or
+//                  after half a second
+//   limit          a member answers "too many requests" only near a limit, and admits no calls
+//                  beyond the limit
 //   token          a member relays a call with a token that is valid at every member
 //   needless-work  a member remembers a correct password, instead of hashing it again and again
 //   memory-limit   the usable memory falls and rises with the fragmentation
@@ -30,27 +32,30 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
 
  private:
   struct Life : MemberFacts {
-    std::map<std::uint64_t, std::unique_ptr<Judge>> judges;  // of the open attempts
+    std::map<std::uint64_t, std::unique_ptr<Judge>> judges;  // one for each open attempt, by its id
     std::set<RequestId> streams;
     std::set<RequestId> orphans;  // puts whose calls are over
-    // Calls that failed still count while the node works on them: until when, and their memory.
+    // Failed or cancelled calls count against the limits while the node still works on them. The
+    // key is the uptime until which a call may count, and the value is the call's memory.
     std::multimap<Duration, std::uint64_t> lingering;
-    // Which attempt has submitted an open change of the members, and the attempts whose change has
-    // ended with an unknown outcome.
+    // `changes` maps each open membership change to the attempt that submitted it. `undecided` has
+    // the attempts whose change ended with an unknown outcome.
     std::map<RequestId, std::uint64_t> changes;
     std::set<std::uint64_t> undecided;
-    Index kept;  // applied and durable
+    Index kept;  // the last entry that is both applied and durable
     Duration checked_at;
     Duration drained_uptime;
     bool must_hand_over = false;
     bool is_prepared = false;              // the node was told of the stop
-    std::optional<Duration> ready_uptime;  // when it had first caught up with a leader
-    Duration setback_uptime;               // when it last had no leader, or began to lag
+    std::optional<Duration> ready_uptime;  // when the member first caught up with a leader
+    Duration setback_uptime;               // when the member last had no leader, or began to lag
     bool was_lagging = false;
     std::uint64_t fragmentation = 0;
-    // How often it has computed a verifier, for each state of the rules.
+    // How often the member has hashed each password, by the version of the access rules and the
+    // hash.
     std::map<std::pair<std::uint64_t, std::string>, int> hashed;
-    std::uint64_t guessed_at = 0;  // when it last hashed a wrong password, by the wall clock
+    // When the member last hashed a wrong password, by the wall clock.
+    std::uint64_t guessed_at = 0;
   };
   Life& life_of(NodeId member) { return lives_[member.value()]; }
   Judge* judge_of(const Attempt& attempt) {
@@ -110,7 +115,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
       life.waiting.at(cancel->call).is_cancelled = true;
   }
 
-  // A request does not name its call, so a change is judged only if one call can have made it.
+  // A request to the node does not say which call made it. So a membership change is checked only
+  // if exactly one open call can have made it.
   void on_member_change(Life& life, RequestId id) const {
     const auto may_change = [](const auto& each) {
       return is_any_of<service::AddMember, service::UpdateMember, service::PromoteMember,
@@ -150,9 +156,12 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
       return std::ranges::count_if(users,
                                    [&](auto& each) { return each.second.starts_with(start); });
     };
-    // Users can share a salt, and then the password of one may be a guess for another.
+    // Users can share a salt. One user's correct password may then be a wrong guess for another
+    // user.
     if (users_with(own) == 0 || users_with(own) < users_with(salt)) life.guessed_at = now;
-    // A client that guesses may not use the cache for a second, and a small cache forgets.
+    // Hashing again is allowed for a second after a wrong guess, because the guessing client is
+    // barred from the cache. It is also allowed if the scenario has resized the cache, which may
+    // then evict.
     if (now <= life.guessed_at + 1 || facts_.spec.tokens_max != ServiceSpec().tokens_max) return;
     if (++life.hashed[{state.rules, own}] > kHashesMax)
       facts_.report("needless-work", member, "a correct password is hashed again and again");
@@ -202,7 +211,9 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     if (view.leader == view.id) life.is_proven = true;
   }
 
-  // The call has succeeded. If it needed a proof, the member had one after the call began.
+  // Called after a call has succeeded. Some calls are served only by a proven member, which has
+  // completed a linearizable read (core/service/fitness.h). If such a call began after the member's
+  // last setback, its success shows that the member is proven.
   static void note_proof(Life& life, const Judge& served) {
     const auto* execute = served.attempt().call->as<service::Execute>();
     if (served.attempt().options.rotates && execute && execute->access != kv::Access::kLocalRead &&
@@ -255,7 +266,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     effects_.on_members(facts_.world.members());
   }
 
-  // By the rule of apps/manual/MEMORY.md.
+  // Checks the node's usable memory against the formula in apps/manual/MEMORY.md.
   void check_usable_memory(const Life& life) const {
     const node::Node& node = facts_.world.node(life.id);
     const std::uint64_t limit = node.config().store.memory_limit;
@@ -280,7 +291,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
       if (attempt.call->takes_messages()) bytes += 4096;
       if (!attempt.call->as<service::Execute>()) continue;
       ++requests;
-      // At a follower, such a call may wait for a leader or a read (core/service/fitness.h).
+      // At a follower, the call of a client that rotates among members may wait for a leader or for
+      // a linearizable read (core/service/fitness.h).
       if (attempt.options.rotates && view.leader != view.id &&
           (!view.leader || !life.waiting.empty()))
         continue;
@@ -387,7 +399,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
       return attempt.call->operation<kv::Put>() && call &&
              call->encoded == attempt.call->decoded->encoded;
     };
-    // The requests of equal puts cannot be told apart, so they are judged after the last call.
+    // The node's requests for identical puts cannot be told apart. So they must be cancelled only
+    // when the last call with that put has ended.
     const bool is_last = std::none_of(life.judges.begin(), life.judges.end(), [&](auto& other) {
       return other.first != attempt.id && is_same_put(other.second->attempt().call->decoded);
     });
@@ -408,15 +421,16 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     }
     for (const auto& [id, each] : life.waiting) requests += each.call ? 1U : 0U;
     for (const auto& [until, bytes] : life.lingering) memory += bytes;
-    memory += life.answered.size() * 10 * 1024;  // what calls have given back in this turn
+    memory += life.answered.size() * 10 * 1024;  // allows for memory that calls freed in this turn
     for (const auto& [id, judge] : life.judges) {
-      // An observer counts while it waits for a starting member's first leader.
+      // An election's observer counts as a request while it waits for a starting member's first
+      // leader.
       const bool may_wait =
           judge->attempt().call->as<service::GetLeader>() && life.uptime <= facts_.start_time();
       requests += judge->is_long_lived() && !may_wait ? 0U : 1U;
       memory += judge->memory();
     }
-    // One client may use 8/9 of each.
+    // One client may use only 8/9 of each limit, so a refusal is justified from there on.
     if (requests * 9 >= facts_.spec.requests_max.value() * 8 ||
         memory * 9 >= facts_.spec.stream_bytes.value() * 8)
       return;

@@ -1,5 +1,5 @@
-// The rules for what clients of the service see. They follow apps/manual/ETCD.md;
-// sim/INVARIANTS.md lists them.
+// Checks what clients of the service (etcd's API) see, against the promises of apps/manual/ETCD.md.
+// sim/INVARIANTS.md lists the invariants.
 #pragma once
 
 #include "sim/check/clients/calls.h"
@@ -7,7 +7,7 @@
 
 namespace vesper::sim {
 
-// All must outlive the result. It becomes the listener of `calls`.
+// All arguments must outlive the checker. The checker registers itself as the listener of `calls`.
 std::unique_ptr<ServiceObserver> make_service_checker(const World& world, const ServiceSpec& spec,
                                                       CallChecker& calls, Violations& violations,
                                                       Marks& marks);

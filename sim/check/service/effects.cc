@@ -4,7 +4,7 @@ namespace vesper::sim {
 
 namespace {
 
-// Empty: it has none.
+// The text that identifies the operation's write (see effects.h), or empty if there is none.
 std::string tag_of(const kv::Operation& operation) {
   if (const auto* grant = std::get_if<kv::Grant>(&operation.what))
     return fmt::format("lease #{}", grant->lease);
@@ -37,7 +37,8 @@ void EffectChecker::on_open(const Attempt& attempt) {
 
 void EffectChecker::on_end(const Attempt& attempt, const service::Ending& ending) {
   const ClientCall& call = *attempt.call;
-  // These errors tell a client so. A campaign has written its key before it waits.
+  // These errors promise the client that the call had no effect. A campaign is the exception,
+  // because it writes its key before it waits.
   const bool is_promised =
       !call.as<service::Campaign>() &&
       (ending.error == service::no_leader() || ending.error == service::too_many_requests() ||
@@ -81,7 +82,8 @@ void EffectChecker::on_members(const raft::Configuration& committed) {
 }
 
 void EffectChecker::check(const Tally& tally) const {
-  // clientv3 repeats a grant after a broken connection, whatever the member says.
+  // Each attempt of a lease grant may take effect, because etcd's Go client retries a grant after a
+  // broken connection, whatever the member says.
   const int most = tally.last.call->as<service::GrantLease>()
                        ? tally.possible
                        : std::min(tally.possible, static_cast<int>(tally.calls.size()));

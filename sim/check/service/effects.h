@@ -24,7 +24,7 @@ class EffectChecker {
  private:
   struct Tally {
     Attempt last;
-    std::set<std::uint64_t> calls;  // a user's program may repeat a value
+    std::set<std::uint64_t> calls;  // the calls with this tag; a program may write a value twice
     int possible = 0;               // attempts that may take effect
     int effects = 0;
   };

@@ -1,4 +1,4 @@
-// Calls about locks and elections. locks.h has more rules.
+// Checks the calls for locks and elections in etcd's API. locks.h has further invariants.
 //   lock-waiter  a waiter is told when it is the first in its queue, or has lost its place
 //   observer     an observer hears of each leader and each proclamation once, in order and in time
 #include "sim/check/service/judge.h"
@@ -77,7 +77,7 @@ class CampaignJudge final : public Judge {
   std::optional<Duration> must_wait_at_;
 };
 
-// Unlock and Resign.
+// Checks the calls Unlock and Resign.
 class ReleaseJudge final : public Judge {
  public:
   ReleaseJudge(const Case& of, LockChecker& locks, const std::string& key, kv::Revision created)
@@ -151,7 +151,8 @@ class LeaderJudge final : public Judge {
            "observer");
     expect(unsent_ == 0, reply, "although its client does not read", "flow-control");
     const Moment state = facts_.state_of(member_.id);
-    // After a compaction or a loss of its rights, it begins anew.
+    // The observer must not skip a change, except after a compaction or a change of the access
+    // rules, which can make it restart from the current state.
     if (told_ && state.compacted <= told_at_.revision && state.rules == told_at_.rules) {
       for (const kv::Event& each :
            facts_.model.events({{prefix_, end_}}, told_at_.revision + 1, reply.revision - 1)) {
