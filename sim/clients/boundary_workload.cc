@@ -1,4 +1,5 @@
-// A program that sends pairs of requests (near_misses.h): a near miss, and its valid neighbour.
+// A client program for boundary testing. It sends pairs of requests (near_misses.h): a near miss,
+// which has exactly one invalid detail, and the same request with that detail valid.
 #include "sim/clients/near_misses.h"
 #include "sim/clients/workload.h"
 
@@ -26,8 +27,8 @@ class BoundaryWorkload final : public Workload {
     });
   }
 
-  // Reads the leader's store directly, because a reply would often be outdated. False: a key of
-  // the fixture is missing.
+  // Updates state_ directly from the leader's store, because a reply would often be outdated.
+  // Returns false if a key or lease of the fixture is missing.
   bool look_at_leader() {
     const std::optional<NodeId> leader = cluster_.world.leader();
     if (!leader) return true;
@@ -71,7 +72,7 @@ class BoundaryWorkload final : public Workload {
     if (code == service::Code::kOutOfRange) cluster_.marks.hit("near miss: out of range");
   }
 
-  // Does not wait for the end of a stream.
+  // Sends the request, and runs `then` when the call ends. For a stream, `then` runs at once.
   void send(const near_miss::Drawn& drawn, const Client::Then& then) {
     client_.act_as(drawn.user);
     if (!ClientCall{0, drawn.request}.is_stream()) return call_then(drawn.request, then);

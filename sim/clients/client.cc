@@ -7,7 +7,8 @@ namespace vesper::sim {
 
 constexpr int kGoAttempts = 100;
 constexpr Duration kGoBackoff = Duration::milliseconds(25);
-// For the clients that do not rotate. Fewer and slower, to save events.
+// The retries of clients without ClientOptions::rotates. They are fewer and slower than the retries
+// of etcd's Go client above, to keep the simulation fast.
 constexpr int kCallAttempts = 5;
 constexpr Duration kCallBackoff = Duration::milliseconds(100);
 
@@ -234,7 +235,8 @@ void Client::begin(std::uint64_t id) {
 void Client::on_reply(std::uint64_t id, const service::Reply& reply) {
   Open* const open = find(id);
   if (open == nullptr) return;
-  // As 4 MiB are to the service's 1.5 MiB.
+  // gRPC clients accept messages of up to 4 MiB, which is 8/3 of the service's default limit of 1.5
+  // MiB. A scenario may change the service's limit, so the client's limit scales with it.
   if (is_any_of<service::WatchEvents>(reply.body) &&
       size_of(reply) > cluster_.spec.message_bytes.value() * 8 / 3) {
     return finish(id,
@@ -243,7 +245,7 @@ void Client::on_reply(std::uint64_t id, const service::Reply& reply) {
   open->reply = reply;
   open->unread_bytes += size_of(reply);
   read(id);
-  // A copy, because the program may cancel the call.
+  // Call a copy of the callback: the callback may cancel the call, which destroys the original.
   if (open->settings.on_reply) CallSettings(open->settings).on_reply(reply);
 }
 

@@ -1,5 +1,6 @@
-// A client library, and the process that it runs in. It connects, logs in, keeps deadlines and
-// repeats calls (retries.h). A program is a chain of callbacks; none runs from within call().
+// Simulates a client library and the process that it runs in. A Client connects, logs in, enforces
+// deadlines and retries calls (retries.h). The program that uses a Client is a chain of callbacks.
+// No callback runs from within call().
 #pragma once
 
 #include "sim/service/connection.h"
@@ -9,40 +10,43 @@ namespace vesper::sim {
 struct ClientOptions {
   enum class Login : std::uint8_t {
     kCertificate,
-    kPassword,  // with each call
+    kPassword,  // sends the password with each call
     kToken,
-    kOneToken,  // never logs in again
+    kOneToken,  // logs in once, and never renews its token
   };
   std::string user{kv::kRoot};
   Login login = Login::kCertificate;
   std::function<std::string()> password;
-  // Each call goes to any member. Otherwise the client stays with one while it can connect.
+  // If true, each call goes to a random member. Otherwise the client stays with one member as long
+  // as it can connect.
   bool spreads_calls = false;
-  // Instead, as in etcd's Go client, the members that accept connections take turns, whatever
-  // errors they send. Calls are repeated as often and as soon as by that client.
+  // If true, the client behaves like etcd's Go client, and ignores `spreads_calls`. It calls the
+  // members that accept connections round-robin, whatever errors they send, and uses the Go
+  // client's retry limit and backoff.
   bool rotates = false;
-  // Its own timer for a deadline fires so late.
+  // How long after a call's deadline the client's own timer fires.
   Duration timer_lag;
-  std::optional<DelaySpec> delay;  // of its connections; none: the usual one
+  std::optional<DelaySpec> delay;  // the network delay of the client's connections, if not default
 };
 
 struct CallSettings {
   std::optional<Duration> timeout;
   bool needs_leader = false;
-  std::optional<NodeId> member;  // no other will do
+  std::optional<NodeId> member;  // if set, the call goes only to this member
   std::function<void(const service::Reply&)> on_reply;
-  std::shared_ptr<const std::string> bytes;             // as in ClientCall
-  std::optional<service::Authorization> authorization;  // instead of the client's own
-  bool repeats = true;                                  // after the errors of retries.h
+  std::shared_ptr<const std::string> bytes;             // the bytes that the request views
+  std::optional<service::Authorization> authorization;  // replaces the client's credentials
+  bool repeats = true;                                  // allows the retries of retries.h
 };
 
 struct Response {
   std::optional<service::RpcError> error;
-  std::optional<service::Reply> reply;  // the last one
-  // If a member has sent the error. For the counters: a real client does not learn it.
+  std::optional<service::Reply> reply;  // the call's last reply
+  // Whether the failed call may have taken effect. Set only if the error came from a member. Use it
+  // only for statistics, because a real client does not learn it.
   std::optional<service::Effect> effect;
 
-  // Nullptr: the call has failed.
+  // Returns the reply's body, or nullptr if the call has failed or the body has another type.
   template <class Wanted>
   const Wanted* as() const {
     return reply && !error ? std::get_if<Wanted>(&reply->body) : nullptr;
@@ -57,43 +61,43 @@ struct Response {
 
 class Client {
  public:
-  // It must outlive the world's last event.
+  // A Client must outlive the last event of the simulation.
   Client(Cluster& cluster, std::uint64_t id, ClientOptions options);
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
-  // --- For its program. The id of a call that is over is ignored ---
+  // --- For the client's program. These functions ignore the id of a call that has ended ---
   using Then = std::function<void(const Response&)>;
   std::uint64_t call(service::Request request, CallSettings settings, Then then = {});
   void send(std::uint64_t id, const service::Message& message);
   void half_close(std::uint64_t id);
   // The call ends with CANCELLED, at once.
   void cancel(std::uint64_t id);
-  // The call's window does not open for this time.
+  // Simulates a slow reader: for `time`, the client does not reopen the call's flow-control window.
   void stop_reading(std::uint64_t id, Duration time);
   void after(Duration delay, std::function<void()> step);
-  // It logs in before its next attempt, if it is one that does.
+  // Makes the client log in again before its next call, if ClientOptions::login allows that.
   void renew_token();
   // Leaves a mark in the client's lane of a picture.
   void note(std::string_view text, Duration lasts = {}) const {
     tell(0, CallStep::Noted{text, lasts});
   }
-  // It is this token's user from now on, and logs in again when the token is refused.
+  // Makes the client act as the token's user. If the token is refused, the client logs in again.
   void log_in(const service::Token& token, const std::string& password);
-  // Its next attempts show the certificate of this user; empty: none.
+  // Makes later attempts present this user's certificate, or no certificate if `user` is empty.
   void act_as(std::string_view user) { options_.user = user; }
   // Calls go to this member while the client can connect to it.
   void prefer(NodeId member) { member_ = member; }
   RandomStream& draws() { return draws_; }
   Cluster& cluster() const { return cluster_; }
 
-  // --- Faults. Servers notice after the silence ---
+  // --- Faults. `silence` is how long the servers take to notice a broken connection ---
   void pause(Duration time);
   void pause();
   void resume();
   bool is_paused() const { return is_paused_; }
   void break_connections(Duration silence);
-  // No callback runs any more. Another program may start.
+  // Drops all calls and pending callbacks. A new program may then use this Client.
   void crash(Duration silence);
 
  private:
@@ -119,7 +123,7 @@ class Client {
   void begin(std::uint64_t id);
   bool connect(Open& open);
   bool connect_to(Open& open, NodeId member);
-  // How long to wait before the next attempt; nothing: the client gives up.
+  // How long to wait before the next attempt, or nullopt if the client gives up.
   std::optional<Duration> backoff(const Open& open) const;
   service::Credentials credentials() const;
   void on_reply(std::uint64_t id, const service::Reply& reply);
@@ -134,7 +138,7 @@ class Client {
   RandomStream draws_;
   std::uint64_t life_ = 0;
   bool is_paused_ = false;
-  std::vector<std::function<void()>> held_;  // during a pause
+  std::vector<std::function<void()>> held_;  // callbacks that wait for the end of a pause
   std::optional<NodeId> member_;
   std::uint64_t rotation_ = id_;
   std::map<NodeId, std::shared_ptr<Connection>> connections_;

@@ -1,4 +1,4 @@
-// Programs that write, read, watch and compact keys.
+// Random client programs (workload.h) that write, read, watch and compact keys.
 #include "sim/clients/watch_stream.h"
 #include "sim/clients/workload.h"
 #include "sim/service/invalid_operations.h"
@@ -35,7 +35,7 @@ class WriterWorkload final : public Workload {
     execute({all});
   }
 
-  // As /request does.
+  // Sends a request like those of the REST API's endpoint /request.
   void ask_node() {
     const char* const key = one_in(4) ? "t/json" : "s/json";
     const auto value = std::make_shared<std::string>('"' + unique_value(cluster_) + '"');
@@ -78,15 +78,15 @@ class WatcherWorkload final : public Workload {
     return wanted;
   }
 
-  const bool is_calm_ = one_in(2);               // it seldom sends anything
-  const bool is_quiet_ = is_calm_ && one_in(3);  // and its keys never change
+  const bool is_calm_ = one_in(2);               // the client seldom sends anything
+  const bool is_quiet_ = is_calm_ && one_in(3);  // the watched key never changes
   const std::int64_t most_ = below(5);
   WatchStream stream_{client_, one_in(2)};
   std::vector<std::uint64_t> watchers_;
 };
 
-// Writes, lists and deletes the keys that it watches. It reads a window of events a few times a
-// second, and seldom stalls.
+// A slow watcher that also writes, lists and deletes the watched keys. It reads one flow-control
+// window of events a few times a second, and occasionally stops reading for up to 15 s.
 class SlowReaderWorkload final : public Workload {
   using Workload::Workload;
 

@@ -1,4 +1,5 @@
-// Renews the leases of a client on one stream, each after a third of its time.
+// Keeps the leases of a simulated client alive. It sends a keep-alive for each lease every third of
+// the lease's TTL, all on one stream.
 #pragma once
 
 #include "sim/clients/client.h"
@@ -8,17 +9,17 @@ namespace vesper::sim {
 class LeaseKeeper {
  public:
   using OnReply = std::function<void(const service::LeaseRenewed&)>;
-  // It must last until the client crashes.
+  // A LeaseKeeper must live until its client crashes, because the client holds callbacks into it.
   LeaseKeeper(Client& client, bool needs_leader, OnReply on_reply = {})
       : client_(client), needs_leader_(needs_leader), on_reply_(std::move(on_reply)) {}
 
-  // Until it is removed, or a reply says that it has ended.
+  // Renews the lease until remove() is called, or a reply says that the lease has ended.
   void add(kv::LeaseId lease, std::int64_t seconds) {
     if (leases_.insert(lease).second) renew(lease, Duration::seconds(seconds) / 3);
   }
   void remove(kv::LeaseId lease) { leases_.erase(lease); }
   const std::set<kv::LeaseId>& leases() const { return leases_; }
-  // The current one; 0: none.
+  // The call id of the current keep-alive stream, or 0 if no stream is open.
   std::uint64_t call() const { return call_; }
 
  private:

@@ -1,4 +1,4 @@
-// Programs that hold leases, take locks and run for election.
+// Random client programs (workload.h) that hold leases, take locks and run for election.
 #include "sim/clients/calls.h"
 #include "sim/clients/lease_keeper.h"
 #include "sim/clients/workload.h"
@@ -41,14 +41,14 @@ class LeaseWorkload final : public Workload {
     execute({kv::Put{any_key() + "/leased", unique_value(cluster_), lease}});
   }
 
-  // As a library does before its program needs one.
+  // Opens a stream and leaves it unused, like a client library that opens its streams in advance.
   void open_idle_stream() {
     const service::Request kinds[] = {service::OpenWatchStream(), service::OpenKeepAliveStream()};
     client_.call(one_of(kinds), {.needs_leader = true},
                  [this](const Response&) { has_idle_stream_ = false; });
   }
 
-  // On a stream of its own, which may also stay idle.
+  // Opens a separate stream, and sends a few keep-alives on it, or none.
   void renew_once() {
     const std::uint64_t id = call(service::OpenKeepAliveStream(), {}, {.timeout = up_to(12'000)});
     for (auto count = one_in(3) ? 0 : below(10); count > 0; --count)
@@ -61,7 +61,8 @@ class LeaseWorkload final : public Workload {
   LeaseKeeper keeper_{client_, one_in(2)};
 };
 
-// Each round: a new lease, the wait for a lock or an election, guarded writes, and the release.
+// In each round, this program gets a new lease, waits to win a lock or an election, makes fenced
+// writes, and then unlocks or resigns.
 class CandidateWorkload final : public Workload {
   using Workload::Workload;
 
@@ -75,7 +76,8 @@ class CandidateWorkload final : public Workload {
           call(service::GetLeader{name_, true}, {}, {.timeout = up_to(15'000)});
       if (one_in(3)) client_.stop_reading(id, up_to(6000));
     }
-    // The service's own lease lasts a minute, so nobody must wait for this lock.
+    // With the lease 0, the service grants a lease of one minute. This lock is never released, so
+    // it gets a unique name, for which no other client waits.
     if (one_in(20))
       call(service::Campaign{"s/own" + unique_value(cluster_), 0, unique_value(cluster_), true});
     call(service::GrantLease{0, 2 + below(2)}, [this](const Response& response) {
@@ -111,9 +113,9 @@ class CandidateWorkload final : public Workload {
 
   void hold(const std::string& key, kv::Revision created) {
     if (one_in(16)) client_.pause(up_to(6000));
-    // Another thread asks for the same lock, and gives up.
+    // Simulate another thread of this client that asks for the same lock, and gives up.
     if (one_in(8)) call(candidacy(), {}, {.timeout = up_to(5)});
-    // A resignation of an earlier term comes late.
+    // Simulate a delayed Resign from an earlier campaign with the same key.
     if (one_in(12)) call(service::Resign{key, created - 1});
     client_.after(one_in(12) ? up_to(8000) : think_time() / 2, [this, key, created] {
       const auto then = [this, key, created](const Response&) {

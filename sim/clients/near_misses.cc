@@ -18,7 +18,7 @@ constexpr std::string_view kForeignRole = "near3";  // not granted to kUser
 constexpr kv::LeaseId kMissingLease = kWritableLease - 1;
 constexpr kv::LeaseId kLongestLease = -1;
 
-// Together, the two roles may read and write from "n/b" up to "n/h", except for one key.
+// Together, kRole and kSecondRole may read and write from "n/b" up to "n/h", except for kHole.
 constexpr std::string_view kHole = "n/f\0"sv;
 constexpr std::string_view kAfterHole = "n/f\0\0"sv;
 constexpr KeyRange kReadOnly{"n/r", "n/s"};
@@ -28,12 +28,13 @@ constexpr kv::Permit kPermits[] = {
     {kSecondRole, {"n/c", "n/f"}, Rights::kWrite}, {kSecondRole, {"n/f", {}}, Rights::kBoth},
     {kRole, {kAfterHole, "n/h"}, Rights::kBoth},   {kRole, kReadOnly, Rights::kRead},
     {kSecondRole, kWriteOnly, Rights::kWrite},     {kForeignRole, {"n/", "n0"}, Rights::kBoth}};
-// Each put of a request takes another one of these keys.
+// Each put within one request uses a different key from these lists.
 constexpr std::string_view kPutKeys[] = {"n/b", "n/d", "n/f", kAfterHole};
 constexpr std::string_view kWriteOnlyKeys[] = {"n/w", "n/w1", "n/w2", "n/w3"};
 
-// No draw may depend on the result of `detail`. Draws are made in statements or in braces, where
-// their order is defined.
+// Generates one request. A valid request and its near miss must make the same random draws, so no
+// draw may depend on the result of detail(). Draws are made in separate statements or within
+// braces, because C++ does not define the order in which function arguments are evaluated.
 class Generator {
  public:
   Generator(RandomStream& draws, const State& state, std::optional<std::size_t> spoiled)
@@ -52,7 +53,8 @@ class Generator {
     return all.begin()[below(all.size())];
   }
 
-  // Declares a detail with its valid value, and the values that just miss.
+  // Declares one detail of the request. Returns `valid`, unless this is the detail to spoil: then
+  // it returns one of `misses`, the values that are only just invalid.
   template <class Value>
   Value detail(Value valid, std::initializer_list<std::type_identity_t<Value>> misses) {
     const Value miss = one_of(misses);
@@ -93,7 +95,7 @@ class Generator {
     return detail(kWritableLease, {kReadableLease, kReadableLease, kMissingLease});
   }
 
-  // --- Operations. Options are frequent, so that their combinations are too ---
+  // --- Operations. Each option is set often, so that combinations of options occur too ---
 
   kv::Operation operation(int depth) {
     if (depth > 0 && one_in(2)) return {transaction(depth - 1)};
@@ -131,7 +133,7 @@ class Generator {
     return put;
   }
 
-  // The valid ranges contain no key of a put.
+  // The valid ranges avoid the keys of put(), because a transaction may not write a key twice.
   kv::Delete erase() {
     if (one_in(2))
       return {detail<KeyRange>({"n/g1", "n/h"}, {{"n/g1", "n/h\0"sv}, kReadOnly}), one_in(2)};
@@ -166,7 +168,7 @@ class Generator {
     return outer;
   }
 
-  // Two writes in one branch that almost share a key.
+  // Two writes in one branch, to adjacent keys. In the near miss, both write the same key.
   kv::Transaction adjacent_writes() {
     kv::Operation first{kv::Delete{{"n/c", "n/d"}}};
     if (one_in(2)) first = {kv::Put{"n/c", state_.value}};
@@ -179,7 +181,8 @@ class Generator {
     return all;
   }
 
-  // Reaches the limit of all parts, or the limit of a list at some depth.
+  // A transaction that is exactly at a size limit: either the limit for its total number of parts,
+  // or the limit for one list of compares or operations, which may be nested.
   kv::Transaction long_transaction() {
     const kv::Compare test{{"n/f", {}}};
     const kv::Operation count{kv::Range{.keys = test.keys, .count_only = true}};
@@ -204,7 +207,7 @@ class Generator {
   service::Request watch() {
     const KeyRange keys =
         one_in(6) ? detail<KeyRange>({"n/f", kHole}, {{"n/f", "n/f"}}) : readable();
-    // The service must ignore the keys in the interest.
+    // `interest` gets an unreadable range on purpose: the service must use only `key` and `end`.
     drawn_.message = service::CreateWatch{.key = std::string(keys.key),
                                           .end = std::string(keys.end),
                                           .interest = {kWriteOnly, one_in(2), one_in(3), one_in(3)},
@@ -309,7 +312,7 @@ kv::Transaction fixture() {
   for (const std::string_view key : {kHole, "n/g1"sv, "n/w4"sv}) put(key, 0);
   // Each election that GetLeader asks for has a leader.
   for (const std::string_view key : {"n/r/1"sv, "n/s/1"sv, "n/w/1"sv}) put(key, 0);
-  // In each lease, a key with both rights precedes the key that lacks one.
+  // In each lease, kUser may read and write the first key, but lacks a right for the second key.
   for (const std::string_view key : {"n/e"sv, kReadOnly.key}) put(key, kReadableLease);
   for (const std::string_view key : {kLeaderKey, "n/w0"sv}) put(key, kWritableLease);
   return all;

@@ -15,7 +15,7 @@ inline constexpr std::string_view kUser = "near";
 // keys of kWritableLease, but may not read all of them.
 inline constexpr kv::LeaseId kReadableLease = INT64_MIN;
 inline constexpr kv::LeaseId kWritableLease = INT64_MAX;
-// The key of Proclaim and Resign.
+// The key that the generated Proclaim and Resign requests use.
 inline constexpr std::string_view kLeaderKey = "n/g";
 
 // The requests with which root creates kUser and its roles, in order.
@@ -27,16 +27,16 @@ kv::Transaction fixture();
 struct State {
   kv::Revision revision = 1;
   kv::Revision compacted = 0;
-  kv::Revision leader_created = 1;  // of kLeaderKey
-  kv::Revision lease_serial = 1;    // of kWritableLease
-  std::string value;                // to write
+  kv::Revision leader_created = 1;  // the create revision of kLeaderKey
+  kv::Revision lease_serial = 1;    // the serial number of kWritableLease
+  std::string value;                // the value that requests write
 };
 
 struct Drawn {
   service::Request request = service::CheckHealth();
   std::optional<service::Message> message;  // to send, if the request opens a stream
   std::string_view user = kUser;
-  std::size_t details = 0;  // at least 1
+  std::size_t details = 0;  // how many details the request has; at least 1
 };
 
 // Generates a request. Two calls with equal `draws` and `state` return the same request, except for

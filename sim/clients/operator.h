@@ -1,5 +1,5 @@
-// The operator that the steps of a scenario direct. It makes the requests that a real operator
-// makes, starts the machines that join, and restarts members in turn. Stage owns it.
+// Simulates a human operator, for the steps of a scenario. The operator sends administrative
+// requests, starts the machines that join the cluster, and does rolling restarts. Stage owns it.
 #pragma once
 
 #include "sim/world/world.h"
@@ -8,37 +8,41 @@ namespace vesper::sim {
 
 class Operator {
  public:
-  // It must outlive the world's last event.
+  // An Operator must outlive the last event of the simulation.
   explicit Operator(World& world) : world_(world) {}
   Operator(const Operator&) = delete;
   Operator& operator=(const Operator&) = delete;
 
-  // Requires: the leader runs.
+  // Asks `leader` to transfer leadership. Requires: that node is running.
   void transfer(NodeId leader, std::optional<NodeId> target);
-  // False: there is no leader.
+  // Asks the leader to raise the cluster version. Returns false if there is no leader.
   bool raise_version(std::uint64_t to);
-  // Changes the voters to these, one request at a time: it adds, starts and promotes new machines,
-  // and removes others. It retries for 20 s, or until a disaster.
+  // Changes the membership to `voters`, one request at a time: adds, starts and promotes new
+  // machines, and removes the other members. Retries for 20 s, or until a disaster (a restore or a
+  // forced new cluster).
   void want_members(std::vector<NodeId> voters, bool leader_promotes = false);
   bool is_changing_members() const {
     return !wanted_.voters.empty() && world_.now() < wanted_.until;
   }
-  // Moves the machine, and asks the leader to record that until it has.
+  // Moves the machine to another address, and keeps asking the leader to update the member's
+  // address until that is done.
   void move(NodeId node);
-  // Stops and starts each node, when the one before knows a leader again. Replaces an earlier list.
+  // Begins a rolling restart: each node is stopped once the previous node is back and knows a
+  // leader. Replaces a rolling restart that is still in progress.
   void restart_in_turn(std::vector<NodeId> nodes, Duration down_for);
 
  private:
   struct Wanted {
     std::vector<NodeId> voters;
     Instant until;
-    bool leader_promotes = false;  // the new members; otherwise the operator does
-    std::uint64_t disasters = 0;   // before it
+    bool leader_promotes = false;  // the leader, not the operator, promotes the new members
+    std::uint64_t disasters = 0;   // World::disaster_count() when the change was requested
   };
   struct Rolling {
-    std::vector<NodeId> nodes;  // that have yet to come back
+    std::vector<NodeId> nodes;  // the nodes whose restart is not complete
     Duration down_for;
-    std::uint32_t life = 0;  // not 0: the first was told to stop in this life
+    // World::life_of(nodes.front()) when that node was told to stop; 0 until then.
+    std::uint32_t life = 0;
   };
 
   void change_members_in(Duration delay);
@@ -50,7 +54,7 @@ class Operator {
 
   World& world_;
   Wanted wanted_;
-  std::uint64_t generation_ = 0;  // of wanted_
+  std::uint64_t generation_ = 0;  // identifies the current wanted_
   Rolling rolling_;
 };
 

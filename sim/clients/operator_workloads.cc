@@ -1,4 +1,4 @@
-// Programs that look after the cluster, its members and its users.
+// Random client programs (workload.h) that administer the cluster, its members and its users.
 #include <fmt/format.h>
 
 #include "sim/clients/workload.h"
@@ -13,7 +13,7 @@ class OperatorWorkload final : public Workload {
 
   void step() override {
     step_later();
-    // Soon, because the other workloads need their writes.
+    // Disarm alarms at every step, because an alarm blocks the writes of the other workloads.
     if (const auto request = next_disarming(cluster_.world)) call(*request);
     if (one_in(4)) return change_members();
     if (one_in(20)) {
@@ -52,7 +52,8 @@ class OperatorWorkload final : public Workload {
     return one_in(2) ? Request(CheckHealth()) : GetStatus();
   }
 
-  // As vesperctl sends them. The changes of members are impossible.
+  // Returns a request of the kind that vesperctl sends. The membership changes among these requests
+  // are invalid on purpose.
   node::Request node_request() {
     static const std::string kLongAddress(limits::kAddressBytes + 1, 'a');
     const NodeId nobody(limits::kNodes);
@@ -74,7 +75,8 @@ class OperatorWorkload final : public Workload {
     return one_of(all);
   }
 
-  // It promotes and removes only the members that a client has added.
+  // Requests a random membership change. Only members that a client has added are promoted or
+  // removed.
   void change_members() {
     World& world = cluster_.world;
     const raft::Member last = world.members().members().back();
@@ -95,8 +97,9 @@ class OperatorWorkload final : public Workload {
   }
 };
 
-// Sets the users up. Then it takes something from one of them now and then, and gives it back.
-// Each user has a role of its own name.
+// Creates the users and enables authentication. Afterwards it occasionally changes a password, or
+// removes a user, a role assignment or a permission and restores it later. Each user except the
+// admin has a role with the same name as the user.
 class AdministratorWorkload final : public Workload {
  public:
   AdministratorWorkload(Client& client, Noticeboard& board) : Workload(client, board) {
@@ -119,7 +122,8 @@ class AdministratorWorkload final : public Workload {
     });
   }
 
-  // Some passwords are set as a bcrypt hash, with a new salt for each attempt. A few are cut short.
+  // Returns the plan's next request. Some passwords are sent as a bcrypt hash, with a new salt for
+  // each attempt. A few of these hashes are truncated, to make them invalid.
   service::Request next_request() {
     service::Request request = plan_.front();
     auto* const set = std::get_if<service::SetPassword>(&request);

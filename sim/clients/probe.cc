@@ -18,7 +18,8 @@ std::optional<std::string> Probe::try_member(NodeId member, bool is_full) {
       if (works) break;
       if (last_.error == service::error_of(kv::Failure::kNoSpace)) return std::nullopt;
       if (tries == kTries) return failure_;
-      // A backup that is read by offset keeps its place for a while after its client has gone.
+      // A backup that an earlier client has abandoned stays open until it times out, and may block
+      // the probe's backup. So wait longer before this retry.
       if (part == &Probe::try_maintenance)
         wait(cluster_.world.config().node.raft.waits.of(node::kBackupStalled) / 3,
              [] { return false; });
@@ -36,7 +37,7 @@ std::optional<std::string> Probe::try_way_out(NodeId member, std::size_t bytes) 
   member_ = member;
   for (int tries = 1; tries <= kTries && !is_over_; ++tries) {
     if (execute({kv::Delete{{kAll, kAll}}})) {
-      // It fails if the leader has compacted first.
+      // Ignore the result: the compaction fails if the leader has already compacted that far.
       execute({kv::Compact{last_.as<service::Executed>()->outcome->revision}});
       if (execute({kv::Put{"s/probe", unique_value(cluster_) + std::string(bytes, '.')}}))
         return std::nullopt;
@@ -83,7 +84,7 @@ bool Probe::grant(kv::LeaseId& lease) {
   return true;
 }
 
-// --- The calls. The rules judge what their replies say ---
+// --- The calls. The checkers in sim/check/service verify the contents of the replies ---
 
 bool Probe::try_keys() {
   return execute({kv::Put{"s/probe", unique_value(cluster_)}}) &&
@@ -146,7 +147,8 @@ bool Probe::try_maintenance() {
          (!has_room || (call(HashKeys()) && call(SaveSnapshot())));
 }
 
-// A follower gets another address, which needs all voters; or the leader hands over.
+// At the leader, tries a leadership transfer. At a follower, tries to change the address of another
+// follower. Both are skipped unless there are at least three voters, and all are working.
 bool Probe::try_members() {
   const World& world = cluster_.world;
   if (!call(service::ListMembers{true})) return false;

@@ -8,17 +8,18 @@ namespace vesper::sim {
 
 class Probe {
  public:
-  // `step` runs one event; false: the run is over.
+  // `step` runs one event of the simulation, and returns false if the run is over.
   Probe(Cluster& cluster, std::function<bool()> step) : cluster_(cluster), step_(std::move(step)) {
     cluster.client_names[kId] = "final probe";
   }
 
-  // Returns the call that still fails after a few tries, and its error; nothing if there is none.
-  // Without `is_full`, the probe makes only a write and a read.
+  // Probes the member. If a call still fails after a few tries, returns a description of the call
+  // and its error. If `is_full` is false, the probe makes only a write and a read.
   std::optional<std::string> try_member(NodeId member, bool is_full);
-  // Like try_member, but the calls delete all keys, compact, and then write about `bytes` bytes.
+  // Like try_member, but tests the recovery from a full store: deletes all keys, compacts, and then
+  // writes about `bytes` bytes.
   std::optional<std::string> try_way_out(NodeId member, std::size_t bytes);
-  // False: the time has passed, or the run is over.
+  // Runs the simulation until `is_done`. Returns false if `most` passes or the run ends first.
   bool wait(Duration most, const std::function<bool()>& is_done);
   // The id of the call that the probe has waited for last.
   std::uint64_t last_call() const { return last_call_; }
@@ -34,7 +35,7 @@ class Probe {
   using SharedPending = std::shared_ptr<Pending>;
 
   SharedPending open(const service::Request& request);
-  // These note a failure, and return false.
+  // On a failure, these functions describe it in failure_ and return false.
   bool has_replies(const SharedPending& pending, int count);
   bool succeeds(const SharedPending& pending);
   bool call(const service::Request& request) { return succeeds(open(request)); }

@@ -18,7 +18,8 @@ class StockClient {
   void stop() { client_.crash({}); }
 
   std::uint64_t successes() const { return successes_; }
-  // Such as `a put failed with "context deadline exceeded"`; empty: no call has failed.
+  // Describes the last failed call, such as `a put failed with "context deadline exceeded"`. Empty
+  // if no call has failed.
   const std::string& last_failure() const { return last_failure_; }
 
  private:

@@ -9,10 +9,11 @@ namespace vesper::sim {
 
 namespace {
 
-// Above those of all other clients.
+// The ids of these clients begin here, above the ids of all other clients.
 constexpr std::uint64_t kFirstStoreClient = 100'000;
 
-// Draws are made in statements or in braces, where their order is defined.
+// The base class of the programs below. They make their random draws in separate statements or
+// within braces, because C++ does not define the order in which function arguments are evaluated.
 class StoreProgram : public StoreClient {
  public:
   StoreProgram(Cluster& cluster, ClientId id, const ClientsSpec& spec, StoreKnowledge& known)
@@ -42,7 +43,7 @@ class StoreProgram : public StoreClient {
   bool one_in(std::uint64_t count) { return draws_.below(count) == 0; }
   std::string any_key() { return call_key(draws_.below(spec_.keys.value())); }
 
-  // At the member of this turn. `then` runs if the call succeeds, or if the store refuses it.
+  // Sends a call to member_. `then` runs if the call succeeds, or if the store refuses it.
   std::uint64_t call(service::Request request, Client::Then then = {},
                      std::optional<service::Authorization> token = {}) {
     ++counts_.operations;
@@ -61,7 +62,8 @@ class StoreProgram : public StoreClient {
         });
   }
 
-  // After a loss, the client waits for its timeout.
+  // Decides whether a message is lost, with the probability `share`. After a loss, the client stays
+  // busy until its timeout.
   bool loses(const Range<Parts>& share, std::uint64_t& losses) {
     if (!happens(share, draws_)) return false;
     ++losses;
@@ -75,10 +77,11 @@ class StoreProgram : public StoreClient {
   Client client_;
   RandomStream& draws_ = client_.draws();
   WorldCounts& counts_ = world_.counts();
-  NodeId member_;  // of this turn
+  NodeId member_;  // the member that the current turn calls
 
  private:
-  // False: the store has not decided about the call.
+  // Adds the response to the statistics. Returns true if the store has executed or refused the
+  // call, and false after a timeout, an overload or an unknown outcome.
   bool count(const Response& response) {
     using service::Code;
     if (response.reply) known_.revision = std::max(known_.revision, response.reply->revision);
@@ -101,7 +104,8 @@ class StoreProgram : public StoreClient {
   Instant waits_until_;
 };
 
-// Sends random operations (calls.h), and two sequences that chance alone would seldom bring.
+// Sends random operations (calls.h). It also provokes two races that would seldom occur by chance:
+// see write_during_password_change and read_during_sweep.
 class CallProgram final : public StoreProgram {
   using StoreProgram::StoreProgram;
 
@@ -150,7 +154,8 @@ class CallProgram final : public StoreProgram {
     execute(operation, on_end, known_.tokens.at(user));
   }
 
-  // The member accepts the token, but the write follows the new password in the Raft log.
+  // If `sent` changes a password, sends a write with that user's old token right behind it. The
+  // member still accepts the token, but the write comes after the new password in the Raft log.
   void write_during_password_change(const kv::Operation& sent) {
     const auto* change = std::get_if<kv::ChangeRules>(&sent.what);
     const auto* set = change ? std::get_if<kv::SetUser>(&change->what) : nullptr;
@@ -158,8 +163,8 @@ class CallProgram final : public StoreProgram {
       execute_with_token({kv::Put{any_key()}}, std::string(set->user));
   }
 
-  // A large delete is answered before its keys are swept. Meanwhile this reads and watches the key
-  // that is swept last.
+  // The store answers a large delete first, and removes (sweeps) the keys afterwards. This function
+  // sends such a delete, and during the sweep reads and watches the key that is swept last.
   void read_during_sweep() {
     std::vector<std::string> keys(std::min<std::size_t>(spec_.keys.value(), 12));
     kv::Transaction fill;
@@ -182,7 +187,8 @@ class CallProgram final : public StoreProgram {
 class KeeperProgram final : public StoreProgram {
   using StoreProgram::StoreProgram;
 
-  // In phases, so that leases that were kept alive expire too.
+  // Renews a random lease. In every third phase of 12 s, a lease is only queried and not renewed,
+  // so that leases also expire after they have been kept alive.
   void step(std::uint64_t /*number*/) override {
     const auto phase = static_cast<std::uint64_t>(world_.now().nanoseconds() /
                                                   Duration::seconds(12).nanoseconds());
@@ -224,7 +230,8 @@ class WatchProgram final : public StoreProgram {
 
   Duration some_time() { return draws_.between(Duration(), spec_.timeout.value()); }
 
-  // The old member keeps the stream for a while.
+  // Opens the stream, or breaks its connection so that it reopens. The old member notices the break
+  // only after a while.
   void reconnect() {
     if (world_.config().has_users) client_.act_as(draw_caller(draws_).user);
     if (stream_) return client_.break_connections(some_time());
@@ -262,7 +269,7 @@ class WatchProgram final : public StoreProgram {
 
   std::optional<WatchStream> stream_;
   std::uint64_t watchers_[4] = {};
-  std::uint64_t unanswered_ = 0;  // new watchers
+  std::uint64_t unanswered_ = 0;  // new watchers that have had no reply yet
 };
 
 }  // namespace

@@ -1,5 +1,6 @@
-// The clients of [[clients]] with `calls`, `keepers` or `watchers`. Each is a program on top of the
-// client library (client.h). Crowd owns them, and gives them their turns.
+// The simulated clients for a scenario's [[clients]] tables that set `calls`, `keepers` or
+// `watchers`. Each client is a program on top of the client library (client.h). The class Crowd
+// owns the clients, and tells each when to take a turn, that is, to make its next operation.
 #pragma once
 
 #include "core/service/passwords.h"
@@ -9,24 +10,24 @@ namespace vesper::sim {
 
 struct Cluster;
 
-// What these clients tell each other.
+// The state that these clients share.
 struct StoreKnowledge {
-  kv::Revision revision = 1;                     // the newest in a reply
-  std::size_t set_up = 0;                        // so many of set_up_step are done
-  std::map<std::string, service::Token> tokens;  // by user: that of the last login
+  kv::Revision revision = 1;                     // the highest revision in any reply
+  std::size_t set_up = 0;                        // how many steps of set_up_step() are done
+  std::map<std::string, service::Token> tokens;  // each user's latest token
 };
 
 class StoreClient {
  public:
   virtual ~StoreClient() = default;
   virtual bool is_busy() const = 0;
-  // Requires: it is not busy.
+  // Requires: !is_busy().
   virtual void take_turn(std::uint64_t number, RandomStream draws) = 0;
-  // It crashes, and stays busy.
+  // Crashes the client. is_busy() is true from then on.
   virtual void stop() = 0;
 };
 
-// All must outlive the result. Requires: spec.uses_store().
+// The reference arguments must outlive the returned client. Requires: spec.uses_store().
 std::unique_ptr<StoreClient> make_store_client(Cluster& cluster, ClientId id,
                                                const ClientsSpec& spec, StoreKnowledge& known);
 

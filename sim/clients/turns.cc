@@ -36,7 +36,8 @@ void Turns::begin(Instant due) {
     listed_->pop_front();
   }
   if (!is_heard()) return;
-  // A stream does not tell how far it is, but its next number does.
+  // Count how many random numbers the client has drawn. A RandomStream does not expose its
+  // position, so advance a copy until both streams would return the same next number.
   const auto peek = [](RandomStream draws) { return draws.next(); };
   for (; peek(counted_draws_) != peek(client_.draws()); ++told_.draw) counted_draws_.next();
   told_.at = due - Instant();

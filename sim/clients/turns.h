@@ -9,14 +9,15 @@ namespace vesper::sim {
 
 class Turns {
  public:
-  // Requires: the client has drawn nothing yet.
+  // Requires: the client has not drawn any random number yet.
   Turns(Client& client, std::uint64_t id);
 
   bool has_none() const { return listed_ && listed_->empty(); }
-  // The program is ready for another turn, and wants it now, or after the delay.
+  // Schedule the program's next turn, for now or after `delay`. If the turns are listed, the listed
+  // time is used instead.
   void take(const std::function<void()>& turn);
   void take_after(Duration delay, const std::function<void()>& turn);
-  // Counts a call of the current turn. False: the list of turns leaves this call out.
+  // Counts a call of the current turn. Returns false if ServiceSpec::only leaves this call out.
   bool admit_call();
 
  private:
@@ -26,8 +27,8 @@ class Turns {
 
   Client& client_;
   const RandomStream first_draws_;
-  RandomStream counted_draws_;                    // first_draws_ after told_.draw numbers
-  std::optional<std::deque<ClientTurn>> listed_;  // those that are left
+  RandomStream counted_draws_;                    // first_draws_, advanced by told_.draw numbers
+  std::optional<std::deque<ClientTurn>> listed_;  // the listed turns that are still to come
   std::optional<std::vector<std::uint64_t>> admitted_;
   std::uint64_t calls_ = 0;
   ClientTurn told_;

@@ -82,7 +82,8 @@ void WatchStream::on_events(Watcher& watcher, const service::WatchEvents& news,
   interest.keys = {watcher.wanted.key, watcher.wanted.end};
   client_.cluster().observer().on_watched(interest, watcher.delivered, events, call_, news.id);
   watcher.delivered = events.back().revision();
-  if (watcher.on_events) OnEvents(watcher.on_events)(events);  // it may remove the watcher
+  // Call a copy of the callback: the callback may remove the watcher, which destroys the original.
+  if (watcher.on_events) OnEvents(watcher.on_events)(events);
 }
 
 }  // namespace vesper::sim

@@ -27,9 +27,9 @@ class WatchStream {
 
  private:
   struct Watcher {
-    service::CreateWatch wanted;  // `from` moves on
+    service::CreateWatch wanted;  // `wanted.from` advances to the revision at which to resume
     OnEvents on_events;
-    kv::Revision delivered = 0;  // to the program
+    kv::Revision delivered = 0;  // the program has got all events up to this revision
     std::vector<kv::Event> fragments;
   };
 

@@ -11,14 +11,14 @@ namespace vesper::sim {
 
 // What the programs of a world know of each other. The noticeboard outlives their crashes.
 struct Noticeboard {
-  kv::Revision revision = 1;  // the newest in a reply
-  kv::LeaseId lease = 1;      // the last that was granted
+  kv::Revision revision = 1;  // the highest revision in any reply
+  kv::LeaseId lease = 1;      // the lease that was granted last
   std::map<std::string, std::string> passwords;
   std::uint32_t spares = 0;  // machines that may still be added
-  std::size_t set_up = 0;    // so many of near_miss::set_up_requests are done
+  std::size_t set_up = 0;    // how many of near_miss::set_up_requests() are done
 };
 
-// The last one has the role root.
+// The users that the programs act as. "admin" has the role root.
 inline constexpr std::array<const char*, 4> kWorkloadUsers{"u0", "u1", "u2", "admin"};
 
 // A value that no other call writes, by which the checkers recognise this call's write.

@@ -6,7 +6,7 @@ Workloads::Workloads(Cluster& cluster, std::uint32_t spares)
     : cluster_(cluster), board_{.spares = spares} {
   const ServiceSpec& spec = cluster.spec;
   for (const char* user : kWorkloadUsers) board_.passwords[user] = new_password(cluster);
-  // The ids are those of ServiceSpec::has_client.
+  // The client ids must match the ranges in ServiceSpec::has_client.
   add("writer", make_writer, 100, spec.writers.value(), 10);
   add("watcher", make_watcher, 200, spec.watchers.value(), 10);
   add("lease holder", make_lease_holder, 300, spec.lease_holders.value(), 0);
@@ -16,7 +16,8 @@ Workloads::Workloads(Cluster& cluster, std::uint32_t spares)
   add("slow reader", make_slow_reader, 900, spec.slow_readers.value(), 100);
   add("boundary tester", make_boundary_tester, 1100, spec.boundary_testers.value(), {});
   if (!spec.users) return;
-  // It has no faults, and a certificate: nobody could repair its password.
+  // The administrator gets no faults. It uses a certificate, because no other client could repair
+  // its password.
   processes_.push_back(
       {std::make_unique<Client>(cluster, 700, ClientOptions{.spreads_calls = true}),
        make_administrator, cluster.draws(Cluster::Draws::kClientFaults, 700), 700});
@@ -89,7 +90,7 @@ void Workloads::disarm_alarms() {
   cluster_.client_names[800] = "last operator";
   if (!disarmer_) disarmer_ = std::make_unique<Client>(cluster_, 800, ClientOptions());
   CallSettings settings{.member = cluster_.world.leader()};
-  settings.timeout = Duration::seconds(5);  // that member may be removed meanwhile
+  settings.timeout = Duration::seconds(5);  // the chosen member may be removed meanwhile
   disarmer_->call(*request, settings, [this](const Response&) { is_disarming_ = false; });
 }
 

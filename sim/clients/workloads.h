@@ -1,4 +1,5 @@
-// The clients that a ServiceSpec names, each with its workload, and their random faults.
+// Runs the simulated clients that a ServiceSpec asks for. Each client runs a random program
+// (workload.h), and suffers random pauses, broken connections and crashes.
 #pragma once
 
 #include <list>
@@ -9,11 +10,12 @@ namespace vesper::sim {
 
 class Workloads {
  public:
-  // Starts them. `spares`: the machines that their operators may add.
+  // Starts the clients. `spares` is how many machines the operator clients may add to the cluster.
   Workloads(Cluster& cluster, std::uint32_t spares);
-  // All crash, and none starts again.
+  // Crashes all clients for good.
   void stop();
-  // Goes on to disarm the alarms that they have left.
+  // Sends a request to disarm one alarm that the clients have left raised, unless such a request is
+  // still open. Call this repeatedly to disarm all alarms.
   void disarm_alarms();
 
  private:
@@ -27,7 +29,8 @@ class Workloads {
     std::unique_ptr<Workload> program;
   };
 
-  // Without `root_percent`, the program chooses a certificate for each call.
+  // Adds `count` clients. `root_percent` is the chance that a client's user has the role root. If
+  // it is nullopt, the clients have no fixed user: their program picks a certificate for each call.
   void add(const std::string& name, Maker make, std::uint64_t first_id, std::uint64_t count,
            std::optional<std::uint64_t> root_percent);
   void start(Process& process);

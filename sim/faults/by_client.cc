@@ -71,7 +71,7 @@ struct ReferenceFinder {
   References found;
 };
 
-// The keys of an AnswerSpec that describe a successful answer.
+// Collects the keys that are set in an AnswerSpec, except `error` and `may_fail`.
 struct AnswerParts {
   void may(std::string_view key, const auto& member) {
     if (member && key != "error" && key != "may_fail") given.push_back(key);

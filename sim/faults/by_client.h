@@ -1,4 +1,5 @@
-// The action of a step with `client = "NAME"`: a verb (verbs.h), and the answer that it must get.
+// The action of a scenario step with `client = "NAME"`. It consists of a verb (verbs.h), which says
+// what the client does, and the answer that the client must get.
 #pragma once
 
 #include <array>
@@ -8,7 +9,7 @@
 
 namespace vesper::sim {
 
-// The parts of an answer that a step can expect. Without `error` or `may_fail`, it expects success.
+// What a step expects of its answer. Without `error` or `may_fail`, the call must succeed.
 struct AnswerSpec {
   std::optional<std::string> error;  // a part of the message
   bool may_fail = false;
@@ -34,7 +35,8 @@ struct AnswerSpec {
   bool operator==(const AnswerSpec&) const = default;
 };
 
-// What a step needs from earlier ones.
+// The names by which a step refers to earlier steps: leases, won locks or elections, and steps
+// whose revision it uses.
 struct References {
   std::vector<std::string> leases;
   std::vector<std::string> won;
@@ -59,10 +61,12 @@ struct ByClient {
     }(verb);
   }
   const ActionWord& word() const;
-  // The keys of `expect` beside error and may_fail: "count, revision".
+  // The keys that `expect` may have for this verb besides `error` and `may_fail`, for example
+  // "count, revision".
   std::string_view expects() const;
   References references() const;
-  // The keys that it may change, without those of locks and leases.
+  // The store's keys that this step may put or delete. Changes through locks and leases are left
+  // out.
   std::vector<verbs::Keys> written() const;
 
   void keys(auto& visitor) {

@@ -6,9 +6,10 @@ namespace vesper::sim::actions {
 
 namespace {
 
-// From the end of a process to its next start. Its clients notice meanwhile that it is gone.
+// How long the operator waits before restarting a stopped node. In this time, the node's clients
+// notice that it is gone.
 constexpr Duration kOperatorTime = Duration::milliseconds(100);
-// A node without a leader refuses to make a snapshot.
+// How often to repeat the request for a snapshot, which a node refuses while it has no leader.
 constexpr Duration kSnapshotRetry = Duration::milliseconds(200);
 
 std::optional<RuleProblem> check_one(const std::vector<Selector>& nodes) {
@@ -16,10 +17,10 @@ std::optional<RuleProblem> check_one(const std::vector<Selector>& nodes) {
   return RuleProblem{"node", "expected one node"};
 }
 
-// The step ends with that.
+// Restarts the nodes after kOperatorTime. The scenario's current step ends only then.
 void start_soon(Stage& stage, const std::vector<NodeId>& nodes) {
   World& world = stage.world;
-  world.after(kOperatorTime, [] {});  // there may be no other event
+  world.after(kOperatorTime, [] {});  // ensures an event at that time, to run the check below
   stage.unfinished[stage.step] = [&world, nodes, due = world.now() + kOperatorTime] {
     if (world.now() < due) return false;
     for (const NodeId node : nodes) world.restart(node);
@@ -27,7 +28,8 @@ void start_soon(Stage& stage, const std::vector<NodeId>& nodes) {
   };
 }
 
-// Waits for a snapshot with all that the node has applied when it is first asked.
+// Saves a node's snapshot as a backup. The stage calls this object repeatedly until it returns
+// true. The snapshot must cover all entries that the node had applied when it was first asked.
 struct SnapshotSaver {
   bool operator()() {
     World& world = stage.world;

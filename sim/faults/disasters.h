@@ -1,4 +1,5 @@
-// An operator's actions around a disaster: a backup, a restore, a forced new cluster.
+// The scenario actions for disaster recovery: saving a backup, restoring it, and forcing a new
+// cluster.
 #pragma once
 
 #include "sim/faults/action.h"
@@ -17,8 +18,8 @@ struct Restore : OnNodes {
   static constexpr ActionWord kWord{"restore",
                                     "gives initial members new directories from a backup",
                                     "node = \"all\"\nfrom = \"backup\""};
-  std::string from;   // the name of a step `snapshot`
-  std::string token;  // empty: that of the first cluster
+  std::string from;   // the name of the `snapshot` step that saved the backup
+  std::string token;  // the cluster token; if empty, the original cluster's token is used
   bool bump_revision = true;
   bool start = true;
 

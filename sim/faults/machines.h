@@ -1,4 +1,4 @@
-// What operators do to whole machines: they copy them, and move them to other addresses.
+// The scenario actions that clone a whole machine, or move it to another address.
 #pragma once
 
 #include "sim/faults/action.h"

@@ -13,7 +13,8 @@ bool touches_everything(const Action& action) {
 Harm harm_of(const Action& action, const Stage& stage, const std::vector<NodeId>& nodes) {
   if (!is_fault(action)) return {};
   if (touches_everything(action)) return {.nodes = stage.all()};
-  // These add messages, or change the members by joint consensus, which keeps a quorum.
+  // These actions cannot cost the quorum: Replay and Stray only add messages, and Members uses
+  // joint consensus.
   if (node::is_any_of<actions::Replay, actions::Stray, actions::Members>(action)) return {};
   const auto of_links = [](const std::optional<std::vector<LinkEnds>>& links) {
     return Harm{.links = links.value_or(std::vector<LinkEnds>())};
@@ -32,7 +33,9 @@ Harm harm_of(const Action& action, const Stage& stage, const std::vector<NodeId>
 }
 
 bool leaves_quorum(const World& world, const Harm& harm) {
-  if (world.had_disaster()) return false;  // no single quorum exists then
+  // After a restore or a forced new cluster, there may be several clusters, and so no single
+  // quorum.
+  if (world.had_disaster()) return false;
   const Works is_healthy = at_least(world, Reach::kFair);
   const auto is_touched = [&](NodeId from, NodeId to) {
     return std::ranges::count(harm.links, LinkEnds(from, to)) != 0;

@@ -16,9 +16,11 @@ struct Harm {
 
 // Whether the action works on all links or nodes, so that the guard could never allow it.
 bool touches_everything(const Action& action);
-// What the action would touch now. `nodes` are those of nodes_of (list.h).
+// The nodes and links that the action would affect if it ran now. `nodes` are the nodes that the
+// action selects (nodes_of in list.h).
 Harm harm_of(const Action& action, const Stage& stage, const std::vector<NodeId>& nodes);
-// Whether a majority of healthy voters would still reach each other in both directions.
+// Whether, after `harm`, a quorum of healthy voters would still reach each other in both
+// directions.
 bool leaves_quorum(const World& world, const Harm& harm);
 
 }  // namespace vesper::sim

@@ -1,6 +1,6 @@
-// The named clients of a scenario. Each does what its steps say (sim/faults/by_client.h) through
-// the client library, and compares the answers with those that the steps expect. A step is known by
-// its place in the scenario.
+// The interface to the named clients of a scenario. Each client carries out its steps
+// (sim/faults/by_client.h) through the client library, and compares each answer with the answer
+// that the step expects. `step` is always the index of a step in the scenario.
 #pragma once
 
 #include <optional>
@@ -23,28 +23,28 @@ class ScriptedClients {
  public:
   virtual ~ScriptedClients() = default;
 
-  // Why the step cannot begin yet.
+  // Returns why the step cannot begin yet, or nullopt if it can.
   virtual std::optional<std::string> obstacle(std::size_t step) const = 0;
-  // False: it changes nothing. Requires: there is no obstacle.
+  // Begins the step. Returns false if the step changes nothing. Requires: there is no obstacle.
   virtual bool begin(std::size_t step, std::optional<NodeId> member) = 0;
-  // Whether the next step may follow. Requires: it has begun.
+  // Whether the scenario may go on to the next step. Requires: `step` has begun.
   virtual bool is_done(std::size_t step) const = 0;
   virtual void resume(const std::string& client) = 0;
   virtual void resume_all() = 0;
-  // Nothing if no required answer or event is missing. Otherwise the latest timeout of such a call,
-  // or the start of the run if none has a timeout.
+  // Returns the latest deadline among the calls that still lack a required answer or event. A call
+  // without a deadline counts with the start of the run. Returns nullopt if nothing is missing.
   virtual std::optional<Instant> missing_until() const = 0;
-  // All vanish. An answer or an event that is still missing counts as wrong.
+  // Stops all clients. An answer or an event that is still missing counts as a wrong answer.
   virtual void stop() = 0;
 
   virtual bool has(const std::string& client) const = 0;
   virtual Injector& faults() = 0;
 
-  // Nothing until its grant has succeeded.
+  // Returns the id of the named lease, or nullopt until its grant has succeeded.
   virtual std::optional<kv::LeaseId> lease(const std::string& name) const = 0;
-  // Nothing until the step `snapshot` of this name has succeeded.
+  // Returns the backup of the `snapshot` step with this name, or nullopt until that step succeeds.
   virtual std::optional<SharedBytes> backup(const std::string& name) const = 0;
-  // The first one.
+  // The first answer that differed from what its step expected, if any.
   virtual const std::optional<WrongAnswer>& wrong_answer() const = 0;
 };
 

@@ -10,17 +10,18 @@
 
 namespace vesper::sim::verbs {
 
-// --- References to what earlier steps have got ---
+// --- References to the results of earlier steps ---
 
 struct Name {
   std::string text;
   bool operator==(const Name&) const = default;
 };
-// Given by a `grant` of any client.
+// The name that a `grant` step of any client has given to a lease.
 struct LeaseName : Name {};
 // A lock or an election that this client has won.
 struct WonName : Name {};
-// A number, or the revision in the answer to a step plus a number.
+// A revision: `number` itself if `step` is empty. Otherwise `number` is added to the revision in
+// the answer to the step with that name.
 struct Revision {
   std::string step;
   std::uint64_t number = 0;
@@ -57,7 +58,7 @@ struct Keys {
     visitor.may(KeyWord{"end", "excluded end of a key range"}, end);
   }
   std::optional<RuleProblem> check() const;
-  // The two ends, as in kv::KeyRange.
+  // The start and the end of the selected range, in the form that kv::KeyRange uses.
   std::string range_key() const;
   std::string range_end() const;
   bool operator==(const Keys&) const = default;
@@ -105,13 +106,13 @@ struct Compare {
   using Relation = kv::Compare::Relation;
   std::string key;
   Relation is = Relation::kEqual;
-  // Exactly one of the rest.
+  // Exactly one of the following members must be set.
   std::optional<std::string> value;
   std::optional<std::uint64_t> version;
   std::optional<Revision> created;
   std::optional<Revision> modified;
   std::optional<LeaseName> lease;
-  std::optional<WonName> holds;  // without a key
+  std::optional<WonName> holds;  // requires an empty `key`
 
   void keys(auto& visitor) {
     visitor.may(KeyWord{"key", "the key"}, key);

@@ -46,7 +46,7 @@ std::string keys_and_options(const kv::Range& range) {
   return range.serializable ? text + ", serializable" : text;
 }
 
-// Txn::if_held makes such a pair.
+// Whether these two compares are the pair that Txn::if_held generates.
 bool tests_lock(const kv::Compare& first, const kv::Compare& second) {
   using Relation = kv::Compare::Relation;
   return first.keys.key == second.keys.key && first.target == kv::Target::kCreated &&
@@ -80,7 +80,8 @@ std::string name_of_lease(kv::LeaseId lease) {
 std::string ClientWords::of(kv::KeyRange keys) {
   if (keys.end.empty()) return quote(keys.key);
   if (const auto prefix = as_prefix(keys)) return quote(*prefix);
-  // A later page of a list ends where its prefix does.
+  // Recognise a later page of a prefix listing: the range begins just after a key, and ends where
+  // the prefix ends.
   const std::string_view start = keys.key.substr(0, keys.end.size());
   if (keys.key.ends_with('\0') && as_prefix({start, keys.end}))
     return fmt::format("{} after {}", quote(start), quote(keys.key.substr(0, keys.key.size() - 1)));

@@ -1,4 +1,5 @@
-// Draws what is below the nodes: the time axis, the witnesses of the violation, and the rows of rows.js.
+// Draws the part of a picture below the nodes' lanes: the time axis, the witnesses (the operations that show the
+// violation), and the rows of rows.js.
 /* global run, causes, xs, view, measured, px, width, laneY, countWhile, withAnswer */
 /* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(drawBelowNodes|heightBelowNodes)$"}] */
 
@@ -34,7 +35,8 @@ function drawBadge(c, operation, x, y) {
   c.restore();
 }
 
-// Time is squeezed unevenly, so each part of the axis gets the roundest time that is in it.
+// The time axis is not linear, so ticks cannot be evenly spaced. Each section of the axis gets one tick, at the time
+// within that section that has the fewest decimal digits.
 function drawAxis(c, top) {
   const between = (from, to, value) => {
     const next = Math.min(countWhile(from, each => each < value), from.length - 1), last = Math.max(next - 1, 0);
@@ -76,7 +78,8 @@ function drawWitness(c, operation, top) {
   setFont(c, "11px");
 }
 
-// Puts each item on the first line that has room for it and its text. Those without room lose their text.
+// Puts each item on the first line that has room for the item and its text. Items that fit nowhere go on one extra
+// line, without their text.
 function placeItems(c, items, linesMost) {
   const lines = [], right = measured.width - 4, isWitness = item => causes.story.includes(item.operation);
   const isCrowded = items.length > 60, placed = [], bare = [];

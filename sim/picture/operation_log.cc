@@ -113,7 +113,7 @@ void OperationLog::on_call_step(Instant at, const CallStep& step) {
     if (asked.topic == Topic::kOther) return void(call->notes.emplace_back(stamp(at), asked.text));
     Logged& part = add(at, call->client, call->node, std::move(asked));
     call->newest_part = &part;
-    part.faults.swap(call->faults);  // they have delayed this message
+    part.faults.swap(call->faults);  // the stream's faults so far have delayed this message
     part.caller = call->caller;
     unanswered_[step.call].push_back(&part);
     if (const auto* renew = std::get_if<service::RenewLease>(*message))
@@ -205,7 +205,8 @@ void OperationLog::on_submitted(Instant at, NodeId node, RequestId id, const nod
   if (is_of_service && is_any_of<node::Put>(request)) service_put_ = logged;
   if (is_call) return;
   logged->caller = caller_in(request);
-  // The replies of a call describe its watchers.
+  // Do not show the node's watch request as a watcher: the log already builds each watcher from the
+  // replies of the client's call.
   if (logged->asked.topic == Topic::kWatcher) logged->asked.topic = Topic::kOther;
 }
 

@@ -12,7 +12,8 @@ namespace vesper::sim {
 
 // Cuts a client's key or value to at most `most` bytes, and marks the cut with dots.
 inline std::string shortened(std::string_view text, std::size_t most = 60) {
-  while (most > 0 && most < text.size() && (text[most] & 0xC0) == 0x80) --most;  // inside UTF-8
+  // Do not cut inside a UTF-8 character.
+  while (most > 0 && most < text.size() && (text[most] & 0xC0) == 0x80) --most;
   return std::string(text.substr(0, most)) + (text.size() > most ? "..." : "");
 }
 
@@ -24,7 +25,7 @@ struct Summary {
   std::string text;
   Topic topic = Topic::kOther;
   std::string subject;  // the key, the lease, the candidate's key, or the watched keys
-  std::string value;    // of a put, or what a get has found
+  std::string value;    // the value that a put writes, or that a get has found
 };
 
 class OperationLog : public WorldObserver {
@@ -41,14 +42,14 @@ class OperationLog : public WorldObserver {
     Summary asked;
     Stamp start;
     bool is_internal = false;  // the request comes from a node, not from a client
-    std::string caller;        // " as 'ann'"
+    std::string caller;        // a suffix for the text, such as " as 'ann'"
     std::optional<Stamp> end;
     Outcome outcome = Outcome::kUnknown;
     std::string answer;  // until `end` is set: the reply that is on its way to the client
     std::vector<std::pair<Stamp, std::string>> notes;   // replies of a stream, and further attempts
-    std::vector<std::pair<Stamp, std::string>> faults;  // that were aimed at it
+    std::vector<std::pair<Stamp, std::string>> faults;  // the faults that hit this item
     const Logged* newest_part = nullptr;  // find() returns this part instead of its stream
-    Duration lasts;                       // of a mark
+    Duration lasts;                       // only for Topic::kMark: how long the mark lasts
   };
   struct Change {
     Stamp when;
@@ -77,7 +78,7 @@ class OperationLog : public WorldObserver {
   const std::deque<Logged>& operations() const { return operations_; }
   const std::vector<Change>& changes() const { return changes_; }
   const std::deque<Lifetime>& lifetimes() const { return lifetimes_; }
-  // Nullptr: the log has no operation with this id.
+  // Returns nullptr if the log has no operation with this id.
   const Logged* find(const OperationRef& name) const;
   // The operations that the evidence cites and the log has, each only once.
   std::vector<Named> witnesses(const Evidence& evidence) const;
@@ -116,13 +117,14 @@ class OperationLog : public WorldObserver {
   void end_call(Instant at, std::uint64_t call, const std::string& why);
   void on_noted(Instant at, const CallStep& step);
   void on_stream_reply(Instant at, Logged& stream, const CallStep& step);
-  // The open call at this node that asks what `asked` says. Nullptr unless there is exactly one.
+  // Returns the open call at this node whose summary equals `asked`, or nullptr unless there is
+  // exactly one.
   Logged* served_by(NodeId node, const Summary& asked) const;
 
   std::deque<Logged> operations_;
   std::map<OperationRef, Logged*> names_;
   std::map<OperationRef, Index> entries_;  // the entry that made each revision or RBAC change
-  std::map<std::string, Logged*> puts_;    // of /request, by their text
+  std::map<std::string, Logged*> puts_;    // the puts of the REST API, by Summary::text
   Logged* service_put_ = nullptr;          // a service's put, about to get its OperationId
   CallRef replied_;  // the part of a stream that has got a reply in this event
   Index applied_;
@@ -135,9 +137,9 @@ class OperationLog : public WorldObserver {
   std::map<std::string, Lifetime*> leased_keys_;
 };
 
-// Like run_scenario, but also fills RunResult::witnesses. Only if the violation cites operations is
-// the scenario run a second time, with an OperationLog, so other runs do not pay for the log.
-// `again` are the observers of the second run.
+// Like run_scenario, but also fills RunResult::witnesses. If the run has a violation that cites
+// operations, the scenario is run a second time with an OperationLog. So other runs do not pay for
+// the log. `again` are the observers of the second run.
 RunResult run_with_witnesses(const Scenario& scenario, RunOptions options, const Observers& again);
 
 }  // namespace vesper::sim

@@ -1,11 +1,12 @@
-// The causes in the run of a real program. No rule knows why it has failed, so they are the faults, the calls that these hit,
-// and what often goes wrong next: a write is sent again, a lease expires, a watcher misses a change.
+// Selects the likely causes of a failure, for the picture of a real program that ran against the simulator. No
+// invariant says why such a program has failed. So the picture shows the faults, the calls that the faults hit, and
+// what often goes wrong next: a write is sent again, a lease expires, or a watcher misses a change.
 /* global DONE, countWhile */
 /* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^findProgramCauses$"}] */
 
 const FAULTS_TOLD = 3, CALLS_AROUND = 3;
 
-// Those of the first test that has failed, if the program names its tests.
+// Returns the faults during the first failed test, if the program reports its tests. Otherwise returns all faults.
 function suspectFaults(run) {
   const marks = [...run.asked.values()].filter(each => each.who === "tests");
   const failure = marks.findIndex(each => each.text === "the test fails");
@@ -19,7 +20,7 @@ function programStory(run, calls) {
     operation.role = [role, operation.role].filter(Boolean).join("; ");
     story.add(operation);
   };
-  // For what is no call.
+  // Makes a pseudo-operation for something that is not a call, such as a node's fault or a lease's expiry.
   const happening = (who, text, m, node = -1) =>
     ({id: -1 - story.size, who, text, node, start: m, end: m, time: run.times[m], answer: "", isInternal: true});
   const isWrite = each => /^(put|erase)|\.(put|erase|erase_prefix)\(/.test(each.text);

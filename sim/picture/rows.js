@@ -1,5 +1,6 @@
-// The rows below the nodes: revisions, leases, locks, watchers and clients. A row has a name and items. An item lasts from one
-// moment to another, and has a text, a look (draw_rows.js), and perhaps the operation that it shows.
+// Builds the rows that a picture shows below the nodes: revisions, leases, locks, watchers and clients. A row has a
+// name and items. An item has a start, an end, a text, a look (a key of LOOKS in draw_rows.js), and optionally the
+// operation that it shows.
 /* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^rowsOf$"}] */
 
 const CONNECTION_ROWS = 6;
@@ -62,7 +63,7 @@ function watcherRows(run, watchers) {
   }));
 }
 
-// A pause without a known length lasts until the client's next mark.
+// Extends each pause of unknown length up to the client's next mark (a note such as "goes on" or "exits").
 function withPauses(items) {
   const marks = items.filter(item => item.look === "mark");
   marks.forEach((mark, i) => {
@@ -71,7 +72,8 @@ function withPauses(items) {
   return items;
 }
 
-// The clients that only get and put are many, and share a row. So do the connections of a program that has many.
+// Each client gets its own row, with two exceptions. The many clients that only get and put share one row. A real
+// program's connections share one row if there are more than CONNECTION_ROWS.
 function clientRows(operations) {
   const isPlain = each => ["get", "put"].includes(each.topic) && /^(c\d+|a client)$/.test(each.who);
   const areMany = grouped(operations.filter(isConnection), each => each.who).size > CONNECTION_ROWS;
@@ -81,7 +83,7 @@ function clientRows(operations) {
       items: withPauses(own.map(each => itemOf(each, (isPlain(each) ? each.who + " " : "") + withAnswer(each))))}));
 }
 
-// Rows with a witness come first.
+// Returns all rows. The revisions come first, and then the rows with a witness (an operation that shows the violation).
 function rowsOf(run, witnesses) {
   const all = [...run.asked.values()], about = topic => all.filter(each => each.topic === topic);
   const isElsewhere = each => each.isInternal || ["watcher", "stream"].includes(each.topic) || each.text.startsWith("renew ");

@@ -127,8 +127,8 @@ std::string caller_in(const node::Request& request) {
 std::string caller_in(const Attempt& attempt) {
   const service::Credentials& said = attempt.options.credentials;
   kv::Caller caller;
-  if (said.certificate != kv::kRoot)
-    caller.user = said.certificate;  // that is every client's default
+  // Root's certificate is not mentioned, because it is every client's default.
+  if (said.certificate != kv::kRoot) caller.user = said.certificate;
   if (const auto* token = std::get_if<service::Token>(&said.authorization))
     caller.user = token->user;
   if (const auto* login = std::get_if<service::Password>(&said.authorization))

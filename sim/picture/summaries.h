@@ -13,7 +13,7 @@ Summary summary_of(const kv::Operation& operation);
 Summary summary_of(const node::Request& request);
 Summary summary_of(const ClientCall& call);
 Summary summary_of(const service::Message& message);
-// " as 'ann'", or nothing.
+// Return a suffix that names the caller, such as " as 'ann'", or an empty string.
 std::string caller_in(const node::Request& request);
 std::string caller_in(const Attempt& attempt);
 

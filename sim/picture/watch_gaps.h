@@ -1,7 +1,7 @@
-// Finds a change that a served program has missed, to explain a failure. A change is missed if it
-// comes after the program's last read or watch event for some keys, and before the start of the
-// next watcher of these keys. A program may spread its calls over several connections, so all
-// clients count as one program.
+// Finds a change that a program under `vesper-sim serve` has missed, to explain a failure. A change
+// is missed if it comes after the program's last read or watch event for some keys, and before the
+// start of the next watcher of these keys. A program may spread its calls over several connections,
+// so all clients count as one program.
 #pragma once
 
 #include <deque>
@@ -15,10 +15,10 @@ namespace vesper::sim {
 
 class WatchGaps final : public WorldObserver {
  public:
-  // Only watchers that start at this time or later can miss a change.
+  // Only watchers that start at `since` or later are checked.
   explicit WatchGaps(Instant since) : since_(since) {}
 
-  // The first such change and its watcher, or nothing.
+  // The first missed change and the watcher that missed it. Empty if no change was missed.
   const Witnesses& witnesses() const { return found_; }
 
   void on_call_step(Instant at, const CallStep& step) override;
@@ -26,7 +26,7 @@ class WatchGaps final : public WorldObserver {
 
  private:
   struct OpenCall {
-    std::optional<std::string> read;  // its first key
+    std::optional<std::string> read;  // if the call is a read: the first key of its range
     std::deque<service::CreateWatch> asked;
     std::map<node::WatchId, std::string> watched;  // each watcher's first key
   };

@@ -1,4 +1,5 @@
-// The calls of a Client: what each sends, and what it makes of the answer.
+// Implements the calls of a property test's Client: the request that each call sends, and how the
+// response becomes a result or an exception.
 #include <fmt/format.h>
 
 #include "sim/property/process.h"
@@ -88,7 +89,7 @@ std::string result_text(const Lock& lock) {
 Client::Compacted::Compacted(Revision oldest_kept)
     : Rejected(service::error_of(kv::Failure::kCompacted).message), oldest(oldest_kept) {}
 
-// --- The way of a call ---
+// --- The steps that all calls share ---
 
 template <class T>
 Task<T> Process::call(std::string text, CallKind kind, Task<T> work) {
@@ -274,7 +275,7 @@ Task<> Process::revoke(Lease lease) {
 
 Task<Lock> Process::lock(std::string_view name, Lease lease) {
   if (lease == Lease::kNone) throw std::invalid_argument("lock needs a lease from grant()");
-  // The simulator's rules tell the calls of one lease apart by their values.
+  // The value is unique, so that the checkers can tell apart the lock calls that share a lease.
   const service::Campaign campaign{std::string(name), kv::LeaseId(lease),
                                    fmt::format("#{}", ++shared_.cluster.last_id), true};
   const auto held = [](const sim::Response& response) {
@@ -347,7 +348,8 @@ Task<std::vector<KeyValue>> Process::take_changes(Watch open, std::optional<Time
 
 Task<> Process::sleep(Time time) {
   require_time("the time of a sleep", time);
-  // A backoff grows with the length of a fault.
+  // After a fault, a sleep may be a backoff that has grown during the fault. Such a sleep must not
+  // make the case count as stuck.
   if (shared_.history.faults > 0)
     shared_.timeline.allow_for(world_.now(), world_.now() + to_duration(time));
   return call(fmt::format("sleep {} ms", time.count()), CallKind::kWait,

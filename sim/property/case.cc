@@ -15,20 +15,22 @@ namespace vesper::property {
 
 namespace {
 
-// Conditions and timeouts are checked at least so often, also in an idle cluster.
+// The interval at which conditions and timeouts are checked if no other event occurs. It is five
+// times as long once the cluster has been idle for kIdleAfter.
 constexpr Duration kTick = Duration::milliseconds(100);
 constexpr Duration kIdleAfter = Duration::seconds(15);
-// Background programs run on for so long after the last operation or fault.
+// How long background programs keep running after the last operation or fault.
 constexpr Duration kSettleTime = Duration::seconds(10);
 
 struct Rule {
   std::string name;
   Simulation::Condition holds;
-  // The revision and World::finished_tasks at its last check, if it has read only keys then.
+  // The revision and World::finished_tasks() at the rule's last check. Empty if that check read the
+  // time or the nodes, so that its result cannot be reused.
   std::optional<std::pair<Revision, std::uint64_t>> checked_at;
 };
 
-// All that the property says before it runs its plan.
+// Everything that the property sets before it calls Simulation::run().
 struct Settings {
   std::map<std::string, std::string> given;
   std::vector<Rule> always;
@@ -39,7 +41,7 @@ struct Settings {
   std::optional<Time> long_fault;
 };
 
-// What it means that the user's code has thrown this. Sets the report's subject.
+// Converts an exception from the user's code into a violation, and sets the report's subject.
 sim::Violation judge_exception(const std::exception_ptr& error, CaseReport& report) {
   try {
     std::rethrow_exception(error);
@@ -67,7 +69,7 @@ Task<> write_given(Client& client, const std::map<std::string, std::string>& giv
   }
 }
 
-// The label of a witness, such as: reads "a", answered at revision 5
+// Describes a call for the report of a violation, such as: reads "a", answered at revision 5
 std::string role_of(const History::Call& call) {
   constexpr const char* kVerbs[] = {"reads", "asks to change", "watches"};
   const bool has_keys = !call.keys.empty();
@@ -159,12 +161,14 @@ class PlanDriver final : public sim::Driver {
     if (!is_done()) world_.after(is_idle_ ? kTick * 5 : kTick, [this] { tick(); });
   }
 
-  // While the programs only wait, for example for a long lease, heartbeats are as rare as the
-  // election timeout allows. A network that loses some needs three in that time.
+  // Speeds up the simulation while the programs only wait, for example for a long lease: heartbeats
+  // become as rare as the election timeout allows. On a lossy network, three heartbeats are sent
+  // within each election timeout.
   void pace_heartbeats() {
     const std::pair activity(model_.now().revision, world_.counts().faults);
     if (std::exchange(activity_, activity) != activity) active_at_ = world_.now();
-    // Each election renews all leases, so rare heartbeats must not cause one after another.
+    // If the leader changes while heartbeats are rare, return to the usual rate for good. Each
+    // election renews all leases, so repeated elections would keep leases from expiring.
     if (is_idle_ && world_.now() != active_at_ && world_.leader() != leader_)
       has_lost_leader_ = true;
     leader_ = world_.leader();
@@ -178,8 +182,9 @@ class PlanDriver final : public sim::Driver {
                  is_idle ? rare / (plan_.cluster.loss_percent == 0 ? 1 : 3) : Duration()));
   }
 
-  // Most events are heartbeats. They change neither keys nor the property's variables, because
-  // programs run only in tasks. So the rule's last answer still holds.
+  // Whether the result of the rule's last check is still valid. Keys change only with the revision,
+  // and the property's variables change only in tasks of the World. Most events are heartbeats,
+  // which change neither.
   bool is_unchanged(const Rule& rule, Revision at) const {
     return rule.checked_at == std::pair(at, world_.finished_tasks());
   }
@@ -192,7 +197,8 @@ class PlanDriver final : public sim::Driver {
     return does;
   }
 
-  // One event may commit several revisions, or none.
+  // Checks `always` and `sometimes` at each revision that the last event has committed, or at the
+  // current revision if the event has committed none.
   std::optional<sim::Violation> check_always() {
     const Revision newest = model_.now().revision;
     for (Revision at = std::min(checked_ + 1, newest); at <= newest; ++at) {
@@ -240,7 +246,9 @@ class PlanDriver final : public sim::Driver {
     return std::nullopt;
   }
 
-  // An operation need not end if it is plainly a controller, and eventually() says what it owes.
+  // Reports an unfinished operation as stuck. The exception is a controller, which reacts to
+  // changes in an endless loop: it may run on if it has missed no change and an eventually() is
+  // pending.
   std::optional<sim::Violation> check_endless(const Process& process) const {
     const std::optional<KeyValue> missed = report_.history.missed_by(process.id(), model_);
     if (!missed && !settings_.eventually.empty() && process.acts_as_controller())
@@ -258,8 +266,8 @@ class PlanDriver final : public sim::Driver {
              settings_.timeout.count(), process.last_call(), hint)});
   }
 
-  // The witnesses are the write that has just made the condition false, if there is one, and the
-  // last calls with the keys that the condition has read.
+  // Builds the violation for a false condition. It cites the write that has just made the condition
+  // false, if there is one, and the last calls on the keys that the condition has read.
   sim::Violation blame(const Rule& rule, const ObservedState& state, const char* kind,
                        std::string_view what) {
     report_.subject = rule.name;
@@ -281,7 +289,8 @@ class PlanDriver final : public sim::Driver {
             last_calls([&](const History::Call& call) { return call.client == process.id(); })};
   }
 
-  // A missed change comes first, if a call of that client with that key would be a witness.
+  // Collects the latest calls that satisfy `is_witness`. Before them come the changes that clients
+  // have missed, if `is_witness` accepts the client and the key of the change.
   sim::Evidence last_calls(const std::function<bool(const History::Call&)>& is_witness) const {
     sim::Evidence evidence;
     for (const Process& process : processes_) {
@@ -291,7 +300,7 @@ class PlanDriver final : public sim::Driver {
                                     process.name() + " misses this change"});
     }
     const std::vector<History::Call>& calls = report_.history.calls;
-    std::set<std::uint64_t> told;  // watches share a stream
+    std::set<std::uint64_t> told;  // avoids duplicates: all watches of a stream have the same id
     for (auto call = calls.rbegin(); call != calls.rend(); ++call) {
       if (evidence.witnesses.size() < kWitnessesMax && is_witness(*call) &&
           told.insert(call->id).second)
@@ -365,7 +374,8 @@ sim::Scenario scenario_of(const Cluster& cluster) {
   return scenario;
 }
 
-// Leaves the property after a failure. It is not a std::exception, which the user's code may catch.
+// Thrown to leave the property after a failure. It does not derive from std::exception, so that the
+// user's handlers for std::exception do not catch it.
 struct RunFailed {};
 
 class CaseSimulation final : public Simulation {
@@ -416,7 +426,7 @@ class CaseSimulation final : public Simulation {
 
   const sim::Observers& observers_;
   CaseReport& report_;
-  std::optional<Settings> settings_ = Settings();  // until the run
+  std::optional<Settings> settings_ = Settings();  // empty once run() has been called
 };
 
 Settings& settings_of(Simulation& simulation, const char* function) {
@@ -440,7 +450,8 @@ void Simulation::background(std::string name, Program program) {
       std::ranges::any_of(all, [&](const auto& each) { return each.first == name; });
   if (is_taken || name.empty() || name == "setup" || name.starts_with("client "))
     throw std::invalid_argument("a background program needs a name of its own, not " + quote(name));
-  // A coroutine, so that all of the user's code runs when the process resumes it.
+  // Wrap the program in a coroutine, so that none of the user's code runs before Process resumes
+  // it.
   const auto started = [program = std::move(program)](Client& client) -> Task<> {
     co_await program(client);
   };

@@ -1,5 +1,6 @@
-// Runs one case of a property, with all of the simulator's own rules. The same case always gives
-// the same report. apps/property draws the cases, shrinks them, and writes the reports.
+// Runs one case of a property test, and also checks all of the simulator's own invariants. The same
+// case always gives the same report. apps/property generates the cases, shrinks them, and writes
+// the reports.
 #pragma once
 
 #include "sim/property/history.h"
@@ -9,16 +10,18 @@
 namespace vesper::property {
 
 struct CaseReport {
-  // Its violation may also be "always", "eventually", "stuck", "assertion" or "exception".
+  // `result.violation` is the name of an invariant, or one of "always", "eventually", "stuck",
+  // "assertion" and "exception".
   sim::RunResult result;
-  // The condition's name, the assertion's place or the exception's type. Shrinking keeps it.
+  // What has failed: the condition's name, the assertion's location or the exception's type. A
+  // shrunk case must fail with the same subject.
   std::string subject;
   bool is_discarded = false;  // by RC_PRE or RC_DISCARD
   bool is_accepted = false;   // by RC_SUCCEED
-  Plan<int> plan;             // as run() got it, without the values of its operations
+  Plan<int> plan;             // the plan passed to run(), without the values of its operations
   History history;
-  std::map<std::string, bool> sometimes;  // whether each such condition has held
-  sim::CallRemarks remarks;               // they fail no case
+  std::map<std::string, bool> sometimes;  // whether each sometimes() condition has held
+  sim::CallRemarks remarks;               // mistakes seen in the calls; they never fail a case
 
   bool has_failed() const { return !is_discarded && !is_accepted && !result.violation.empty(); }
   bool fails_like(const CaseReport& other) const {
@@ -26,7 +29,8 @@ struct CaseReport {
   }
 };
 
-// Fills an empty report as it goes, so that a signal handler can read it.
+// Runs the case. `report` must be empty. It is filled during the run, so that a signal handler can
+// read it if the user's code crashes.
 void run_case(const std::function<void(Simulation&)>& property, const sim::Observers& observers,
               CaseReport& report);
 

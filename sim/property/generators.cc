@@ -1,5 +1,5 @@
-// Draws plans, and says how they shrink. A plan shrinks as a whole, so that one part can go after
-// another part has become simpler.
+// Generates the random plans of property tests, and defines how they shrink. A plan shrinks as a
+// whole, not part by part, because simplifying one part may make another part removable.
 #include <algorithm>
 #include <set>
 
@@ -11,7 +11,7 @@ namespace vesper::property {
 
 namespace {
 
-// Operations and faults begin in a few slots of time. Otherwise two would seldom meet.
+// Operations and faults begin in a few time slots, because otherwise they would seldom overlap.
 constexpr Time kSlot = 250ms;
 constexpr int kSlots = 20;
 
@@ -24,21 +24,22 @@ T one_of(rc::Random& random, std::initializer_list<T> all) {
   return all.begin()[random.next() % all.size()];
 }
 
-// From less than an election timeout to more than any lease or timeout. A few lengths are for the
-// timeouts that a program counts by itself.
+// Draws the length of a fault: from less than an election timeout to more than any lease or
+// timeout. The rare 150 s exceeds timeouts that a program measures itself, which Fault::kLong
+// cannot know of.
 Time any_length(rc::Random& random, int long_percent) {
   if (below(random, 100) < long_percent) return below(random, 16) == 0 ? 150s : Fault::kLong;
   return one_of<Time>(random, {100ms, 1s, 3s, 4s, 6s, 8s, 15s});
 }
 
-// `simpler` gives the values to try in place of one, the best first.
+// Makes `value` shrinkable. `simpler` returns the candidates to replace a value, the best first.
 template <class T>
 rc::Shrinkable<T> shrinking(T value, std::vector<T> (*simpler)(const T&)) {
   return rc::shrinkable::shrinkRecur(
       std::move(value), [simpler](const T& each) { return rc::seq::fromContainer(simpler(each)); });
 }
 
-// Adds a copy of `whole` for each of the values that is less than its field.
+// For each of `values` that is less than `whole.*field`, adds a copy of `whole` with that value.
 template <class T, class Field>
 void add_lower(std::vector<T>& out, const T& whole, Field T::*field,
                std::initializer_list<std::type_identity_t<Field>> values) {
@@ -71,7 +72,7 @@ std::vector<ClientFault> simpler_client_faults(const ClientFault& fault) {
   return out;
 }
 
-// A plan whose parts still know how they shrink.
+// A plan whose parts are still rc::Shrinkable, so that each part can be shrunk.
 struct Draft {
   struct Step {
     int client;
@@ -114,7 +115,8 @@ Plan<int> outline_of(const Draft& draft) {
   return plan;
 }
 
-// Without all of the list, each half, each quarter, and so on down to each element.
+// Adds copies of the draft that each lack a part of `list`: the whole list, each half, each
+// quarter, and so on down to each element.
 template <class T>
 void add_removals(std::vector<Draft>& out, const Draft& draft, std::vector<T> Draft::*list) {
   const std::ptrdiff_t size = std::ssize(draft.*list);
@@ -126,9 +128,9 @@ void add_removals(std::vector<Draft>& out, const Draft& draft, std::vector<T> Dr
   }
 }
 
-// With a simpler value in the place that `part` finds in a draft.
+// Adds copies of the draft in which one part is shrunk. `part` returns a reference to that part.
 void add_shrinks(std::vector<Draft>& out, const Draft& draft, const auto& part) {
-  constexpr int kShrinksMax = 200;  // a user's generator may have no end of them
+  constexpr int kShrinksMax = 200;  // a user's generator may offer infinitely many shrinks
   auto shrinks = part(draft).shrinks();
   for (int count = 0; count < kShrinksMax; ++count) {
     auto next = shrinks.next();
@@ -137,8 +139,8 @@ void add_shrinks(std::vector<Draft>& out, const Draft& draft, const auto& part) 
   }
 }
 
-// An operation or a fault may matter only because it delays another operation. So this removes it,
-// and starts the other one later.
+// An operation or a fault may matter only because it delays another operation. So this function
+// adds drafts that lack some operations or faults, and start one remaining operation later.
 void add_removals_with_delay(std::vector<Draft>& out, const Draft& draft) {
   constexpr std::size_t kOperationsMax = 8;
   if (draft.operations.size() > kOperationsMax) return;
@@ -197,7 +199,7 @@ std::vector<Draft> simpler_drafts(const Draft& draft) {
   return out;
 }
 
-// Only the length changes, because the user's fault model may lack another kind.
+// Shrinks only the fault's length, because the user's fault model may not allow another kind.
 std::vector<ClientFault> shorter_client_faults(const ClientFault& fault) {
   std::vector<ClientFault> out;
   add_lower(out, fault, &ClientFault::length, {100ms, 1s, 3s, 6s});
@@ -214,7 +216,8 @@ rc::Shrinkable<Cluster> simplest(rc::Shrinkable<Cluster> cluster) {
   return cluster;
 }
 
-// Each value depends only on its number, so two shapes that share a number share that value.
+// Builds the draft that `shape` describes. The value of an operation depends only on `source` and
+// on the operation's number `what`, so the same number gives the same value in different shapes.
 Draft shaped_draft(const PlanShape& shape, const rc::Gen<std::any>& operations,
                    const gen::PlanOptions& options, rc::Random source, int size) {
   const rc::Shrinkable<Cluster> cluster = options.clusters(source.split(), size);
@@ -266,7 +269,8 @@ rc::Gen<Fault> gen::fault() {
 
 rc::Gen<ClientFault> gen::client_fault() {
   return [](rc::Random random, int /*size*/) {
-    // After these, a client acts on what it knew long ago. They matter most when they are long.
+    // A pause or a delayed request makes a client act on stale knowledge. Such faults find most
+    // bugs when they are long.
     const bool is_stale = below(random, 2) == 0;
     const ClientFault::Kind kind =
         is_stale ? one_of(random, {ClientFault::kPauseBefore, ClientFault::kPauseAfter,
@@ -287,8 +291,8 @@ rc::Gen<Txn> gen::txn(std::vector<std::string> keys) {
   std::sort(keys.begin(), keys.end());
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   require_between("the number of keys of gen::txn", std::ssize(keys), 1, 64);
-  // Each key has a number for its condition and one for its write. 0: none; 1: about its absence;
-  // from 2: about a value.
+  // Each key has two numbers: one for its condition and one for its write. 0 means none, 1 means
+  // if_absent or erase, and n >= 2 means if_value or put with the value n - 2.
   using Choices = std::vector<int>;
   const auto simpler = +[](const Choices& choices) {
     std::vector<Choices> out;
@@ -347,7 +351,8 @@ rc::Gen<Plan<std::any>> detail::plans(const rc::Gen<std::any>& operations,
     }
     const int clients = rather_high(options.clients_max);
     const int slots = one_of(random, {1, 4, kSlots, kSlots});
-    // Long faults spread the operations over time. So some plans do without, if they can.
+    // Long faults spread the operations over time, so that few overlap. A third of the plans
+    // therefore avoid long faults by drawing again.
     const int redraws = one_of(random, {0, 0, 8});
     const auto client_fault = [&] {
       for (int left = redraws;; --left) {

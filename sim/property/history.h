@@ -1,5 +1,5 @@
-// What the clients and the faults of one case did, for its report and for the witnesses of a
-// failure.
+// Records what the clients and the faults did in one case of a property test. The case's report
+// uses this record, for example to cite the calls that led to a failure.
 #pragma once
 
 #include <map>
@@ -26,44 +26,47 @@ struct History {
     int client;
     std::vector<Keys> keys;
     Kind kind = Kind::kRead;
-    // Its answer reflects the changes of these keys after the one revision, up to the other.
+    // The call's answer reflects the changes of `keys` in the revisions (after, revision].
     Revision after = 0;
-    Revision revision = 0;  // 0: it has no answer
+    Revision revision = 0;  // 0 if the call has no answer
   };
   // One call of the user's program, for the systematic search (pair_search.h).
   struct Visit {
     enum class Kind : std::uint8_t { kRead, kWrite, kWatch, kWait };
-    std::string site;  // in words: the call without its values, and the call before it
+    // Names the place in the program: this call and the previous call, without their values.
+    std::string site;
     Kind kind = Kind::kRead;
     bool has_stream = false;  // the process watches, or renews a lease
     bool is_background = false;
-    int client = 0;     // or the number of the background program
-    int operation = 0;  // among those of its client, from 0
-    int call = 1;       // as in ClientFault
-    Time at;            // as in the plan
+    int client = 0;     // if is_background: the index of the background program
+    int operation = 0;  // the index among the client's operations, from 0
+    int call = 1;       // the call's number, counted as in ClientFault::call
+    Time at;            // since the start of the plan
   };
-  using Errors = std::map<std::string, std::uint64_t>;  // how often each has occurred
+  using Errors = std::map<std::string, std::uint64_t>;  // how often each error has occurred
 
   const Running* running = nullptr;
   std::vector<Line> lines;
   std::vector<Call> calls;
-  std::map<std::string, std::string> open_writes;  // by client: its write that has no answer yet
-  std::vector<Visit> visits;                       // the first few thousand
-  std::set<std::pair<std::string, ClientFault::Kind>> strikes;  // each fault with its site
-  std::uint64_t operations = 0;                                 // that began
-  std::uint64_t completed = 0;  // operations whose program ran to its end
+  std::map<std::string, std::string> open_writes;  // each client's unanswered write
+  std::vector<Visit> visits;                       // only the first few thousand are kept
+  // Each injected fault's site and kind.
+  std::set<std::pair<std::string, ClientFault::Kind>> strikes;
+  std::uint64_t operations = 0;  // operations that have begun
+  std::uint64_t completed = 0;   // operations whose program ran to its end
   std::uint64_t faults = 0;
-  Time long_fault = 0ms;                   // what Fault::kLong has stood for at the end
-  std::string last_error;                  // that ended an operation before any fault
-  std::map<std::string, Errors> uncaught;  // by the function of Client
+  Time long_fault = 0ms;                   // the real length of Fault::kLong at the case's end
+  std::string last_error;                  // the last uncaught error before the first fault
+  std::map<std::string, Errors> uncaught;  // by the name of the Client function that threw
 
   void add(Instant at, std::string who, std::string text) {
     lines.push_back({to_time(at), std::move(who), std::move(text)});
   }
-  // A change that came after the client's last look at its key, and before its last watch.
+  // Returns a change that the client has missed, if any. Such a change came after the client's last
+  // call on that key, but before the revision at which the client's last watch starts.
   std::optional<KeyValue> missed_by(int client, const sim::StoreModel& model) const;
-  // Since this index of `calls`, the client has got changes, has written, and now watches the same
-  // keys again.
+  // Whether, from calls[first_call] on, the client has received changes from a watch, has then
+  // written, and now watches the same keys again.
   bool has_reacted(int client, std::size_t first_call) const;
 };
 

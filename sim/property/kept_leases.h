@@ -1,4 +1,5 @@
-// The leases that one client renews, and what it knows of their loss.
+// Keeps the leases of one client of a property test alive, and tracks which of them the client must
+// consider lost.
 #pragma once
 
 #include <map>
@@ -10,7 +11,8 @@ namespace vesper::property {
 
 class KeptLeases {
  public:
-  // It must last until the client crashes. `on_news` is called when is_lost() may have changed.
+  // This object must live until its client crashes. `on_news` is called when is_lost() may have
+  // changed.
   KeptLeases(sim::Client& library, Timeline& timeline, std::function<void()> on_news)
       : library_(library), timeline_(timeline), on_news_(std::move(on_news)) {}
 
@@ -29,7 +31,8 @@ class KeptLeases {
   }
   bool is_empty() const { return keeper_.leases().empty(); }
 
-  // Once a program has been told so, the lease is no longer renewed.
+  // Whether the lease has ended, or has had no confirmed keep-alive for a whole TTL. Once this
+  // function has returned true, the lease is no longer renewed.
   bool is_lost(Lease lease) {
     if (lost_.contains(lease)) return true;
     if (!deadlines_.contains(lease))

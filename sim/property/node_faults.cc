@@ -4,7 +4,7 @@
 
 namespace vesper::property {
 
-// A graceful stop takes less.
+// An upper bound for the time that a graceful stop takes.
 constexpr Duration kStopTime = Duration::seconds(1);
 constexpr Duration kCompactInterval = Duration::milliseconds(50);
 constexpr Duration kWatchLag = Duration::seconds(2);

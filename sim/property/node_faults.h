@@ -1,4 +1,5 @@
-// Begins and ends the faults of a plan. They may overlap.
+// Injects the cluster faults (Plan::faults) of a property test, and ends each fault after its
+// length. Faults may overlap.
 #pragma once
 
 #include <map>
@@ -20,18 +21,19 @@ class NodeFaults {
         timeline_(timeline),
         history_(history) {}
 
-  // Its time counts from now.
+  // Schedules the fault. Fault::at counts from now.
   void add(const Fault& fault);
-  // Call it between events.
+  // Begins and ends the faults that are due. Call this between the events of the simulation.
   void run_due();
   bool are_over() const { return planned_.empty(); }
-  // While the history is compacted, a watch at times loses its connection, and has to resume.
+  // Chooses the fault for a message to a client, if any. During a Fault::kCompact, every second
+  // batch of watch events makes the watch lose its connection, so that the watch has to resume.
   std::optional<sim::FaultChoice> fault_for(const sim::Target& target);
 
  private:
   void after(Duration delay, std::function<void()> step);
   void begin(const Fault& fault);
-  // Returns what happened; nullptr: nothing.
+  // Applies the fault to the node. Returns a text for the history, or nullptr if nothing happened.
   const char* strike(Fault::Kind kind, NodeId node, Duration length);
   void cut(NodeId from, NodeId to, Duration length);
   void compact_until(Instant end);
@@ -42,7 +44,7 @@ class NodeFaults {
   const Timeline& timeline_;
   History& history_;
   Instant compacts_until_;
-  std::map<std::string, int> batches_;  // of events meanwhile, by client
+  std::map<std::string, int> batches_;  // each client's batches of events during Fault::kCompact
   bool is_compacting_ = false;
   const std::uint32_t nodes_ = world_.config().nodes;
   std::multimap<Instant, std::function<void()>> planned_;

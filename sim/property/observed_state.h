@@ -69,7 +69,8 @@ class ObservedState final : public State {
   }
 
  private:
-  // A single key is in the result even if it is absent.
+  // Returns the keys in the range. If `keys` is a single key that is absent, returns an empty
+  // KeyValue for that key.
   std::vector<KeyValue> find(const Keys& keys) const {
     std::vector<KeyValue> found;
     for (const kv::KeyValue& each : model_.find(keys.view(), revision_))

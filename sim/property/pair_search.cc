@@ -18,7 +18,7 @@ enum class Span : std::uint8_t {
   kShort,   // less than any lease
   kMedium,  // more than the shortest lease, and less than the timeout of a call
   kLong,    // more than any lease, timeout or sleep of the program
-  kAny,     // one of these, by chance
+  kAny,     // a random choice among the three above
   kVeryLong,
 };
 enum class Fit : std::uint8_t { kAnyCall, kRequest, kWrite, kRead, kStream };
@@ -28,7 +28,7 @@ struct PairMove {
   ClientFault::Kind kind;
   Span span;
   Fit fit;
-  std::uint64_t cost;  // 1: it gets the most attempts
+  std::uint64_t cost;  // the lower the cost, the more attempts the move gets; at least 1
   std::optional<Fault::Kind> of_nodes = {};
 };
 
@@ -77,12 +77,15 @@ std::size_t client_faults_in(const Plan<int>& plan) {
 
 // --- One plan ---
 
-// With a lease of half an hour, a long fault is longer than a plan can say as a number.
+// A plan cannot contain a time above kTimeMax, so such a length becomes Fault::kLong. This happens
+// if the program has a lease of half an hour or more.
 Time in_plan(Time length) {
   return length > kTimeMax ? Fault::kLong : length;
 }
 
-// Changes the plan in which a site was seen, so that a move strikes there while rivals act.
+// Builds the plan for one attempt. It takes the plan in which a call site was seen, injects a
+// move's fault at that call, and adds competing operations (rivals). The victim is the operation
+// that gets the fault.
 class Arrangement {
  public:
   Arrangement(PlanShape seen_in, const Visit& visit, Time long_fault, const PlanLimits& limits,
@@ -93,13 +96,14 @@ class Arrangement {
         limits_(limits),
         draws_(draws) {}
 
-  // Nothing: the user's generator has rearranged the plan, so the operation cannot be found.
+  // Returns the new plan, or nullopt if the victim cannot be found because the user's generator has
+  // rearranged the plan.
   std::optional<PlanShape> with(const PairMove& move) {
     const Time length = limits_.of_clients.at(move.kind).limit(length_of(move.span), long_fault_);
     for (const Operation<int>& each : operations())
       next_value_ = std::max(next_value_, each.what + 1);
     if (!strike({move.kind, visit_.call, in_plan(length), true})) return std::nullopt;
-    // What began later in the earlier case cannot have led to the site.
+    // Drop the operations that began after the visit, because they cannot have led to it.
     std::erase_if(operations(), [&](const Operation<int>& each) { return each.at > visit_.at; });
     if (move.of_nodes) {
       const Time wanted = move.of_nodes == Fault::kCompact ? length + 2s : long_fault_;
@@ -145,7 +149,7 @@ class Arrangement {
     return false;
   }
 
-  // A rival prefers a client that no fault holds up.
+  // Chooses the client for a rival, preferably a client without a fault.
   int rival_client() {
     for (int tries = 0; tries < limits_.clients; ++tries) {
       const int client = next_client_++ % limits_.clients;
@@ -157,7 +161,8 @@ class Arrangement {
     return (visit_.client + 1) % limits_.clients;
   }
 
-  // nullptr: the plan is as long as the user's plans ever are, or the time is too late for a plan.
+  // Adds a rival. Returns nullptr if the plan already has the most operations that are allowed, or
+  // if `at` is above kTimeMax.
   Operation<int>* add(Time at, std::optional<int> client = {}) {
     if (operations().size() >= limits_.operations || at > kTimeMax) return nullptr;
     next_value_ += static_cast<int>(draws_.below(3));
@@ -165,31 +170,33 @@ class Arrangement {
         Operation<int>{client ? *client : rival_client(), at, next_value_++});
   }
 
-  // Nobody knows which rival breaks the program, so each attempt draws when they come. The
-  // likeliest are added first, in case the plan may not be long.
+  // Adds rivals at random times, because the timing that breaks the program is unknown. The most
+  // promising rivals are added first, because the number of operations is limited.
   void add_rivals(Time length) {
     const Time end = visit_.at + length;
     next_client_ = static_cast<int>(draws_.below(static_cast<std::uint64_t>(limits_.clients)));
-    // These come when the victim's leases have ended, and finish before the victim goes on.
+    // Late rivals start after the victim's leases have expired, and finish before the victim
+    // resumes.
     const bool has_late = length > 5s && percent(75);
     for (auto left = has_late ? draws_.between(1, 2) : 0; left > 0; --left)
       add(end - 3s - up_to(1s));
-    // These come at once, together or one after another.
+    // Early rivals start right after the fault begins, together or one after another.
     const Time gap = percent(50) ? 0ms : 100ms;
     const auto early = has_late && percent(50) ? 0 : draws_.between(1, 3);
     for (std::uint64_t i = 0; i < early; ++i)
       add(visit_.at + (length == 0ms ? up_to(4ms) : 10ms) + gap * static_cast<Time::rep>(i));
-    // This one runs beside the victim from its start.
+    // One rival may start together with the victim.
     if (!visit_.is_background && percent(length == 0ms ? 40 : 10)) add(began_);
     if (length >= 1s && percent(35)) add_overlapping_rival(end);
-    // These meet what the fault has left behind, also after the victim's leases have ended.
+    // The last rivals meet the state that the fault has left behind. One of them waits until the
+    // victim's leases have expired.
     if (percent(70)) add(end + 100ms + up_to(1s));
     if (percent(40)) add(end + 1500ms, visit_.is_background ? 0 : visit_.client);
     if (percent(40)) add(end + long_fault_);
   }
 
-  // This rival is in the middle of its own work when the victim goes on, and a third client
-  // follows.
+  // Adds a rival that is in the middle of its own work when the victim resumes at `end`, and
+  // another rival shortly afterwards.
   void add_overlapping_rival(Time end) {
     Operation<int>* const rival = add(end - 400ms);
     const int call = std::max(visit_.call + static_cast<int>(draws_.below(5)) - 2, 1);
@@ -206,7 +213,7 @@ class Arrangement {
   const Time long_fault_;
   const PlanLimits& limits_;
   RandomStream& draws_;
-  Time began_ = 0ms;  // the victim's operation
+  Time began_ = 0ms;  // when the victim's operation began
   int next_value_ = 0;
   int next_client_ = 0;
 };
@@ -221,7 +228,8 @@ PairSearch::PairSearch(PlanLimits limits, std::uint64_t seed)
       draws_(Random(seed), {Purpose::kScenario}),
       planner_({.places = 24, .attempts = 24, .recovery_attempts = 6}) {}
 
-// The operations come one after another, all at once, or in between.
+// Makes a small plan without faults, to discover call sites. The gap between the operations varies
+// from plan to plan, so that they run in sequence, all at once, or partly overlapping.
 PairSearch::Attempt PairSearch::calm_attempt() {
   constexpr Time kGaps[] = {500ms, 0ms, 500ms, 5ms, 20s, 100ms};
   const Time gap = kGaps[calm_cases_++ % std::size(kGaps)];
@@ -259,14 +267,15 @@ void PairSearch::learn(const Attempt& attempt, const CaseReport& report) {
   if (attempt.pair && report.history.strikes.contains(attempt.strike))
     planner_.confirm(*attempt.pair);
   if (faults >= limits_.client_faults) return;
-  // Of each site, one visit by chance.
+  // Choose one random visit of each site (reservoir sampling).
   std::vector<std::string> sites;
   std::map<std::string, std::pair<const Visit*, std::uint64_t>> chosen;
   for (const Visit& visit : report.history.visits) {
     if (visit.at > kTimeMax || (attempt.pair && calm_sites_.contains(visit.site))) continue;
     auto& [kept, count] = chosen[visit.site];
     if (count == 0) sites.push_back(visit.site);
-    // A background program idles at the end of a case, where no rival's work is under way.
+    // Sample only the first 12 visits. Later visits are mostly those of a background program that
+    // idles at the end of the case, when no other operation runs.
     if (count < 12 && draws_.below(++count) == 0) kept = &visit;
   }
   const auto seen_in = std::make_shared<const Attempt>(attempt);

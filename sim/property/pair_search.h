@@ -24,11 +24,11 @@ class PairSearch {
   struct Attempt {
     std::uint64_t seed = 0;  // for the user's generator
     PlanShape shape;
-    std::optional<std::size_t> pair;                   // nothing: a plan without faults
+    std::optional<std::size_t> pair;                   // empty for a plan without faults
     std::pair<std::string, ClientFault::Kind> strike;  // the pair's site and fault
   };
 
-  // `limits` are those of the random plans.
+  // `limits` describe what the random plans have contained. The search stays within them.
   PairSearch(PlanLimits limits, std::uint64_t seed);
 
   // Returns nullopt when every pair has had all its attempts.

@@ -9,7 +9,7 @@ namespace vesper::property {
 
 namespace {
 
-// In the order of the kinds.
+// Indexed by ClientFault::Kind and Fault::Kind, respectively.
 constexpr std::string_view kClientFaultNames[] = {
     "pause",        "pause",      "crash",      "crash",      "lose_request",
     "late_request", "lose_reply", "cut",        "silence",    "error",
@@ -17,8 +17,8 @@ constexpr std::string_view kClientFaultNames[] = {
 constexpr std::string_view kNodeFaultNames[] = {"crash", "stop",  "pause",  "partition",
                                                 "cut",   "clock", "compact"};
 
-// If the random plans strike no call as late as this, the user's generator has a limit, which the
-// search keeps too.
+// The default generator injects faults up to at least this call number. If no random plan does, the
+// user's generator must be limiting the call number, and the systematic search keeps that limit.
 constexpr int kUsualLastCall = 12;
 
 PlanLimits* current_limits = nullptr;

@@ -19,11 +19,12 @@ std::string_view name_of(Fault::Kind kind);
 
 class FaultFilter {
  public:
-  // Throws std::invalid_argument for an unknown name.
+  // Throws std::invalid_argument if the options name an unknown kind of fault.
   explicit FaultFilter(const gen::PlanOptions& options);
 
-  // Draws again until a fault is allowed, and shortens it. Nothing: none was allowed. The fault
-  // shrinks only to allowed ones. Without a model, this is exactly one draw.
+  // Draws faults until the options allow one, and caps its length at PlanOptions::longest_fault.
+  // Returns nullopt if many draws gave no allowed fault. The result shrinks only to allowed faults.
+  // If the options restrict nothing, exactly one fault is drawn.
   std::optional<rc::Shrinkable<Fault>> draw(const rc::Gen<Fault>& faults, rc::Random& source,
                                             int size) const;
   std::optional<rc::Shrinkable<ClientFault>> draw(const rc::Gen<ClientFault>& faults,
@@ -35,15 +36,16 @@ class FaultFilter {
                                                        rc::Random& source, int size) const;
 
   sim::FaultModel model_;
-  std::vector<ClientFault::Kind> rare_;  // that the model asks for
+  // The kinds that are off by default, but that model_ enables.
+  std::vector<ClientFault::Kind> rare_;
 };
 
 struct PlanLimits {
-  // Of one kind of fault.
+  // The range of lengths and call numbers that one kind of fault has had.
   struct Bounds {
-    Time shortest = Time::max();  // of those with a fixed length
+    Time shortest = Time::max();  // `shortest` and `longest` ignore Fault::kLong
     Time longest = 0ms;
-    bool has_long = false;     // Fault::kLong
+    bool has_long = false;     // some fault had the length Fault::kLong
     int first_call = INT_MAX;  // only for the faults of clients
     int last_call = 0;
 
@@ -61,13 +63,13 @@ struct PlanLimits {
 
   int clients = 0;
   std::size_t operations = 0;
-  std::size_t client_faults = 0;  // in one plan
+  std::size_t client_faults = 0;  // the most in one plan
   int last_struck_call = 0;
   std::map<ClientFault::Kind, Bounds> of_clients;
   std::map<Fault::Kind, Bounds> of_nodes;
 };
 
-// While this exists, gen::plan() adds each random plan that it draws to the limits.
+// While a LimitsScope exists, gen::plan() adds each random plan that it generates to `drawn`.
 class LimitsScope {
  public:
   explicit LimitsScope(PlanLimits& drawn);

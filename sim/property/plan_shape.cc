@@ -13,7 +13,7 @@ namespace {
 
 const PlanShape* current_shape = nullptr;
 
-// No list of a shape is longer, and no number of a value is higher.
+// The upper limit for the length of each list in a shape, and for Operation::what.
 constexpr std::int64_t kShapeListMax = 1000;
 
 // Passes each number of a shape to `number`, which reads it or overwrites it.

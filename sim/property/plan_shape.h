@@ -1,7 +1,8 @@
-// How the systematic search (pair_search.h) gets the plans that it wants from the user's own
+// Lets the systematic search (pair_search.h) get the plans that it wants from the user's own
 // generator. While a ShapeScope exists, gen::plan() draws the cluster and the values of operations
-// as usual, but takes clients, times and faults from the shape. So a planned case is an ordinary
-// input of the property: it passes through the user's filters, shrinks, prints and replays.
+// as usual, but takes clients, times and faults from the shape. So a case of the search is an
+// ordinary input of the property: the user's filters apply to it, and it can be shrunk, printed and
+// replayed.
 #pragma once
 
 #include <optional>
@@ -13,30 +14,32 @@
 namespace vesper::property {
 
 struct PlanShape {
-  // Each `what` is the number of a drawn value. The cluster is not used.
+  // Each Operation::what is an index into the sequence of values that the user's generator draws.
+  // `plan.cluster` is not used.
   Plan<int> plan;
-  // Otherwise it is the simplest one that the drawn cluster shrinks to, which runs fastest.
+  // If true, the drawn cluster is used as it is. Otherwise it is shrunk as far as possible, because
+  // the simplest cluster runs fastest.
   bool keeps_cluster = false;
 };
 
 class ShapeScope {
  public:
-  // Nothing: plans are random. The shape must outlive the scope.
+  // If `shape` is empty, gen::plan() generates random plans. `shape` must outlive the scope.
   explicit ShapeScope(const std::optional<PlanShape>& shape);
   ~ShapeScope();
   ShapeScope(const ShapeScope&) = delete;
   ShapeScope& operator=(const ShapeScope&) = delete;
 
-  // nullptr: there is none.
+  // The shape of the innermost scope, or nullptr if there is no shape.
   static const PlanShape* current();
 
  private:
   const PlanShape* outer_;
 };
 
-// Numbers with dots between them, for the command that replays a case.
+// Encodes the shape as numbers separated by dots, for the command that replays a case.
 std::string encode_shape(const PlanShape& shape);
-// Nothing: the text is not from encode_shape.
+// Returns nullopt if the text is not a result of encode_shape.
 std::optional<PlanShape> decode_shape(std::string_view text);
 
 }  // namespace vesper::property

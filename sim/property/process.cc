@@ -8,14 +8,15 @@ namespace {
 
 constexpr std::uint64_t kFirstClientId = 1000;
 constexpr Duration kCallTimeout = Duration::seconds(5);
-// Of a background program, after an uncaught error.
+// How long a background program waits to restart after an uncaught CallError.
 constexpr Duration kRestartDelay = Duration::seconds(1);
 
 constexpr std::size_t kVisitsMax = 4000;
-// So many calls after an error or a crash count as recovery code.
+// This many calls after an error or a crash count as recovery code.
 constexpr std::int64_t kRecoveryCalls = 6;
 
-// The function of Client, and its first key up to where keys usually differ: `put "job/"`.
+// Reduces the text of a call to a name for its call site, such as `put "job/"`. The name has the
+// function of Client and the start of the first key, up to the first slash or digit.
 std::string site_of(std::string_view call) {
   std::string site(call.substr(0, call.find(' ')));
   const std::size_t quote = call.find('"');
@@ -24,7 +25,7 @@ std::string site_of(std::string_view call) {
   key = key.substr(0, key.find_first_of("\"\\0123456789"));
   if (const std::size_t slash = key.find('/', 1); slash != std::string_view::npos)
     key = key.substr(0, slash + 1);
-  // Transactions on the same key often differ in the number of their parts.
+  // Count the quoted strings, to tell apart different transactions that begin with the same key.
   const auto parts = std::ranges::count(call, '"') / 2;
   const bool is_txn = site == "commit" || site == "transact";
   return fmt::format("{} \"{}\"{}", site, key, is_txn ? fmt::format(" ({} texts)", parts) : "");
@@ -137,7 +138,9 @@ void Process::end_operation(std::optional<Duration> delay) {
   program_.reset();
   leases_->clear();
   watchers_->close_all();
-  if (!error_)  // the report of the error needs the judge's suspicions
+  // Tell the CallJudge that the program has left, which drops its suspicions. Skip that after an
+  // error, because the error's report needs the suspicions.
+  if (!error_)
     world_.audience().tell<&sim::WorldObserver::on_client_step>(
         world_.now(), sim::ClientStep{name_, sim::ClientStep::Left()});
   failed_call_.clear();
@@ -213,7 +216,9 @@ Task<sim::Response> Process::send(const Request& request) {
 
 Task<> Process::wait(std::optional<Time> timeout, std::function<bool()> has_come) {
   if (timeout) shared_.timeline.relies_on(*timeout);
-  if (has_come()) timeout = 0ms;  // it suspends all the same, so that a loop cannot stop the world
+  // Suspend even if the condition already holds, so that a loop of waits cannot block the
+  // simulation.
+  if (has_come()) timeout = 0ms;
   std::optional<Instant> deadline;
   if (timeout) {
     deadline = world_.now() + to_duration(*timeout);
@@ -240,7 +245,8 @@ void Process::share_fault(ClientFault fault) {
 }
 
 std::optional<Time> Process::take_fault(ClientFault::Kind kind) {
-  // A background program keeps a fault until a call suits it.
+  // An operation's fault applies only at its exact call. A background program's fault stays pending
+  // until a call comes to which it can apply.
   const auto end = faults_.upper_bound(calls_);
   const auto due = std::find_if(is_background_ ? faults_.begin() : faults_.lower_bound(calls_), end,
                                 [kind](const auto& each) { return each.second.kind == kind; });

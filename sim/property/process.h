@@ -22,12 +22,12 @@ struct Shared {
   History& history;
   Timeline timeline;
   std::vector<Process*> background;
-  const Client* running = nullptr;  // whose program runs now
+  const Client* running = nullptr;  // the client whose program is running now
 };
 
 class Process final : public Client {
  public:
-  // So many calls at one instant count as an endless loop.
+  // More calls than this at one simulated instant count as an endless loop.
   static constexpr int kInstantCallsMax = 50'000;
 
   Process(Shared& shared, int id, std::string name);
@@ -35,20 +35,21 @@ class Process final : public Client {
   // The times of the operations count from now. The operations must outlive this Process.
   void start(std::deque<const Operation<Program>*> operations);
   void start_in_background(const Operation<Program>& program);
-  // For a background program. ClientFault::call counts from the program's first start.
+  // Adds a fault to a background program. ClientFault::call counts from the program's first start.
   void add_fault(const ClientFault& fault) { faults_.emplace(fault.call, fault); }
-  // Closes its connections.
+  // Drops the client's calls and closes its connections.
   void stop() { library_.crash({}); }
   bool is_done() const { return is_background_ || operations_.empty(); }
   bool spins() const { return instant_calls_ > kInstantCallsMax; }
   // Whether the client's last operation reacts to changes in a loop, and has no lease that others
   // could wait for.
   bool acts_as_controller() const;
-  // For the injector, which asks at each of its requests and messages.
+  // Returns the fault, if any, for one request or message of this client. sim::Injector asks for
+  // each.
   std::optional<sim::FaultChoice> fault_for(const sim::Target& target);
   const std::string& name() const { return name_; }
   const std::string& last_call() const { return last_call_; }
-  // What its program has thrown, unless that was a CallError.
+  // The exception that the user's program has thrown, unless that was a CallError.
   const std::exception_ptr& error() const { return error_; }
 
   int id() const override { return id_; }
@@ -66,7 +67,7 @@ class Process final : public Client {
   Task<Lock> lock(std::string_view name, Lease lease) override;
   Task<> unlock(const Lock& lock) override;
   Task<> sleep(Time time) override;
-  // For the functions of Client that are not virtual.
+  // Downcasts a Client, for the non-virtual functions of Client.
   static Process& of(Client& client);
 
  private:
@@ -74,16 +75,16 @@ class Process final : public Client {
 
   // Which errors prove that a call has had no effect.
   enum class Proof : std::uint8_t {
-    kAnyError,  // it only reads
+    kAnyError,  // the call only reads
     kRefusal,
-    kNone,  // it has several steps, or the library repeats it
+    kNone,  // the call has several steps, or the library retries it
   };
   struct Request {
     std::string text;
     service::Request request;
     Proof proof = Proof::kRefusal;
     std::vector<Keys> keys;
-    std::optional<service::RpcError> harmless;  // counts as a success
+    std::optional<service::RpcError> harmless;  // an error that counts as a success
   };
   template <class T>
   using Convert = std::function<T(const sim::Response&)>;
@@ -100,13 +101,14 @@ class Process final : public Client {
   void start_library();
   void plan_operation(Duration delay);
   void begin_operation();
-  // A background program starts again after the delay, if there is one.
+  // Ends the current operation. A background program restarts after `delay`, or ends for good if
+  // `delay` is empty.
   void end_operation(std::optional<Duration> delay);
   void count_uncaught(const CallError& failed);
   void note(std::string text) { shared_.history.add(world_.now(), name_, std::move(text)); }
 
-  // Gives a background program the fault of another client. The call in which the program is
-  // waiting counts as the first.
+  // Gives this background program a copy of another client's fault. For ClientFault::call, the call
+  // in which the program is now waiting has the number 1.
   void share_fault(ClientFault fault);
   // The length of a fault of this kind, if one is due at the current call. The fault then counts as
   // injected.
@@ -118,7 +120,7 @@ class Process final : public Client {
   void note_visit(CallKind kind);
   void note_failure(const CallError& failed);
   Task<> interrupt(ClientFault::Kind pause, ClientFault::Kind crash);
-  // Every call goes through this. `work` does what is special to it.
+  // Wraps every call: records the call, and injects pauses and crashes. `work` is the call itself.
   template <class T>
   Task<T> call(std::string text, CallKind kind, Task<T> work);
   // A call that is one request. `convert` makes its result from the response.
@@ -140,30 +142,31 @@ class Process final : public Client {
   const int id_;
   const std::string name_;
   sim::Client library_;
-  std::optional<KeptLeases> leases_;  // both are new after a crash
+  std::optional<KeptLeases> leases_;  // leases_ and watchers_ are recreated after a crash
   std::optional<Watchers> watchers_;
   Revision revision_ = 0;
   Instant started_;
   std::deque<const Operation<Program>*> operations_;  // the first one runs, or is next
   bool is_background_ = false;
-  std::size_t first_call_ = 0;  // of that operation, in the history
+  std::size_t first_call_ = 0;  // the current operation's first index in History::calls
   std::int64_t calls_ = 0;
   int begun_operations_ = 0;
   std::int64_t calls_before_operation_ = 0;
-  std::string site_;                 // of the current call, as in History::Visit
+  std::string site_;                 // the History::Visit::site of the current call
   std::string previous_site_;        // the last call of this operation, without its values
-  std::int64_t recovers_until_ = 0;  // the calls up to this one follow an error or a crash
+  std::int64_t recovers_until_ = 0;  // calls up to this value of calls_ count as recovery code
   std::multimap<std::int64_t, ClientFault> faults_;  // by the value of calls_ at which each is due
-  std::optional<sim::FaultChoice> request_fault_;    // until the current request is sent
+  std::optional<sim::FaultChoice> request_fault_;    // pending until the current request is sent
   Instant silent_until_;
   std::string last_call_;
-  std::string failed_call_;  // the last one
+  std::string failed_call_;  // the last call that has failed
   Instant last_call_at_;
-  int instant_calls_ = 0;  // at that time
+  int instant_calls_ = 0;  // the number of calls at the instant last_call_at_
   std::function<bool()> awaited_;
   std::exception_ptr error_;
   std::coroutine_handle<> suspended_;
-  std::optional<Task<>> program_;  // last, because its destructors may use the rest
+  // Declared last, because destructors in the user's coroutine may use the other members.
+  std::optional<Task<>> program_;
 };
 
 }  // namespace vesper::property

@@ -1,4 +1,5 @@
-// Says which piece of the user's code runs, for the report of a case that ends the process.
+// Tracks which piece of the user's code is running in a property test. If that code crashes the
+// test process, the report can name it.
 #pragma once
 
 #include <string>
@@ -6,10 +7,12 @@
 
 namespace vesper::property {
 
-// Put one on the stack around each call of that code. It is in `slot` while it lives.
+// A scope guard: create one around each call into the user's code. `slot` points to the guard while
+// the guard lives.
 class Running {
  public:
-  // Of a client, or without a last call, of a condition.
+  // For a client's program, `who` is the client's name, and `call` points to the text of its last
+  // call. For a condition, `who` is the condition's name, and `call` is null.
   Running(const Running*& slot, const std::string& who, const std::string* call = nullptr)
       : name(who), last_call(call), slot_(slot), outer_(std::exchange(slot, this)) {}
   Running(const Running&) = delete;

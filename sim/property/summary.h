@@ -1,4 +1,5 @@
-// What the cases of a property have done together. It shows whether a pass means anything.
+// Sums up statistics over all cases of a property test. They show the user whether a test that
+// passes has really exercised the program.
 #pragma once
 
 #include <map>
@@ -10,16 +11,17 @@ namespace vesper::property {
 
 class Summary {
  public:
-  // A case that has passed.
+  // Adds a random case that has passed.
   void add(const CaseReport& report);
-  // A case of the systematic search that has passed. It counts only for the remarks and for
-  // sometimes(), because the other figures describe the user's own generator.
+  // Adds a case of the systematic search that has passed. Such a case counts only for the remarks
+  // and for sometimes(), because the other figures describe the user's own generator.
   void add_planned(const CaseReport& report);
 
   // Lines for the uncaught errors, the remarks and the conditions of sometimes().
   std::string details() const;
   bool passes() const;
-  // The line PASS or FAIL. Throws if the property holds only because nothing has happened.
+  // Returns the line that begins with PASS or FAIL. Throws if no operation has completed and some
+  // operation failed even without a fault, because a pass would then mean nothing.
   std::string verdict(const std::string& property) const;
 
  private:

@@ -16,16 +16,17 @@ class Timeline {
   struct Granted {
     std::int64_t seconds = 0;
     Instant at;
-    int keepers = 0;  // the clients that renew it
+    int keepers = 0;  // how many clients renew the lease
   };
 
   Timeline(Time timeout, std::optional<Time> long_fault)
       : timeout_(to_duration(timeout)), long_fault_(long_fault) {}
 
-  // A program has a lease, a timeout or a sleep of this length.
+  // Records that a program uses a lease, a timeout or a sleep of this length.
   void relies_on(Time time) { longest_ = std::max(longest_, time); }
-  // By default a long fault outlasts twice the longest time that a program relies on, because a new
-  // leader renews each lease, and a wait may begin after the fault does.
+  // Returns the real length of a fault. By default, Fault::kLong is more than twice the longest
+  // time that a program relies on. The factor of two is needed because a new leader renews each
+  // lease, and a wait may begin after the fault does.
   Time length_of(Time planned) const {
     return planned == Fault::kLong ? long_fault_.value_or(8s + 2 * longest_) : planned;
   }
@@ -33,17 +34,18 @@ class Timeline {
   void add(Lease lease, const Granted& granted) { leases_[lease] = granted; }
   Granted* find(Lease lease) { return leases_.contains(lease) ? &leases_.at(lease) : nullptr; }
 
-  // An operation or a fault begins or ends at this time, past or future.
+  // Records a change: an operation or a fault begins or ends at `at`, which may be in the future.
   void changes_at(Instant at) { last_change_ = std::max(last_change_, at); }
   Instant last_change() const { return last_change_; }
 
-  // Makes the timeout count from the end of this wait. A wait that begins more than the timeout
-  // after the last change has no such effect, or an endless series of waits would never count as
-  // stuck.
+  // Records a legitimate wait, so that the timeout for a stuck case counts from `until`. A wait is
+  // ignored if it begins more than one timeout after the last change. Otherwise an endless series
+  // of waits would never count as stuck.
   void allow_for(Instant began, Instant until) {
     if (began <= last_change_ + timeout_) allowed_ = std::max(allowed_, until);
   }
-  // Call it regularly. A program may be waiting for any lease that nobody renews.
+  // Postpones the timeout while a lease exists that no client renews, because a program may be
+  // waiting for that lease to expire. Call this regularly.
   void allow_for_leases(const sim::StoreModel& model, Instant now) {
     for (const auto& [lease, granted] : leases_) {
       if (granted.keepers == 0 && model.has_lease(kv::LeaseId(lease))) allow_for(granted.at, now);

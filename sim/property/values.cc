@@ -142,7 +142,9 @@ kv::Transaction TxnParts::to_transaction(const Txn& txn, const std::vector<Keys>
       case Txn::Kind::kIfVersion:
         compare(kv::Target::kVersion);
         break;
-      case Txn::Kind::kIfHeld:  // the key exists, and is not that of a later call with this lease
+      case Txn::Kind::kIfHeld:
+        // The lock's key must exist, and must not have been recreated by a later lock() with the
+        // same lease.
         all.compares.push_back({range, kv::Target::kCreated, Relation::kGreater, 0});
         all.compares.push_back({range, kv::Target::kCreated, Relation::kLess, part.number + 1});
         break;

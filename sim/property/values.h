@@ -1,4 +1,5 @@
-// Converts between the values of the public header and those of core and sim.
+// Converts between the types of the public header <vesper/property.h> and the types of core and
+// sim.
 #pragma once
 
 #include "core/base/time.h"
@@ -7,7 +8,7 @@
 
 namespace vesper::property {
 
-// No time that a user gives, and no time in a plan, is longer.
+// The upper limit for every time that a user passes in, and for every time in a plan.
 constexpr Time kTimeMax = 1h;
 
 inline Duration to_duration(Time time) {
@@ -18,7 +19,7 @@ inline Time to_time(Instant at) {
 }
 KeyValue to_key_value(const kv::KeyValue& fields);
 
-// A kv::KeyRange with its own bytes.
+// Like kv::KeyRange, but owns its strings.
 struct Keys {
   std::string key;
   std::string end;
@@ -33,20 +34,20 @@ struct Keys {
 };
 
 struct TxnParts {
-  // One for each part.
+  // Returns one key range for each part (condition, read, write or otherwise()) of the transaction.
   static std::vector<Keys> keys(const Txn& txn);
-  // The result has views into `txn` and its keys.
+  // `keys` must be the result of keys(txn). The returned transaction has views into both arguments.
   static kv::Transaction to_transaction(const Txn& txn, const std::vector<Keys>& keys);
   static std::string describe(const Txn& txn);
 };
 
 using sim::quote;
-// As in pictures, but with whole values.
+// Describes the operation in the words that pictures use, but does not shorten long values.
 std::string words_for(const kv::Operation& operation);
 std::string describe(const KeyValue& found);
 std::string describe(const std::vector<KeyValue>& found);
 
-// Both throw std::invalid_argument, and name the value.
+// If the value is out of range, both functions throw a std::invalid_argument that mentions `name`.
 void require_between(std::string_view name, std::int64_t value, std::int64_t least,
                      std::int64_t most);
 void require_time(std::string_view name, Time time);

@@ -1,4 +1,5 @@
-// The open watches of one client, each with the changes that its program has not taken yet.
+// Holds the open watches of one client of a property test. Each watch buffers the changes that the
+// client's program has not taken yet.
 #pragma once
 
 #include <map>
@@ -10,13 +11,14 @@ namespace vesper::property {
 
 class Watchers {
  public:
-  // What a watch is yet to give to its program.
+  // The program is still to get the changes under `prefix` that follow the revision `after`.
   struct Position {
     std::string prefix;
     Revision after = 0;
   };
 
-  // It must last until the client crashes. `on_news` is called when has_news() may have changed.
+  // This object must live until its client crashes. `on_news` is called when has_news() may have
+  // changed.
   Watchers(sim::Client& library, std::function<void()> on_news)
       : library_(library), on_news_(std::move(on_news)) {}
 
@@ -24,18 +26,19 @@ class Watchers {
   void close(Client::Watch watch);
   void close_all();
 
-  // Throws std::invalid_argument unless the watch is open. The others require that it is.
+  // Throws std::invalid_argument unless the watch is open.
   Position position_of(Client::Watch watch) const;
   bool has_news(Client::Watch watch) const;
-  // After the last changes of a watch that has ended, it throws the reason.
+  // Removes and returns the buffered changes. If there are none and the member has ended or refused
+  // the watch, throws Compacted or Rejected. Requires: the watch is open.
   std::vector<KeyValue> take(Client::Watch watch);
-  // Of the stream.
+  // The call id of the stream that all watches share. Requires: a watch has been opened.
   std::uint64_t call() const { return stream_->call(); }
 
  private:
   struct Open {
     Position position;
-    std::uint64_t number = 0;  // in the stream
+    std::uint64_t number = 0;  // the watcher's number in stream_
     std::vector<KeyValue> changes;
     Revision compacted = 0;
   };
@@ -44,7 +47,7 @@ class Watchers {
 
   sim::Client& library_;
   const std::function<void()> on_news_;
-  std::optional<sim::WatchStream> stream_;  // from the first watch on
+  std::optional<sim::WatchStream> stream_;  // created with the first watch
   std::map<Client::Watch, Open> open_;
 };
 

@@ -26,7 +26,7 @@ struct CallRemark {
   struct Source {
     std::string client;
     std::uint64_t call = 0;     // ClientCall::id
-    std::int64_t watcher = -1;  // in that stream
+    std::int64_t watcher = -1;  // the watcher's id, if the call is a watch stream
     bool operator==(const Source&) const = default;
   };
 
@@ -42,14 +42,16 @@ struct CallRemark {
 };
 using CallRemarks = std::vector<CallRemark>;
 
-// In reports and in the manual, in the order of the kinds.
+// The name of each CallRemark::Kind, as used in reports and in the manual.
 inline constexpr std::string_view kCallRemarkWords[] = {
     "abandoned watch", "compaction loop", "skipped events",    "late watch",
     "lost revision",   "dead lease",      "lost registration", "refused token"};
 
-// "remark: dead lease at 1.250s (connection 2): ...", or the same with "suspicion".
+// Returns a text such as "remark: dead lease at 1.250s (connection 2): ...". The text begins with
+// "suspicion" instead if the remark is not certain.
 std::string describe(const CallRemark& remark);
-// A line for each. Suspicions are only for the report of a failure.
+// These return one line for each certain remark, and for each suspicion, respectively. Print
+// suspicions only in the report of a failure.
 std::string lines_of_remarks(const CallRemarks& remarks);
 std::string lines_of_suspicions(const CallRemarks& remarks);
 

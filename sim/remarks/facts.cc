@@ -20,7 +20,8 @@ std::string Keys::words() const {
 void LatestChanges::follow(const kv::Table& table) {
   const kv::Revision newest = table.listed();
   if (newest <= revision_) return;
-  // A change that is gone from the table may have replaced one that is known here.
+  // If the table has compacted changes that were never seen here, by_key_ may be out of date. So
+  // forget everything.
   if (table.oldest() > revision_ + 1) restart(table.oldest() - 1);
   const std::deque<kv::Change>& all = table.changes();
   for (std::size_t place = table.first_change(revision_ + 1);
@@ -54,7 +55,7 @@ std::optional<std::string> LatestChanges::missed(const Need& need, kv::Revision 
        each != by_key_.end() && need.keys.view().reaches(each->first); ++each) {
     const auto& [revision, created, is_deletion] = each->second;
     if (revision <= need.after || revision >= before || need.known.contains(revision)) continue;
-    // A program lacks nothing of a key that came and went.
+    // A deletion does not count as missed if the program has never seen the key's creation either.
     if (is_deletion ? need.skips_deletes || created > need.after : need.skips_puts) continue;
     return fmt::format("the {} of {} at revision {}", is_deletion ? "deletion" : "put",
                        quote(each->first, kQuotedKeyBytes), revision);

@@ -12,11 +12,11 @@
 
 namespace vesper::sim::remarks {
 
-// A program gets this much time without any fault to react. A run of `vesper-sim serve` that hangs
-// lasts longer than this.
+// How much time without any fault a program gets to react, before a suspicion becomes a certain
+// remark. `vesper-sim serve` lets a hanging program run for longer than this.
 inline constexpr Duration kFairTime = Duration::seconds(15);
 
-// A kv::KeyRange with its own bytes.
+// Like kv::KeyRange, but owns its strings.
 struct Keys {
   std::string key;
   std::string end;
@@ -26,27 +26,27 @@ struct Keys {
   bool overlaps(kv::KeyRange other) const {
     return key <= other.key ? view().reaches(other.key) : other.reaches(key);
   }
-  // The keys under "jobs/".
+  // Describes the range, for example as `the keys under "jobs/"`.
   std::string words() const;
   bool operator==(const Keys&) const = default;
 };
 
-// The changes that a watcher wants, as far as its program does not have them yet.
+// Describes the changes that a watcher has asked for, and that its program does not have yet.
 struct Need {
   Keys keys;
   bool skips_puts = false;
   bool skips_deletes = false;
   kv::Revision after = 0;        // the program has all changes up to this revision
-  std::set<kv::Revision> known;  // later revisions that it has written or received itself
+  std::set<kv::Revision> known;  // later revisions that the program has written or received
 };
 
 class LatestChanges {
  public:
   static constexpr std::size_t kBytesMax = 8 << 20;
 
-  // Takes what is new in this copy of the store.
+  // Records the changes after revision() from one node's copy of the store.
   void follow(const kv::Table& table);
-  // Forgets all changes, and takes only those after this revision.
+  // Forgets all changes. follow() then records only the changes after `revision`.
   void restart(kv::Revision revision);
   kv::Revision revision() const { return revision_; }
   bool is_deleted(std::string_view key) const;
@@ -57,7 +57,8 @@ class LatestChanges {
  private:
   struct Latest {
     kv::Revision revision = 0;
-    kv::Revision created = INT64_MAX;  // of the key, also after its deletion; the default: unknown
+    // The key's create revision, which is kept after its deletion. INT64_MAX if unknown.
+    kv::Revision created = INT64_MAX;
     bool is_deletion = false;
   };
 
@@ -72,14 +73,15 @@ struct Facts {
   bool is_overdue(Instant since) const { return now >= std::max(since, calm_since) + kFairTime; }
   // Keeps a remark as final, up to kRemarksMax certain remarks and as many suspicions.
   void keep(CallRemark remark);
-  // The program has repaired the mistake of this remark. If the repair came on another connection,
-  // it may have been only a test that reads the result, so a suspicion remains.
+  // Call this when the connection `repairer` has repaired the remark's mistake. If that is not the
+  // connection that made the mistake, the remark is kept as a suspicion: the apparent repair may be
+  // only the program's test code reading the result.
   void withdraw(const std::optional<CallRemark>& remark, const std::string& repairer);
 
   Instant now;
-  Instant calm_since;  // in the future while a fault lasts
+  Instant calm_since;  // the end of the last fault; in the future while a fault lasts
   LatestChanges changes;
-  kv::Revision lost_revision = 0;  // the highest that the store had before a restore
+  kv::Revision lost_revision = 0;  // the highest revision that the store had before a restore
   CallRemarks kept;
 };
 

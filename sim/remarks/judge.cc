@@ -11,9 +11,10 @@ namespace vesper::sim {
 namespace {
 
 constexpr Duration kReviewInterval = Duration::milliseconds(250);
-// For the first reaction to a fault, such as a new connection.
+// How long a program gets for its first reaction to a fault, such as opening a new connection.
 constexpr Duration kReactionTime = Duration::seconds(5);
-// If a member is still away so long after the last fault, it stays away, and is no excuse.
+// An absent member counts as an ongoing fault, but only for this long after the last fault. After
+// that, the program must cope without the member.
 constexpr Duration kLongestAbsence = Duration::seconds(60);
 
 }  // namespace
@@ -35,8 +36,8 @@ struct CallJudge::State {
   const Subject subject;
   remarks::Facts facts;
   std::map<std::string, remarks::Program> programs;
-  std::uint32_t members = 0;  // the initial ones
-  std::set<NodeId> absent;    // those of them that are down, paused, or without a leader
+  std::uint32_t members = 0;  // the number of initial members
+  std::set<NodeId> absent;    // the initial members that are down, paused, or without a leader
   std::optional<Instant> last_fault;
   std::optional<ClusterId> restored_cluster;
   Instant reviewed_at;
@@ -77,7 +78,8 @@ void CallJudge::on_client_step(Instant at, const ClientStep& step) {
       .first->second.take(step);
 }
 
-// A note tells of a fault of a client or a call, or of the begin or the failure of a test.
+// Only notes matter here. A note reports a fault of a client or a call, or that one of the
+// program's tests begins or fails. When a test begins, the judge forgets the earlier calls.
 void CallJudge::on_call_step(Instant at, const CallStep& step) {
   const auto* const noted = std::get_if<CallStep::Noted>(&step.what);
   if (noted == nullptr) return;
@@ -115,7 +117,8 @@ void CallJudge::on_fault(Instant at, const Fault& fault) {
   if ((kind == kCrashed || kind == kPaused || kind == kExited) &&
       of_process->node.value() < state_->members)
     state_->absent.insert(of_process->node);
-  // Nobody knows which revisions survive, so from now on no change counts as missed.
+  // After a forced new cluster, it is unknown which revisions survive. So from now on, no change
+  // counts as missed.
   if (kind == kForced) state_->facts.changes.restart(INT64_MAX - 1);
 }
 

@@ -1,8 +1,8 @@
-// Judges the calls of the user's program, under `vesper-sim serve` and in property tests. It sees
-// what the clients send, what reaches them, the store and the faults, and never changes a run.
-// sim/SERVE.md lists its remarks. A correct program must get none, so the judge waits for
-// kFairTime without faults, and keeps silent where calls cannot prove a mistake. Its memory is
-// bounded.
+// Looks for mistakes in the calls of the user's program, under `vesper-sim serve` and in property
+// tests, and reports them as remarks (listed in sim/SERVE.md). The judge observes the clients'
+// requests and replies, the store and the faults, and never changes a run. A correct program must
+// get no remark. So the judge gives the program kFairTime (facts.h) without faults to react, and
+// says nothing if the calls do not prove a mistake. The judge's memory use is bounded.
 #pragma once
 
 #include <memory>
@@ -21,11 +21,13 @@ class CallJudge final : public WorldObserver {
   explicit CallJudge(Subject subject);
   ~CallJudge() override;
 
-  // By time, with the suspicions. A remark goes again if the program repairs its mistake after all.
+  // Returns the remarks and the suspicions (uncertain remarks), ordered by time. A remark is
+  // withdrawn if the program repairs its mistake later.
   CallRemarks remarks() const;
   // Whether more time may turn a suspicion into a remark.
   bool has_suspicion() const;
-  // Also whether the program may still be about to react to a fault.
+  // Whether the run should go on: has_suspicion() is true, or the program may still be about to
+  // react to a fault.
   bool needs_time() const;
 
   void on_world(const WorldConfig& config) override;

@@ -21,7 +21,8 @@ void Leases::on_renewal(kv::LeaseId lease) {
   if (facts_.now - kept.confirmed_at <= kept.time_to_live) kept.is_being_renewed = true;
 }
 
-// The name of a key often contains its lease, so any key with another lease may be the replacement.
+// Any use of another lease counts as registering the lost keys again. Key names cannot be compared,
+// because a name often contains the id of its lease.
 void Leases::on_use(kv::LeaseId lease) {
   last_used_ = lease;
   last_used_at_ = facts_.now;
@@ -48,7 +49,7 @@ void Leases::on_claim(kv::LeaseId lease) {
   if (leases_.contains(lease)) leases_.at(lease).is_for_claim = true;
 }
 
-// --- What it is told ---
+// --- What the program receives ---
 
 void Leases::on_alive(kv::LeaseId lease, std::int64_t seconds) {
   if (leases_.size() == kLeasesMax && !leases_.contains(lease)) leases_.clear();
@@ -70,7 +71,8 @@ void Leases::on_ended(kv::LeaseId lease, const CallRemark::Source& source) {
   refusals_.add({Refusal::Of::kLease, name_of_lease(lease)}, source);
   Lease& ended = found->second;
   const std::string key = std::exchange(ended.key, {});
-  // A client may give a lease up by its own clock, before it is told.
+  // A client may notice the expiry by its own clock, and switch to a new lease before the cluster
+  // reports the end of the old one.
   const bool is_replaced = last_used_ != lease && last_used_at_ >= ended.confirmed_at;
   if (key.empty() || !ended.is_being_renewed || ended.is_for_claim || is_replaced ||
       losses_.size() == kLossesMax)

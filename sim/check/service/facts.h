@@ -20,10 +20,10 @@ inline WitnessOperation witness_of(const Attempt& attempt, std::string role) {
   return {CallRef{attempt.call->id}, std::move(role)};
 }
 
-// A request of a service to its node.
+// A request that a member's service has sent to its node, with the node's answer.
 struct Exchange {
   std::uint64_t serial = 0;  // counts the member's requests
-  node::Request request;     // its views have expired
+  node::Request request;     // its string views dangle: do not read them
   SharedCall call;
   node::Answer answer;
   bool is_cancelled = false;
@@ -32,22 +32,29 @@ struct Exchange {
 // What is known of a member since its last start.
 struct MemberFacts {
   NodeId id;
-  Instant started;  // instants are by its own clock
-  // Grows only while the member takes turns, so that a pause, a slow machine or a jump of the clock
-  // makes no call late.
+  Instant started;  // all Instants here are by the member's own clock
+  // The member's running time. It grows only while the member takes turns, so a pause, a slow
+  // machine or a jump of the clock does not make a call count as late.
   Duration uptime;
   Instant last_turn;
-  std::optional<Instant> led_at;         // when it last knew a leader
-  Duration led_uptime;                   // its uptime at led_at
-  std::optional<Duration> lost_uptime;   // when it last had been without one for long
-  std::optional<Duration> alone_uptime;  // the same, for the time of a call
+  std::optional<Instant> led_at;  // when the member last knew a leader
+  Duration led_uptime;            // `uptime` at led_at
+  // The latest `uptime` at which the member had been without a leader for two election timeouts.
+  std::optional<Duration> lost_uptime;
+  // The latest `uptime` at which the member had been without a leader for a whole call timeout.
+  std::optional<Duration> alone_uptime;
   std::optional<Instant> drained_at;
   bool is_stopping = false;
-  // The member has led, or has served a rotating client, and has neither lost its leader nor begun
-  // to lag since. So no call needs to wait for a proof (core/service/fitness.h).
+  // True if calls need not wait for the member to prove that it keeps up (core/service/fitness.h).
+  // A member is proven once it has led, or has served a client that rotates among the members. It
+  // stays proven until it loses its leader or begins to lag.
   bool is_proven = false;
-  std::uint64_t lasting_shortages = 0;  // turns after which the node waited for no reader
-  Index enforced;                       // it has this entry, and has applied it in an earlier life
+  // Counts the turns that ended in a lasting memory shortage, in which the node does not keep data
+  // for slow readers.
+  std::uint64_t lasting_shortages = 0;
+  // An entry that the member applied before its restart and still has in its log. The member must
+  // not serve calls with access rules that are older than this entry.
+  Index enforced;
 
   std::uint64_t submitted = 0;
   std::map<RequestId, Exchange> waiting;
@@ -55,10 +62,10 @@ struct MemberFacts {
   std::uint64_t failed_write = 0;  // the highest Exchange::serial of a write that failed
 };
 
-// When a call or a message came to its member.
+// The state at the moment when a call or a message arrived at its member.
 struct Arrival {
-  Index newest;  // applied by any node: a linearizable read sees it
-  Index own;     // applied by this one
+  Index newest;  // the last entry that any node had applied; a linearizable read must see it
+  Index own;     // the last entry that this member had applied
   std::uint64_t submitted = 0;
   Instant at;
   Duration uptime;
@@ -100,21 +107,23 @@ struct Facts {
     return found.empty() ? std::nullopt : std::optional(found.front());
   }
 
-  // How long a member may wait for its first leader, and how long so many steps in a row may take.
+  // How long a member may wait for its first leader.
   Duration start_time() const {
     return config.raft.election_timeout_max * 3 + config.hello_interval * 10;
   }
+  // How long a call may take that sends `steps` requests to its node, one after another.
   Duration time_for(std::int64_t steps) const {
     return config.store.call_timeout * steps + Duration::seconds(1);
   }
-  // The length of a wait in this run, which a knob may have scaled.
+  // The length that a wait has in this run. A scenario may scale the production length `real`.
   Duration wait(WaitKind kind, Duration real) const { return config.raft.waits.of(kind, real); }
   // Whether one turn of a node is enough to serve all its watchers.
   bool is_prompt() const { return config.store.slice_keys >= limits::kSliceKeys; }
 
   void report(const char* rule, std::optional<NodeId> member, const std::string& what,
               const Witnesses& witnesses = {}) const {
-    if (calls.is_any_altered()) return;  // the model does not know that node's state
+    // Once a fault has altered a node's store, the model cannot predict that node's replies.
+    if (calls.is_any_altered()) return;
     violations.set_now(world.now());
     if (!member)
       return violations.report(rule, what, {.entries = {calls.last()}, .witnesses = witnesses});

@@ -51,7 +51,8 @@ bool Identity::may(const kv::Operation& operation, Moment at) const {
 }
 
 bool Identity::is_proved_since(Index entry) const {
-  if (life_ != nullptr && !verifier_) return false;  // a member has made the token, for a relay
+  // A token that no login has returned was made by a member, to relay a call.
+  if (life_ != nullptr && !verifier_) return false;
   const Moment first = facts_.calls.state_after(entry);
   for (Moment at = first; at.rules <= facts_.model.now().rules; ++at.rules) {
     const RulesModel& rules = facts_.model.rules(at);
@@ -75,7 +76,8 @@ Witnesses Identity::witnesses(const kv::Operation& operation) const {
 bool Identity::may_have_expired() const {
   if (life_ == nullptr) return false;
   if (facts_.model.rules(facts_.model.now()).disablings() > disablings_) return true;
-  // A forgotten token has only the time of its login.
+  // A member with too many tokens forgets renewals. A token may then expire at the time that was
+  // set at its login.
   const bool is_renewed = facts_.spec.renews_tokens &&
                           tokens_.lives.at(member_).size() <= facts_.spec.tokens_max.value();
   return (is_renewed ? life_->valid_before : std::get<service::Token>(said_).expires) <= wall_now();

@@ -11,16 +11,17 @@ struct Tokens {
   // are known, because a call uses its token at some unknown time between the call's start and end.
   struct Life {
     std::uint64_t valid_before = 0;
-    std::uint64_t expired_at = 0;  // unless a call with it is open
+    std::uint64_t expired_at = 0;  // from then on the token is expired, unless a call is using it
     int open_calls = 0;
   };
-  // The bounds of RulesModel::disablings when the token was made.
+  // Bounds for how often authentication had been disabled when the token was made. A later
+  // disabling invalidates the token.
   struct Epoch {
     std::uint64_t least = 0;
     std::uint64_t most = UINT64_MAX;  // no bound before cluster version 4: tokens stay valid
   };
   std::map<service::Token, Epoch> epochs;
-  std::map<service::Token, std::string> verifiers;  // at the login
+  std::map<service::Token, std::string> verifiers;  // the user's password verifier at the login
   std::map<service::Token, CallRef> logins;
   std::map<NodeId, std::map<service::Token, Life>> lives;
 };
@@ -28,13 +29,14 @@ struct Tokens {
 class Identity {
  public:
   Identity(const Facts& facts, Tokens& tokens, const Attempt& attempt);
-  // The attempt is over.
+  // Call this when the attempt is over.
   void close();
 
   const std::string& user() const { return user_; }
-  // Its token had expired for certain when the attempt began.
+  // Whether the attempt's token had certainly expired when the attempt began.
   bool has_expired() const { return has_expired_; }
-  // Whether the credentials count at this moment, and their user may do this.
+  // Whether, in the state `at`, the credentials are valid and their user may do the operation.
+  // Always true while authentication is disabled.
   bool may(const kv::Operation& operation, Moment at) const;
   bool user_may(const kv::Operation& operation, Moment at) const {
     return !facts_.model.refusal(operation, {user_}, at);
@@ -43,9 +45,10 @@ class Identity {
   // valid.
   bool is_proved_since(Index entry) const;
   bool may_have_expired() const;
-  // The member has accepted the token, at this time or later.
+  // Records that the member has accepted the token, at the wall time `wall` or later.
   void on_used(std::uint64_t wall);
-  // The login, and the change of the rules that decides about the operation.
+  // For the report of a violation: the login that got the token, and the change of the access rules
+  // that allows or forbids the operation.
   Witnesses witnesses(const kv::Operation& operation) const;
 
  private:
@@ -57,10 +60,13 @@ class Identity {
   const NodeId member_;
   const service::Authorization said_;
   std::string user_;
-  std::optional<std::string> verifier_;  // of a token that a login has given
+  // The user's password verifier at the login that returned the token, if there was such a login.
+  std::optional<std::string> verifier_;
   Tokens::Life* life_ = nullptr;
-  std::uint64_t disablings_ = 0;  // that both the login and the member knew at the start
-  bool is_invalid_ = false;       // no member has made the token
+  // How many disablings of authentication both the login and the member had seen when the attempt
+  // began.
+  std::uint64_t disablings_ = 0;
+  bool is_invalid_ = false;  // the credentials are garbled, or the token is forged
   bool has_expired_ = false;
 };
 

@@ -92,7 +92,7 @@ void Judge::on_reply(const service::Reply& reply) {
 void Judge::check_time(Instant next_run) {
   const Duration age = member_.uptime - opened_.uptime;
   const std::optional<Duration> timeout = attempt_.options.timeout;
-  // A write has 250 ms more.
+  // The service ends a write 250 ms after its deadline, so that the client's own timer fires first.
   const Duration grace = facts_.wait(WaitKind::kDeadlineGrace, Duration::milliseconds(250));
   if (timeout && age > *timeout + grace + Duration::milliseconds(350))
     report("deadline",
@@ -103,9 +103,10 @@ void Judge::check_time(Instant next_run) {
   if (!long_lived_at_) {
     if (call_.takes_messages() || replies_ > 0)
       report("call-slot", "is a stream, and keeps other calls of its connection waiting");
-    // A write does not time out in a backlog that moves; `wakeup` judges that.
+    // Time with a backlog at the node does not count, because a write does not time out while the
+    // backlog makes progress. The invariant `wakeup` checks that progress.
     if (facts_.world.node(member_.id).counts().backlog > 0) blocked_at_ = member_.uptime;
-    // A request of the REST API has the node's other timeout.
+    // Requests of the REST API use request_timeout instead of call_timeout.
     const Duration longest = call_.as<service::AskNode>()
                                  ? facts_.config.request_timeout * steps_ + Duration::seconds(1)
                                  : Duration();
@@ -181,7 +182,8 @@ void Judge::judge_error(const service::RpcError& error) const {
   } else if (is(Code::kUnavailable, "request timed out")) {
     has_cause = member_.is_stopping || has_node_failed();
   } else if (is(Code::kResourceExhausted, "too many requests")) {
-    has_cause = true;  // the rule "limit" needs all calls of the member (checker.cc)
+    // checker.cc checks this error (rule "limit"), because only it sees all calls of the member.
+    has_cause = true;
   } else {
     has_cause = has_answer([&](const Exchange& each) {
       if (is_any_of<node::DiskFull>(each.answer))
@@ -194,7 +196,9 @@ void Judge::judge_error(const service::RpcError& error) const {
     report("call-error", fmt::format("ends with \"{}\", without a cause", error.message));
 }
 
-// A follower may be unable to serve, but must first try, unless it is sick or stops.
+// Checks an error that sends the client to another member. Only clients that rotate among members
+// may get it, and only from a follower that has tried to serve the call for a while, or from a
+// member that is sick or stopping.
 void Judge::judge_sent_away() const {
   facts_.marks.hit("call sent to another member");
   const node::NodeView& view = facts_.world.view(member_.id);
@@ -208,7 +212,8 @@ void Judge::judge_sent_away() const {
 
 void Judge::judge_no_leader() const {
   const node::NodeView& view = facts_.world.view(member_.id);
-  // A follower that cannot use its leader. The invariant `handover` checks its reason.
+  // A sick follower may answer "no leader" although it knows one. The invariant `handover` checks
+  // that the follower is really sick.
   if (view.ailment && view.leader != view.id)
     return facts_.marks.hit(long_lived_at_ ? Mark("sick follower ended a stream")
                                            : Mark("sick follower refused a call"));
@@ -223,8 +228,9 @@ void Judge::judge_no_leader() const {
        call_.as<service::CheckHealth>()))
     return report("has-leader", "ends with \"no leader\", and does not wait for the bootstrap");
   if (has_node_failed() || (call_.as<service::GetStatus>() && is_forming)) return;
-  // A call for events begins again when its wait for the member's proof ends. That wait is
-  // short, but the uptime may be off by one step at each end.
+  // Only a new call may be refused at once. But a call that needs events starts anew after it has
+  // waited for the member to prove that it keeps up (core/service/fitness.h). That wait is short;
+  // the extra 200 ms allow for the coarse steps in which uptime is measured.
   const Duration longest_wait =
       std::max(facts_.config.store.call_timeout / 8, Duration::milliseconds(70)) +
       Duration::milliseconds(200);
@@ -239,14 +245,16 @@ void Judge::judge_no_leader() const {
 }
 
 void Judge::judge_refusal(const service::RpcError& error) const {
-  // A password may be proved by the member's old rules, and then be set again with another salt.
+  // A call with a password is judged by the member's own, possibly stale, rules. The member may
+  // have verified the password by those rules, although it was since set again with another salt.
   const bool is_current = is_linearizable_ && !call_.is_stream() &&
                           !is_any_of<service::Password>(attempt_.options.credentials.authorization);
   const Index since = is_current ? opened_.newest : opened_.own;
   const bool is_of_token = error.code == service::Code::kUnauthenticated;
   if (is_of_token) facts_.marks.hit("token refused");
   if (needs_ && may_be_unknown(since)) return;
-  // A local copy waits for no entry, not even for one that completes the verifier of this token.
+  // A local snapshot or backup does not wait for the member to catch up. So the member may refuse a
+  // valid token, because it lacks the entry that the token's login wrote (core/store/verifier.h).
   if (is_of_token && is_local_copy(call_) && opened_.own < opened_.newest) return;
   if (error.code == service::Code::kPermissionDenied && lacks_rights(since)) return;
   report(is_of_token ? "token" : "access",

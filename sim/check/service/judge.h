@@ -1,14 +1,14 @@
-// Checks the replies, errors and timing of one attempt of a call. The class Judge has the rules for
-// all calls; each family of calls has a subclass.
+// Checks the replies, errors and timing of one attempt of a client's call. The class Judge has the
+// rules for all calls; each family of calls, such as leases, has a subclass. The invariants are:
 //   call-error     each error has its documented cause
 //   call-hangs     a call that waits only for its node ends in time
-//   call-slot      a stream holds none of its connection's slots
+//   call-slot      a stream does not count against its connection's limit of concurrent calls
 //   deadline       a deadline ends a call, neither early nor late
 //   has-leader     calls and streams that require a leader (hasleader) end if their member has
 //                  none, but not while the member is still starting
-//   graceful-stop  a node that drains has no long-lived call
-//   access         a call succeeds only if its user has the rights, and is denied only otherwise
-//   token          a token is valid while it is in use, and no longer
+//   graceful-stop  a node that is shutting down (draining) keeps no long-lived call open
+//   access         a call succeeds only if its user has the rights, and is denied only if not
+//   token          a token is accepted until it expires, and refused afterwards
 //   reply          a call that succeeds gets a complete and correct reply
 #pragma once
 
@@ -36,33 +36,35 @@ class Judge {
   virtual void on_unsent(std::size_t bytes);
   void on_reply(const service::Reply& reply);
   void on_end(const service::Ending& ending);
-  // After on_end, or because it is cancelled.
+  // Call this after on_end, or when the attempt is cancelled.
   void close() { identity_.close(); }
-  // Call it often, after the service has run.
+  // Checks the rules about time. Call this often, after the service has run. `next_run` is when the
+  // service plans to run again.
   void check_time(Instant next_run);
   const Attempt& attempt() const { return attempt_; }
   const Arrival& opened() const { return opened_; }
-  // At least what the call may count against Config::stream_bytes.
+  // An upper bound for the bytes that the service may charge to this call (Config::stream_bytes).
   virtual std::uint64_t memory() const { return std::uint64_t{5} * 1024; }
 
  protected:
   virtual void judge(const service::Reply& reply) = 0;
   virtual bool may_succeed() const { return replies_ == 1; }
-  // For the errors that only this family has.
+  // Whether the error has a valid cause that is specific to this family of calls.
   virtual bool explains(const service::RpcError& /*error*/) const { return false; }
-  // Whether its user has lacked a right for the call, since this entry.
+  // Whether the caller has lacked a right for the call, in some state since the entry `since`.
   virtual bool lacks_rights(Index since) const;
   virtual void check_progress() {}
-  // For the writes that effects.h cannot follow: whether this write may take effect, because the
-  // node has not refused it.
+  // Whether the call is a write that the node has not refused, and so may take effect. Only the
+  // writes that effects.h does not track need to override this.
   virtual bool may_take_effect() const { return false; }
 
-  // The call is the first witness.
+  // Reports a violation. The report cites this call first, and then `others`.
   void report(const char* rule, const std::string& what, const Witnesses& others = {}) const;
-  // Reports the reply unless it `holds`.
+  // Reports a violation unless `holds` is true. `otherwise` says what is wrong with the reply.
   void expect(bool holds, const service::Reply& reply, const char* otherwise,
               const char* rule = "reply") const;
-  // Nullptr: it is of another kind, which is reported.
+  // Returns the reply's body. If the body has another type, reports a violation and returns
+  // nullptr.
   template <class Wanted>
   const Wanted* body_of(const service::Reply& reply) const {
     expect(is_any_of<Wanted>(reply.body), reply, "which is of the wrong kind");
@@ -73,7 +75,8 @@ class Judge {
   // some state since the entry `since`.
   void expect_rights(const kv::Operation& operation, Index since, const Arrival& asked);
   bool may_be_unknown(Index since) const;
-  // Whether the node has just given such an answer, to a request made since the attempt began.
+  // Whether the node has just given an answer that satisfies `fits`, to a request that was made
+  // after the attempt began.
   bool has_answer(const std::function<bool(const Exchange&)>& fits) const;
   template <class... Kinds>
   bool has_answer_of() const {
@@ -92,14 +95,15 @@ class Judge {
   // Whether the member may hold the call until the member has proved that it keeps up.
   const bool may_await_proof_ = attempt_.options.rotates && !member_.is_proven;
   Identity identity_;
-  // An operation that needs the same rights as the call; none: it needs no login.
+  // An operation that needs the same rights as the call. Empty if the call needs no login.
   std::optional<kv::Operation> needs_;
-  bool is_linearizable_ = true;  // otherwise the member's own rules count
-  std::int64_t steps_ = 5;       // at most so many requests to the node, one after another
+  bool is_linearizable_ = true;  // if false, the member may use its own, stale access rules
+  std::int64_t steps_ = 5;       // the most requests that the call sends to its node in sequence
   std::uint64_t replies_ = 0;
   std::size_t unsent_ = 0;
   bool is_half_closed_ = false;
-  CallRef judged_{call_.id};  // with the watcher or the keep-alive that is being judged
+  // What reports cite: the call and, for a stream, the watcher or keep-alive that is being judged.
+  CallRef judged_{call_.id};
 
  private:
   void judge_error(const service::RpcError& error) const;
@@ -108,12 +112,13 @@ class Judge {
   void judge_refusal(const service::RpcError& error) const;
   bool has_node_failed() const;
 
-  const bool must_fail_;  // it needs a leader, and came to a node that had long been without one
+  // The call requires a leader, but arrived at a member that had none and was no longer starting.
+  const bool must_fail_;
   std::optional<Duration> long_lived_at_;
   Duration blocked_at_;
 };
 
-// Stand-ins for the calls that need any user, and root.
+// Values for Judge::needs_: an operation that any user may do, and one that only root may do.
 inline kv::Operation for_any_user() {
   return {kv::Grant()};
 }
@@ -122,7 +127,7 @@ inline kv::Operation for_root() {
 }
 
 class LockChecker;
-// Nullptr: the call is of another family.
+// Each function makes the judge for one family of calls, and returns nullptr for any other call.
 std::unique_ptr<Judge> key_judge(const Case& of);
 std::unique_ptr<Judge> watch_judge(const Case& of);
 std::unique_ptr<Judge> lease_judge(const Case& of);

@@ -1,5 +1,7 @@
-// Calls that are one request to the node: the reply is the node's answer to that request.
-//   needless-work  a member that knows the caller asks its node at once, without a read before it
+// Checks the calls that the service turns into a single request to its node. The reply must be the
+// node's answer to that request. In addition to the invariants of judge.h:
+//   needless-work  a member that can authenticate the caller from its own state sends the request
+//                  at once, without a linearizable read first
 #include "core/store/verifier.h"
 #include "sim/check/clients/validity_model.h"
 #include "sim/check/service/judge.h"
@@ -30,7 +32,8 @@ class ExecuteJudge final : public Judge {
       return false;
     const service::Authorization& said = attempt_.options.credentials.authorization;
     if (!machine->store().users().is_enabled()) return is_any_of<std::monostate>(said);
-    // The model does not show whether a login has completed the verifier.
+    // A token can be checked only with a complete password verifier (core/store/verifier.h). The
+    // model does not track completion, so look at the member's real store.
     const kv::Users::User* const user = machine->store().users().user(identity_.user());
     if (user == nullptr || kv::own_part(user->verifier).empty()) return false;
     return is_any_of<service::Token>(said) && !identity_.may_have_expired() &&
@@ -59,7 +62,8 @@ class ExecuteJudge final : public Judge {
     if (error.message.starts_with("JSON values need")) return was_version_too_old_;
     if (error.code != service::Code::kInvalidArgument && error.code != service::Code::kOutOfRange)
       return false;
-    // A member looks at the login first. An empty name in SetUser has the error of a missing login.
+    // A member checks the login before the operation, so a login error need not match a flaw of the
+    // operation. kNoUser is both: it means a missing login, or an empty name in SetUser.
     if (error == service::error_of(kv::Failure::kNoUser))
       return flaws_.contains(kv::Failure::kNoUser);
     if (error == service::wrong_password()) return false;

@@ -1,6 +1,6 @@
-// Calls about leases.
+// Checks the calls about leases. In addition to the invariants of judge.h:
 //   renewal  each keep-alive gets one reply, in time, and only after the leader has renewed that
-//            lease; a half-closed stream ends after the last one
+//            lease; a half-closed stream ends after its last reply
 #include "core/store/store.h"
 #include "sim/check/service/judge.h"
 
@@ -35,7 +35,8 @@ class KeepAliveJudge final : public Judge {
       return time && time->granted == renewed->seconds && each.serial > asked.submitted;
     };
     expect(has_answer(fits), reply, "which the leader has not said", "renewal");
-    // A member that knows of no rules does not ask for newer ones.
+    // A member whose own store has authentication disabled does not fetch newer access rules, so it
+    // may act on stale ones.
     const bool knows_rules =
         !facts_.ever(asked.own, [&](Moment at) { return !facts_.model.rules(at).is_enabled(); });
     expect_rights({kv::Revoke{renewed->lease}}, knows_rules ? asked.newest : asked.own, asked);
@@ -92,7 +93,8 @@ class GrantJudge final : public Judge {
   }
 };
 
-// GetLease and ListLeases. What changes during the call may be in a list or not.
+// Checks GetLease and ListLeases. A key or lease that changes during the call may or may not be in
+// the reply.
 class LeaseListJudge final : public Judge {
  public:
   explicit LeaseListJudge(const Case& of) : Judge(of) {
@@ -120,7 +122,8 @@ class LeaseListJudge final : public Judge {
     });
   }
 
-  // Those that have not changed during the call. The caller must have the right to read them.
+  // Returns the leased keys that have not changed during the call. Also checks that the caller has
+  // the right to read them.
   std::set<std::string_view> lasting_keys() {
     std::set<std::string_view> keys;
     for (const kv::KeyValue& each : leased_keys(facts_.model.now())) {

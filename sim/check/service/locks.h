@@ -1,6 +1,6 @@
 // Checks locks and elections, with rules that each span several calls. A winner is a client that
 // has got the lock or won the election.
-//   lock-holder   a winner is the first in its queue, until it lets go or its lease ends
+//   lock-holder   a winner stays first in its queue, until it unlocks, resigns or loses its lease
 //   lock-fencing  a write that is guarded by a winner's key succeeds only while the winner is
 //                 the first in the queue
 //   lock-queue    a waiter that gives up leaves the queue, if its member can write
@@ -10,7 +10,7 @@
 
 namespace vesper::sim {
 
-// The candidate whose key was created first.
+// Returns the head of the queue for the lock or election `name`: the key that was created first.
 std::optional<kv::KeyValue> first_candidate(const Facts& facts, const std::string& name,
                                             kv::Revision at);
 inline std::string candidate_key(const service::Campaign& campaign) {
@@ -52,7 +52,7 @@ class LockChecker {
 
   const Facts& facts_;
   std::map<std::string, Winner, std::less<>> winners_;  // by key
-  std::map<std::string, CallRef> campaigns_;            // the last for each key
+  std::map<std::string, CallRef> campaigns_;            // the latest call for each key
   std::set<std::pair<std::string, kv::Revision>> released_;
   std::set<std::pair<std::string, std::string>> deleted_;  // key ranges of clients' deletes
   std::map<NodeId, std::vector<Abandoned>> abandoned_;

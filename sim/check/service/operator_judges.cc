@@ -1,4 +1,4 @@
-// An operator's calls: members, snapshots and maintenance.
+// Checks the replies to an operator's calls: membership changes, snapshots and maintenance.
 #include "core/storage/snapshot_format.h"
 #include "sim/check/service/judge.h"
 
@@ -22,7 +22,8 @@ class MembersJudge final : public Judge {
     facts_.marks.hit("members changed by a client");
     expect(shows_change(said->members, *said), reply, "which does not show the change");
     const raft::Configuration& now = facts_.world.members();
-    // Others may have changed the members again, or the call had nothing to change.
+    // The committed membership must show the change, unless another call has changed the membership
+    // meanwhile, or this call had nothing to change.
     expect(shows_change(now.members(), *said) || now != before_ ||
                has_answer_of<node::MembersListed>(),
            reply, "but the change is not committed");
@@ -72,7 +73,7 @@ class MembersJudge final : public Judge {
     return has_answer([&](const Exchange& each) {
       const auto* seen = std::get_if<node::MembersListed>(&each.answer);
       if (seen != nullptr) return is_refused_by((*seen)->configuration, error.message);
-      // A temporary obstacle gets time to pass.
+      // If the node's refusal is temporary, the service must retry for a while before it gives up.
       const auto* refusal = std::get_if<node::Impossible>(&each.answer);
       return refusal && (!refusal->is_for_now ||
                          facts_.now(member_.id) - opened_.at >=
@@ -94,7 +95,8 @@ class MembersJudge final : public Judge {
     if (why.ends_with("a learner member"))
       return named && named->standing != raft::Standing::kLearner;
     if (why.ends_with("in sync with leader")) return named && named->incarnation == Incarnation();
-    // Each AddMember has an address of its own, so only its own repetition can meet it.
+    // "URLs already exists" is never valid for AddMember: each simulated AddMember has a unique
+    // address, so it could collide only with its own retry.
     return why.ends_with("URLs already exists") && id &&
            std::any_of(seen.members().begin(), seen.members().end(),
                        [&](auto& each) { return each.id != id && address_of(each) == address; });
@@ -121,7 +123,7 @@ class SnapshotJudge final : public Judge {
     if (!file_->feed(part->bytes.view()).ok())
       return expect(false, reply, "which does not continue a valid snapshot");
     expect(part->left == total_ - file_->fed(), reply, "with a wrong count of the rest");
-    // A member without a quorum saves what it has, and goes by the permissions that it knows.
+    // A member without a quorum may send its own stale state, and use its own stale access rules.
     is_linearizable_ = !was_alone();
     expect(file_->header().last.index >= opened_.newest || was_alone(), reply,
            "of a snapshot that lacks acknowledged writes");
@@ -143,7 +145,8 @@ class SnapshotJudge final : public Judge {
     });
   }
 
-  // After its first part, it waits only for its client and for the node.
+  // Once the first part is sent, only a slow client or a pending read at the node may delay the
+  // next.
   void check_progress() override {
     const bool reads = std::ranges::any_of(member_.waiting, [](const auto& each) {
       return is_any_of<node::ReadBackup>(each.second.request);
@@ -156,7 +159,8 @@ class SnapshotJudge final : public Judge {
   bool lacks_rights(Index since) const override {
     return Judge::lacks_rights(was_alone() ? opened_.own : since);
   }
-  // Or it could not store the entries of the others.
+  // Whether the member could not catch up for a whole call timeout, because it had no leader or its
+  // disk was full.
   bool was_alone() const {
     if (was_full_ && facts_.now(member_.id) - opened_.at >= facts_.config.store.call_timeout)
       return true;

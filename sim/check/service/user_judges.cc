@@ -1,4 +1,4 @@
-// Logins, passwords, and the lists of users and roles.
+// Checks the replies to logins, to password changes, and to queries about users and roles.
 #include "sim/check/service/judge.h"
 #include "sim/service/crypto.h"
 
@@ -17,14 +17,16 @@ class LoginJudge final : public Judge {
 
   std::uint64_t disablings_at(Moment at) const { return facts_.model.rules(at).disablings(); }
 
-  // The member's present one, unless the login has waited for the entry that completes a bcrypt
-  // hash. The same turn may then have applied a new password too.
+  // Returns the password verifier for which the token was made. Usually that is the member's
+  // current verifier. But the first login with a bcrypt hash waits for an entry that completes the
+  // verifier (core/store/verifier.h). The member may apply a new password in the same turn as that
+  // entry, so the earlier verifiers are tried too.
   std::string verifier_behind(const service::Token& token) const {
     SimCrypto crypto({Random(0), {}});
     const service::PasswordScheme scheme(crypto);
     std::string verifier = verifier_at(facts_.state_of(member_.id));
     facts_.ever(opened_.newest, [&](Moment at) {
-      const std::string hash = verifier_at(at);  // the model does not complete it
+      const std::string hash = verifier_at(at);  // the model keeps only the bcrypt part
       if (!kv::is_usable_bcrypt(hash)) return false;
       const std::string own =
           verifier_for(login_.password.substr(0, 72), service::PasswordScheme::salt_of(hash));

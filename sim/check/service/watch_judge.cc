@@ -1,18 +1,21 @@
-// A stream of watchers, as its client sees it.
-//   watch-stream  requests are answered in order; each watcher gets the model's changes once, and
-//                 may continue after any revision that it hears; it ends only for a true reason,
-//                 and always if it began at a compacted revision; progress is the member's revision
-//   watch-size    a message is within the limit, unless it cannot be split
-//   watch-batch   only a backlog has several revisions in one message
-//   watch-notice  a notice names only a watcher that wants notices; a stream whose watchers all
-//                 want them gets one for the whole stream only on request. All watchers of etcd's
-//                 Go client count as wanting notices
-//   watch-stalls  a client that reads gets its replies, events and notices in time
-//   watch-quiet   a watcher hears a newer revision before its last one is as old as the history
-//   flow-control  no more is read for a client that does not read
-//   watch-account a stream counts for the watchers that it has, and for no others
-//   watch-position  read again from their position, unread events are the same
-//   watch-steady  while its client keeps reading, compaction takes no event and no previous value
+// Checks a watch stream as its client sees it. A notice is a progress notification. A client is
+// steady while it keeps reading (core/node/api/steady.h). In addition to the invariants of judge.h:
+//   watch-stream    Requests are answered in order. Each watcher gets each of the model's changes
+//                   once, and can resume after any revision that it is told. A watcher ends only
+//                   for a valid reason, and must end if it began at a compacted revision. A notice
+//                   carries the member's revision.
+//   watch-size      A message is within the size limit, unless it cannot be split.
+//   watch-batch     A message has several revisions only if the watcher is catching up.
+//   watch-notice    A notice for one watcher goes only to a watcher that wants notices. If all
+//                   watchers want notices, a notice for the whole stream is sent only on request.
+//                   All watchers of etcd's Go client count as wanting notices.
+//   watch-stalls    A client that reads gets its replies, events and notices in time.
+//   watch-quiet     An idle watcher is told a newer revision before the last revision that it was
+//                   told is old enough to be compacted.
+//   flow-control    The service stops fetching events for a client that does not read.
+//   watch-account   A stream is charged memory for exactly the watchers that it has.
+//   watch-position  Rereading unsent events from their position in the history gives equal events.
+//   watch-steady    A steady client loses no event and no previous value to compaction.
 #include "sim/check/service/judge.h"
 
 namespace vesper::sim {
@@ -30,12 +33,13 @@ class WatchJudge final : public Judge {
     kv::Revision next = 0;
     kv::Revision created = 0;
     std::vector<kv::Event> fragments;
-    // All are uptimes.
+    // The next three times are values of MemberFacts::uptime.
     Duration heard_at;
-    Duration current_at;       // when it last knew the member's revision
-    Duration complete_at;      // when it last had all its events
-    kv::Revision scanned = 0;  // it lacks no event up to here
-    // While it is steady, it is owed all after this revision, which was compacted when it began.
+    Duration current_at;       // when the watcher last knew the member's revision
+    Duration complete_at;      // when the watcher last had all its events
+    kv::Revision scanned = 0;  // the watcher lacks no event up to this revision
+    // The compacted revision at the watcher's creation. The member must keep all later history for
+    // the watcher. Empty if that guarantee does not apply (see note_lapse).
     std::optional<kv::Revision> kept;
 
     bool has_empty_range() const {
@@ -45,7 +49,7 @@ class WatchJudge final : public Judge {
   };
 
   bool may_succeed() const override { return false; }
-  // Its unanswered messages may all be queued.
+  // Includes the unanswered create and cancel requests, which the service may still have queued.
   std::uint64_t memory() const override {
     return Judge::memory() + 1024 * (watchers_.size() + unconfirmed_.size() + cancelled_.size());
   }
@@ -64,7 +68,7 @@ class WatchJudge final : public Judge {
            fmt::format("counts {} bytes, but needs {} to {}", bytes, sure, sure + unsure));
   }
 
-  // Two windows a second are steady for sure.
+  // A client that reads two flow-control windows a second certainly counts as steady.
   void on_unsent(std::size_t bytes) override {
     note_lapse();
     taken_ += unsent_ - std::min(unsent_, bytes);
@@ -80,7 +84,9 @@ class WatchJudge final : public Judge {
           fmt::format("keeps reading, but loses the unsent events of revision {}", *unsent_from_));
   }
 
-  // Even a steady watcher loses its history to a leader's snapshot, and to a lasting shortage.
+  // Ends the guarantee `watch-steady` for the current watchers if the member may drop their
+  // history: the client has stalled, a leader's snapshot has replaced the store, or memory is
+  // short.
   void note_lapse() {
     const node::Node& node = facts_.world.node(member_.id);
     if (node.machine() == nullptr) return;
@@ -89,7 +95,8 @@ class WatchJudge final : public Judge {
                                             facts_.wait(WaitKind::kStall, Duration::seconds(1)));
     const std::uint64_t restored = node.view().restored;
     const bool is_replaced = std::exchange(restored_, restored) != restored || is_store_freed();
-    // It may have been a new leader, which waits for no reader if it is short of memory.
+    // A member that has not yet applied an entry of the current term may be a new leader. A new
+    // leader that is short of memory does not wait for slow readers.
     const Term applied =
         node.raft()->log().term_at(std::max(node.view().applied, node.view().base));
     const bool takes_over =
@@ -103,7 +110,8 @@ class WatchJudge final : public Judge {
     unsent_from_.reset();
   }
 
-  // A kv::Skip leaves revisions without a change, and is meant to end all watchers.
+  // Whether some revision from `from` up to the compacted revision has no change. Only kv::Skip
+  // leaves such a gap, and it is meant to end all watchers.
   bool has_gap(kv::Revision from) const {
     const kv::Revision to = table().compacted();
     from = std::max<kv::Revision>(from, 2);
@@ -114,13 +122,14 @@ class WatchJudge final : public Judge {
   }
 
   const kv::Table& table() const { return facts_.world.node(member_.id).machine()->store().keys(); }
-  // For a leader's snapshot.
+  // Whether the member has freed its store to make room for a leader's snapshot.
   bool is_store_freed() const {
     return facts_.world.node(member_.id).machine() != nullptr && table().changes().empty() &&
            table().revision() > 1;
   }
 
-  // As a transport does. The simulated one does not use the position.
+  // Checks `watch-position`. A real transport may reread unsent events from their position in the
+  // history. The simulated transport never does, so the judge rereads them here.
   void read_again(const service::WatchEvents& news, const service::Reply& reply) const {
     if (!news.unread || news.unread->is_lost()) return;
     std::vector<kv::Event> again;
@@ -238,7 +247,8 @@ class WatchJudge final : public Judge {
     if (reason.ends_with("range is empty")) return watcher.has_empty_range();
     if (reason.ends_with("on the WatchStream"))
       return wanted.id != 0 && watchers_.contains(wanted.id);
-    if (reason.ends_with("too many watchers")) return true;  // see the rule "limit"
+    // checker.cc checks this refusal, with the rule "limit".
+    if (reason.ends_with("too many watchers")) return true;
     // etcd's client compares the whole text, to know when it must log in again.
     if (reason != "rpc error: code = PermissionDenied desc = etcdserver: permission denied" &&
         reason != "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token" &&
@@ -255,7 +265,8 @@ class WatchJudge final : public Judge {
       return watcher.next < state.compacted &&
              ended.compacted == std::max<kv::Revision>(state.compacted, 1);
     if (ended.reason.empty()) return cancelled_.contains(ended.id);
-    // The second: it began before the rules were enabled.
+    // Either the user has lost the right to read, or the watcher began without a login, before
+    // authentication was enabled.
     const auto due = facts_.model.refusal(watcher.read(), {identity_.user()}, state);
     return (due && ended.reason.ends_with(service::error_of(*due).message)) ||
            (ended.reason.ends_with("user name is empty") && may_be_unknown(opened_.own));
@@ -339,7 +350,8 @@ class WatchJudge final : public Judge {
       if (watcher.next > revision + 1) ahead_at_ = member_.uptime;
     }
     if (is_store_freed()) answered_at_ = member_.uptime;
-    // A request may be queued behind a login or a new watcher. Otherwise it takes a few turns.
+    // A progress request may be queued behind a login or the creation of a watcher. Otherwise its
+    // reply takes only a few turns.
     const bool may_be_queued = watchers_.empty() || !unconfirmed_.empty();
     if (progress_asked_at_ &&
         waited(std::max({*progress_asked_at_, ahead_at_, answered_at_})) >
@@ -380,20 +392,24 @@ class WatchJudge final : public Judge {
   std::map<node::WatchId, Watcher> watchers_;
   std::map<node::WatchId, Duration> cancelled_;
   std::optional<Duration> progress_asked_at_;
-  std::int64_t progress_requests_ = 0;  // at most so many are unanswered
+  std::int64_t progress_requests_ = 0;  // an upper bound for the unanswered progress requests
   Duration answered_at_;
   Duration unconfirmed_since_;
-  Duration ahead_at_;  // when a watcher last began in the future, which holds back all progress
-  kv::Revision reached_ = 0;                 // by the member, before its current turn
-  Instant progress_at_;                      // by the member's clock
-  std::size_t taken_ = 0;                    // bytes since then
-  bool has_stalled_ = false;                 // and has not caught up since
-  std::optional<kv::Revision> unsent_from_;  // of the last reply, if that is a position
-  Term term_;                                // of the last entry that its member had applied
+  // The last uptime at which a watcher was waiting for a future revision. Such a watcher holds back
+  // the notices of the whole stream.
+  Duration ahead_at_;
+  kv::Revision reached_ = 0;  // the member's revision before its current turn
+  // When the client last caught up or had read two more windows, by the member's clock.
+  Instant progress_at_;
+  std::size_t taken_ = 0;     // bytes that the client has read since progress_at_
+  bool has_stalled_ = false;  // the client has stalled, and has not caught up since
+  // The first revision of the last reply, while its unsent events must stay in the history.
+  std::optional<kv::Revision> unsent_from_;
+  Term term_;  // the term of the last entry that the member had applied
   std::uint64_t restored_ = 0;
   std::uint64_t shortages_ = member_.lasting_shortages;
   node::Polled last_read_;
-  int blind_reads_ = 0;  // in a row
+  int blind_reads_ = 0;  // consecutive fetches of events while the client's window was full
 };
 
 }  // namespace

@@ -1,9 +1,9 @@
 // Property tests of your own protocol against a simulated vesper cluster. The manual is
 // sim/PROPERTIES.md. Build with -std=c++20 and `pkg-config --cflags --libs vesper-property`.
 //
-// Source code that uses this header keeps working with later versions. These may add names, members
-// and enumerators, so do not derive from its types or unpack them with structured bindings. The
-// namespace `detail` and the members of Task are not for users.
+// Source code that uses this header keeps working with later versions of vesper. Later versions may
+// add names, members and enumerators, so do not derive from these types or unpack them with
+// structured bindings. The namespace `detail` and the members of Task are not for users.
 #pragma once
 
 #include <rapidcheck.h>
@@ -33,25 +33,25 @@ struct Cluster {
   int nodes = 3;
   Time latency = 1ms;        // between nodes, on average
   int loss_percent = 0;      // of the messages between nodes
-  int snapshot_entries = 0;  // between two snapshots; 0: as in production
-  std::uint32_t seed = 1;    // of all delays, losses and election timeouts
+  int snapshot_entries = 0;  // log entries between two snapshots; 0: as in production
+  std::uint32_t seed = 1;    // determines all delays, losses and election timeouts
 };
 
 // A fault of the cluster. It ends after its length.
 struct Fault {
   enum Kind {
-    kCrash,      // it loses power
-    kStop,       // it shuts down gracefully
-    kPause,      // as with SIGSTOP
-    kIsolate,    // clients reach it, but no other node does
-    kCutLink,    // its messages to the next node are lost
-    kClockJump,  // its clock jumps ahead by the length, so leases may end early
-    kCompact,    // the history is compacted as it grows, and watches fall behind; any node
+    kCrash,      // the node loses power
+    kStop,       // the node shuts down gracefully
+    kPause,      // the node is suspended, as with SIGSTOP
+    kIsolate,    // clients can reach the node, but other nodes cannot
+    kCutLink,    // the node's messages to the node with the next number are lost
+    kClockJump,  // the node's clock jumps ahead by `length`, so leases may end early
+    kCompact,    // the history is compacted as it grows, and watches fall behind; ignores `node`
   };
   static constexpr int kLeader = -1;
   static constexpr int kAll = -2;
-  // As the length of any fault, this stands for 8 s plus twice the longest lease, timeout or sleep
-  // that the programs have used so far.
+  // A special `length` for a Fault or a ClientFault. It stands for 8 s plus twice the longest
+  // lease, timeout or sleep that the programs have used so far.
   static constexpr Time kLong = 8001ms;
 
   Kind kind = kCrash;
@@ -60,34 +60,38 @@ struct Fault {
   Time length = 1s;
 };
 
-// A fault of a client, at one call of an operation. Those "after" need a call that succeeds.
+// A fault of a client, at one call of an operation. kPauseAfter and kCrashAfter happen only if that
+// call succeeds.
 struct ClientFault {
   enum Kind {
-    // The process stands still for the length, and renews no lease.
+    // The client is suspended for `length`, and renews no lease.
     kPauseBefore,
     kPauseAfter,  // the answer is there, but your code has not seen it
-    // The operation is abandoned. The client starts again after the length.
+    // The operation is abandoned. The client restarts after `length`.
     kCrashBefore,
     kCrashAfter,
-    // The call throws. These do nothing to sleep(), and to calls that wait for changes or a loss.
+    // The next three make the call throw. They affect only calls that send a request, so not
+    // sleep(), watch(), next_changes() or wait_for_loss().
     kLoseRequest,
-    kDelayRequest,  // but its request still arrives, after the length
+    kDelayRequest,  // the request still arrives, after `length`
     kLoseAnswer,
-    // The process runs on, but from before the call and for the length, nothing passes
-    kCutOff,   // between it and any node
-    kSilence,  // on the connections of its watches and renewals; calls to other nodes work
-    // gen::client_fault() draws none of the rest. They need a call as kLoseRequest does.
-    kTimeout,       // it gets etcd's timeout after the length, and has no effect
-    kTimeoutAfter,  // the same, but it takes effect
-    kEndLease,      // an operator revokes the client's leases, and the request waits for the length
-    kLagMember,     // for the length, serializable reads at its node are stale
-    kCutMember,     // its node loses the others for the length
-    kOutage,        // all nodes are down for the length
+    // The next two block the client's traffic for `length`, beginning just before the call. The
+    // client keeps running.
+    kCutOff,   // blocks the traffic with all nodes
+    kSilence,  // blocks the connections of watches and keep-alives; calls to other nodes work
+    // The remaining kinds are rare: gen::client_fault() never draws them. They affect only calls
+    // that send a request.
+    kTimeout,       // the call gets etcd's timeout error after `length`, and has no effect
+    kTimeoutAfter,  // like kTimeout, but the call takes effect
+    kEndLease,      // an operator revokes the client's leases, and the request waits for `length`
+    kLagMember,     // for `length`, serializable reads at the called node are stale
+    kCutMember,     // the called node is cut off from the other nodes for `length`
+    kOutage,        // all nodes are down for `length`
   };
   Kind kind = kPauseBefore;
-  int call = 1;  // counted from 1
+  int call = 1;  // which call of the operation gets the fault, counted from 1
   Time length = 1s;
-  // Otherwise Operation::fault strikes a background program too: see Simulation::background().
+  // If false, an Operation::fault also hits a background program: see Simulation::background().
   bool spares_background = false;
 };
 
@@ -95,16 +99,20 @@ struct ClientFault {
 template <class What>
 struct Operation {
   int client = 0;
-  Time at = 0ms;  // it starts no earlier
+  Time at = 0ms;  // the earliest time at which the operation starts
   What what;
   std::optional<ClientFault> fault = {};
-  // For example at a call that recovers from `fault`. These strike no background program.
+  // Further faults, for example at a call that recovers from `fault`. They never hit a background
+  // program.
   std::vector<ClientFault> more_faults = {};
 };
 
-// A fault of one background program alone. Its call counts from the start of the case.
+// A fault that hits only one background program. `fault.call` counts that program's calls from the
+// start of the case.
 struct BackgroundFault {
-  int program = 0;  // in the order of Simulation::background(), from 0, modulo their count
+  // The program's index in the order of the calls to Simulation::background(), from 0, modulo the
+  // number of programs.
+  int program = 0;
   ClientFault fault = {};
 };
 
@@ -155,12 +163,13 @@ class Txn {
 
   Txn& if_absent(std::string_view key);
   Txn& if_value(std::string_view key, std::string_view value);
-  // The key has not been written since this was read, or is absent now as it was then.
+  // Holds if the key has not been written since `read` was read, or was absent then and is absent
+  // now.
   Txn& if_unchanged(const KeyValue& read);
   Txn& if_held(const Lock& lock);
   // Values compare as bytes, so "10" is less than "9". For an absent key, no relation holds.
   Txn& if_value_is(std::string_view key, Relation relation, std::string_view value);
-  // For an absent key, these numbers are 0.
+  // For an absent key, the create revision, the mod revision and the version are 0.
   Txn& if_created(std::string_view key, Relation relation, Revision revision);
   Txn& if_modified(std::string_view key, Relation relation, Revision revision);
   Txn& if_version(std::string_view key, Relation relation, std::int64_t version);
@@ -199,8 +208,8 @@ class Txn {
   std::vector<Part> parts_;
 };
 
-// A call that does not succeed throws Rejected or Unknown. If your program does not catch it, the
-// operation ends, and the client goes on with its next one.
+// A call that does not succeed throws Rejected or Unknown. If your program does not catch the
+// error, the operation ends, and the client goes on with its next operation.
 struct CallError : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
@@ -221,27 +230,29 @@ class Client {
   // A watch, a read or a compaction needs a revision that is no longer in the history.
   struct Compacted : Rejected {
     explicit Compacted(Revision oldest_kept = 0);
-    Revision oldest;  // that is left; only a watch learns it, otherwise 0
+    Revision oldest;  // for a watch, the oldest revision that is left; for other calls, 0
   };
   struct Page {
     std::vector<KeyValue> keys;
     bool has_more = false;
-    Revision revision = 0;  // at which they were read
+    Revision revision = 0;  // the revision at which the keys were read
   };
   enum class Watch : std::uint64_t {};
 
   virtual int id() const = 0;
-  // Since the nodes started, as in reports and pictures. A plan's times count from a later moment.
+  // The time since the nodes started, as shown in reports and pictures. The times in a plan count
+  // from a later moment, when the cluster is ready.
   virtual Time now() const = 0;
-  // Of the store, in the last answer.
+  // The store's revision in the last answer that this client has received.
   virtual Revision revision() const = 0;
 
   virtual Task<KeyValue> get(std::string_view key, Read read = Read::kLinearizable) = 0;
-  // Ordered by key.
+  // Returns the keys with this prefix, ordered by key.
   virtual Task<std::vector<KeyValue>> list(std::string_view prefix,
                                            Read read = Read::kLinearizable) = 0;
-  // As they were at a revision; 0: the newest. The limit 0 is none. For the next page, pass the
-  // revision and the last key of this one.
+  // These two read the keys as they were at the revision `at`; 0 means the newest revision. A
+  // `limit` of 0 means no limit. To get the next page, pass the previous page's revision and last
+  // key.
   Task<KeyValue> get_at(std::string_view key, Revision at);
   Task<Page> list_at(std::string_view prefix, Revision at, std::int64_t limit = 0,
                      std::string_view after_key = {});
@@ -249,38 +260,41 @@ class Client {
   Task<std::int64_t> version_of(std::string_view key);
 
   virtual Task<> put(std::string_view key, std::string_view value, Lease lease = Lease::kNone) = 0;
-  // Whether the key existed.
+  // Returns whether the key existed.
   virtual Task<bool> erase(std::string_view key) = 0;
-  // How many keys there were.
+  // Returns how many keys were deleted.
   Task<std::int64_t> erase_prefix(std::string_view prefix);
-  // Whether the conditions held.
+  // Returns whether the conditions held.
   virtual Task<bool> commit(const Txn& txn) = 0;
   Task<Txn::Result> transact(const Txn& txn);
   // Discards the history before this revision.
   Task<> compact(Revision oldest);
 
-  // Waits for the first changes after a revision. A deletion has only `key` and `modified`.
-  // Empty: none has arrived in time, which does not prove that there is none.
+  // Waits for the first changes after a revision. A deletion has only `key` and `modified`. An
+  // empty result means that no change has arrived in time; the keys may have changed all the same.
   virtual Task<std::vector<KeyValue>> watch(std::string_view prefix, Revision after,
                                             Time timeout) = 0;
-  // Collects changes until it is closed or this operation ends. It survives a broken connection.
+  // Opens a watch that collects changes until close_watch() or the end of this operation. The watch
+  // survives a broken connection.
   Watch open_watch(std::string_view prefix, Revision after);
-  // Takes them, or waits for some as watch() does.
+  // Returns the changes that the watch has collected. If there are none, waits as watch() does.
   Task<std::vector<KeyValue>> next_changes(Watch open, std::optional<Time> timeout = {});
   void close_watch(Watch open);
 
-  // The time is rounded up to seconds, and to at least 2.
+  // Creates a lease. The time to live is rounded up to whole seconds, and is at least 2 s.
   virtual Task<Lease> grant(Time time_to_live) = 0;
   // Renews the lease in the background, until this operation ends.
   virtual void keep_alive(Lease lease) = 0;
-  // After keep_alive(): the lease has ended, or no renewal was confirmed for its time to live.
-  // It is then no longer renewed. False does not prove that it lives.
+  // Whether the lease has ended, or no renewal was confirmed for its whole time to live. A lost
+  // lease is no longer renewed. False does not prove that the lease exists. Call keep_alive()
+  // first.
   bool is_lost(Lease lease);
-  // Waits until is_lost(), and returns it.
+  // Waits until the lease is lost or the timeout passes. Returns is_lost().
   Task<bool> wait_for_loss(Lease lease, std::optional<Time> timeout = {});
-  // Deletes its keys and releases its locks. It succeeds also if the lease has ended.
+  // Ends the lease, which deletes its keys and releases its locks. Succeeds also if the lease has
+  // already ended.
   virtual Task<> revoke(Lease lease) = 0;
-  // Waits as long as others hold it.
+  // Takes the lock. Waits, without a timeout, while another client holds it.
   virtual Task<Lock> lock(std::string_view name, Lease lease) = 0;
   virtual Task<> unlock(const Lock& lock) = 0;
 
@@ -293,10 +307,10 @@ class Client {
 // --- Properties ---
 
 struct Node {
-  bool is_up = false;      // if not, the rest is 0
-  bool is_leader = false;  // as far as it knows
+  bool is_up = false;      // if false, the other members are 0
+  bool is_leader = false;  // the node believes that it is the leader
   std::uint64_t term = 0;
-  Revision revision = 0;  // of its own copy of the store
+  Revision revision = 0;  // the revision of the node's own copy of the store
 };
 
 // What is true at one moment: the committed keys, and the nodes.
@@ -323,19 +337,23 @@ class Simulation {
   virtual void always(std::string name, Condition condition) = 0;
   // Must hold at some moment after all operations and faults have ended.
   virtual void eventually(std::string name, Condition condition) = 0;
-  // How long to wait for that, or for the end of any operation, after the faults and after the
-  // leases that nobody renews. Default: 60 s.
+  // Sets how long to wait for the eventually() conditions, and for operations to end. The wait
+  // begins once the faults are over and the leases that no client renews have expired. Default: 60
+  // s.
   virtual void set_timeout(Time timeout) = 0;
-  // Must hold at some moment of at least one case. It shows that the test reaches what it is for.
+  // Must hold at some moment of at least one case. Use it to confirm that the test reaches the
+  // situation that it is meant to test.
   void sometimes(std::string name, Condition condition);
-  // What Fault::kLong stands for: if your program measures time with now(), or assumes a limit.
+  // Sets the length that Fault::kLong stands for. Use it if your program measures its own timeouts
+  // with now(), or assumes that faults have a limited length.
   void set_long_fault(Time length);
-  // Runs beside the operations with a client of its own, and need not end. It starts again after a
-  // crash or an uncaught CallError. The fault of each operation also strikes one such program:
-  // that with the number of the operation's client, modulo their count.
+  // Adds a program that runs beside the operations with a client of its own, and need not end. The
+  // program restarts after a crash or an uncaught CallError. Each Operation::fault also hits one
+  // background program, whose index is Operation::client modulo the number of background programs.
   void background(std::string name, std::function<Task<>(Client&)> program);
 
-  // Calls `Task<> program(Client&, What)` for each operation. Returns only if all has held.
+  // Runs the plan, and calls `Task<> program(Client&, What)` for each operation. Returns only if
+  // the case has passed.
   template <class What, class Program>
   void run(const Plan<What>& plan, Program program);
 
@@ -346,10 +364,11 @@ class Simulation {
   virtual void run_programs(const Plan<std::function<Task<>(Client&)>>& plan) = 0;
 };
 
-// Calls `property(Simulation&, const Input&)` for 100 random inputs, usually plans; RC_PARAMS sets
-// their number and seed. If the plans come from gen::plan(), it then pairs each call of your
-// program with each fault that the random plans had, while other clients act. VESPER_MAX_TIME, such
-// as "2m", gives the search a budget of time instead. Shrinks a failure, prints it with a command
+// Calls `property(Simulation&, const Input&)` for 100 random inputs, usually plans. The environment
+// variable RC_PARAMS sets their number and seed. If the plans come from gen::plan(), a systematic
+// search follows: it injects each kind of fault that the random plans had at each call of your
+// program, while other clients act. VESPER_MAX_TIME, such as "2m", limits the search by time
+// instead of by the number of cases. If a case fails, check() shrinks it, prints it with a command
 // that replays it, and writes its picture to the working directory. Returns whether all cases have
 // passed.
 template <class Input, class Property>
@@ -362,25 +381,25 @@ namespace gen {
 rc::Gen<Cluster> cluster();
 rc::Gen<Fault> fault();
 rc::Gen<ClientFault> client_fault();
-// Conditions and writes on these keys, with the values "0" to "3".
+// Generates transactions with conditions and writes on these keys, and the values "0" to "3".
 rc::Gen<Txn> txn(std::vector<std::string> keys);
 
 struct PlanOptions {
   int clients_max = 4;
   int operations_max = 24;
   int faults_max = 6;
-  int client_fault_percent = 50;  // of the operations
+  int client_fault_percent = 50;  // the share of the operations that get a fault
   rc::Gen<Cluster> clusters = cluster();
   rc::Gen<Fault> faults = fault();
   rc::Gen<ClientFault> client_faults = client_fault();
   // The fault model: which of the drawn faults your program must survive. The names are those of
   // scenario files, such as "pause" or "lose_reply"; sim/PROPERTIES.md lists them.
-  std::vector<std::string> fault_kinds = {};  // only these; empty: all that are not rare
+  std::vector<std::string> fault_kinds = {};  // the allowed kinds; empty: all but the rare kinds
   std::vector<std::string> without_faults = {};
-  std::vector<std::string> with_faults = {};  // rare ones, such as "end_lease"
-  std::optional<Time> longest_fault = {};     // also the length that Fault::kLong gets
-  // The faults of clients in one case of the systematic search; one operation may meet all of them.
-  // 0: check() runs only random plans, in which each operation has at most one.
+  std::vector<std::string> with_faults = {};  // rare kinds to add, such as "end_lease"
+  std::optional<Time> longest_fault = {};     // caps all lengths, and replaces Fault::kLong
+  // The most client faults in one case of the systematic search; all may hit the same operation.
+  // With 0, check() runs only random plans, in which each operation has at most one fault.
   int planned_faults_max = 3;
 };
 template <class What>
@@ -473,7 +492,8 @@ class [[nodiscard]] Task {
 template <class What, class Program>
 void Simulation::run(const Plan<What>& plan, Program program) {
   run_programs(detail::map<std::function<Task<>(Client&)>>(plan, [&program](const What& what) {
-    // A coroutine, so that an argument lives long enough even if it is a converted copy.
+    // This lambda is a coroutine, so that a temporary converted from `what` lives until `program`
+    // ends.
     return [&program, &what](Client& client) -> Task<> { co_await program(client, what); };
   }));
 }
