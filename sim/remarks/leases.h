@@ -1,5 +1,6 @@
-// Follows the leases of one program. It finds a lease that is used after its end, and a key that is
-// never registered again after the program has learnt that its lease is gone.
+// Finds mistakes in how a user's program handles its leases, for the judge (judge.h): the program
+// keeps using a lease that has ended, or it learns that a lease has ended and never writes the
+// lease's key again.
 #pragma once
 
 #include "sim/remarks/refusals.h"
@@ -16,12 +17,12 @@ class Leases {
   void on_use(kv::LeaseId lease);
   void on_delete(kv::KeyRange keys);
   void on_revoke(kv::LeaseId lease);
-  // The program asks for a lock or a leadership with this lease. Nobody has to ask again after a
-  // loss.
+  // The program uses this lease for a lock or an election. A correct program need not try again
+  // after it loses such a lease.
   void on_claim(kv::LeaseId lease);
 
-  // --- What it is told ---
-  // By a grant or a renewal.
+  // --- What the program receives ---
+  // A reply to a grant or a renewal has confirmed the lease.
   void on_alive(kv::LeaseId lease, std::int64_t seconds);
   // A put without a condition has succeeded.
   void on_registered(const kv::Put& put);
@@ -40,7 +41,7 @@ class Leases {
   struct Lease {
     Instant confirmed_at;
     Duration time_to_live;
-    std::string key;  // the last one that it has registered; empty: none
+    std::string key;  // the last key that was put with this lease; empty if none
     bool is_for_claim = false;
     bool is_being_renewed = false;  // a renewal was sent in time, and has not been confirmed
   };
@@ -55,7 +56,7 @@ class Leases {
   Refusals& refusals_;
   std::map<kv::LeaseId, Lease> leases_;
   std::vector<Loss> losses_;
-  kv::LeaseId last_used_ = 0;  // for a key
+  kv::LeaseId last_used_ = 0;  // the lease that was last attached to a key
   Instant last_used_at_;
 };
 

@@ -14,7 +14,7 @@ std::string words_for_user(const std::string& user) {
   return "the user " + quote(user, 100);
 }
 
-// What it would mean if the attempt's token were refused. Nothing: it has no token.
+// The Refusal to record if the attempt's token is refused; nothing if the attempt has no token.
 std::optional<Refusal> refusal_of_token(const Attempt& attempt) {
   const auto* token = std::get_if<service::Token>(&attempt.options.credentials.authorization);
   if (token == nullptr) return std::nullopt;
@@ -103,8 +103,9 @@ void Program::on_message(const OpenCall& open, const service::Message& message) 
   }
 }
 
-// A suite that does not name its tests shows the next test only by its keys. The topic of a key is
-// its directory, or the key itself if it has none.
+// Detects that the program may have begun its next test. If a suite does not name its tests, the
+// only sign is a key with a new topic. The topic of a key is its directory, or the whole key if
+// there is no directory.
 void Program::note_topic(kv::KeyRange keys) {
   const std::size_t slash = keys.key.rfind('/');
   const std::string_view topic = slash == 0 ? keys.key : keys.key.substr(0, slash);
@@ -114,14 +115,15 @@ void Program::note_topic(kv::KeyRange keys) {
   leases_.on_new_topic();
 }
 
-// --- What it is told ---
+// --- What the program receives ---
 
 void Program::on_reply(const OpenCall& open, const service::Reply& reply) {
   const ClientCall& call = *open.attempt.call;
   if (const auto* refused = std::get_if<service::WatchRefused>(&reply.body)) {
     on_error(open, refused->reason);
   } else if (!refusals_.is_empty() && !call.takes_messages()) {
-    // Streams outlive their tokens, so only other calls prove that a token works.
+    // An open stream keeps working after its token has expired, so only a reply to another kind of
+    // call proves that the token is valid.
     if (const auto token = refusal_of_token(open.attempt)) refusals_.end(token->of, token->subject);
   }
   if (call.as<service::OpenWatchStream>()) return watches_.on_reply(open.attempt.id, reply);
@@ -131,7 +133,8 @@ void Program::on_reply(const OpenCall& open, const service::Reply& reply) {
     return renewed->seconds > 0 ? leases_.on_alive(renewed->lease, renewed->seconds)
                                 : leases_.on_ended(renewed->lease, open.source);
   }
-  // The get and the put of /request, whose replies may lack a revision.
+  // Replies to the get and put of the REST API (/request) may lack a revision, so the store's
+  // current revision is used instead.
   if (!call.as<service::AskNode>()) return;
   const Target target = target_of(call);
   if (target.writes) return watches_.on_known(facts_.changes.revision());
@@ -155,7 +158,7 @@ void Program::on_executed(const OpenCall& open, const kv::Outcome& outcome) {
   if (const auto* put = call.operation<kv::Put>()) {
     leases_.on_registered(*put);
   } else if (const auto* erase = call.operation<kv::Delete>()) {
-    // Whoever has deleted a whole range knows its contents.
+    // Deleting a range counts as reading it, because the program now knows that it is empty.
     if (!erase->keys.end.empty()) watches_.on_read({kOther, erase->keys, outcome.revision}, client);
   } else if (const auto* txn = call.operation<kv::Transaction>()) {
     const auto* const decided = std::get_if<kv::Decided>(first);
@@ -164,7 +167,8 @@ void Program::on_executed(const OpenCall& open, const kv::Outcome& outcome) {
   }
 }
 
-// The reads of both branches count.
+// Records the transaction's compares and ranges as reads, even those of the branch that did not
+// run.
 void Program::on_transacted(const kv::Transaction& transaction, const Watches::Read& compared,
                             const std::string& client) {
   for (const kv::Compare& each : transaction.compares)

@@ -1,5 +1,6 @@
-// Follows the calls of one program for the judge (judge.h). The class Program translates each
-// ClientStep into inputs for the rules about watches, leases and refusals.
+// Follows the calls of a user's program for the judge (judge.h), which looks for mistakes in how
+// the program uses the API. The class Program translates each ClientStep into inputs for the rules
+// about watches, leases and refusals.
 #pragma once
 
 #include "sim/remarks/leases.h"
@@ -15,7 +16,7 @@ class Program {
   Program& operator=(const Program&) = delete;
 
   void take(const ClientStep& step);
-  // What the program does from now on has nothing to do with its earlier calls.
+  // Starts afresh: the program's later calls are judged without regard to its earlier calls.
   void forget();
 
   void review();
@@ -29,7 +30,7 @@ class Program {
   struct OpenCall {
     Attempt attempt;
     CallRemark::Source source;
-    std::set<kv::LeaseId> leases;  // that it gives to keys
+    std::set<kv::LeaseId> leases;  // the leases that the call attaches keys to
   };
 
   void on_open(OpenCall& open);
@@ -47,7 +48,7 @@ class Program {
   Watches watches_{facts_, refusals_};
   Leases leases_{facts_, refusals_};
   std::map<std::uint64_t, OpenCall> calls_;  // by the id of the attempt
-  std::set<std::uint64_t> topics_;           // hashes of the directories that it has used
+  std::set<std::uint64_t> topics_;           // hashes of the key directories used so far
 };
 
 }  // namespace vesper::sim::remarks

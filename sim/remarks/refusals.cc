@@ -9,9 +9,10 @@ namespace vesper::sim::remarks {
 namespace {
 
 constexpr std::size_t kSeriesMax = 256;
-// Fewer may be requests that were under way, or a library's own retries.
+// Fewer refusals prove no mistake: they may come from requests that were already in flight, or from
+// a client library's own retries.
 constexpr int kRefusalsForRemark = 5;
-// One refusal is normal. If no second one follows within this time, nobody waits for it.
+// A single refusal is normal. It stops being a suspicion if no second refusal follows in this time.
 constexpr Duration kSecondRefusalTime = Duration::seconds(5);
 
 std::pair<CallRemark::Kind, std::string> verdict_on(const Refusal& refusal, int count) {

@@ -1,5 +1,7 @@
 // Finds a program that repeats a request which can never succeed again: with a lease that has
-// ended, with an invalid token, or for a revision that is compacted.
+// ended, with an invalid token, or for a revision that is compacted. The refusals of one such
+// request form a series. A series is first a suspicion, and becomes a certain remark (a reported
+// mistake) once it has enough refusals and has lasted long enough.
 #pragma once
 
 #include "sim/remarks/facts.h"
@@ -9,8 +11,8 @@ namespace vesper::sim::remarks {
 struct Refusal {
   enum class Of : std::uint8_t { kWatch, kRead, kLease, kToken };
   Of of = Of::kWatch;
-  std::string subject;  // words for the keys, the lease or the user
-  // The revision, or when the token expires. A request with another one begins a new series.
+  std::string subject;  // names the keys, the lease or the user in the remark's text
+  // The requested revision, or the token's expiry time. A different value begins a new series.
   std::int64_t detail = 0;
 };
 
@@ -19,18 +21,18 @@ class Refusals {
   explicit Refusals(Facts& facts) : facts_(facts) {}
 
   void add(const Refusal& refusal, const CallRemark::Source& source);
-  // The program has changed its request, or the request has succeeded.
+  // Ends a series, because the program has changed its request or the request has succeeded.
   void end(Refusal::Of of, const std::string& subject) { series_.erase({of, subject}); }
   void end_unless(const Refusal& same);
   void forget() { series_.clear(); }
   bool is_empty() const { return series_.empty(); }
-  // Whether a series goes on, and has not got its remark yet.
+  // Whether some series is still going on and has not become a certain remark yet.
   bool has_suspicion() const;
-  // Whether it has been refused often enough for a remark, though perhaps not for long enough.
+  // Whether the subject's series has enough refusals for a remark, however short its duration is.
   bool is_repeated(Refusal::Of of, const std::string& subject) const;
   // Forgets the series that have stopped.
   void review();
-  // The suspicions. Remarks are final, so they are among the facts.
+  // Appends the suspicions only. add() has already stored the certain remarks in Facts.
   void report(CallRemarks& remarks) const;
 
  private:

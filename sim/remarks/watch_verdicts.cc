@@ -1,4 +1,5 @@
-// The part of Watches that decides when a lost change becomes a remark, and puts it into words.
+// The part of Watches (watches.h) that decides when a change that the program has missed is
+// reported as a remark, and writes the remark's text.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -7,15 +8,15 @@
 
 namespace vesper::sim::remarks {
 
-// A watcher that comes later than this after a listing, or after a watcher that was cancelled on
-// purpose, has nothing to do with it.
+// A new watcher counts as the continuation of a listing, or of a deliberately cancelled watcher,
+// only if it is created within this time.
 constexpr Duration kSuccessionTime = Duration::seconds(2);
 
 std::optional<CallRemark> Watches::suspicion_of(const Orphan& orphan) const {
   if (orphan.end != End::kCompacted) return std::nullopt;
   const Need& need = orphan.watcher.need;
   const std::optional<std::string> missed = facts_.changes.missed(need);
-  // A program that repeats the watch has not abandoned it, and gets the remark for the loop.
+  // A program that keeps retrying the watch has not abandoned it. Refusals reports that loop.
   if (!missed || refusals_.is_repeated(Refusal::Of::kWatch, need.keys.words())) return std::nullopt;
   return CallRemark{
       CallRemark::Kind::kAbandonedWatch, orphan.at - Instant(), orphan.watcher.source,
@@ -64,7 +65,7 @@ std::optional<CallRemark> Watches::suspicion_of(const Gap& gap) const {
 bool Watches::review(Orphan& orphan) const {
   if (orphan.remark) return true;
   if (orphan.end == End::kOnPurpose) return facts_.now < orphan.at + kSuccessionTime;
-  // Without the connection, nothing shows that the program still runs.
+  // Once the stream or connection is gone, the program may have exited, so no remark is certain.
   if (orphan.end == End::kBroken || !orphan.is_connected) return !facts_.is_overdue(orphan.at);
   std::optional<CallRemark> suspicion = suspicion_of(orphan);
   if (!suspicion) {
@@ -81,7 +82,7 @@ bool Watches::review(Gap& gap) const {
   std::optional<CallRemark> suspicion = suspicion_of(gap);
   if (!suspicion) return false;
   if (!facts_.is_overdue(gap.at)) return true;
-  // The program may be between two watchers.
+  // Nothing watches the keys now. Keep the gap a little longer, in case a new watcher follows.
   if (!is_watched(gap.watcher.need.keys)) return !facts_.is_overdue(gap.at + kSuccessionTime);
   suspicion->is_certain = true;
   gap.remark = std::move(suspicion);

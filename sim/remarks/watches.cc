@@ -8,7 +8,7 @@ namespace {
 
 constexpr std::size_t kGapsMax = 256;
 constexpr std::size_t kListingsMax = 64;
-constexpr std::size_t kKnownRevisionsMax = 256;  // since a listing
+constexpr std::size_t kKnownRevisionsMax = 256;  // per listing
 constexpr std::size_t kListedKeyBytesMax = 4096;
 
 void raise_to(kv::Revision& revision, kv::Revision least) {
@@ -51,7 +51,8 @@ void Watches::on_create(std::uint64_t stream, const service::CreateWatch& wanted
   if (!refusals_.is_empty())
     refusals_.end_unless({Refusal::Of::kWatch, next.need.keys.words(), next.from});
   continue_orphan(next);
-  // This is how a test asks for the error of a compaction.
+  // A fresh watch from a revision that the program itself has compacted is probably a test that
+  // provokes the compaction error on purpose.
   if (next.basis == Basis::kNothing && next.from > 0 && next.from < compacted_)
     next.is_wanted = false;
   continue_listing(next);
@@ -59,9 +60,11 @@ void Watches::on_create(std::uint64_t stream, const service::CreateWatch& wanted
   ++watchers_;
 }
 
-// Several parts of a program may watch the same keys. The best match is an orphan that the new
-// watcher continues without a gap, and among those the one that is furthest behind. Next comes one
-// of the same connection. A compacted orphan comes last, because its successor needs a read first.
+// Finds the orphan (ended watcher) that `next` replaces. Several orphans may have the same keys.
+// The criteria, in order of priority:
+// 1. `next` continues the orphan without a gap. Among such orphans, the furthest behind wins.
+// 2. The orphan used the same connection.
+// 3. No compaction ended the orphan. After a compaction, a correct program would read first.
 std::list<Watches::Orphan>::iterator Watches::predecessor_of(const Watcher& next) {
   const auto rank = [&](const Orphan& each) {
     const kv::Revision after = each.watcher.need.after;
@@ -80,7 +83,7 @@ std::list<Watches::Orphan>::iterator Watches::predecessor_of(const Watcher& next
 void Watches::continue_orphan(Watcher& next) {
   const auto found = predecessor_of(next);
   if (found == orphans_.end()) {
-    // The program may replace a watcher by one with other keys.
+    // No orphan has exactly these keys, so assume that `next` replaces all that overlap with it.
     orphans_.remove_if([&](const Orphan& each) {
       const bool is_replaced = each.watcher.need.keys.overlaps(next.need.keys.view());
       if (is_replaced) facts_.withdraw(each.remark, next.source.client);
@@ -116,7 +119,8 @@ void Watches::on_created(Watcher& watcher, kv::Revision revision) {
   });
   const bool is_lost_revision = start - 1 > std::max(revision, facts_.changes.revision()) &&
                                 start - 1 <= facts_.lost_revision;
-  // A program that never lists the keys, and watches from the present, may want only the news.
+  // A program that never lists the keys, and watches from the current revision, may want only
+  // future events. Such a program misses nothing.
   const bool continues =
       watcher.basis != Basis::kNothing && (watcher.from > 0 || watcher.has_listed);
   const bool is_known = std::ranges::any_of(gaps_, [&](const Gap& each) {
@@ -197,7 +201,7 @@ void Watches::orphan(Watcher watcher, End end) {
 void Watches::on_read(const Read& read, const std::string& client) {
   const bool compares_one_key = read.keys.end.empty() && (read.kind == Read::Kind::kCompare ||
                                                           read.kind == Read::Kind::kFailedCompare);
-  // The condition of a write does not renew a copy of a whole range.
+  // A compare of one key does not refresh the program's cached copy of a whole range.
   const auto informs = [&](const Watcher& watcher) {
     return watcher.need.keys.overlaps(read.keys) &&
            !(compares_one_key && watcher.has_listed && !watcher.need.keys.end.empty());
@@ -238,7 +242,8 @@ void Watches::on_known(kv::Revision revision) {
   });
 }
 
-// The keys of an orphan are still in use only if they change again.
+// The program has moved on to other keys, so it may no longer need a watcher that a compaction has
+// ended. Only changes from now on count as missed by such a watcher.
 void Watches::on_new_topic(kv::KeyRange keys) {
   for (Orphan& each : orphans_) {
     if (each.end == End::kCompacted && !each.remark && !each.watcher.need.keys.overlaps(keys))

@@ -1,7 +1,7 @@
-// Finds changes that a program has missed when it replaced one watcher by another, or did not
-// replace a watcher that had ended. A real program may use any connection for any call, so a read
-// on any connection may have made up for the missed changes. In doubt, the program counts as
-// correct.
+// Finds changes that a user's program has missed when it replaced one watcher by another, or did
+// not replace a watcher that had ended. The judge (judge.h) reports these mistakes as remarks. A
+// real program may use any connection for any call, so a read on any connection may have made up
+// for the missed changes. If the evidence is unclear, the program counts as correct.
 #pragma once
 
 #include <deque>
@@ -19,10 +19,12 @@ class Watches {
 
   struct Read {
     enum class Kind : std::uint8_t {
-      kListing,  // a watcher of the same keys may be meant to continue it
+      kListing,  // a read of the current keys, which a new watcher may continue from
       kOther,
       kCompare,
-      kFailedCompare,  // tells its client little, and a rival may repeat it for ever
+      // Tells the client little about the keys. A client that competes for a lock may repeat such a
+      // compare for ever.
+      kFailedCompare,
     };
     Kind kind = Kind::kOther;
     kv::KeyRange keys;
@@ -31,7 +33,7 @@ class Watches {
 
   Watches(Facts& facts, Refusals& refusals) : facts_(facts), refusals_(refusals) {}
 
-  // --- A stream, by the id of its attempt ---
+  // --- Watch streams. `stream` is the Attempt::id of the stream ---
   void on_create(std::uint64_t stream, const service::CreateWatch& wanted,
                  const CallRemark::Source& source);
   void on_cancel(std::uint64_t stream, node::WatchId id);
@@ -58,15 +60,15 @@ class Watches {
   void report(CallRemarks& remarks) const;
 
  private:
-  // What a watcher continues.
+  // Where the program's knowledge of the keys came from when it created a watcher.
   enum class Basis : std::uint8_t { kNothing, kListing, kBrokenWatcher, kCompactedWatcher };
   struct Watcher {
     Need need;
     CallRemark::Source source;
-    kv::Revision from = 0;  // as it was asked for
+    kv::Revision from = 0;  // the requested start revision; 0: the current revision
     Basis basis = Basis::kNothing;
-    bool has_listed = false;  // it or a predecessor continues a listing
-    bool is_wanted = true;    // otherwise, however it ends, that is on purpose
+    bool has_listed = false;  // this watcher or a predecessor continues a listing
+    bool is_wanted = true;    // if false, any end of the watcher counts as End::kOnPurpose
   };
   struct Stream {
     std::deque<Watcher> unconfirmed;
@@ -77,16 +79,16 @@ class Watches {
     Watcher watcher;
     End end = End::kOnPurpose;
     Instant at;
-    Instant complete_at;        // until then, it had missed nothing
-    kv::Revision compared = 0;  // by a failed compare on another connection
+    Instant complete_at;        // the last time at which the program had missed no change
+    kv::Revision compared = 0;  // the revision of a failed compare on another connection
     bool is_connected = true;
     std::optional<CallRemark> remark;
   };
-  // A watcher has started beyond changes that its program needs.
+  // A watcher that started at too high a revision, and so skips changes that the program needs.
   struct Gap {
     Watcher watcher;
     kv::Revision start = 0;
-    bool is_lost_revision = false;  // by a restore
+    bool is_lost_revision = false;  // a restore has taken the store back to before `start`
     Instant at;
     std::optional<CallRemark> remark;
   };
@@ -103,22 +105,22 @@ class Watches {
   void on_created(Watcher& watcher, kv::Revision revision);
   void on_watcher_reply(Stream& stream, const service::Reply& reply);
   void orphan(Watcher watcher, End end);
-  // False: the orphan or gap needs no further review.
+  // Returns false if the orphan or gap can be forgotten.
   bool review(Orphan& orphan) const;
   bool review(Gap& gap) const;
-  // Nothing: the program lacks no change.
+  // Returns nothing if there is no reason to suspect a mistake.
   std::optional<CallRemark> suspicion_of(const Orphan& orphan) const;
   std::optional<CallRemark> suspicion_of(const Gap& gap) const;
 
   Facts& facts_;
   Refusals& refusals_;
   std::map<std::uint64_t, Stream> streams_;
-  std::size_t watchers_ = 0;  // in the streams
+  std::size_t watchers_ = 0;  // the total over all streams
   bool has_given_up_ = false;
   std::list<Orphan> orphans_;  // the oldest is first, as in the other lists
   std::list<Gap> gaps_;
   std::list<Listing> listings_;
-  kv::Revision compacted_ = 0;  // by the program itself
+  kv::Revision compacted_ = 0;  // the highest revision that the program has asked to compact
 };
 
 }  // namespace vesper::sim::remarks

@@ -1,5 +1,6 @@
-// Code that takes part in a run beside the scenario's steps: it may have clients, inject faults and
-// check rules of its own. The run owns it. Property tests (sim/property) are drivers.
+// A Driver is code that takes part in a run alongside the scenario's steps. It may have clients,
+// inject faults and check rules of its own. The run owns its driver. Property tests (sim/property)
+// are drivers.
 #pragma once
 
 #include <functional>
@@ -15,16 +16,17 @@ struct Scenario;
 struct Step;
 class StoreModel;
 
-// The scenario of a live run, which takes further steps.
+// Lets a driver add steps to the scenario of a live run (`vesper-sim serve`).
 class OpenScenario {
  public:
   static constexpr std::size_t kAddedStepsMax = 4000;
 
   virtual ~OpenScenario() = default;
   virtual const Scenario& scenario() const = 0;
-  // Arms it now. Requires: it is drawn, has no client, and needs no past or stored value.
+  // Adds the step and activates its trigger now. Requires: the step has no random choice left, is
+  // not by a named client, and has no condition on past values or on the store's contents.
   virtual void add_step(const Step& step) = 0;
-  // Whether a step or the end of one waits for its time.
+  // Whether a step, or the end of a step's fault, is scheduled for a fixed time.
   virtual bool has_timed_step() const = 0;
 };
 
@@ -32,12 +34,13 @@ class Driver {
  public:
   virtual ~Driver() = default;
   virtual void on_live_start(OpenScenario& /*scenario*/) {}
-  // Called at the start, and after each event until it is done.
+  // Called at the start of the run, and after each event until is_done() is true.
   virtual std::optional<Violation> after_event() = 0;
-  // The run then goes to its final checks, whatever its duration is.
+  // Once this returns true, the run goes to its final checks, whatever the scenario's duration is.
   virtual bool is_done() const = 0;
-  // Called before each event or step, which is due at `next`. True: instead, it has advanced the
-  // time at most so far, and has passed in something from outside.
+  // Called before each event or step; `next` is the time at which that is due. The driver may first
+  // deliver an input from outside the simulation, and advance the time up to `next` to do so.
+  // Returns whether it has delivered an input.
   virtual bool take_input(Instant /*next*/) { return false; }
   virtual void on_step(std::size_t /*step*/) {}
 };

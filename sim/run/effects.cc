@@ -19,7 +19,7 @@ bool has_successor(const actions::Transfer& transfer, const Stage& stage) {
   });
 }
 
-// A node that was removed cannot be added again, so it does not count.
+// Removed nodes in `wanted` are ignored, because they cannot be added again.
 bool has_just_these_voters(const raft::Configuration& present, std::vector<NodeId> wanted) {
   std::erase_if(wanted, [&](NodeId id) { return !present.find(id) && id < present.next_id(); });
   const auto votes = [&](NodeId id) {
@@ -29,7 +29,8 @@ bool has_just_these_voters(const raft::Configuration& present, std::vector<NodeI
          (wanted.size() == present.members().size() && std::ranges::all_of(wanted, votes));
 }
 
-// Whether the action asks for what is so already, or cannot be, although the world will report it.
+// Whether the action asks for a state that already holds or is impossible. The world reports such
+// an action as a fault although nothing changes.
 bool is_futile(const Action& action, const Stage& stage, const std::vector<NodeId>& nodes) {
   const World& world = stage.world;
   if (const auto* transfer = std::get_if<actions::Transfer>(&action))
@@ -53,7 +54,7 @@ bool is_futile(const Action& action, const Stage& stage, const std::vector<NodeI
   return std::holds_alternative<actions::Wipe>(action) && std::ranges::all_of(nodes, is_blank);
 }
 
-// Whether a calm may end something of this step that is not a fault of the world.
+// Whether a `calm` step can cancel or end this step without the world reporting a fault.
 bool yields_to_calm(const Step& step) {
   const auto* named = std::get_if<actions::ByClient>(&step.action);
   return step.optional || std::holds_alternative<actions::RollingRestart>(step.action) ||
@@ -80,13 +81,13 @@ void StepEffects::before(const Stage& stage, const std::vector<NodeId>& nodes) {
 }
 
 void StepEffects::after(const Stage& stage) {
-  // The world counts the faults of clients' links, but does not tell of them.
+  // A change of a client's link does not reach on_fault(). It shows only in the count of faults.
   using namespace actions;
   if (node::is_any_of<Cut, Mend, Clog, Unclog, Heal, Calm>(scenario_.steps[step_].action) &&
       stage.clients != nullptr && stage.world.counts().faults != faults_before_)
     return;
   if (has_changed_ && !is_futile_ && !stage.is_idle) return;
-  // To move the end of an earlier fault is an effect too.
+  // A step also has an effect if it changes when an earlier fault ends.
   for (const auto& [fault, at] : endings_) {
     if (!stage.endings.contains(fault) || stage.endings.at(fault).at != at) return;
   }
@@ -103,7 +104,7 @@ bool StepEffects::acts_without_fault(const Stage& stage, const std::vector<NodeI
     return note->as.empty() || !nodes.empty();
   if (std::holds_alternative<actions::Calm>(action))
     return std::ranges::any_of(scenario_.steps, yields_to_calm);
-  // One that replaces another begins later.
+  // A rolling restart that replaces an earlier one does not begin at once, so no fault shows yet.
   if (std::holds_alternative<actions::RollingRestart>(action))
     return std::ranges::any_of(nodes, [&](NodeId node) { return stage.world.is_up(node); });
   if (node::is_any_of<actions::Put, actions::Get, actions::Snapshot>(action)) return !nodes.empty();
@@ -112,7 +113,8 @@ bool StepEffects::acts_without_fault(const Stage& stage, const std::vector<NodeI
 
 bool StepEffects::keeps_capacities(const actions::DiskFull& full, const World& world,
                                    const std::vector<NodeId>& nodes) {
-  bool keeps = !full.in_place || full.room.value() == 0;  // writes may have used up the last room
+  // With `in_place`, granting the same room again is an effect: writes may have used it up.
+  bool keeps = !full.in_place || full.room.value() == 0;
   for (const NodeId node : nodes) {
     const SimDisk::Room wanted{world.disk(node).used() + full.room.value(), full.in_place};
     if (std::exchange(capacities_[node], wanted) != wanted || !world.disk(node).has_limit())

@@ -16,10 +16,10 @@ namespace vesper::sim {
 
 class StepEffects final : public WorldObserver {
  public:
-  // Requires: the scenario is drawn, and outlives this.
+  // Requires: the scenario is a result of drawn(), and outlives this object.
   explicit StepEffects(const Scenario& scenario);
 
-  // Around each action. `after` is left out if the action cannot run yet.
+  // Call these before and after each action. Skip after() if the action cannot run yet.
   void before(const Stage& stage, const std::vector<NodeId>& nodes);
   void after(const Stage& stage);
   // The steps without an effect so far, and when they ran.
@@ -29,11 +29,11 @@ class StepEffects final : public WorldObserver {
   void on_disk_error(Instant at, NodeId node, DiskOperation operation) override;
 
  private:
-  // A fault that waits for an operation of a disk.
+  // An armed disk fault that no disk operation has triggered yet.
   struct Trap {
     std::size_t step = 0;
     NodeId node;
-    std::optional<DiskOperation> refused;  // none: a write goes wrong
+    std::optional<DiskOperation> refused;  // none: the fault loses or misdirects a write
   };
   struct ClockState {
     std::int64_t drift_ppm = 0;
@@ -50,15 +50,16 @@ class StepEffects final : public WorldObserver {
   const Scenario& scenario_;
   std::map<std::size_t, Instant> idle_;
   std::vector<Trap> traps_;
-  std::vector<ClockState> clocks_;              // by node
-  std::vector<Rate> rates_;                     // by group of clients
-  std::map<NodeId, SimDisk::Room> capacities_;  // by the last `disk-full`, with the used bytes
-  // Of the latest step.
+  std::vector<ClockState> clocks_;  // by node
+  std::vector<Rate> rates_;         // by group of clients
+  // The capacity (used bytes plus room) that the last `disk-full` step gave each disk.
+  std::map<NodeId, SimDisk::Room> capacities_;
+  // The remaining fields describe the latest step.
   std::size_t step_ = 0;
   bool is_futile_ = false;
   std::uint64_t faults_before_ = 0;
   bool has_changed_ = false;
-  std::map<std::string, Instant> endings_;  // of faults, before that step
+  std::map<std::string, Instant> endings_;  // when each fault was due to end, before the step ran
 };
 
 }  // namespace vesper::sim

@@ -25,8 +25,8 @@ class LiveChecks final : public Checks {
     return all;
   }
 
-  // While a member is gone, no entry is settled, and the safety checker's memory would grow without
-  // end. So that checker is dismissed at a limit.
+  // While a member is down, the safety checker cannot discard any entry, so its memory would grow
+  // without bound. The checker is therefore switched off when it holds too much.
   const Violation* check(World& world) override {
     constexpr std::uint64_t kKeptMost = 500'000;
     if (safety_.kept() > kKeptMost && !std::exchange(has_given_up_, true))
@@ -37,7 +37,8 @@ class LiveChecks final : public Checks {
   const NamedKeys& named_keys() const { return named_keys_; }
 
  private:
-  // Only the model knows leases by name, and what a picture shows of the store.
+  // Whether to run the model of the store. Named clients need the model for their leases, and
+  // pictures need it to show the store.
   const bool needs_model_;
   NamedKeys named_keys_{scenario_};
   bool has_given_up_ = false;
@@ -52,7 +53,7 @@ class LiveRun final : public Run, private OpenScenario {
     start_driver(options);
     driver_->on_live_start(*this);
   }
-  // The driver refers to this class, so it must not outlive it.
+  // The driver refers to this object, so destroy the driver before the base class would.
   ~LiveRun() override { driver_.reset(); }
 
  private:
@@ -70,7 +71,7 @@ class LiveRun final : public Run, private OpenScenario {
     for (const auto& [key, value] : scenario_.at_end.values) judge_newest_value(key, value);
   }
 
-  // A live run may end while a member is behind.
+  // Checks only the most up-to-date member, because a live run may end while others are behind.
   void judge_newest_value(const std::string& key, const std::string& value) {
     const std::vector<kv::KeyValue> held = named_keys_.find(key);
     if (!held.empty() && (held[0].value == value || fmt::format("\"{}\"", held[0].value) == value))
@@ -89,7 +90,8 @@ class LiveRun final : public Run, private OpenScenario {
 
 RunResult run_live_scenario(const Scenario& scenario, const RunOptions& options) {
   Scenario chosen = drawn(scenario, options.seed);
-  // Running actions refer to their steps. Each step of the file may also get a `calm`.
+  // Running actions hold references to their steps, so the vector must never reallocate. The factor
+  // 2 leaves room for an added `calm` step after each step of the file.
   chosen.steps.reserve(2 * chosen.steps.size() + OpenScenario::kAddedStepsMax);
   LiveChecks checks(chosen, options);
   return LiveRun(chosen, checks, options).run();

@@ -12,7 +12,7 @@ namespace vesper::sim {
 namespace {
 
 constexpr std::uint64_t kFirstScriptedId = 800;
-// For all calls that do not wait for other clients.
+// The default timeout, except for calls that wait for other clients (lock, campaign and observe).
 constexpr Duration kScriptedTimeout = Duration::seconds(5);
 
 class NamedClients final : public ScriptedClients {
@@ -34,12 +34,12 @@ class NamedClients final : public ScriptedClients {
   struct Open {
     std::uint64_t call = 0;
     AnswerSpec expected;
-    Instant timeout;                                 // the start of the run: none
-    std::optional<std::vector<std::string>> events;  // of a stream, so far
-    bool is_established = false;                     // a stream
+    Instant timeout;                                 // Instant() if there is no timeout
+    std::optional<std::vector<std::string>> events;  // what a stream has received so far
+    bool is_established = false;                     // true only for an open stream
     WatchStream* stream = nullptr;
     std::uint64_t watcher = 0;
-    std::vector<std::byte> file;  // of a snapshot, so far
+    std::vector<std::byte> file;  // the snapshot bytes received so far
 
     bool lacks_something() const {
       return !is_established || expected.error || (expected.events && expected.events != events);
@@ -190,7 +190,8 @@ class NamedClients final : public ScriptedClients {
     process.streams.clear();
   }
 
-  // Only what a step has asked for in its `expect` can be missing now.
+  // Abandons and returns the client's open calls. A missing answer is reported only for steps that
+  // have an explicit `expect`.
   std::map<std::size_t, Open> give_up(Process& process) {
     for (const auto& [step, open] : process.open) {
       if (open.expected != AnswerSpec() && !open.may_stay_so())
@@ -206,7 +207,7 @@ class NamedClients final : public ScriptedClients {
       settings.timeout = kScriptedTimeout;
     if (settings.timeout) open.timeout = world_.now() + *settings.timeout;
     if (action.is<verbs::Observe>()) {
-      open.is_established = true;  // nothing confirms it
+      open.is_established = true;  // the server sends no confirmation for this stream
       settings.on_reply = [this, step](const service::Reply& reply) {
         on_event(step, std::string(std::get<service::CurrentLeader>(reply.body).record.value()));
       };

@@ -1,4 +1,4 @@
-// Makes the clients that the steps of a scenario name.
+// Creates the named clients of a scenario, which carry out the steps that have the key `client`.
 #pragma once
 
 #include "sim/faults/scripted.h"
@@ -8,7 +8,7 @@ namespace vesper::sim {
 
 struct Cluster;
 
-// Both must outlive the result.
+// The scenario and the cluster must outlive the result.
 std::unique_ptr<ScriptedClients> make_named_clients(const Scenario& scenario, Cluster& cluster);
 
 }  // namespace vesper::sim

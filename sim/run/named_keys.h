@@ -18,7 +18,7 @@ class NamedKeys final : public WorldObserver {
     for (const auto& [key, value] : scenario.at_end.values) keys_.try_emplace(key);
   }
 
-  // Empty: the key does not exist. Requires: the scenario names the key.
+  // Returns one element, or none if the key does not exist. Requires: the scenario names the key.
   std::vector<kv::KeyValue> find(const std::string& key) const {
     const kv::Record& record = keys_.at(key);
     return record ? std::vector{record.fields()} : std::vector<kv::KeyValue>();

@@ -11,9 +11,9 @@ struct Remark {
   static constexpr const char* kNoEffect = "no effect";
   static constexpr const char* kUndefined = "undefined";
   static constexpr const char* kSameInstant = "same instant";
-  // A served program ended before the deadline of an expectation.
+  // The program under `vesper-sim serve` ended before the deadline of an expectation.
   static constexpr const char* kUndecided = "undecided";
-  // Not about a line, and not a failure even in a strict run.
+  // Unlike the other kinds, this kind refers to no line, and does not fail a strict run.
   static constexpr const char* kSlowService = "slow service";
 
   std::string kind;  // one of the above
@@ -21,7 +21,7 @@ struct Remark {
   std::string text;
 };
 
-// The violation of a strict run that has remarks.
+// The name of the violation that a strict run reports if it has remarks.
 inline constexpr const char* kStrict = "strict";
 
 }  // namespace vesper::sim

@@ -84,7 +84,8 @@ void ServiceRun::stop_clients() {
 void ServiceRun::probe_way_out(const ProgressProbe& how) {
   if (!parts_ || !has_finite_disk(parts_->scenario)) return;
   World& world = parts_->cluster.world;
-  // Before version 4, a leader does not know that another disk is smaller than its own.
+  // Skip unequal disks before cluster version 4, where a leader does not know that another member's
+  // disk is smaller than its own.
   if (world.config().version < kVersion4 && !world.config().disks.empty()) return;
   const std::vector<raft::Member> members = world.members().members();
   std::vector<NodeId> order;
@@ -96,7 +97,8 @@ void ServiceRun::probe_way_out(const ProgressProbe& how) {
         !is_as_configured(world, each.id) || why_too_slow(world, each.id) ||
         !leaves_a_way_out(parts_->scenario, world.disk(each.id)))
       return;
-    // The leader is first: a member whose disk is too small may have to wait for the delete.
+    // Probe the leader first: a member whose disk is too small may recover only after the keys have
+    // been deleted through the leader.
     order.insert(world.leader() == each.id ? order.begin() : order.end(), each.id);
   }
   world.set_network({});
@@ -115,7 +117,7 @@ void ServiceRun::probe_way_out(const ProgressProbe& how) {
 void ServiceRun::probe(const ProgressProbe& how) {
   if (!parts_) return;
   World& world = parts_->cluster.world;
-  // Healthy members serve beside sick ones. Only some calls of operators need all.
+  // Healthy members must serve even if others are sick. Only some operator calls need every member.
   const Works is_healthy = at_least(world, Reach::kFair);
   const std::optional<NodeId> leader = world.leader();
   if (!leader || !parts_->scenario.service || !has_quorum(whole_cluster(world), is_healthy, leader))
@@ -141,7 +143,8 @@ void ServiceRun::probe(const ProgressProbe& how) {
                        {.nodes = {id}, .witnesses = witnesses});
   };
   probe_way_out(how);
-  world.set_network({});  // over slow links, a healthy call may time out
+  // Reset the network to its defaults, because over slow links even a healthy call may time out.
+  world.set_network({});
   Probe& client = parts_->prober(how);
   for (const NodeId id : healthy) {
     if (violation() || !must_serve(id)) continue;

@@ -1,4 +1,5 @@
-// The service's part of a run: a server at each member, the clients of [service], and their rules.
+// The part of a run that exercises the client API (core/service). It owns a server for each member,
+// the clients of the scenario's table [service], and the checker of their calls.
 #pragma once
 
 #include <memory>
@@ -15,23 +16,26 @@ class StockClient;
 
 class ServiceRun {
  public:
-  // All must outlive this. Requires: the scenario is drawn, and the world has not started.
+  // The arguments must outlive this object. Requires: the scenario is a result of drawn(), and the
+  // world has not started.
   ServiceRun(const Scenario& scenario, World& world, CallChecker& calls);
   ~ServiceRun();
 
-  // Those that steps name; nullptr: there are none.
+  // The clients that the scenario's steps name; nullptr if there are none.
   ScriptedClients* named_clients() const;
-  // Requires: the scenario uses the service. Call it once.
+  // Call at most once. Requires: the scenario uses the service.
   StockClient& start_stock_client();
   void start_clients();
-  // They vanish in the middle of their work.
+  // Crashes the clients of [service] in the middle of their work.
   void stop_clients();
-  // Call it after each later event: they may have left an alarm, which stops the last writes.
+  // Call after each event that follows stop_clients(). The stopped clients may have left an alarm
+  // raised, which would block the writes of the final checks.
   void disarm_alarms();
-  // For a cluster that works: calls succeed at each member, and leave nothing behind.
+  // If the cluster has a healthy quorum, checks that calls succeed at each healthy member, and that
+  // the member then holds no leftover calls, requests or timers.
   void probe(const ProgressProbe& how);
 
-  // Nullptr: nothing in the scenario uses the service.
+  // Returns nullptr if nothing in the scenario uses the service.
   Cluster* cluster();
   const std::optional<Violation>& violation() const { return violations_.first(); }
   const Marks& marks() const { return marks_; }
@@ -39,8 +43,8 @@ class ServiceRun {
  private:
   struct Parts;
 
-  // way-out: if disks have a size and all members work, a client of each can delete all keys,
-  // compact, and write again.
+  // Checks the invariant `way-out`: if the disks have a limited size and all members work, then a
+  // client at any member can delete all keys, compact, and write again.
   void probe_way_out(const ProgressProbe& how);
 
   Violations violations_;

@@ -11,15 +11,15 @@ namespace {
 
 constexpr Duration kTimeToNotice = Duration::seconds(20);
 constexpr Duration kComparedTime = Duration::seconds(20);
-constexpr int kEarlyCounts = 4;                // during kTimeToNotice
-constexpr std::uint64_t kCallsInProgress = 2;  // at the end of such a count
+constexpr int kEarlyCounts = 4;                // kTimeToNotice is measured in this many intervals
+constexpr std::uint64_t kCallsInProgress = 2;  // calls that may be unfinished when an interval ends
 constexpr std::uint64_t kShareOfControl = 4;
 
 std::uint64_t stock_calls_in(Duration time) {
   return static_cast<std::uint64_t>(time.nanoseconds() / StockClient::kInterval.nanoseconds());
 }
 
-// More than a client gets if one member of five fails all its puts.
+// The threshold of 90 % is above what a StockClient gets if one member of five fails all puts.
 bool is_nearly_all(std::uint64_t part, std::uint64_t whole) {
   return part * 10 >= whole * 9;
 }
@@ -32,7 +32,7 @@ std::vector<NodeId> sick_minority(const World& world) {
     if (world.is_up(each.id) && !world.has_stopped(each.id)) running.push_back(each.id);
   }
   const Works is_healthy = at_least(world, Reach::kFair);
-  // Takes out the member with the most unhealthy parts, until the rest has none.
+  // Repeatedly remove the least healthy member, until all remaining members and links are healthy.
   std::vector<NodeId> sick;
   const auto faults_of = [&](NodeId node) {
     return std::pair(!is_healthy(node, node), std::ranges::count_if(running, [&](NodeId other) {
@@ -100,7 +100,7 @@ std::optional<std::string> worse_than_dead(const World& world, const std::vector
         served.*successes, kComparedTime.nanoseconds() / 1'000'000'000, fmt::join(names, " and "),
         control.*successes, served.last_failure.empty() ? "" : "; ", served.last_failure);
   };
-  // Smaller counts differ by chance.
+  // With fewer successes in the control run, a difference could be chance.
   constexpr std::uint64_t kLeastSuccesses = 40;
   if (control.of_all >= kLeastSuccesses && served.of_all * kShareOfControl < control.of_all)
     return text("the clients", &Served::of_all);

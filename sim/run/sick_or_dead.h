@@ -11,17 +11,19 @@
 
 namespace vesper::sim {
 
-// The running members outside the largest healthy quorum. Empty: there are none, or no such quorum.
+// The running members outside the largest healthy quorum. Empty if all running members are healthy,
+// or if there is no healthy quorum.
 std::vector<NodeId> sick_minority(const World& world);
 
-// The successes in a span of time.
+// The numbers of successful requests in a span of time.
 struct Served {
   std::uint64_t of_all = 0;
   std::uint64_t of_stock_client = 0;
   std::string last_failure;  // of the stock client
 };
 
-// Adds a stock client to a run whose steps are over, and counts what the clients get.
+// Adds a StockClient, which behaves like an ordinary etcd application, to a run whose steps are
+// over. Then counts the successful requests of all clients.
 class ServiceMeter {
  public:
   // `step` takes the world's next event, and returns false if the run has failed.
@@ -44,7 +46,7 @@ class ServiceMeter {
   bool has_failed_ = false;
 };
 
-// How the run with the `sick` machines breaks the invariant; nothing if it does not.
+// Describes how the run with the `sick` machines breaks the invariant; nothing if it holds.
 std::optional<std::string> worse_than_dead(const World& world, const std::vector<NodeId>& sick,
                                            const Served& served, const Served& control,
                                            Marks& marks);

@@ -1,4 +1,5 @@
-// Remembers how the `put` and `get` steps without a client have ended, to explain a run.
+// Records the failures of `put` and `get` steps that have no named client, so that the report of a
+// run can show them.
 #pragma once
 
 #include <map>
@@ -11,9 +12,9 @@ namespace vesper::sim {
 
 class SingleRequests final : public WorldObserver {
  public:
-  // The step of each request, as Stage has them. Call it before the first answer.
+  // `steps` maps each request to the index of its step. Call this before the first answer arrives.
   void follow(const std::map<OperationId, std::size_t>& steps) { steps_ = &steps; }
-  // By step: what it got instead of a success.
+  // For the index of each failed step, a text with the answer that the step got.
   const std::map<std::size_t, std::string>& failures() const { return failures_; }
 
   void on_answer(Instant /*at*/, OperationId id, const node::Answer& answer) override {

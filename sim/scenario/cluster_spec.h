@@ -1,6 +1,7 @@
-// The table [cluster] of a scenario. Each key except the knobs (knobs.h) has one row here: its
-// name, meaning and bounds, the member that holds it, and the setting that it becomes. The parser,
-// the serializer, the draws, scenarios/KEYS.md and world_config_of all follow these rows.
+// Defines the table [cluster] of a scenario. Each key except the knobs (knobs.h) has one visit()
+// call here. That call gives the key's name, meaning and bounds, the field that holds its value,
+// and the WorldConfig field that it sets. The parser, the serializer, drawn(), scenarios/KEYS.md
+// and world_config_of all derive from these calls.
 #pragma once
 
 #include <variant>
@@ -61,11 +62,11 @@ struct ClusterSpec {
   // Nodes and spares.
   std::size_t machines() const { return nodes.value() + spares.value(); }
   bool operator==(const ClusterSpec&) const = default;
-  // Nodes are started by name, and find their ids (sim/world/named.h).
+  // If true, nodes start with a name instead of an id, and discover their ids (sim/world/named.h).
   bool named = false;
   bool auto_replace = false;
   Range<std::uint64_t> log_cache_bytes = limits::kLogCacheBytes;
-  // In the order of all_knobs(); 0: the real size or wait.
+  // One value for each entry of all_knobs(). 0 keeps the production size or wait.
   std::vector<Range<std::uint64_t>> knobs = std::vector<Range<std::uint64_t>>(all_knobs().size());
 };
 
@@ -99,14 +100,15 @@ void visit_node_keys(auto& cluster, WorldConfig& world, auto visit) {
         cluster.append_entries_max, node.raft.append_entries_max);
   visit({"append_bytes_max", "size of one append", Numbers{1, limits::kAppendBytes}},
         cluster.append_bytes_max, node.raft.append_bytes_max);
-  // Messages in flight are kept in memory.
+  // The upper bound limits the memory that messages in flight take.
   visit({"inflight_appends_max", "unanswered appends per follower",
          Numbers{1, limits::kAppendEntries}},
         cluster.inflight_appends_max, node.raft.inflight_appends_max);
   visit({"uncommitted_bytes_max", "limit of a leader's uncommitted entries",
          Numbers{1, limits::kUncommittedBytes}},
         cluster.uncommitted_bytes_max, node.raft.uncommitted_bytes_max);
-  // At least the smallest log that works. At most: memory holds two segments of each of 64 nodes.
+  // The lower bound is the smallest segment that works. The upper bound lets two segments for each
+  // of 64 nodes fit into memory.
   visit({"segment_bytes", "size of a WAL segment; a multiple of 4096, not a range",
          Numbers{4 * 4096, 4 * 1024 * 1024}},
         cluster.segment_bytes, node.wal.segment_bytes);
@@ -131,7 +133,7 @@ void visit_node_keys(auto& cluster, WorldConfig& world, auto visit) {
         world.turn_delay_max);
   visit({"lease_reads", "the leader serves reads by its lease"}, cluster.lease_reads,
         node.raft.lease_reads);
-  // 1'000'000 is a clock that stands still, and no lease can allow for that.
+  // A drift of 1'000'000 ppm is a stopped clock, which no lease can tolerate.
   visit({"lease_drift_ppm", "clock drift that this lease tolerates", Numbers{0, 999'999}},
         cluster.lease_drift_ppm, node.raft.lease_drift_ppm);
   visit({"check_interval", "time between comparisons of states; 0s: never"}, cluster.check_interval,
@@ -199,7 +201,7 @@ WorldConfig visit_cluster_keys(auto& cluster, auto visit) {
   return world;
 }
 
-// The bounds of a key in any table: from its row above, or else from `listed`.
+// The bounds of a key of any table. Bounds that this file gives take precedence over `listed`.
 template <class T, std::size_t N>
 std::optional<Range<T>> bounds_of(const std::array<bounds::Bound<T>, N>& listed,
                                   std::string_view table, std::string_view name) {

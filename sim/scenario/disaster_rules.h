@@ -10,7 +10,7 @@ namespace vesper::sim {
 std::optional<RuleProblem> check_disasters(const Scenario& before, const Step& step);
 // `with`: the scenario up to and including a [[fault]].
 std::optional<RuleProblem> check_disasters(const Scenario& with);
-// `key` is where the condition stands.
+// `key` is the TOML key whose value is the condition.
 std::optional<RuleProblem> check_disasters(const Scenario& before, std::string_view key,
                                            const Condition& condition);
 

@@ -10,7 +10,7 @@ using node::NodeConfig;
 using node::SnapshotOptions;
 using node::StoreOptions;
 
-// The path leads from the NodeConfig to the field.
+// Lowers a field to `size`. kPath is the chain of member pointers from NodeConfig to that field.
 template <auto... kPath>
 void shrink_field(NodeConfig& config, std::uint64_t size) {
   auto& field = (config.*....*kPath);

@@ -1,7 +1,7 @@
-// Internal sizes of a node that a scenario may shrink, and waits that it may shorten or stretch, as
-// with FoundationDB's knobs. A run is far too short to fill a queue of the real size, or to see the
-// end of a long wait. Each knob is a key of [cluster], and this list is all that the parser, the
-// hunt and the shrinker know about the knobs.
+// Knobs, as in FoundationDB, are a node's internal size limits and waiting times that a scenario
+// may change. They exist because a run is far too short to fill a queue of production size, or to
+// reach the end of a long wait. Each knob is a key of [cluster]. The parser, the hunt and the
+// shrinker know the knobs only through all_knobs().
 #pragma once
 
 #include <span>
@@ -13,13 +13,14 @@ namespace vesper::sim {
 
 struct Knob {
   KeyWord key;
-  // What a hunt draws from: small enough to be reached, and large enough for progress.
+  // The range from which a hunt draws the value: small enough that a run reaches the limit, and
+  // large enough that the cluster makes progress.
   std::uint64_t least;
   std::uint64_t most;
-  // Requires: the value is not 0. A size above the real one changes nothing.
+  // Requires: the value is not 0. A size above the production size changes nothing.
   void (*apply)(node::NodeConfig& config, std::uint64_t value);
-  // The value is not a size, but a percentage of the real wait. A scenario may not exceed `most`,
-  // because the deadlines of liveness leave no room for longer waits.
+  // If true, the value is not a size but a percentage of the production waiting time. A scenario
+  // may then not exceed `most`, because longer waits would miss the liveness checks' deadlines.
   bool is_wait = false;
 };
 

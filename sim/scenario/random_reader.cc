@@ -14,7 +14,7 @@ namespace vesper::sim {
 
 namespace {
 
-// What other tools and post-mortems call some actions.
+// Pairs of a word from other tools and vesper's name for that action, for suggestions in errors.
 constexpr std::pair<std::string_view, std::string_view> kActionSynonyms[] = {
     {"kill", "crash"},      {"fail", "crash"},         {"isolate", "partition"},
     {"split", "partition"}, {"netsplit", "partition"}, {"block", "cut"},
@@ -87,7 +87,7 @@ void RepetitionReader::read(TableReader& reader, Step& step) {
   }
   if (repeats.times && !repeats.every && is_timed)
     return reader.problem_at("times", "needs the key \"every\", because \"at\" is one moment");
-  if (repeats.every && repeats.every->low <= Duration()) return;  // reported by its bounds
+  if (repeats.every && repeats.every->low <= Duration()) return;  // the bounds check reports this
   if (repeats.until && *repeats.until <= step.time.high)
     return reader.problem_at("until", "expected a time after the first round");
   if (repeats.every && repeats.times && !repeats.until &&
@@ -113,7 +113,8 @@ std::optional<RuleProblem> RepetitionReader::check(const Step& step, std::size_t
   if (step.keep_quorum && touches_everything(step.action))
     return RuleProblem{"keep_quorum", cannot_keep_quorum(word)};
   if (choices == 1) return std::nullopt;
-  // The rules about these actions need to know whether a scenario has them.
+  // These actions cannot be left to the seed, because the parser's rules (disaster_rules.h) must
+  // know whether the scenario has them.
   if (is_disaster(step.action) || node::is_any_of<actions::Alter, actions::Snapshot>(step.action))
     return RuleProblem{"do", fmt::format("{} cannot be one of several choices", word)};
   const auto* stop = std::get_if<actions::Stop>(&step.action);
@@ -147,7 +148,7 @@ void RepetitionReader::read(TableReader& reader, NemesisSpec& spec) {
         spec.until ? "until" : "from",
         "expected \"from\" to be earlier than \"until\", or than the duration");
   }
-  if (spec.every.low <= Duration()) return;  // reported by its bounds
+  if (spec.every.low <= Duration()) return;  // the bounds check reports this
   const Duration mean = (spec.every.low + spec.every.high) / 2;
   count_steps(reader, static_cast<std::uint64_t>(span.nanoseconds() / mean.nanoseconds()) *
                           bounds::kEpisodeSteps);

@@ -10,19 +10,20 @@
 
 namespace vesper::sim {
 
-// The words of the key `do`, which has one word or a list. Empty: a problem was reported.
+// Reads the key `do`, which has one word or a list. If there is no word, reports a problem.
 std::vector<std::string> action_words(TableReader& step);
-// The action with its default values. Nothing: the word is unknown, and a problem was reported.
+// Returns the action with its default values. For an unknown word, reports a problem instead.
 std::optional<Action> find_step_action(TableReader& step, const std::string& word);
 
 class RepetitionReader {
  public:
-  // `scenario` is the one that is being read. It must have its duration before the first step.
+  // `scenario` is the scenario being parsed. Its duration must be set before the first step is
+  // read.
   explicit RepetitionReader(const Scenario& scenario) : scenario_(scenario) {}
 
-  // Call it for each step in the order of the file, after the step has its trigger.
+  // Call for each step in the order of the file, after the step's trigger has been read.
   void read(TableReader& reader, Step& step);
-  // For each of the `choices` actions of the step that was read last.
+  // Call for each alternative action of the step that was read last. `choices` is their number.
   std::optional<RuleProblem> check(const Step& step, std::size_t choices) const;
   void read(TableReader& reader, NemesisSpec& spec);
 
@@ -30,7 +31,7 @@ class RepetitionReader {
   void count_steps(TableReader& reader, std::uint64_t count);
 
   const Scenario& scenario_;
-  std::uint64_t rounds_ = 0;  // of the repetition that the last step belongs to; 0: none
+  std::uint64_t rounds_ = 0;  // how often the step that was read last runs; 0: it does not repeat
   std::uint64_t unrolled_steps_ = 0;
 };
 

@@ -16,9 +16,9 @@ namespace {
 
 // A table's header, or a key with its value, which may take several lines.
 struct Statement {
-  std::string above;    // the comments and blank lines before it
-  std::string code;     // without the comment at its end, and without the newline
-  std::string comment;  // that comment, with the blanks before it
+  std::string above;    // the comments and blank lines before the statement
+  std::string code;     // the statement without its trailing comment and newline
+  std::string comment;  // the trailing comment, with the blanks before it
   std::uint32_t line = 0;
 
   std::string text() const { return above + code + comment + '\n'; }
@@ -65,7 +65,7 @@ class StatementReader {
     return taken;
   }
 
-  // Up to the first comment or newline outside of strings and brackets.
+  // The length of the text up to the first comment or newline outside of strings and brackets.
   std::size_t code_size() const {
     int depth = 0;
     std::size_t at = 0;
@@ -96,8 +96,8 @@ class StatementReader {
 struct WrittenTable {
   Statement header;
   std::vector<Statement> keys;
-  // What the serializer makes of it. A [[link]] with lists stands for several tables, and a table
-  // with only default values for none.
+  // The serializer's output for this table. A [[link]] with lists yields several tables, and a
+  // table with only default values yields none.
   std::vector<TableText> meaning;
   bool is_used = false;
 };
@@ -120,12 +120,12 @@ class Rewriter {
   }
 
   std::string write(const std::vector<TableText>& tables) {
-    std::vector<std::string> parts(written_.size());  // by the place in the author's file
+    std::vector<std::string> parts(written_.size());  // the output for each table of `written_`
     std::size_t place = 0;
     for (auto table = tables.begin(); table != tables.end(); ++table) {
       WrittenTable* const own = text_of(*table);
       const std::size_t own_place = own ? static_cast<std::size_t>(own - written_.data()) : place;
-      // The order of the tables of one array matters.
+      // Never move a table before its predecessor in the same array, because their order matters.
       const bool follows = table != tables.begin() && table[-1].header == table->header;
       place = follows ? std::max(place, own_place) : own_place;
       if (own == nullptr) {
@@ -161,7 +161,8 @@ class Rewriter {
     }
   }
 
-  // [step.expect] is the value of one key, while [disk.n0] and [final.value] are tables.
+  // Whether the header only introduces the value of one key of the enclosing table, as
+  // [step.expect] does. [disk.n0] and [final.value] count as tables of their own.
   static bool is_inner_table(std::string_view header) {
     const std::size_t dot = header.rfind('.');
     return dot != std::string_view::npos && header != "[final.value]" &&
@@ -179,8 +180,8 @@ class Rewriter {
                                                             &TableText::pairs, &TableText::pairs);
   }
 
-  // The author's text for a table; nullptr if the table is new. Of several [[clients]], which do
-  // not know their lines, it is the most similar one.
+  // The author's text for a table; nullptr if the table is new. Tables without a line number, such
+  // as [[clients]], are matched to the unused text with the most equal keys and values.
   WrittenTable* text_of(const TableText& table) {
     WrittenTable* best = nullptr;
     std::ptrdiff_t most = -1;
@@ -197,7 +198,7 @@ class Rewriter {
     return best;
   }
 
-  // The first step that [nemesis] has drawn gets the comments above that table.
+  // The first step that was generated from [nemesis] inherits the comments above [nemesis].
   std::string comments_of_origin(const TableText& table) {
     for (WrittenTable& each : written_) {
       if (table.line == 0 || each.header.line != table.line || std::exchange(each.is_used, true))
@@ -213,7 +214,8 @@ class Rewriter {
     return text;
   }
 
-  // The serializer leaves out a table with only default values, but the author's lines stay.
+  // The text to keep for a table that the serializer has left out. If the table is absent only
+  // because all its values are defaults, the author's lines stay.
   static std::string remainder_of(WrittenTable& own) {
     if (own.is_used) return {};
     if (own.meaning.empty()) return as_written(own);
@@ -224,7 +226,8 @@ class Rewriter {
     return text == own.header.text() ? "" : text;
   }
 
-  // A step's new trigger takes the place of its old one.
+  // If the key `old` was a step's trigger, returns the step's new trigger, which replaces that
+  // line.
   static const TableText::Pair* new_trigger(const std::string& old, const TableText& table) {
     if (table.header != "[[step]]" || (old != "every" && !find_word(kNames<Trigger>, old)))
       return nullptr;
@@ -234,7 +237,8 @@ class Rewriter {
     return found == table.pairs.end() ? nullptr : &*found;
   }
 
-  // Only the first round of a repeated step keeps the comments.
+  // The author's text, updated with the values of `table`. If a repeated step has become several
+  // tables, only the first keeps the comments.
   static std::string merged(WrittenTable& own, const TableText& table) {
     const bool is_copy = std::exchange(own.is_used, true);
     const auto text_of_statement = [&](const Statement& each) {
@@ -242,7 +246,7 @@ class Rewriter {
     };
     std::string text = is_copy ? '\n' + own.header.code + '\n' : own.header.text();
     if (table.header.empty()) text.clear();
-    std::string inner_tables;  // they must come last
+    std::string inner_tables;  // TOML requires inner tables to follow all plain keys
     std::set<std::string> written_keys;
     for (Statement key : own.keys) {
       const std::string name = key_of(key);

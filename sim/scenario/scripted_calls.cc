@@ -109,7 +109,7 @@ class RequestMaker {
     using kv::Target;
     using Relation = kv::Compare::Relation;
     if (compare.holds) {
-      // The winner's key exists, and has not been created again for another wait.
+      // The client still holds the lock or leadership if its key exists and has not been recreated.
       const Learned::Win& held = win(*compare.holds);
       all.push_back({{held.key, {}}, Target::kCreated, Relation::kGreater, 0});
       all.push_back({{held.key, {}}, Target::kCreated, Relation::kLess, held.created + 1});
@@ -127,7 +127,7 @@ class RequestMaker {
 
   const std::string& client_;
   const Learned& learned_;
-  std::deque<std::string> bytes_;  // that operations view
+  std::deque<std::string> bytes_;  // owns the strings that the operations' views point to
 };
 
 void add_parts(const kv::Outcome& outcome, AnswerSpec& answer) {

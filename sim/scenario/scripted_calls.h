@@ -7,21 +7,22 @@
 
 namespace vesper::sim {
 
-// What the answers to earlier steps have told, by the names in References.
+// The results of earlier steps, which later steps refer to by name (see References).
 struct Learned {
   struct Win {
     std::string key;
-    kv::Revision created = 0;  // of the key; for a lock an upper bound
+    kv::Revision created = 0;  // the key's create revision; for a lock, only an upper bound
   };
   std::map<std::string, kv::LeaseId> leases;
-  std::map<std::pair<std::string, std::string>, Win> wins;  // by client and name
+  // The locks and elections that were won, by client and by the name of the lock or election.
+  std::map<std::pair<std::string, std::string>, Win> wins;
   std::map<std::string, kv::Revision> revisions;
   std::map<std::string, SharedBytes> backups;
 
   kv::Revision resolve(const std::optional<verbs::Revision>& revision) const;
 };
 
-// Requires: the verb is a Call or Observe, and its references are known.
+// Requires: the verb is a Call or Observe, and `learned` has every name that the action refers to.
 service::Request request_of(const actions::ByClient& action, const Learned& learned);
 
 // The response in the form of a step's `expect`, with every part that the response has.

@@ -101,7 +101,8 @@ class UnusedKeyFinder {
       add({"rate"}, "without [[clients]]");
     if (step.optional && step.time.low > scenario_.duration)
       add({"do"}, "because the run ends before this step");
-    // The run would go on for a later step or an expectation that waits for the fault to end.
+    // Warn only about the last step, and only without expectations. A later step or an expectation
+    // could keep the run going until the fault has ended.
     const bool is_last = &step == &scenario_.steps.back() && scenario_.expectations.empty();
     if (is_last && step.lasts && step.time.low <= scenario_.duration &&
         step.time.low + step.lasts->low > scenario_.duration)

@@ -12,7 +12,7 @@ namespace vesper::sim {
 struct UnusedKey {
   std::string table;  // as a path: "cluster", "clients[0]"
   std::string key;
-  std::string why;  // follows "KEY has no effect"
+  std::string why;  // completes the warning "KEY has no effect ..."
 };
 
 std::vector<UnusedKey> unused_keys(const Scenario& scenario, ScenarioUse use);

@@ -109,7 +109,7 @@ void add_table_controls(const TableText& table, std::vector<Control>& all) {
           }
         }));
   };
-  // What a call asks for, such as a lease or a stale read, can be the cause too.
+  // An option of a call, such as a lease or a serializable read, can cause the failure too.
   for (const char* option : {"lease", "serializable", "revision", "node", "needs_leader"}) {
     if (table.header == "[[step]]" && table.find("client") && table.find(option)) add_key(option);
   }

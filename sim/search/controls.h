@@ -17,17 +17,17 @@ namespace vesper::sim {
 
 struct Control {
   std::string what;  // completes "it passes ...", such as "without its faults"
-  // Works for the scenario that the control was made for, and for smaller ones made from it.
+  // Applies the edit to the original scenario, or to a shrunk version of the original.
   std::function<Result<Scenario>(Scenario)> apply;
-  // The control changes the whole scenario, so a run that then passes does not pass merely by other
-  // timing.
+  // True if the edit affects the whole scenario. A pass after such an edit is trusted as a cure,
+  // whereas a pass after a small edit may be due to changed timing alone.
   bool is_broad = false;
 };
 
-// Gives every expectation and every call several times as long.
+// The control that makes the deadlines of expectations and calls several times as long.
 Control more_time();
-// All controls that are worth a try, except for more_time. `failed_line` is that of the step or
-// expectation that failed, which no control takes away.
+// All controls that are worth trying, except more_time(). `failed_line` is the line of the step or
+// expectation that failed; no control is made to remove that line.
 std::vector<Control> controls_for(const Scenario& scenario, std::uint32_t failed_line);
 
 // Whether the table describes the machines or the random clients, and not what happens to them.

@@ -25,7 +25,7 @@ struct KeyEdit {
   std::string value;  // as TOML
 };
 
-// A shell removes quotes, so a value that cannot be anything else is text.
+// A shell removes quotes, so quote any bare value that is not a number, boolean, array or table.
 std::string as_toml(std::string_view value) {
   const bool is_plain = value.find_first_not_of("0123456789+-._") == std::string_view::npos ||
                         value == "true" || value == "false" || value.find_first_of("[{\"'") == 0;
@@ -51,14 +51,15 @@ bool is_single_table(std::string_view name) {
   return find_word(kSingle, name.substr(0, name.find('.'))).has_value();
 }
 
-// Of the table [nemesis] in the scenario's file, which its drawn steps have too; 0: there is none.
+// The line of [nemesis] in the scenario's file, or 0 if there is no such table. The steps that were
+// generated from the table carry this line too.
 std::uint32_t line_of_nemesis(const Scenario& scenario) {
   if (!scenario.source.value) return 0;
   const Result<Scenario> written = parse_scenario(*scenario.source.value, "");
   return written.ok() && written.value().nemesis ? written.value().nemesis->line.value : 0;
 }
 
-// The steps are drawn already, so only the keys that each fault has can still change.
+// [nemesis] has already been expanded into steps, so apply the edit to each of those faults.
 Status edit_nemesis(const KeyEdit& edit, std::uint32_t line, Scenario& scenario) {
   Result<Scenario> result = edited(scenario, [&](Tables& tables) {
     for (TableText& table : tables) {
@@ -74,7 +75,7 @@ Status edit_nemesis(const KeyEdit& edit, std::uint32_t line, Scenario& scenario)
   return {};
 }
 
-// False: the scenario has no such step or table.
+// Returns false if the scenario has no step or table named `edit.where`.
 bool apply_edit(const KeyEdit& edit, Tables& tables) {
   std::vector<TableText*> targets;
   const auto collect = [&](const auto& fits) {
@@ -105,7 +106,7 @@ Result<Scenario> edited(const Scenario& scenario, const std::function<void(Table
   edit(tables);
   Result<Scenario> parsed = parse_scenario(join_tables(tables), "");
   if (!parsed.ok()) {
-    // The position is in a text that nobody has seen.
+    // Strip the position from the message: it refers to generated text that the user has not seen.
     const std::string& located = parsed.error().message;
     return invalid(located.substr(located.find(' ') + 1));
   }

@@ -1,5 +1,6 @@
 // Changes a scenario as a person would change its file: by setting or removing keys and tables. The
-// shrinker uses edits for its controls (controls.h), and for a cure that the user names.
+// shrinker uses edits for its control experiments (controls.h), and for a cure, which is an edit
+// that the user expects to make the scenario pass.
 #pragma once
 
 #include <functional>
@@ -13,13 +14,14 @@ namespace vesper::sim {
 
 using Tables = std::vector<TableText>;
 
-// The steps and expectations of the result keep the lines of the author's file.
+// Applies `edit` to the scenario's tables. Steps and expectations keep their original line numbers.
 // Errors: kInvalid, with the parser's message, if the edited file is not a valid scenario.
 Result<Scenario> edited(const Scenario& scenario, const std::function<void(Tables&)>& edit);
 // An empty value removes the key.
 void set_key(TableText& table, const std::string& key, const std::string& value);
 
-// A note with the step's trigger, name and `as`, so that the rest of the scenario still fits.
+// Turns the step into a `note`, which does nothing. The trigger, name and `as` stay, because the
+// rest of the scenario may refer to them.
 Step without_effect(Step step);
 
 // Applies edits of the form WHERE.KEY=VALUE. WHERE is the name of a step, or else a table such as

@@ -1,4 +1,4 @@
-// The machines of the random search, and the options of their nodes.
+// Draws the machines for one seed of a hunt: cluster size, node options, network, disks and clocks.
 #include "sim/search/hunt_setting.h"
 
 namespace vesper::sim::hunt {
@@ -52,7 +52,7 @@ ClusterSpec draw_cluster(Dice& draws) {
   if (draws.percent(40)) cluster.turn_delay_max = us(draws.between(10, 4000));
   cluster.named = draws.percent(20);
   if (draws.percent(40)) cluster.check_interval = ms(draws.between(200, 2'000));
-  // Small slices, so that commands change keys that the scrub has already passed.
+  // With small slices the memory scrub is slow, so writes change keys that it has already checked.
   cluster.scrub_pairs = draws.one_of({1, 2, 256});
   if (draws.percent(25)) cluster.store.lease_checkpoint_interval = ms(draws.between(200, 3000));
   if (draws.percent(50)) {
@@ -114,7 +114,7 @@ void draw_clocks(Dice& draws, Scenario& scenario) {
   }
 }
 
-// With a drift limit that all clocks respect.
+// Sometimes enables lease reads, with a drift tolerance that covers every clock of the scenario.
 void draw_lease_reads(Dice& draws, Scenario& scenario) {
   if (!draws.percent(40)) return;
   scenario.cluster.lease_reads = true;
@@ -135,7 +135,8 @@ void draw_knobs(Dice& draws, ClusterSpec& cluster) {
   }
 }
 
-// They delay the clients, but do not overload the cluster.
+// Sometimes limits bandwidth, disk throughput or CPU: enough to delay clients, but not to overload
+// the cluster.
 void draw_mild_limits(Dice& draws, Scenario& scenario) {
   if (!draws.percent(15)) return;
   if (draws.percent(70)) {

@@ -1,18 +1,19 @@
-// The workloads of the random search that press on one limit.
+// Workloads for hunts that each exhaust one resource, such as bandwidth, CPU, memory or disk space.
 #include "sim/search/hunt_setting.h"
 
 namespace vesper::sim::hunt {
 
 namespace {
 
-// The first leader has settled by then, and the load begins.
+// The load begins at this time, when the first election is over.
 constexpr Duration kLoadBegins = Duration::seconds(4);
 
 DelaySpec up_to_a_tenth_more(Duration least) {
   return {.distribution = Distribution::kUniform, .min = least, .max = least * 11 / 10};
 }
 
-// Timeouts, windows and queues get about their real sizes, and nothing is lost without a fault.
+// Removes the bottlenecks that the workload does not test. Timeouts, windows and queues get about
+// their production values, and the network loses no message unless a fault says so.
 void lift_other_limits(Dice& draws, Scenario& scenario) {
   ClusterSpec& cluster = scenario.cluster;
   cluster = {.nodes = std::min<std::uint64_t>(cluster.nodes.value(), 5),
@@ -42,7 +43,7 @@ void set_knob(Scenario& scenario, std::string_view name, std::uint64_t size) {
   }
 }
 
-// A client at any member renews a lease to the end.
+// Adds a client that keeps a lease alive until the run ends.
 void keep_a_lease(Dice& draws, Scenario& scenario) {
   auto& step = add_step<actions::ByClient>(scenario, Trigger::kAt, Duration::seconds(2));
   const auto seconds = static_cast<std::int64_t>(draws.between(3, 4));
@@ -80,7 +81,8 @@ void then_restart_all(Scenario& scenario, Duration pause) {
   add_step<actions::Restart>(scenario, Trigger::kAfter, ms(10)).nodes = {everybody()};
 }
 
-// They write several times the disk's size. Their keys take a part of it, or would overflow it.
+// Adds clients that write several times the disk's `size`. In some seeds their live keys fit on the
+// disk, and in others the keys would exceed the disk's limit for keys.
 void add_disk_fillers(Dice& draws, std::uint64_t size, Scenario& scenario) {
   const std::uint64_t value = size / draws.between(25, 200);
   const std::uint64_t percent = draws.percent(40) ? 70 : draws.between(2, 35);
@@ -97,7 +99,8 @@ void add_disk_fillers(Dice& draws, std::uint64_t size, Scenario& scenario) {
 
 }  // namespace
 
-// Writers offer up to five times what the links carry. One value may take longer than an election.
+// Writers offer up to five times the links' bandwidth. Sending one value may take longer than an
+// election timeout.
 Duration fill_links(Dice& draws, Scenario& scenario) {
   lift_other_limits(draws, scenario);
   const std::uint64_t speed = draws.between(20, 60) * 1000;
@@ -115,8 +118,8 @@ Duration fill_links(Dice& draws, Scenario& scenario) {
   return kLoadBegins;
 }
 
-// A member returns or joins, and needs a snapshot from far away. Meanwhile the leader often makes
-// its next one.
+// A member restarts or joins, and needs a snapshot over a slow link. During the transfer, the
+// leader often takes its next snapshot.
 Duration feed_far_member(Dice& draws, Scenario& scenario) {
   lift_other_limits(draws, scenario);
   const std::uint64_t speed = draws.between(40, 60) * 1000;
@@ -155,8 +158,8 @@ Duration feed_far_member(Dice& draws, Scenario& scenario) {
   return returns_at;
 }
 
-// Ranges and transactions cost more than the processors have. Keys are thousands of times as costly
-// as real ones, so slices and the window of writes shrink too.
+// Ranges and transactions overload the CPUs. A key costs thousands of times as much CPU time as in
+// reality, so the keys per slice of work and the window of forwarded writes are scaled down too.
 Duration fill_cpus(Dice& draws, Scenario& scenario) {
   lift_other_limits(draws, scenario);
   scenario.cluster.store.slice_keys = 2;
@@ -197,7 +200,8 @@ Duration fill_disks(Dice& draws, Scenario& scenario) {
   lift_other_limits(draws, scenario);
   const std::uint64_t size = 1024 * draws.between(400, 1200);
   ClusterSpec& cluster = scenario.cluster;
-  // A preformed node has a first segment of this size, as if from an older release.
+  // A node that skips the bootstrap (`preformed`) starts with a WAL segment of this size, as if an
+  // older release had written the segment.
   cluster.segment_bytes = 16 * 1024 * draws.between(1, 8);
   cluster.store.history_bytes_max = limits::kHistoryMemory;
   cluster.snapshot_chunk_bytes = 4096 * draws.between(1, 16);
@@ -212,13 +216,14 @@ Duration fill_disks(Dice& draws, Scenario& scenario) {
   }
   scenario.duration = Duration::seconds(12);
   add_disk_fillers(draws, size, scenario);
-  // Every node starts again on the disk that it has filled.
+  // In half of the seeds, every node finally restarts on the disk that it has filled.
   add_step<actions::Note>(scenario, Trigger::kAt, scenario.duration - ms(100));
   if (draws.percent(50)) then_restart_all(scenario, {});
   return ms(2000);
 }
 
-// Two clients pause in their backups while all keys are overwritten, sometimes at a full disk.
+// Two clients pause while they download backups, and meanwhile all keys are overwritten. Sometimes
+// the member's disk is full too.
 Duration pause_backups(Dice& draws, Scenario& scenario) {
   lift_other_limits(draws, scenario);
   set_knob(scenario, "snapshot_io_blocks", draws.between(1, 3));
@@ -243,12 +248,12 @@ Duration pause_backups(Dice& draws, Scenario& scenario) {
     auto& save = then_save(scenario, ms(draws.between(1, 2000)), client);
     save.node = member;
     save.wait = false;
-    save.expect.may_fail = true;  // the checkers demand a cause
+    save.expect.may_fail = true;  // the checkers still reject a failure without a valid cause
     then_client(scenario, ms(draws.between(5, 40)), client, verbs::Pause());
     scenario.steps.back().lasts = ms(draws.percent(40) ? 14'000 : draws.between(100, 3000));
   }
   if (draws.percent(35)) {
-    // Listing the keys for a backup then outlasts several compactions.
+    // These settings make listing the keys for a backup outlast several compactions.
     scenario.cluster.store.slice_keys = 1;
     scenario.cluster.store.slice_pause = ms(10);
     scenario.cluster.store.history_bytes_max = 512;
@@ -256,8 +261,9 @@ Duration pause_backups(Dice& draws, Scenario& scenario) {
   return kLoadBegins;
 }
 
-// Nodes restart after a large delete with the same memory, or after its compaction with less.
-// With the swing, a node has much memory after its first restart, and little after its second.
+// Fills the store, shrinks it, and restarts the nodes. Either they restart with unchanged memory
+// before the compaction, or with less memory after the compaction. In the second case,
+// `memory_swing` gives a node much memory after its first restart and little after its second.
 Duration shrink_store(Dice& draws, Scenario& scenario) {
   lift_other_limits(draws, scenario);
   scenario.duration = Duration::seconds(12);

@@ -1,21 +1,21 @@
-// What the random search draws before any fault: the machines, and the workload.
+// Draws the parts of a hunt's scenario that come before the faults: the machines and the workload.
 #pragma once
 
 #include "sim/scenario/random/hunt_chain.h"
 
 namespace vesper::sim::hunt {
 
-// hunt_machines.cc: the cluster's size and options, its network, disks and clocks.
+// Draws the cluster's size and options, and its network, disks and clocks (hunt_machines.cc).
 void draw_machines(Dice& draws, Scenario& scenario);
-// In half of the seeds, some waits of the nodes get other lengths, mostly much shorter ones.
+// In half of the seeds, changes some of the nodes' internal waiting times, mostly to much less.
 void draw_waits(Dice draws, ClusterSpec& cluster);
 
-// hunt_workloads.cc. Sets Scenario::duration to the time that the workload needs, and returns when
-// faults may begin.
+// Draws the clients (hunt_workloads.cc). Sets Scenario::duration to the time that they need, and
+// returns the time from which faults may begin.
 Duration draw_workload(Dice& draws, Scenario& scenario);
 
-// hunt_pressure.cc: workloads that press on one limit. Each scales that part of the machines to
-// what its clients do, because a run is too short to reach a limit of the real size.
+// Workloads that each exhaust one resource (hunt_pressure.cc). Each scales its resource down,
+// because a run is too short to reach a production limit. The result is as for draw_workload().
 Duration fill_links(Dice& draws, Scenario& scenario);
 Duration feed_far_member(Dice& draws, Scenario& scenario);
 Duration fill_cpus(Dice& draws, Scenario& scenario);

@@ -1,4 +1,4 @@
-// The clients of the random search.
+// Draws the clients and their workload for one seed of a hunt.
 #include "sim/search/hunt_setting.h"
 
 namespace vesper::sim::hunt {
@@ -23,8 +23,8 @@ ClientsSpec draw_clients(Dice& draws) {
   return clients;
 }
 
-// In half of the seeds, clients use sessions and retry. Often the limits are so low that sessions
-// or their numbers run out.
+// In half of the seeds, clients use sessions and retry. Often the limits are so low that the
+// cluster runs out of sessions, or of request numbers per session.
 void draw_sessions(Dice& draws, Scenario& scenario) {
   if (!draws.percent(50)) return;
   ClientsSpec& clients = scenario.clients.front();
@@ -37,8 +37,9 @@ void draw_sessions(Dice& draws, Scenario& scenario) {
   if (draws.percent(40)) scenario.cluster.session_numbers_max = draws.between(1, 4);
 }
 
-// A second group takes over a part of the requests, and makes calls. History is short, so that
-// compactions are frequent and snapshots stay small. Often a few keys already take several turns.
+// Moves part of the request rate to a second group of clients, which uses all operations of the
+// store. The history is short, so that compactions are frequent and snapshots stay small. Often
+// `slice_keys` is so small that an operation on a few keys takes several turns.
 void draw_calls(Dice& draws, Scenario& scenario) {
   ClientsSpec& first = scenario.clients.front();
   const std::uint64_t all = first.rate.value().per_kilosecond;
@@ -57,7 +58,8 @@ void draw_calls(Dice& draws, Scenario& scenario) {
                               .timeout = ms(draws.between(200, 3000)),
                               .calls = true});
   const Range<std::uint64_t> keys = scenario.clients.back().keys;
-  // Streams cost many turns, so only some seeds have them. Most bugs of watchers need small slices.
+  // Streams are costly to simulate, so only some seeds have them. Watchers are more likely with a
+  // small `slice_keys`, because most watcher bugs show only then.
   const Rate renewals{draws.between(500, 4'000)};
   const Rate watches{draws.between(1'000, 10'000)};
   if (draws.percent(50))
@@ -66,7 +68,8 @@ void draw_calls(Dice& draws, Scenario& scenario) {
     scenario.clients.push_back({.count = 2, .keys = keys, .rate = watches, .watchers = true});
 }
 
-// Small and unequal limits, which bound the history. The keys fit, so that progress can be checked.
+// Sometimes gives the nodes small and unequal memory limits, which bound the history. The live keys
+// always fit, so that the run can still check progress.
 void draw_memory(Dice& draws, Scenario& scenario) {
   const ClientsSpec& first = scenario.clients.front();
   const std::uint64_t keys = first.keys.value() * (first.value_bytes.value() + 128) +
@@ -79,7 +82,8 @@ void draw_memory(Dice& draws, Scenario& scenario) {
   store.history_bytes_max = limits::kHistoryMemory;
 }
 
-// Compaction by count, a store that becomes full, or so many keys that their tree has three levels.
+// Sometimes adds a rare condition: compaction by the number of revisions, a store that becomes
+// full, or so many keys that their tree has three levels.
 void draw_store_limits(Dice& draws, Scenario& scenario) {
   StoreSpec& store = scenario.cluster.store;
   ClientsSpec& first = scenario.clients.front();
@@ -125,7 +129,7 @@ void draw_service_limits(Dice& draws, ServiceSpec& spec, StoreSpec& store) {
   if (draws.percent(30)) spec.short_event_bytes = draws.between(100, 600);
   if (draws.percent(30)) store.progress_interval = ms(draws.between(200, 3000));
   if (draws.percent(40)) return;
-  // Then the age of the history limits it before its size does.
+  // Allow enough bytes that the history is compacted because of its age, not its size.
   store.history_bytes_max = std::max<std::uint64_t>(store.history_bytes_max.value(), 12 * 1024);
   store.history_time = draws.percent(20) ? Duration() : ms(draws.between(1000, 3000));
 }
@@ -133,12 +137,13 @@ void draw_service_limits(Dice& draws, ServiceSpec& spec, StoreSpec& store) {
 Duration put_and_get(Dice& draws, Scenario& scenario) {
   scenario.clients.push_back(draw_clients(draws));
   draw_sessions(draws, scenario);
-  // Mostly just enough for an election and a baseline rate; otherwise for a longer log.
+  // Faults usually begin as soon as there has been time to elect a leader and measure a baseline
+  // rate. Sometimes they begin later, when the Raft log is longer.
   return scenario.cluster.election_timeout_max.value() +
          ms(draws.between(500, draws.percent(75) ? 1000 : 8000));
 }
 
-// They fill a segment or a narrowed link at once.
+// The values are so large that a few of them fill a WAL segment or a throttled link.
 Duration put_large_values(Dice& draws, Scenario& scenario) {
   const Duration ready = put_and_get(draws, scenario);
   scenario.clients.front().value_bytes = draws.between(3'000, 14'000);
@@ -159,7 +164,8 @@ Duration use_store(Dice& draws, Scenario& scenario) {
   return ready;
 }
 
-// So often that a keep-alive meets each short state, and for long enough that leases expire.
+// Keep-alives are so frequent that some arrive during each transient state, such as an election.
+// The run is long enough for leases to expire.
 Duration keep_leases(Dice& draws, Scenario& scenario) {
   scenario.clients.push_back(
       {.count = 3, .keys = 3, .rate = Rate{12'000}, .put = Parts{950'000}, .calls = true});
@@ -177,17 +183,19 @@ Duration use_service(Dice& draws, Scenario& scenario) {
   draw_service_clients(draws, spec);
   draw_service_limits(draws, spec, cluster.store);
   spec.users = scenario.clients[1].users;
-  // These clients need more than a few entries, or the end of one lease, in each round trip.
+  // With slow round trips, small limits would starve these clients: each round trip would commit
+  // only a few entries, or end only one lease.
   if (scenario.network.delay.mean.value() + scenario.disk.sync.mean.value() > ms(10)) {
     cluster.store.slice_keys = limits::kSliceKeys;
     cluster.inflight_appends_max = ClusterSpec().inflight_appends_max;
   }
-  // Some of their tokens, leases and locks come to an end only after many seconds.
+  // The run is long, because some tokens, leases and locks expire only after many seconds.
   scenario.duration = ms(draws.between(4'000, draws.percent(70) ? 12'000 : 40'000));
   return ready;
 }
 
-// Few other clients write, so that a boundary seldom moves while a request is on its way.
+// Adds clients that send requests right at the boundary between success and refusal. Other clients
+// write little, so that a boundary seldom moves while a request is in flight.
 Duration test_boundaries(Dice& draws, Scenario& scenario) {
   const Duration ready = put_and_get(draws, scenario);
   scenario.clients.front().rate = Rate{draws.between(5'000, 12'000)};
@@ -201,7 +209,8 @@ Duration test_boundaries(Dice& draws, Scenario& scenario) {
 }
 
 struct WorkloadKind {
-  // A share of the CPU time, and the measured cost of a run. Both are relative to the other rows.
+  // `share` is the workload's share of a hunt's CPU time, and `cost` is the measured cost of one
+  // run. Both are relative to the other rows of kWorkloads.
   constexpr WorkloadKind(Duration (*how)(Dice&, Scenario&), const char* called, std::uint64_t share,
                          std::uint64_t cost)
       : draw(how), name(called), weight(share * 10'000 / cost) {}
@@ -234,7 +243,8 @@ Duration draw_workload(Dice& draws, Scenario& scenario) {
   scenario.description = fmt::format(
       "Drawn at random, with {}: every invariant holds, and the cluster recovers.", kind.name);
   scenario.duration = {};
-  scenario.service.emplace().window_bytes = draws.between(50, 600);  // so that watchers fall behind
+  // The flow-control window is small, so that watchers fall behind.
+  scenario.service.emplace().window_bytes = draws.between(50, 600);
   return kind.draw(draws, scenario);
 }
 

@@ -11,7 +11,7 @@ namespace vesper::sim {
 
 namespace {
 
-// A program whose keys never repeat could offer new sites without end.
+// Bounds the memory: a program whose keys never repeat could offer new sites without end.
 constexpr std::size_t kPairsMax = 200'000;
 constexpr std::size_t kUntriedNamed = 3;
 
@@ -51,7 +51,7 @@ std::vector<Planner::Pick> Planner::next(const std::function<bool(const Pick&)>&
   }
   if (chosen == nullptr) return {};
   ++chosen->runs;
-  // No pair gets another attempt while one of its group has had fewer.
+  // Within the group, pick only the due pairs that have had the fewest attempts.
   std::size_t fewest = SIZE_MAX;
   for (const std::size_t pair : chosen->pairs) {
     if (is_due(*chosen, pairs_[pair])) fewest = std::min(fewest, pairs_[pair].attempts);
@@ -82,7 +82,8 @@ void Planner::begin_again() {
 
 Planner::Coverage Planner::coverage() const {
   Coverage all{.pairs = pairs_.size(), .is_exhausted = true};
-  std::multimap<std::uint64_t, std::string> untried;  // the first of each group, by its turn
+  // The label of each group's first untried pair, in the order in which the groups would run.
+  std::multimap<std::uint64_t, std::string> untried;
   for (const auto& [id, state] : groups_) {
     if (state.group.is_recovery) all.recovery_pairs += state.pairs.size();
     all.is_exhausted = all.is_exhausted && !has_due_pair(state);

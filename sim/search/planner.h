@@ -1,8 +1,9 @@
-// The systematic search for bugs in a user's program, for both `vesper-sim serve` and property
-// tests. A *site* is a place in the program, such as "the put after the check". The planner pairs
-// each site with each fault that fits it, says which pairs to try next, and counts those that are
-// left. Sites that appear only after a fault are recovery code, and are offered in the same way, so
-// a second fault needs no rule of its own.
+// Plans the systematic search for bugs in a user's program, for both `vesper-sim serve` and
+// property tests. A *site* is a location in the program's code, such as "the put after the check".
+// A *place* is one occurrence of a site in a run. The planner pairs each site with each fault that
+// fits it, says which pairs to try next, and counts the untried pairs. Sites that appear only after
+// a fault are recovery code. The caller offers them like any other site, so the search covers a
+// second fault during recovery too.
 //
 // The planner runs nothing, and knows sites, faults and places only as numbers. The caller observes
 // a run, offers the pairs that its fault model allows, and turns each pick into a run.
@@ -20,9 +21,9 @@ namespace vesper::sim {
 
 class Planner {
  public:
-  // Pairs with the same fault form a group, unless they follow different earlier faults. The group
-  // with the lowest `rank + cost * (its runs so far)` is next. So faults that differ go before a
-  // repetition, and a slow fault, which has a high cost, repeats seldom.
+  // A group has the pairs with the same fault and, in recovery code, the same earlier fault. The
+  // group with the lowest `rank + cost * (its runs so far)` runs next. So new faults tend to run
+  // before a fault is repeated, and a slow fault, which has a high cost, is seldom repeated.
   struct Group {
     std::uint64_t id = 0;
     std::uint64_t rank = 0;
@@ -30,22 +31,23 @@ class Planner {
     bool is_recovery = false;
   };
   struct Limits {
-    std::size_t places = 8;  // of one pair
+    std::size_t places = 8;  // the most places that are kept for one pair
     // A pair is tried once at each place, and again until it has had this many attempts.
     std::size_t attempts = 1;
     std::size_t recovery_attempts = 1;
   };
   struct Pick {
     std::size_t pair = 0;
-    std::size_t place = 0;    // as it was offered
-    std::size_t attempt = 0;  // of this pair, from 0
+    std::size_t place = 0;    // a value that was passed to offer()
+    std::size_t attempt = 0;  // the number of earlier attempts of this pair
   };
   struct Coverage {
     std::size_t pairs = 0;
     std::size_t tried = 0;
-    std::size_t recovery_pairs = 0;         // among `pairs`
-    std::vector<std::string> next_untried;  // the labels of a few
-    bool is_exhausted = false;  // no attempt is left, even if some have missed their call
+    std::size_t recovery_pairs = 0;         // how many of `pairs` are in recovery code
+    std::vector<std::string> next_untried;  // the labels of a few untried pairs
+    // Every pair has had all its attempts. A pair may still be untried if its fault never struck.
+    bool is_exhausted = false;
 
     // The lines "tried: ..." and, if any pair is left, "not tried: ...". `advice` says how to try
     // more.
@@ -54,19 +56,19 @@ class Planner {
 
   explicit Planner(Limits limits) : limits_(limits) {}
 
-  // The site has been seen at `place`, where the group's fault fits. `label` is called for a new
-  // pair. Pairs of a group are tried in the order of their first offer. False: the pair has enough
-  // places, so the caller need not remember this one.
+  // Reports that the site occurred at `place`, and that the group's fault fits there. `label` is
+  // called only for a new pair. Pairs of a group are tried in the order of their first offer.
+  // Returns false if a limit is reached; the caller can then forget this place.
   bool offer(const Group& group, std::uint64_t site, std::size_t place,
              const std::function<std::string()>& label);
 
-  // The picks for one run, all of one group; none if every pair has had all its attempts. `joins`
-  // is asked in turn for each pair that is due, beginning with the first pick, which it must
-  // accept. Without it, a run has one pick.
+  // Returns the picks for one run, all from one group; none if every pair has had all its attempts.
+  // `joins` decides for each candidate whether it joins the run, and must accept the first
+  // candidate. Without `joins`, a run has one pick.
   std::vector<Pick> next(const std::function<bool(const Pick&)>& joins = {});
-  // The pair's fault has struck its site.
+  // Marks the pair as tried: its fault has really struck its site.
   void confirm(std::size_t pair);
-  // Makes all attempts again, for a program that may behave differently each time.
+  // Makes all attempts due again, for a program that may behave differently each time.
   void begin_again();
 
   Coverage coverage() const;

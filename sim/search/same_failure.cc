@@ -7,9 +7,9 @@ namespace vesper::sim {
 
 namespace {
 
-// A failure that none of this many other seeds has depends on the timing of its own seed.
+// This many other seeds are tried. If none of them fails, the failure counts as timing-dependent.
 constexpr std::uint64_t kSeedsToConfirm = 5;
-// So many of the other seeds that fail must go on failing.
+// If at least this many other seeds fail, a smaller scenario must still fail with this many.
 constexpr std::size_t kFailingSeedsKept = 4;
 
 }  // namespace
@@ -21,7 +21,7 @@ bool is_own_rule(const RunResult& result) {
 
 bool is_same_violation(const RunResult& a, const RunResult& b) {
   if (a.violation != b.violation || (a.violation == "answer" && a.found != b.found)) return false;
-  // The detail of a crash is its signal or its exception.
+  // Crashes must match in `detail` too, which names the signal or the exception.
   return a.detail == b.detail || !(is_own_rule(a) || a.violation == "crash");
 }
 
@@ -32,9 +32,9 @@ void SameFailure::require_cure(std::function<bool(const Scenario&)> is_cured) {
   cures_.push_back(std::move(is_cured));
 }
 
-// Any edit changes the timing, so a run may pass by chance. A narrow control therefore counts only
-// if it cures two seeds that both fail without it. The second seed also keeps a smaller scenario
-// from passing so narrowly that the user's own fix would miss the deadline.
+// Any edit changes the timing, so a run may pass by chance. A control that is not `is_broad`
+// therefore counts only if it cures two failing seeds. The second seed also rejects smaller
+// scenarios that barely pass with the control, where the user's real fix might miss the deadline.
 void SameFailure::learn_controls(const Scenario& failing) {
   const std::vector<std::uint64_t> other_seeds = other_failing_seeds(failing);
   const std::optional<std::uint64_t> other_seed =
@@ -47,9 +47,10 @@ void SameFailure::learn_controls(const Scenario& failing) {
   const bool time_helps = !cures.empty() && cures.front().control.what == more_time().what;
   checks_.clear();
   if (!time_helps) checks_ = confirmed({{more_time(), failing.seed, false}}, failing);
-  // A failure that does not depend on the seed must not begin to.
+  // If the original fails with other seeds too, a smaller scenario must also fail with them.
   const auto unchanged = [](Scenario same) -> Result<Scenario> { return same; };
-  // Two failing seeds of six may be chance, and any removal would then lose one of them.
+  // If only a few other seeds fail, keep just one. They may fail by chance, and requiring all of
+  // them would reject nearly every smaller scenario.
   const std::size_t kept = other_seeds.size() >= kFailingSeedsKept ? kFailingSeedsKept : 1;
   for (std::size_t i = 0; i < std::min(kept, other_seeds.size()); ++i)
     checks_.push_back({{"with another seed", unchanged}, other_seeds[i], false});
@@ -133,7 +134,7 @@ bool SameFailure::passes_checks(const Scenario& candidate) const {
   std::vector<Scenario> runs;
   for (const Check& check : checks_) {
     std::optional<Scenario> changed = prepare(check, candidate);
-    // Without a change the candidate fails, as it has just done.
+    // A control that cannot change the candidate cannot cure it: the candidate has just failed.
     if (!changed && check.passes) return false;
     if (!changed || std::ranges::count(runs, *changed) != 0) continue;
     checks.push_back(&check);

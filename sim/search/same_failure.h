@@ -1,7 +1,8 @@
 // Decides for the shrinker whether a smaller scenario fails for the same reason as the original.
-// The smaller scenario must have the same violation, must react to each control (controls.h) as the
-// original does, and must pass with each cure that the user has named. SameFailure runs scenarios
-// only through a function of its caller, which may use other processes.
+// The smaller scenario must have the same violation, and must react to each control experiment
+// (controls.h) as the original does. It must also pass with each cure, which is an edit that the
+// user has named as a fix. SameFailure runs scenarios only through a function of its caller, which
+// may use other processes.
 #pragma once
 
 #include <functional>
@@ -26,7 +27,7 @@ struct FailedCandidate {
 
 // Whether a line of the scenario failed, such as an expectation, and not an invariant.
 bool is_own_rule(const RunResult& result);
-// For an invariant only its name counts, because nodes and numbers differ in a smaller run.
+// Violations of invariants are compared by name only: nodes and numbers differ in a smaller run.
 bool is_same_violation(const RunResult& a, const RunResult& b);
 
 class SameFailure {
@@ -35,11 +36,12 @@ class SameFailure {
 
   // From now on, only a scenario for which `is_cured` is true has the same failure.
   void require_cure(std::function<bool(const Scenario&)> is_cured);
-  // Tries all controls on a scenario that has the failure, and keeps those that tell something.
+  // Tries all controls on the failing scenario, and records the outcomes that smaller scenarios
+  // must reproduce.
   void learn_controls(const Scenario& failing);
-  // What cures the original, such as "without its faults", each named once.
+  // Describes each control that makes the original pass, such as "without its faults".
   std::vector<std::string> known_cures() const;
-  // Whether a control or the user's cure would notice if a scenario lost its cause.
+  // Whether any cure is known. Without a cure, find() cannot notice that the cause has changed.
   bool has_cure() const { return !cures_.empty() || !known_cures().empty(); }
 
   // The first candidate that has the same failure; nothing if none has.
@@ -52,7 +54,7 @@ class SameFailure {
     bool passes = true;  // false: the scenario must still fail with the control
   };
 
-  // Nothing: the control does not change the scenario, or makes it invalid.
+  // Applies the check's control and seed. Returns nothing if the result is unchanged or invalid.
   static std::optional<Scenario> prepare(const Check& check, const Scenario& scenario);
   bool is_expected(const Check& check, const RunResult& result) const;
   // The checks whose outcome is the expected one for this scenario.

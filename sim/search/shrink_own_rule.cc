@@ -1,5 +1,6 @@
-// Shrinks a scenario that fails on one of its own lines, such as an expectation. It only deletes:
-// steps, tables and keys go, while the seed, the size of the cluster and the duration stay.
+// Shrinks a scenario that fails one of its own rules, such as an expectation, and not an invariant.
+// This shrinker only deletes steps, tables and keys. The seed, the cluster's size and the duration
+// stay. A "cure" is an edit that is known to make the scenario pass (same_failure.h).
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -39,7 +40,7 @@ std::optional<std::size_t> ending_of(const std::vector<Step>& steps, std::size_t
   return std::nullopt;
 }
 
-// Whether the step may be what lets a good thing happen.
+// Whether an expectation may need this step in order to come true, as it may need a put.
 bool may_help(const Step& step) {
   const auto* named = std::get_if<actions::ByClient>(&step.action);
   if (named != nullptr) return !named->is<verbs::Get>();
@@ -47,7 +48,8 @@ bool may_help(const Step& step) {
       step.action);
 }
 
-// A step that waited for a condition passes that wait on, because later steps rely on it.
+// Removes a step. If the step waited for a condition, the next step inherits the condition, because
+// later steps rely on that wait.
 std::vector<Step> without_step(std::vector<Step> steps, std::size_t gone) {
   const bool passes_wait_on = steps[gone].trigger == Trigger::kWhen && gone + 1 < steps.size() &&
                               steps[gone + 1].trigger == Trigger::kAfter;
@@ -70,7 +72,8 @@ class OwnRuleShrinker {
       : same_(same), is_time_over_(is_time_over), shrunk_{.scenario = std::move(scenario)} {}
 
   Shrunk run() {
-    // First, because a control would not show its effect if another expectation failed next.
+    // Remove the other rules first. If one of them failed too, it would hide that an edit cures the
+    // original failure.
     remove_other_rules();
     same_.learn_controls(shrunk_.scenario);
     has_cure_ = same_.has_cure();
@@ -112,9 +115,10 @@ class OwnRuleShrinker {
     adopt([](Scenario& s) { s.at_end.values.clear(); }, "the values of [final]");
   }
 
-  // A fault that stays keeps the step that ends it, even after the violation: otherwise the file
-  // could not pass after a fix. A helpful step stays if no cure could tell that it is needed, or if
-  // it has a name, because the author's own fix may refer to that name.
+  // Whether these steps may be removed. The step that ends a remaining fault must stay, even if it
+  // comes after the violation; otherwise the file could not pass after a fix. A may_help() step
+  // must stay in two cases: no cure is known that would show whether the step is needed, or the
+  // step has a name, which the author's own fix may refer to.
   bool may_lose(const StepPlaces& gone) const {
     for (std::size_t i = 0; i < steps().size(); ++i) {
       const Step& step = steps()[i];
@@ -126,8 +130,9 @@ class OwnRuleShrinker {
     return true;
   }
 
-  // Without a cure, only what cannot be helpful goes: the flaws of machines and links, and random
-  // clients if nothing expects their work.
+  // Whether the table may be removed. Without a known cure, only tables that no expectation can
+  // need may go: the settings of machines and links, and random clients whose work nothing waits
+  // for.
   bool may_lose(const TableText& table) const {
     if (!is_setting(table.header)) return false;
     if (table.header == "[[clients]]" && !has_cure_)
@@ -149,7 +154,8 @@ class OwnRuleShrinker {
         std::move(what));
   }
 
-  // Random faults come as many chains, of which few matter. Large groups of them go first.
+  // A chain is an `at` step with the steps that follow it. Random faults produce many chains, of
+  // which few matter, so try to remove large groups of chains first.
   void remove_chains() {
     for (std::size_t size = chains_of(steps()).size() / 2; size > 0; size /= 2) {
       for (std::size_t end = chains_of(steps()).size(); end > 0; end -= std::min(end, size)) {
@@ -157,7 +163,8 @@ class OwnRuleShrinker {
         StepPlaces gone;
         for (std::size_t i = chains[end - std::min(end, size)].begin; i < chains[end - 1].end; ++i)
           gone.insert(i);
-        // A final calm stays for the faults before it, but must not keep its neighbours.
+        // If the group's last step must stay, such as a `calm` that ends earlier faults, still try
+        // to remove the rest of the group.
         if (!gone.empty() && !may_lose(StepPlaces{*gone.rbegin()})) gone.erase(*gone.rbegin());
         if (gone.size() > 1) remove(gone, "a group of steps");
       }
@@ -175,7 +182,7 @@ class OwnRuleShrinker {
     return any;
   }
 
-  // A step that only gives a name or marks a moment becomes a note.
+  // Turns a fault into a `note` if the scenario needs only the step's name or timing.
   void take_effects_out() {
     for (std::size_t i = 0; i < steps().size(); ++i) {
       if (!is_fault(steps()[i].action) || !may_lose(StepPlaces{i})) continue;
@@ -189,17 +196,18 @@ class OwnRuleShrinker {
       const Tables tables = tables_of(shrunk_.scenario);
       if (i >= tables.size() || !may_lose(tables[i])) continue;
       const TableText& table = tables[i];
-      // One [[link]] of the author may stand for several, which are all tried with the first.
+      // One [[link]] in the file may expand to several tables. Removing the first removes them all.
       if (table.line != 0 && tables[i - 1].line == table.line) continue;
       if (table.header != "[cluster]" && remove_table(i, table)) continue;
-      if (table.header.starts_with("[[")) continue;  // their defaults are no simpler
+      // In an array of tables, a key's default is no simpler than the author's value.
+      if (table.header.starts_with("[[")) continue;
       for (const TableText::Pair& pair : table.pairs) {
         if (pair.key == "nodes" || pair.key == "spares") continue;
         const auto edit = [&](Tables& all) {
           for (TableText& each : all) {
             if (each.header != table.header) continue;
             set_key(each, pair.key, "");
-            // The two election timeouts are the ends of one range.
+            // The two election timeouts are the ends of one range, so remove them together.
             if (!pair.key.starts_with("election_timeout")) continue;
             set_key(each, "election_timeout_min", "");
             set_key(each, "election_timeout_max", "");

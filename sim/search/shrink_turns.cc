@@ -26,7 +26,8 @@ class TurnRecorder final : public WorldObserver {
   std::map<std::optional<std::uint32_t>, std::map<Key, ClientTurn>> turns_;
 };
 
-// `goes` is asked once for each item, in order.
+// Calls `goes` once for each client, turn or call (as `grain` says), in order, and removes the item
+// if the result is true. A turn here is one operation of a random client.
 void remove_from(std::optional<ClientTurns>& turns, Grain grain,
                  const std::function<bool()>& goes) {
   if (!turns) return;
@@ -48,7 +49,8 @@ void remove_from(std::optional<ClientTurns>& turns, Grain grain,
 Scenario with_listed_turns(Scenario scenario, RunOptions options) {
   TurnRecorder recorder;
   options.observers.add(recorder);
-  Scenario unprobed = scenario;  // the clients have stopped by then
+  // Skip the final check of progress, because the random clients have stopped by then.
+  Scenario unprobed = scenario;
   unprobed.at_end.progress = false;
   run_scenario(unprobed, options);
   for (std::uint32_t group = 0; group < scenario.clients.size(); ++group)

@@ -19,7 +19,8 @@ std::uint64_t CallLog::site_of(const Target& call) {
   for (const bool form :
        {call.writes, call.deletes, call.is_serializable, call.lease != 0, call.revision != 0})
     site = mix64(site, form ? 1 : 0);
-  // The holder of a lock and its rival differ only in their leases.
+  // The keep-alives of a lock's holder and of its rival differ only in their leases, so the first
+  // few leases each get a site of their own.
   if (call.method == "LeaseKeepAlive") {
     std::vector<kv::LeaseId>& known = leases_[call.test];
     const auto number =
@@ -63,14 +64,15 @@ void CallLog::look_ahead(Instant end) {
   }
 }
 
-// Streams and loops come before set-up. At a site the second call is first, when the program is
-// under way. Then come the last, which no later one makes up for, and the first.
+// Returns the sites in the order in which to try them: streams and loops before set-up code. Within
+// a site, the second call comes first, because the program is then past its start-up. Next is the
+// last call, whose failure no later call can repair, and then the first call.
 std::vector<CallLog::Site> CallLog::sites() const {
   std::map<std::uint64_t, Site> by_id;
   for (std::size_t i = 0; i < calls_.size(); ++i) by_id[places_[i].site].push_back(i);
   std::vector<Site> all;
   for (auto& [id, site] : by_id) {
-    // A long loop may be shorter in the next run.
+    // Ignore the last quarter of a long loop, because the loop may be shorter in the next run.
     const std::size_t count = site.size() > 20 ? site.size() * 3 / 4 : site.size();
     site.resize(count);
     std::ranges::sort(site, {}, [&](std::size_t call) -> std::uint64_t {
@@ -110,7 +112,9 @@ std::vector<Sighting> CallLog::recovery_sightings(Instant end, const AllowedFaul
   look_ahead(end);
   std::vector<Sighting> all;
   for (const auto& [call, strike] : recovery_) {
-    calls_[call].is_early = false;  // a long fault on top of another would outlast many deadlines
+    // Rule out long faults: on top of the first fault, they would exceed many of a test's
+    // deadlines.
+    calls_[call].is_early = false;
     all.push_back(sighting_of(call, allowed));
     all.back().after_strike = strike;
   }

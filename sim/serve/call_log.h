@@ -1,7 +1,7 @@
-// Records the calls of one run of a served program, and finds its sites for the planner (plan.h). A
-// site stands for one place in the program: the calls of one test with equal method, prefix of the
-// key, and form. This part runs in the process of the cluster, which sends its findings as plain
-// structs to the process that plans.
+// Records the calls of one run of a program under `vesper-sim serve`, and groups them into sites
+// for the planner (plan.h). A site stands for one location in the program's code: the calls of one
+// test with the same method, key prefix and options. CallLog runs in the process that simulates the
+// cluster, which sends the findings as plain structs to the process that plans.
 #pragma once
 
 #include <map>
@@ -10,7 +10,7 @@
 
 namespace vesper::sim {
 
-// Finds a call of one run in another.
+// Identifies a call, so that another run of the program can find the same call.
 struct CallPlace {
   std::uint64_t site = 0;
   std::uint64_t nth = 0;  // at that site, from 0
@@ -22,30 +22,31 @@ struct CallPlace {
 // A call, and the faults that fit it and are allowed.
 struct Sighting {
   struct Offer {
-    std::size_t move = 0;  // its place in all_moves()
+    std::size_t move = 0;  // an index into all_moves()
     CallFault fault;
   };
   CallPlace place;
   std::vector<Offer> offers;
   std::size_t failure_move = 0;
-  // For a call of the program's recovery: the strike of its run that it follows.
+  // Set if the program made this call to recover from a fault: the fault's index in PlannedRun.
   std::optional<std::size_t> after_strike;
 };
 
 class CallLog {
  public:
   CallPlace add(const Target& call);
-  // The call that was added last is a part of the recovery from this strike.
+  // Marks the latest call as part of the recovery from a fault; `strike` is its index in
+  // PlannedRun.
   void mark_recovery(std::size_t strike);
 
   const std::vector<CallPlace>& places() const { return places_; }
-  // For a run without faults: a few calls of each site, those that promise most first.
+  // For a run without faults: a few calls of each site. Those likeliest to show a bug come first.
   std::vector<Sighting> sightings(Instant end, const AllowedFaults& allowed);
-  // For a run with faults: the calls that were marked.
+  // For a run with faults: the calls that mark_recovery() has marked.
   std::vector<Sighting> recovery_sightings(Instant end, const AllowedFaults& allowed);
 
  private:
-  using Site = std::vector<std::size_t>;  // its calls, in the order in which they are tried
+  using Site = std::vector<std::size_t>;  // indexes into calls_, in the order in which to try them
 
   std::uint64_t site_of(const Target& call);
   void look_ahead(Instant end);
@@ -57,7 +58,7 @@ class CallLog {
   std::uint64_t added_ = 0;
   std::vector<SeenCall> calls_;  // the first 50,000
   std::vector<CallPlace> places_;
-  std::map<std::size_t, std::size_t> recovery_;  // the strike, by call
+  std::map<std::size_t, std::size_t> recovery_;  // from the index of a marked call to its strike
 };
 
 }  // namespace vesper::sim

@@ -1,5 +1,6 @@
-// Encodes plain structs field by field, in the order of their declaration. Numbers are varints, and
-// a text, list or variant begins with its size or index. So a recording cannot miss a new field.
+// Encodes plain structs for the recordings of `vesper-sim serve`. The fields are found
+// automatically and written in the order of their declaration, so a recording cannot miss a new
+// field. Numbers are varints. A string or list begins with its size, and a variant with its index.
 #pragma once
 
 #include "core/record/values.h"
@@ -36,7 +37,7 @@ auto fields_of(T& value) {
   // clang-format on
 }
 
-// Without `rotates`, which no call of a live run has, so that the format stays the same.
+// Leaves out the field `rotates`, to keep the file format unchanged. No recorded call sets it.
 template <class T>
 requires std::is_same_v<std::remove_const_t<T>, service::CallOptions>
 auto fields_of(T& value) {
@@ -85,7 +86,7 @@ std::vector<std::byte> bytes_of(const auto& value) {
   return bytes;
 }
 
-// False: the bytes are not such a value. It may get views into them.
+// Returns false if the bytes do not encode a T. Afterwards `value` may hold views into the bytes.
 template <class T>
 bool read(T& value, ByteReader& in);
 
@@ -123,7 +124,7 @@ bool read(T& value, ByteReader& in) {
   } else if constexpr (std::is_same_v<T, service::Key>) {
     for (char& each : value) each = static_cast<char>(in.u8());
   } else if constexpr (requires { value.has_value(); }) {
-    // One at the end may be missing, so a later version can add it.
+    // An optional at the end of the input may be absent, so later versions can append such fields.
     if (in.remaining() > 0 && in.varint() != 0) return read(value.emplace(), in);
   } else if constexpr (requires { value.capacity(); }) {
     for (std::uint64_t left = in.varint(); left > 0; --left) {

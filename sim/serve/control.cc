@@ -7,7 +7,8 @@
 
 namespace vesper::sim {
 
-// A calm cannot bring back a quorum that has lost its disks.
+// How long calm() waits for the cluster to serve again. The wait needs a limit, because a cluster
+// never recovers if a quorum has lost its disks.
 constexpr Duration kLongestCalm = Duration::seconds(5);
 
 Status Controller::carry_out(const inputs::Control& request, const Injector::Then& done) {
@@ -19,7 +20,7 @@ Status Controller::carry_out(const inputs::Control& request, const Injector::The
     case kClear:
       return calm([this, done] { cluster_.faults.clear_store(done); });
     case kStep:
-      // Each may need a calm.
+      // Count each step twice, because a `calm` step may have to be added after it.
       if (2 * ++asked_steps_ > OpenScenario::kAddedStepsMax)
         return Error{ErrorCode::kLimit, fmt::format("a run takes at most {} steps: split the suite",
                                                     OpenScenario::kAddedStepsMax / 2)};
@@ -52,10 +53,11 @@ Status Controller::carry_out(const inputs::Control& request, const Injector::The
   return {};
 }
 
-// As the last table of the run's file, so that it may use the names that earlier steps gave.
+// Parses `keys` as a table at the end of the run's scenario file, so that the table may use the
+// names that earlier steps have defined.
 Result<Scenario> Controller::parse(const char* table, const std::string& keys) const {
   Scenario file = file_;
-  // Only the names that it may mention, so that its cost does not grow with the run.
+  // Define only the names that `keys` may mention, so that parsing stays fast in a long run.
   const bool has_escapes = keys.find('\\') != std::string::npos;
   for (const Step& each : namers_) {
     const std::string& name = each.name.empty() ? nodes_of(each.action)->as : each.name;
@@ -69,7 +71,8 @@ Result<Scenario> Controller::parse(const char* table, const std::string& keys) c
   return Error{ErrorCode::kInvalid, located.substr(located.find(' ') + 1)};
 }
 
-// Each name gets a plain step that only gives it, and so needs no other name itself.
+// Remembers the names that the step defines, for parse(). Each name is stored as a placeholder step
+// that defines this name and refers to no other.
 void Controller::keep_names(const Step& step) {
   const std::vector<Selector> any_node{{Selector::Kind::kNode}};
   if (!step.name.empty()) {

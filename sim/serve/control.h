@@ -1,4 +1,5 @@
-// Carries out what a served program asks for at the control URL (sim/SERVE.md).
+// Carries out the requests that a program under `vesper-sim serve` sends to the control URL, for
+// example to inject a fault or to begin a test (sim/SERVE.md).
 #pragma once
 
 #include "sim/run/driver.h"
@@ -8,17 +9,19 @@
 
 namespace vesper::sim {
 
-// The client in whose row a picture shows the tests.
+// A picture shows the tests in the lane of a pseudo-client with this name.
 inline constexpr const char* kTestsName = "tests";
 inline constexpr const char* kTestFails = "the test fails";
-// Steps that are asked for have lines beyond those of any file, so that they get remarks.
+// Steps from the control URL get line numbers from here on, beyond those of any file. Remarks such
+// as "no effect" refer to a step by its line number.
 inline constexpr std::uint32_t kFirstControlLine = 1U << 30;
 
 class Controller {
  public:
   Controller(Cluster& cluster, OpenScenario& run) : cluster_(cluster), run_(run) {}
 
-  // `done` runs when it has taken effect. Errors: kInvalid (as in a scenario file), kLimit.
+  // Calls `done` when the request has taken effect.
+  // Errors: kInvalid (the same mistakes as in a scenario file), kLimit (too many steps).
   Status carry_out(const inputs::Control& request, const Injector::Then& done);
   const std::vector<Step>& steps() const { return steps_; }
   bool has_timed_step() const { return run_.has_timed_step(); }
@@ -33,8 +36,9 @@ class Controller {
   Cluster& cluster_;
   OpenScenario& run_;
   const std::vector<Step>& steps_ = run_.scenario().steps;
-  const Scenario file_ = run_.scenario();  // without the steps that were asked for
-  std::vector<Step> namers_;               // one for each name that those have given
+  const Scenario file_ = run_.scenario();  // without the steps from the control URL
+  // A placeholder step for each name that a step from the control URL has defined.
+  std::vector<Step> namers_;
   std::size_t asked_steps_ = 0;
   bool needs_calm_ = false;
 };

@@ -16,7 +16,7 @@ struct Open {
   service::CallOptions options;
 };
 struct HalfClose {};
-// The client has read so much of the replies (size_of).
+// The client has read this many more bytes of replies, as size_of() counts them.
 struct Read {
   std::uint64_t bytes = 0;
 };
@@ -24,11 +24,12 @@ struct Cancel {};
 struct Disconnect {};
 // Ends the run.
 struct Stop {};
-// A request to the control URL (sim/SERVE.md), or one of `serve` itself. It ends like a call.
+// A request to the control URL (sim/SERVE.md); `vesper-sim serve` also makes such requests itself.
+// The result is reported in the same way as the end of a call.
 struct Control {
   enum class Kind : std::uint8_t { kStep, kFault, kCalm, kTest, kFail, kClear, kModel };
   Kind kind = Kind::kCalm;
-  std::string text;  // the keys of a table in TOML, a test's name, or its message
+  std::string text;  // the keys of a TOML table, a test's name, or a test's failure message
 };
 
 }  // namespace inputs

@@ -9,7 +9,8 @@ namespace moves {
 using Kind = CallFault::Kind;
 using Choice = std::optional<FaultChoice>;
 
-// A longer deadline covers the retries too, and a longer lease is revoked instead of awaited.
+// The longest call timeout or lease TTL that a fault waits out. A longer timeout probably covers
+// the client's retries too. A lease with a longer TTL is revoked instead.
 const Duration longest_wait = ms(5000);
 const Duration long_fault = ms(20'000);
 
@@ -17,7 +18,7 @@ Choice only_if(bool fits, FaultChoice fault) {
   return fits ? Choice(fault) : std::nullopt;
 }
 
-// Rounded, because a deadline arrives a little different in each run.
+// The call's timeout, rounded to 100 ms because the value on the wire varies a little between runs.
 Duration patience_of(const Target& call) {
   return ms(100) * ((call.timeout.value_or(long_fault) + ms(50)).nanoseconds() / 100'000'000);
 }
@@ -36,7 +37,7 @@ Choice lost_request(const SeenCall& call) {
   return only_if(call.writes, {Kind::kLoseRequest});
 }
 
-// Client libraries repeat a read after most errors, so it mostly fails by its deadline.
+// Client libraries retry a read after most errors, so prefer to make the read time out.
 Choice failed_read(const SeenCall& call) {
   if (call.writes || call.method == "WatchEvents") return std::nullopt;
   const Duration patience = patience_of(call);
@@ -60,8 +61,8 @@ Choice expired_token(const SeenCall& call) {
   return only_if(call.has_token && !call.is_steady(), {Kind::kError, {}, CallError::kInvalidToken});
 }
 
-// Nearly every test sets up or registers its keys with plain writes, which nothing can guard
-// against arriving after their retry.
+// Skips most plain puts and deletes. Nearly every test sets up its keys with such writes, and no
+// program can prevent one from arriving after its own retry.
 Choice late_request(const SeenCall& call) {
   const bool is_plain = call.method == "Put" || call.method == "DeleteRange";
   return only_if(call.writes && (!is_plain || (has_lease(call) && call.lease == 0)),
@@ -70,13 +71,14 @@ Choice late_request(const SeenCall& call) {
 
 // --- Leases ---
 
-// A write with a lease takes a lock. The others may rely on one: a rival acts while they wait.
+// Revokes the writer's lease and delays the write, so that a rival can take the lock meanwhile.
+// Writes that attach a lease are skipped, because they acquire a lock instead of relying on one.
 Choice deposed_writer(const SeenCall& call) {
   return only_if(has_lease(call) && call.writes && call.has_keys && call.lease == 0,
                  {Kind::kEndLease, std::min(ms(1500), patience_of(call) * 2 / 3)});
 }
 
-// A holder loses its lease without an operator: it stands still until the lease has expired.
+// Stalls a write until the writer's lease has expired, as if the lock's holder had been paused.
 Choice paused_writer(const SeenCall& call) {
   const Duration pause = call.lease_time + ms(1500);
   return only_if(has_lease(call) && call.writes && call.has_keys && call.lease == 0 &&
@@ -105,7 +107,8 @@ Choice broken_stream(const SeenCall& call) {
   return only_if(call.is_steady() || call.is_watch(), {Kind::kLoseReply, ms(1000)});
 }
 
-// It has no effect if the program waits until the watcher exists, so it gets few runs of its own.
+// This fault has no effect on a program that waits until its watcher is confirmed. To spend few
+// runs on the fault, the move fits only a test's first watch.
 Choice late_watch(const SeenCall& call) {
   return only_if(call.revision == 0 && call.nth_of_method == 1, {Kind::kLateWatch});
 }
@@ -114,7 +117,7 @@ Choice stale_read(const SeenCall& call) {
   return only_if(call.is_serializable, {Kind::kLagMember});
 }
 
-// Other calls overtake it.
+// Delays the call briefly, so that other calls overtake it.
 Choice delay(const SeenCall& call) {
   if (call.method == "Watch" && call.revision == 0 && call.nth_of_method > 1)
     return {{Kind::kLateWatch}};
@@ -122,7 +125,7 @@ Choice delay(const SeenCall& call) {
                                       std::min(ms(300), patience_of(call) / 4)});
 }
 
-// A rival has time for its whole work between the call and the program's next one.
+// Delays the call so long that a rival can do all its work before the program's next call.
 Choice long_delay(const SeenCall& call) {
   const Duration wait = std::min(ms(1500), patience_of(call) * 2 / 3);
   return only_if(call.has_keys && !call.is_watch() && !has_lease(call),
@@ -131,7 +134,7 @@ Choice long_delay(const SeenCall& call) {
 
 // --- Members ---
 
-// With only one member, a program can do nothing but wait.
+// The cut is short if the program uses only one member, because the program can then only wait.
 Choice cut_member(const SeenCall& call) {
   return only_if(call.is_early, {Kind::kCutMember, call.has_other_member ? long_fault : ms(3000)});
 }
@@ -148,7 +151,7 @@ Choice restart(const SeenCall& call) {
   return only_if(call.is_early, {Kind::kRestartMember});
 }
 
-// Some writes must come before it, or the store would have nothing to lose.
+// Skips the first writes, because a restore needs some earlier writes to lose.
 Choice restore(const SeenCall& call) {
   return only_if(call.writes && call.has_keys && call.nth_of_method > 2, {Kind::kRestore});
 }
@@ -201,7 +204,7 @@ std::optional<FaultChoice> AllowedFaults::choice(const Move& move, const SeenCal
                    move.harm == Move::Harm::kRare, is_error ? kCallErrorWords[error] : ""))
     return std::nullopt;
   if (!both.longest) return fault;
-  // In an outage, one member stays down for a quarter longer.
+  // In an outage one member stays down 25 % longer than the others, and must also meet the limit.
   const Duration longest = fault->kind == kOutage ? *both.longest * 4 / 5 : *both.longest;
   if (fault->length.value_or(usual_length(fault->kind, call.lease_time)) > longest)
     fault->length = longest;

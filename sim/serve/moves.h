@@ -48,10 +48,10 @@ std::size_t failure_move(const Target& call);
 // URL; each call of that test then carries the narrower model in Target::model.
 struct AllowedFaults {
   FaultModel model;
-  bool has_errors = true;  // false: calls only wait or lag
+  bool has_errors = true;  // if false, only moves with Harm::kNoError are allowed
 
-  // The move's fault for this call, shortened to the longest allowed one; nothing if the move does
-  // not fit or is not allowed.
+  // The move's fault for this call, shortened to the model's maximum length; nothing if the move
+  // does not fit or is not allowed.
   std::optional<FaultChoice> choice(const Move& move, const SeenCall& call) const;
 };
 

@@ -11,11 +11,13 @@ namespace {
 using Harm = Move::Harm;
 
 constexpr std::size_t kStrikesOfRunMax = 32;
-// A correct program may bound its retries: of so many calls in a row, at most two meet a fault.
+// At most two faults hit this many consecutive calls, because a correct program may limit its
+// retries.
 constexpr std::uint64_t kCallsForTwoFaults = 8;
 constexpr std::size_t kRecoverySitesMax = 6;  // after one strike
 constexpr Duration kTimeToRecover = Duration::seconds(5);
-// The faults of a run take this, and half the time of the rehearsal; or there is only one strike.
+// The faults of one run may last this long in total, plus half the duration of the rehearsal (the
+// run without faults). A run's first strike is allowed whatever its length.
 constexpr Duration kFaultAllowance = Duration::seconds(3);
 constexpr Duration kUsualFaultTime = Duration::milliseconds(500);
 
@@ -23,16 +25,17 @@ Harm harm_of_move(std::size_t move) {
   return all_moves()[move].harm;
 }
 
-// With these costs, the first 25 runs have nearly all moves, the likeliest twice, and each long one
-// once.
+// The costs are tuned so that the first 25 runs try nearly all moves: the most promising moves
+// twice, and each long move once.
 Planner::Group group_of_move(std::size_t move) {
   const Harm harm = harm_of_move(move);
   return {move, move, harm == Harm::kRare ? 4u : harm == Harm::kLong ? 30u : 11u};
 }
 
-// Recovery code fails most often if the same fault comes again, or if its own call fails. A lost
-// session leads to more such code than one failed call does. The same fault at the same method has
-// a group of its own, so that it need not wait for the other calls of the recovery.
+// Ranks a second fault, which hits the recovery from the first. Recovery code breaks most often if
+// the same fault comes again, or if its own call fails (the move `failure`), so these go first. A
+// lost session runs more recovery code than one failed call does, so it ranks earlier too. The same
+// fault at the same method gets its own group, so as not to queue behind other recovery calls.
 Planner::Group group_of_recovery(const PlannedFault& first, const PlannedFault& second,
                                  std::size_t failure) {
   const Harm harm = harm_of_move(first.move);
@@ -143,8 +146,9 @@ bool PlannedChooser::is_aimed_at(const PlannedFault& planned, const CallPlace& p
              : call.nth_of_method >= planned.place.nth_of_method;
 }
 
-// Without the fault, the call did not come, or only much later. Or it repeats the call that failed,
-// or it is the first news for a watcher that the recovery has created.
+// A call is part of the recovery in three cases: the run without faults made the call much later or
+// never; the call retries the one that failed; or it delivers the first events to a watcher that
+// the recovery has created.
 bool PlannedChooser::recovers_with(const CallPlace& place, const Target& call) {
   if (!recovery_ || recovery_->test != call.test) return false;
   const auto known = rehearsed_.find(place.site);
@@ -176,7 +180,8 @@ std::optional<FaultChoice> PlannedChooser::operator()(const Target& call) {
   const std::optional<PlannedFault>& second = run_[strike].second;
   if (!second) log_.mark_recovery(strike);
   if (!second || second->fault.aim.method != call.method) return std::nullopt;
-  // Keys that differ from run to run make new sites. Events may differ in their form, too.
+  // The site need not match in two cases: keys that differ from run to run give the same code a new
+  // site, and the site of watch events depends on which events arrive.
   const bool may_be_renamed = !rehearsed_.contains(place.site) &&
                               !rehearsed_.contains(second->place.site) &&
                               second->fault.aim.key != call.prefix;

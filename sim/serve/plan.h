@@ -25,23 +25,24 @@ struct PlannedStrike {
   PlannedFault first;
   std::optional<PlannedFault> second;
 };
-// All strikes of a run have the same move, because different ones can hide each other.
+// All strikes of a run use the same move (moves.h), because different faults can mask each other.
 using PlannedRun = std::vector<PlannedStrike>;
 
 // What a run has shown.
 struct RunFindings {
-  std::vector<CallPlace> calls;  // only of the run without faults
+  std::vector<CallPlace> calls;  // filled only by the rehearsal, the run without faults
   std::vector<Sighting> sightings;
   std::vector<std::size_t> landed;  // the strikes whose last fault has had an effect
 };
 
 class CallPlanner {
  public:
-  // From the run without faults.
+  // `rehearsal` has the findings of the run without faults.
   explicit CallPlanner(const RunFindings& rehearsal);
 
   const std::vector<CallPlace>& rehearsed_calls() const { return calls_; }
-  // Empty: no fault fits any call. Once all pairs have had their attempts, they begin again.
+  // Returns an empty run if no fault fits any call. Starts over once all pairs have had their
+  // attempts.
   PlannedRun next();
   // Passes over the first runs, for a search that does not begin with seed 1.
   void skip(std::uint64_t runs);
@@ -72,25 +73,26 @@ class PlannedChooser {
     std::size_t strike = 0;
     std::string test;
     std::uint64_t struck_site = 0;
-    Duration shift;                 // of this run against the rehearsal, at the strike
-    std::set<std::uint64_t> sites;  // that the recovery has reached
+    Duration shift;                 // how much later than in the rehearsal the struck call came
+    std::set<std::uint64_t> sites;  // the sites that the recovery has reached
     bool has_new_watcher = false;
   };
 
   bool is_aimed_at(const PlannedFault& planned, const CallPlace& place, const Target& call) const;
-  // Whether this is the first call at its site with which the program recovers.
+  // Whether the call is part of the recovery, and is the recovery's first call at its site.
   bool recovers_with(const CallPlace& place, const Target& call);
 
   const PlannedRun run_;
   const AllowedFaults allowed_;
-  std::map<std::uint64_t, std::vector<Duration>> rehearsed_;  // the times of each site
+  std::map<std::uint64_t, std::vector<Duration>> rehearsed_;  // call times, by site
   CallLog log_;
-  std::set<std::size_t> begun_;          // strikes
-  std::map<std::size_t, CallAim> hits_;  // of their last faults
-  std::optional<Recovery> recovery_;     // from the latest strike
+  std::set<std::size_t> begun_;          // the strikes whose first fault has been chosen
+  std::map<std::size_t, CallAim> hits_;  // by strike: the call that its last fault hit
+  std::optional<Recovery> recovery_;     // the recovery from the latest strike
 };
 
-// For clients that cannot be rehearsed: the nth call of its kind meets a fault once in n times.
+// Chooses faults at random, for clients that cannot first be run without faults. The nth call of a
+// kind is considered for a fault with a probability of 1/n, but at least 1/20.
 FaultChooser random_chooser(std::uint64_t seed, AllowedFaults allowed);
 
 }  // namespace vesper::sim

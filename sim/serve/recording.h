@@ -1,6 +1,7 @@
-// The recording of a live run: all that comes from outside, so that the cluster's side can be
-// repeated without the program. A file has 8 bytes "VSPSERVE", a u32 version, and records: a Head
-// first and an End last. A record is its u32 length, its u32 CRC-32C, and its fields (codec.h).
+// The recording of a run of `vesper-sim serve`. It holds every input from outside, so that the
+// cluster's side can be replayed without the user's program. A file has 8 bytes "VSPSERVE", a u32
+// version, and records: a Head first and an End last. A record is its u32 length, its u32 CRC-32C,
+// and its fields (codec.h).
 #pragma once
 
 #include "core/base/result.h"
@@ -9,22 +10,23 @@
 
 namespace vesper::sim::recording {
 
-// Raise it when a struct here, in inputs.h or in core/service/requests.h changes.
+// Raise the version when a struct here, in inputs.h or in core/service/requests.h changes.
 inline constexpr std::uint32_t kVersion = 2;
 
 struct Head {
-  std::string program;   // its version
-  std::string scenario;  // as a file
+  std::string program;   // the version of vesper that made the recording
+  std::string scenario;  // the text of a scenario file
   std::uint64_t seed = 0;
   std::string urls;  // of all machines, with commas between them
 };
-// An input came instead of this turn's event or step.
+// An input from outside. `turn` counts the times that the run has polled for an input.
 struct Arrival {
   std::uint64_t turn = 0;
   Duration at;
   std::string input;  // encoded
 };
-// The chooser's answer to its nth question. Other questions got no fault.
+// The fault that the FaultChooser returned when it was called for the nth time. Calls that returned
+// no fault are not recorded.
 struct Choice {
   std::uint64_t nth = 0;
   FaultChoice fault;
@@ -32,15 +34,16 @@ struct Choice {
 struct End {
   std::uint64_t events = 0;
   std::uint64_t hash = 0;
-  std::optional<std::uint64_t> cut_at;  // the turn in which the file was full, and the run went on
+  // Set if the file reached its size limit before the run ended: the turn at which that happened.
+  std::optional<std::uint64_t> cut_at;
 };
 using Record = std::variant<Head, Arrival, Choice, End>;
 
 std::string encode(const Input& input);
-// The input may have views into the bytes. Nothing: they are not one.
+// Returns nothing if the bytes are not a valid Input. The result may hold views into the bytes.
 std::optional<Input> decode_input(std::string_view bytes);
 
-// As it is in a file. A Head comes with the bytes before it.
+// The record's bytes in a file. For a Head, they begin with "VSPSERVE" and the version.
 std::vector<std::byte> framed(const Record& record);
 bool has_magic(ByteView file);
 
@@ -52,9 +55,9 @@ class Reader {
 
   const Head& head() const { return head_; }
   const End& end() const { return end_; }
-  // The first record after the head that is not passed yet.
+  // The current record. At first, this is the record after the Head.
   const Record& next() const { return next_; }
-  // Requires: the next one is not the End.
+  // Advances next() by one record. Requires: next() is not the End.
   void pass() { VESPER_CHECK(read().ok()); }
 
  private:

@@ -4,9 +4,9 @@ namespace vesper::sim {
 
 namespace {
 
-// If a scenario hinders the first election, the program starts without a leader.
+// The longest wait for the first election. After this time, the program starts without a leader.
 constexpr Duration kFirstElectionTime = Duration::milliseconds(250);
-// After the stop, for the requests that are still on their way.
+// The run goes on this long after a Stop, so that requests in flight can arrive.
 constexpr Duration kLastRequestsTime = Duration::milliseconds(100);
 constexpr Duration kLoopbackDelay = Duration::microseconds(50);
 
@@ -29,7 +29,7 @@ void use_real_defaults(ClusterSpec& cluster, ServiceSpec& service) {
   replace_default(service, &ServiceSpec::call_slots, 1024U);
   replace_default(service, &ServiceSpec::requests_max, 4096U);
   replace_default(service, &ServiceSpec::short_event_bytes, service::Config().short_event_bytes);
-  // The disks are in memory, and no client can tell how long a log is.
+  // Keep the Raft log short, because the simulated disks take memory. Clients cannot notice this.
   replace_default(cluster, &ClusterSpec::snapshot_entries, 50'000U);
   replace_default(cluster, &ClusterSpec::snapshot_bytes, 16U << 20);
   replace_default(cluster, &ClusterSpec::trailing_entries, 5'000U);
@@ -41,7 +41,7 @@ RunResult run_for_remote_clients(Scenario scenario, const RunOptions& options) {
   use_real_defaults(scenario.cluster,
                     scenario.service ? *scenario.service : scenario.service.emplace());
   scenario.cluster.preformed = true;
-  scenario.cluster.named = false;  // such members publish made-up URLs
+  scenario.cluster.named = false;  // named members would publish made-up URLs to real clients
   scenario.duration = Duration::seconds(std::int64_t{10} * 365 * 24 * 3600);
   return run_live_scenario(scenario, options);
 }
@@ -67,7 +67,7 @@ std::optional<Violation> RemoteClients::after_event() {
   return std::nullopt;
 }
 
-// A run without events would end, as when all members are down.
+// Keeps an event in the queue. Otherwise the run would end when, for example, all members are down.
 void RemoteClients::tick() {
   cluster_.world.after(kFirstElectionTime, [this] { tick(); });
 }

@@ -1,5 +1,6 @@
-// The cluster's side of a live run: a simulated connection for each real one. A derived class
-// brings the inputs, from sockets or from a recording. Equal inputs give an equal run.
+// Connects real clients to the simulated cluster of `vesper-sim serve`: each real connection gets a
+// simulated connection. A derived class supplies the inputs, from sockets or from a recording. The
+// same inputs always give the same run.
 #pragma once
 
 #include "sim/run/runner.h"
@@ -9,7 +10,8 @@
 
 namespace vesper::sim {
 
-// Runs a scenario for RemoteClients. Settings that have the simulator's default get vesperd's.
+// Runs a scenario for RemoteClients. Where the scenario leaves a setting at the simulator's
+// default, the run uses vesperd's default instead.
 RunResult run_for_remote_clients(Scenario scenario, const RunOptions& options);
 
 class RemoteClients : public Driver {
@@ -24,16 +26,17 @@ class RemoteClients : public Driver {
   bool take_input(Instant next) final;
 
  protected:
-  // What comes before the event or step of this turn, which is due at `next`. Not asked until the
-  // cluster is ready, or after a Stop. An arrival that is not valid is a Stop.
+  // Returns an input that arrives before `next`, the time of the next event or step; nothing if
+  // none arrives. Called only between the cluster's becoming ready and a Stop. An invalid input
+  // counts as a Stop.
   virtual std::optional<recording::Arrival> await(std::uint64_t turn, Instant next) = 0;
   virtual void on_reply(std::uint64_t /*connection*/, std::uint64_t /*call*/,
                         const service::Reply& /*reply*/) {}
-  // Not for the calls of a broken connection.
+  // Reports the end of a call, unless the call ended because its connection broke.
   virtual void on_end(std::uint64_t /*connection*/, std::uint64_t /*call*/,
                       const service::Ending& /*ending*/) {}
   virtual void on_control(const inputs::Control& /*accepted*/) {}
-  // Nullptr: it is refused or closed.
+  // Returns nullptr if the connection was refused, or the client has closed it.
   const Connection* find(std::uint64_t connection) const;
 
   Cluster& cluster_;
@@ -44,7 +47,7 @@ class RemoteClients : public Driver {
     NodeId member;
     std::string name;
     std::shared_ptr<Connection> connection;
-    std::map<std::uint64_t, std::uint64_t> calls;  // the cluster's ids, by the client's
+    std::map<std::uint64_t, std::uint64_t> calls;  // from Input::call to ClientCall::id
   };
 
   void apply(Input input, const std::shared_ptr<const std::string>& bytes);

@@ -11,7 +11,8 @@ void FaultBackups::update(const World& world) {
   if (!leader) return;
   const node::Node& source = world.node(*leader);
   const kv::StateMachine* const machine = source.machine();
-  // A flat state is loaded at the newest version, which older builds would refuse.
+  // Take no backup at an older cluster version: a FlatState is always restored at the newest
+  // version, which nodes with an older build would refuse.
   if (machine == nullptr || !machine->is_settled() || machine->version() != kNewestVersion) return;
   const kv::Revision now = machine->store().keys().revision();
   if (!newer_) {
@@ -36,7 +37,7 @@ void FaultBackups::restore(World& world) {
   if (!older_) return;
   Result<kv::StateMachine> machine = node::unflatten(*older_);
   VESPER_CHECK(machine.ok());
-  // With a token of its own, the new cluster refuses old frames from that of an earlier restore.
+  // Each restore has its own cluster token, so the new cluster refuses frames of earlier clusters.
   const RestoreOrder order{
       node::whole_snapshot(older_->head.source, world.members(), machine.value()),
       "restore-" + std::to_string(world.disaster_count()), /*bumps_revision=*/false};

@@ -14,15 +14,16 @@ namespace vesper::sim {
 
 class World;
 
-// A backup is taken whenever the number of revisions since the first one has doubled, and a restore
-// uses the last but one. So it loses at least half of the revisions, however long the run is.
+// A backup is taken whenever the number of revisions since the first backup has doubled. A restore
+// uses the second newest backup, so it loses at least half of those revisions in a run of any
+// length.
 class FaultBackups {
  public:
   // Takes a backup if one is due. Call it before each call of a client.
   void update(const World& world);
-  // Whether a restore would take the store back from this revision.
+  // Whether the backup that restore() would use is older than the revision `now`.
   bool can_restore(kv::Revision now) const;
-  // Kills all processes, and gives the initial members directories from the backup.
+  // Kills all processes, and rebuilds the initial members' data directories from the backup.
   void restore(World& world);
 
  private:

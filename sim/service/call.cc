@@ -19,7 +19,7 @@ constexpr const char* kReplyNames[] = {
     "MemberStatus", "AlarmList",   "KeysHash",      "SnapshotPart",  "Serving"};
 static_assert(std::size(kReplyNames) == std::variant_size_v<service::ReplyBody>);
 
-// The fields that say what a request, a message or a reply is about.
+// Formats the fields that say what a request, a message or a reply is about.
 constexpr auto kSubject = [](const auto& each) {
   std::string text;
   if constexpr (requires { each.name; }) text += ' ' + each.name;

@@ -1,4 +1,5 @@
-// A client's call, and its attempts at the members.
+// The types that describe a client's call (RPC) in the simulator. Each time that the client sends
+// the call to a member, for the first time or as a retry, is an Attempt.
 #pragma once
 
 #include <forward_list>
@@ -10,7 +11,7 @@ namespace vesper::sim {
 
 using service::is_any_of;
 
-// An operation on the store and its caller, with the bytes that they view.
+// An operation on the store and its caller. The struct owns the bytes that their views point to.
 struct DrawnCall {
   std::forward_list<std::string> texts;  // `operation` has views into them
   kv::Operation operation;
@@ -19,14 +20,14 @@ struct DrawnCall {
 };
 using SharedCall = std::shared_ptr<const DrawnCall>;
 
-// Nullptr: the operation fails in every state.
+// Decodes a copy of the operation. Returns nullptr if it is invalid whatever the store contains.
 SharedCall copy_call(std::string_view operation, kv::Caller caller);
 
 struct ClientCall {
   std::uint64_t id = 0;
   service::Request request;
-  std::shared_ptr<const std::string> bytes;  // an AskNode has views into them
-  SharedCall decoded;                        // of a valid Execute
+  std::shared_ptr<const std::string> bytes;  // owns the bytes that an AskNode request points to
+  SharedCall decoded;                        // set only for a valid Execute request
 
   template <class Wanted>
   const Wanted* as() const {
@@ -39,7 +40,7 @@ struct ClientCall {
   bool takes_messages() const {
     return is_any_of<service::OpenWatchStream, service::OpenKeepAliveStream>(request);
   }
-  // It has any number of replies.
+  // Whether the call can have any number of replies.
   bool is_stream() const {
     const auto* leader = as<service::GetLeader>();
     if (const auto* serving = as<service::GetServing>()) return serving->watches;
@@ -52,10 +53,11 @@ struct Attempt {
   std::shared_ptr<const ClientCall> call;
   service::CallOptions options;
   NodeId member;
-  bool is_relayed = false;  // by another member
+  bool is_relayed = false;  // another member has forwarded the call
 };
 
-// What happens to a client or to one of its calls, for observers. Only valid while they are told.
+// Tells observers what happens to a client or to one of its calls. A CallStep holds references, so
+// it is valid only during the observer's callback.
 struct CallStep {
   // At the client:
   struct Began {
@@ -77,13 +79,13 @@ struct CallStep {
 
   std::uint64_t call = 0;
   What what;
-  std::string client;  // its name, for a step at the client
+  std::string client;  // the client's name; set only for steps at the client
 };
 
-// For windows and limits: about the size of the message.
+// The approximate size of the reply on the wire, for flow control and memory limits.
 std::size_t size_of(const service::Reply& reply);
 
-// For people.
+// Human-readable descriptions.
 std::string describe(const service::Request& request);
 std::string describe(const Attempt& attempt);
 std::string describe(const service::Message& message);

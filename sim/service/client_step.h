@@ -12,7 +12,7 @@ struct ClientStep {
   struct Cancelled {};
   // The client has closed the connection, or a simulated client has ended its program.
   struct Left {};
-  // Follows the endings of the connection's attempts.
+  // The connection is gone. This step comes after the Ending of each attempt that was still open.
   struct Disconnected {};
   // An Attempt is opened, a Message is sent, and a Reply or an Ending arrives.
   using What = std::variant<const Attempt*, const service::Message*, const service::Reply*,
@@ -21,7 +21,7 @@ struct ClientStep {
   const std::string& client;
   What what;
   std::uint64_t attempt = 0;  // Attempt::id
-  bool is_outside = false;    // `client` names only one connection of a real program
+  bool is_outside = false;    // if true, `client` names one connection of a real program
 };
 
 }  // namespace vesper::sim

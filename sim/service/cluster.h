@@ -1,4 +1,4 @@
-// The servers of a world, and what they share with their clients.
+// Cluster holds the simulated servers of a run, and the state that they share with their clients.
 #pragma once
 
 #include "sim/service/injector.h"
@@ -11,7 +11,7 @@ namespace vesper::sim {
 
 class Server;
 
-// The members' wall clocks differ by less than a second. Faults of clocks do not change them.
+// A member's Unix time. The members differ by less than a second, and clock faults have no effect.
 inline std::uint64_t wall_seconds(const World& world, NodeId member) {
   const Instant shown = world.now() + Duration::milliseconds(member.value() * 370 % 1000);
   return 1'800'000'000 + static_cast<std::uint64_t>(shown.nanoseconds() / 1'000'000'000);
@@ -27,13 +27,13 @@ struct Cluster {
   ServiceObserver& rules;
   Marks& marks;
   std::vector<Server*> servers;                       // by the member's id
-  std::uint64_t last_id = 0;                          // of calls and attempts
+  std::uint64_t last_id = 0;                          // the latest id of a call or an attempt
   std::map<std::uint64_t, std::string> client_names;  // by the client's id, for pictures
   ServiceObserver nobody;
   Injector faults{*this};
-  bool has_rules = true;  // they know only what simulated clients do
+  bool has_rules = true;  // false with real clients, because `rules` can check only simulated ones
 
-  // The rules know only one history.
+  // `rules` assumes one history of the store, so it is off after a restore or a forced new cluster.
   ServiceObserver& observer() { return !has_rules || world.had_disaster() ? nobody : rules; }
   Server& server(NodeId member) const { return *servers[member.value()]; }
   std::string client_name(std::uint64_t id) const {

@@ -17,7 +17,7 @@ void Connection::tell(const Stream& stream, const CallStep::What& what) const {
 }
 
 void Connection::tell_of_client(std::uint64_t id, const ClientStep::What& what) const {
-  if (client_.empty()) return;  // a member relays calls
+  if (client_.empty()) return;  // no client is known, as when a member relays a call
   cluster_.world.audience().tell<&WorldObserver::on_client_step>(
       cluster_.world.now(), ClientStep{client_, what, id, is_outside_});
 }
@@ -271,7 +271,8 @@ void Connection::flush(Stream& stream) {
     deliver(&stream.unsent.front(), [this, id, reply = stream.unsent.front()] {
       if (!listeners_.contains(id)) return;
       tell_of_client(id, &reply);
-      // A copy, because the client may cancel the call.
+      // Call a copy of the callback, because the client may cancel the call and so destroy the
+      // original.
       std::function{listeners_.at(id).on_reply}(reply);
     });
   }

@@ -1,5 +1,6 @@
-// A model of one gRPC connection: both directions are ordered and delayed, each call has a window,
-// and only a few calls that are not long-lived run at a time. There are no bytes and no frames.
+// A model of one gRPC connection. Each direction delivers in order and with a delay, and each call
+// has a flow-control window. A call needs one of a few slots to run, and frees its slot when it
+// ends or becomes long-lived. Messages pass as structs, without any encoding.
 #pragma once
 
 #include "core/service/service.h"
@@ -12,10 +13,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
  public:
   Connection(Cluster& cluster, NodeId member, std::uint64_t seed);
 
-  // --- The client's side. An id is that of an attempt ---
+  // --- The client's side. Each `id` is an Attempt::id ---
   enum class Cause : std::uint8_t {
     kStatus,   // the service has ended the call
-    kRefused,  // it came after GOAWAY, and has not begun
+    kRefused,  // the server is shutting down (GOAWAY), and has not begun the call
     kBroken,
   };
   struct Listener {
@@ -23,31 +24,32 @@ class Connection : public std::enable_shared_from_this<Connection> {
     // Ending::effect is for the checks: a real client does not learn it.
     std::function<void(const service::Ending&, Cause)> on_end;
   };
-  // Instead of the usual delay, in each direction.
+  // Replaces the default delay in both directions.
   void set_delay(const std::optional<DelaySpec>& delay) { delay_ = delay; }
-  // For a real program. Otherwise the name is Cluster::client_name of its first call.
+  // Marks the connection as that of a real program, and names its client. A simulated client gets
+  // its name from Cluster::client_name at its first call.
   void set_outside_client(std::string name) {
     client_ = std::move(name);
     is_outside_ = true;
   }
-  // The client has seen it break.
+  // Whether the client has noticed that the connection is broken.
   bool is_broken() const { return is_broken_; }
-  // Not even a ping would be answered.
+  // Whether a fault blocks the connection, so that not even a ping would be answered.
   bool is_silent() const;
   bool takes_calls() const { return takes_calls_; }
   // Requires: takes_calls().
   void open(const Attempt& attempt, Listener listener);
   void send(std::uint64_t id, const service::Message& message);
   void half_close(std::uint64_t id);
-  // The client has read so much: the window opens again.
+  // The client has read this many bytes of replies, which frees them in the call's window.
   void acknowledge(std::uint64_t id, std::size_t bytes);
   void cancel(std::uint64_t id);
-  // The connection breaks. The server notices it after the silence.
+  // Breaks the connection at the client. The server notices only after the time `silence`.
   void reset(Duration silence = {});
 
   // --- The server's side ---
   void go_away();
-  // The process has ended.
+  // Call when the server's process has ended.
   void close();
   bool is_closed() const { return is_closed_; }
   bool is_sending() const;
@@ -56,8 +58,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   class Responder;
   struct Stream {
     Attempt attempt;
-    std::optional<service::CallId> call;  // none: it waits for a slot
-    std::vector<service::Message> early;  // that came meanwhile
+    std::optional<service::CallId> call;  // empty while the call waits for a slot
+    std::vector<service::Message> early;  // messages that arrived during that wait
     bool is_half_closed = false;
     bool has_slot = false;
     std::deque<service::Reply> unsent;
@@ -73,20 +75,20 @@ class Connection : public std::enable_shared_from_this<Connection> {
   static constexpr std::uint64_t kAllCalls = 0;
   struct Direction {
     Instant last_arrival;
-    std::multiset<std::uint64_t> holds;  // an id for each fault that makes it wait
+    std::multiset<std::uint64_t> holds;  // for each active hold, the blocked attempt or kAllCalls
     std::vector<std::pair<std::uint64_t, std::function<void()>>> held;
   };
   using Input = std::function<void(service::Service&)>;
   using StreamInput = std::function<void(service::Service&, Stream&)>;
   using Output = std::function<void()>;
 
-  // Runs the step now, when the faults in its way are over, or never.
+  // Runs `step` now, or queues it while a fault holds the call. Drops it if the connection is lost.
   void pass(Direction& way, std::uint64_t id, auto step) {
     if (!is_blocked(way, id)) return step();
     if (!is_lost_) way.held.emplace_back(id, std::move(step));
   }
   Duration delay(Instant& last_arrival);
-  // These two ignore faults.
+  // These two functions deliver after the network delay, and ignore faults.
   void carry_to_server(Input input);
   void carry_to_client(Output output);
   Input opening(const Attempt& attempt);
@@ -100,16 +102,17 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   // In connection_faults.cc:
   bool is_blocked(Direction& way, std::uint64_t id);
-  // The result ends the hold, and keeps the connection alive.
+  // Blocks the call `id` in one direction. Returns a function that ends the hold; the function also
+  // keeps this object alive.
   Injector::Then hold(Direction& way, std::uint64_t id);
-  // The same for a call's replies, which are then lost: the call ends so.
+  // Holds the call's replies. The returned function discards them, and ends the call with `ending`.
   Injector::Then interrupt(std::uint64_t id, const service::Ending& ending);
   void sever();
   std::optional<Injector::Hit> aim(const Attempt& attempt, Target target);
   void send_aimed(const Attempt& attempt, const Target& target, const Input& input);
   void send_late(const Injector::Hit& hit, const Input& input);
   void send_stale(Attempt attempt, kv::Revision revision);
-  // No reply: the call ends.
+  // `reply` is nullptr if `output` delivers the end of the call.
   void reply_aimed(const Attempt& attempt, const service::Reply* reply, const Output& output);
   void strike(const Injector::Hit& hit, Direction& way, std::uint64_t id, bool has_committed);
 
@@ -130,7 +133,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::optional<DelaySpec> delay_;
   Direction up_;  // to the server
   Direction down_;
-  bool is_lost_ = false;  // nothing passes any more
+  bool is_lost_ = false;  // a fault drops all traffic from now on
 
   std::string client_;
   bool is_outside_ = false;
@@ -139,7 +142,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::map<std::uint64_t, Awaited> listeners_;
 
   std::map<std::uint64_t, SharedStream> streams_;
-  std::set<std::uint64_t> waiting_;  // for a slot
+  std::set<std::uint64_t> waiting_;  // the attempts that wait for a slot
   std::uint64_t free_slots_;
   bool is_going_away_ = false;
   bool is_closed_ = false;

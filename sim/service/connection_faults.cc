@@ -1,12 +1,13 @@
-// What faults do to a connection. As with TCP, nothing is lost from the middle of a connection that
-// goes on. As with a proxy or a busy server, one call can wait or fail while the others pass.
+// Carries out faults on a Connection. As with TCP, a connection that loses a message also loses all
+// later messages. As with a proxy or a busy server, one call can wait or fail while the others
+// pass.
 #include "sim/service/connection.h"
 
 namespace vesper::sim {
 
 namespace {
 
-// Until every member has applied a write.
+// Enough time for every member to apply a write.
 constexpr Duration kTimeToSpread = Duration::milliseconds(200);
 
 const kv::Part* first_part_of(const service::Reply* reply) {
@@ -111,15 +112,16 @@ void Connection::send_late(const Injector::Hit& hit, const Input& input) {
   carry_to_client([this] { break_at_client(); });
   const auto arrive = [self = shared_from_this(), input] {
     self->carry_to_server(input);
-    // The member works on it before it learns that the client is gone.
+    // Give the member time to execute the request before it learns that the client is gone.
     self->cluster_.world.after(Duration::seconds(1), [self] { self->sever(); });
   };
-  // One revision for the client's retry, and one for its next write.
+  // By default, the request arrives two revisions later: after the client's retry and next write.
   const kv::Revision due = hit.fault.length ? INT64_MAX : faults_.revision() + 2;
   faults_.wait(faults_.fire(hit), arrive, [this, due] { return faults_.revision() >= due; });
 }
 
-// The member reads from its history, and the client is told that this is the present.
+// Simulates a lagging member: reads at the old `revision`, and rewrites the reply so that this
+// revision looks current.
 void Connection::send_stale(Attempt attempt, kv::Revision revision) {
   kv::Range range = *attempt.call->operation<kv::Range>();
   range.revision = revision;
@@ -154,7 +156,7 @@ void Connection::reply_aimed(const Attempt& attempt, const service::Reply* reply
   }
   if (!hit) return to_client(id, output);
   if (granted) hit->target.lease = granted->lease;
-  // A watcher without a revision has to learn one before it can resume.
+  // Let WatchCreated through before the fault: it tells the client the revision to resume from.
   const bool passes = is_created && hit->fault.kind == CallFault::Kind::kCompact;
   if (reply && hit->target.revision == 0) hit->target.revision = reply->revision + 1;
   if (passes) to_client(id, output);
@@ -194,7 +196,7 @@ void Connection::strike(const Injector::Hit& hit, Direction& way, std::uint64_t 
     case kErrorReply: {
       if (hit.fault.error == CallError::kInvalidToken && listeners_.contains(id))
         faults_.tokens().end(listeners_.at(id).attempt.options.credentials.authorization);
-      // etcd lets clients repeat the calls of leases, whatever their effect was.
+      // Lease calls count as having no effect, because etcd lets clients retry them in any case.
       const bool may_act = hit.fault.kind == kErrorReply && hit.target.writes &&
                            !hit.target.method.starts_with("Lease");
       return faults_.wait(

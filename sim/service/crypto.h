@@ -35,17 +35,18 @@ class SimCrypto final : public service::Cryptography {
   RandomStream draws_;
 };
 
-// A salt begins with the cost of the slow hash.
+// The first byte of a salt is the cost parameter of the slow hash.
 inline constexpr std::string_view kFixedSalt = "\x0fsixteen of bytes";
 
-// A verifier is the salt, and the digest of the password's slow hash.
+// A verifier is the stored form of a password: the salt, then the digest of the slow hash.
 inline std::string verifier_for(std::string_view password, std::string_view salt = kFixedSalt) {
   const service::Key key = keyed_hash(salt, password);
   const service::Key sum = keyed_hash({}, {key.data(), key.size()});
   return std::string(salt).append(sum.data(), sum.size());
 }
 
-// With a setting of bcrypt as the salt, the result is text, and only the first 72 bytes count.
+// If the salt is a bcrypt setting (version, cost and salt), this imitates bcrypt: the result is
+// text, and only the first 72 bytes of the password count.
 inline service::Key slow_hash(std::string_view password, std::string_view salt) {
   if (salt.size() != kv::kBcryptSettingBytes) return keyed_hash(salt, password);
   service::Key sum = keyed_hash(salt, password.substr(0, 72));

@@ -12,7 +12,8 @@ namespace vesper::sim {
 
 namespace {
 
-// No move of the search (sim/serve/moves.cc) has one of these.
+// Faults and errors that the user must aim by hand. The search (sim/serve/moves.cc) never plans
+// them.
 constexpr std::string_view kOnlyAimedFaults[] = {"reset",    "hold_request",  "hold_reply",
                                                  "no_space", "leader_failed", "connection_lost"};
 
@@ -25,7 +26,7 @@ bool names_fault(const std::vector<std::string>& names, std::string_view kind,
 
 }  // namespace
 
-// Not defaulted, because clang 14 crashes on that for a type that contains itself.
+// Not `= default`, because clang 14 crashes on a defaulted comparison of a recursive type.
 bool FaultModel::operator==(const FaultModel& other) const {
   return kinds == other.kinds && without == other.without && with == other.with &&
          longest == other.longest && others == other.others;

@@ -12,17 +12,17 @@
 namespace vesper::sim {
 
 struct FaultModel {
-  std::optional<std::vector<std::string>> kinds;  // only these; none: all that are not rare
+  std::optional<std::vector<std::string>> kinds;  // the allowed kinds; unset: all except rare ones
   std::vector<std::string> without;
-  std::vector<std::string> with;  // rare kinds, which few programs must survive
+  std::vector<std::string> with;  // rare kinds to allow too; few programs must survive those
   std::optional<Duration> longest;
   std::vector<FaultModel> others;  // from combined_with(); each must allow a fault too
 
-  // A fault that gives a call an error has a second name, that of the error.
+  // For a fault that injects an error, the lists above may name either the `kind` or the `error`.
   bool allows(std::string_view kind, bool is_rare, std::string_view error = {}) const;
   // Allows what both models allow. A rare kind is allowed if one of them asks for it.
   FaultModel combined_with(const FaultModel& other) const;
-  // What is wrong with the first name that is not among the `known` ones; nothing if all are known.
+  // Returns an error message for the first name that is not in `known`; nothing if all are known.
   std::optional<std::string> check_names(const std::vector<std::string>& known) const;
   bool operator==(const FaultModel& other) const;
 
@@ -31,8 +31,8 @@ struct FaultModel {
   bool asks_for(std::string_view kind, std::string_view error) const;
 };
 
-// What is wrong with a model for `vesper-sim serve`, whose names are the faults of calls and their
-// errors; nothing if it is valid.
+// Validates a model for `vesper-sim serve`, which may name the faults and errors of call_fault.h.
+// Returns an error message, or nothing if the model is valid.
 std::optional<std::string> check_call_model(const FaultModel& model);
 
 }  // namespace vesper::sim

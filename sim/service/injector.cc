@@ -11,7 +11,7 @@ namespace {
 constexpr std::size_t kFiredKept = 10'000;
 constexpr std::size_t kKeySetsCounted = 512;
 constexpr std::size_t kLeaseUsesKept = 128;
-// After a lease's time to live: for its revocation, and for a rival to act.
+// How long a fault outlasts a lease's TTL, so that the lease is revoked and a rival can act.
 constexpr Duration kRivalTime = Duration::seconds(2);
 
 std::string_view before_digits(std::string_view key) {
@@ -20,7 +20,8 @@ std::string_view before_digits(std::string_view key) {
   return key.substr(0, static_cast<std::size_t>(std::ranges::find_if(key, varies) - key.begin()));
 }
 
-// An id may begin with letters, so the whole word goes.
+// The part of a key before anything that looks like a generated id. An id may begin with letters,
+// so the whole word that has the first digit is cut off.
 std::string_view stable_prefix(std::string_view key) {
   const std::string_view head = before_digits(key);
   if (head == key) return key;
@@ -41,7 +42,7 @@ bool is_aimed_at(const CallFault& fault, const Target& target) {
          any_starts_with(target.keys, aim.key);
 }
 
-// Those that own the oldest key of a directory, as the holder of a lock does.
+// The leases that probably hold a lock: those that own the oldest key of a directory.
 std::set<kv::LeaseId> holders_among(const std::set<kv::LeaseId>& leases, const kv::Store& store) {
   std::map<std::string, std::map<kv::Revision, kv::LeaseId>> queues;
   for (const kv::LeaseId lease : leases) {
@@ -140,7 +141,8 @@ std::optional<Duration> Injector::fire(const Hit& hit, bool has_committed) {
   const NodeId member = target.member;
   if (fault.kind == kWithholdKeepAlives) {
     withhold(leases, fault.length);
-    // Clients renew after a third of the time, so a lease that is released sooner has not expired.
+    // The fault has an effect only if the lease expires. Clients renew after a third of the TTL, so
+    // an expiry takes at least two thirds. A lease that is released sooner has not expired.
     if (!fault.length) {
       cluster_.world.after(lasts * 3 / 5, [this, lease = leases.ids[0], confirm = await_effect()] {
         if (is_withheld(lease)) confirm();
@@ -150,7 +152,7 @@ std::optional<Duration> Injector::fire(const Hit& hit, bool has_committed) {
     lags_[member].on_stale_read = await_effect();
     wait(lasts, [this, member] { lags_[member].on_stale_read = nullptr; });
   } else if (fault.kind == kCutMember || fault.kind == kRestartMember || fault.kind == kOutage) {
-    // Not within the member's turn.
+    // Use a separate event, because this code may be running inside the member's turn.
     cluster_.world.after(
         {}, [this, kind = fault.kind, member, lasts] { strike_members(kind, member, lasts); });
   } else if (fault.kind == kRestore) {
@@ -270,8 +272,9 @@ void Injector::on_lease(kv::LeaseId lease, const std::string& client) {
   if (lease_uses_.size() > kLeaseUsesKept) lease_uses_.pop_front();
 }
 
-// A real program may spread one client over several connections, as etcd's Go client does, or share
-// one among rivals, as gRPC for Python does. So there, the holders of locks are the best guess.
+// The leases that a fault at this call acts on. For a real program, a connection does not identify
+// a client: etcd's Go client uses several connections, and gRPC for Python shares one among rivals.
+// So for real programs, the leases that hold locks are the best guess.
 Injector::Leases Injector::leases_of(const Target& target) const {
   const kv::Store* const store = newest_store();
   if (store == nullptr) return {};

@@ -22,7 +22,7 @@ namespace vesper::sim {
 
 struct Cluster;
 
-// The client that compacts and revokes for faults.
+// The name of the simulated client that compacts the store or revokes leases when a fault needs it.
 inline constexpr const char* kOperatorName = "an operator";
 
 struct FaultChoice {
@@ -38,12 +38,14 @@ struct FaultChoice {
 };
 // The length of a fault that does not state one. `lease_time` is as in Target.
 Duration usual_length(CallFault::Kind kind, Duration lease_time);
-// Asked for each target that no listed fault hits. A kind that does not fit is ignored.
+// Called for each target that no fault from Injector::add() hits. If the returned kind does not fit
+// the target's method, it is ignored.
 using FaultChooser = std::function<std::optional<FaultChoice>(const Target&)>;
 
 // One direction between a client and a member.
 struct ClientLink {
-  // A connection that has lost something to a cut breaks when the cut ends. A clog loses nothing.
+  // A cut drops messages; a connection that has lost one breaks when the cut ends. A clog only
+  // holds messages back.
   enum class Fault : std::uint8_t { kCut, kClog };
   std::string client;
   NodeId member;
@@ -55,7 +57,7 @@ class Injector {
  public:
   explicit Injector(Cluster& cluster) : cluster_(cluster) {}
 
-  // --- For a run. Calls and leases count from the first of these two on ---
+  // --- For a run. Calls and leases are tracked only after add() or set_chooser() ---
   void add(const CallFault& fault, bool is_asked_for = false) {
     listed_.push_back({fault, is_asked_for});
   }
@@ -74,14 +76,15 @@ class Injector {
     backups_ = {};
     model_ = model_of_run_;
   }
-  // For the chooser. It holds until the next test begins; before the first test, for the whole run.
+  // Limits the faults that the chooser may pick, until the next test begins. A limit that is set
+  // before the first test holds for the whole run.
   void limit_faults(const FaultModel& model);
   bool has_test() const { return !test_.empty(); }
 
-  // False: nothing changes.
+  // Both functions return whether any link has changed.
   bool set_link(const ClientLink& link, ClientLink::Fault fault, bool is_on);
   bool heal();
-  // From all members, in both directions. The client runs on.
+  // Cuts or clogs the client's links to all members, in both directions. The client keeps running.
   void cut_off(const std::string& client, ClientLink::Fault fault, Duration length);
   bool has(const ClientLink& link, ClientLink::Fault fault) const {
     return links_.contains({link, fault});
@@ -106,7 +109,8 @@ class Injector {
   std::optional<Duration> fire(const Hit& hit, bool has_committed = false);
   // The fault that has just fired counts as having no effect until the returned function is called.
   Then await_effect();
-  // A member has shown this revision to a client, so a lag must not take the member back before it.
+  // Records that a member has shown this revision to a client. Stale reads at that member must not
+  // return an older revision.
   void on_shown(NodeId member, kv::Revision revision);
   // The revision that a serializable read sees at this member; nothing unless the member lags.
   std::optional<kv::Revision> read_stale(NodeId member);
@@ -115,16 +119,16 @@ class Injector {
   // back.
   bool holds_writes() const { return restores_ > 0; }
   EndedTokens& tokens() { return tokens_; }
-  // The highest of any member.
+  // The revision of the most up-to-date running member.
   kv::Revision revision() const;
-  // Makes a watch from this revision impossible, as another client could.
+  // Compacts the store so that a watch from `needed` fails, and then calls `then`.
   void compact_beyond(kv::Revision needed, const Then& then);
   void end_leases(const Target& of, const Then& then) { revoke(leases_of(of).ids, then); }
-  // Removes all keys, users and roles, and the latest leases.
+  // Removes all keys, users and roles, and the most recently used leases.
   void clear_store(const Then& then);
-  // `then` runs as an event of its own: after the time, once `is_over` holds, or at the stop.
+  // Runs `then` as a separate event once `most` has passed, `is_over` holds, or stop() is called.
   void wait(std::optional<Duration> most, Then then, std::function<bool()> is_over = {});
-  // Call it after each turn of a member.
+  // Ends the waits that are over. Call after each turn of a member.
   void end_waits();
 
  private:
@@ -171,19 +175,20 @@ class Injector {
 
   struct Counts {
     std::uint64_t all = 0;
-    std::map<std::set<std::string>, std::uint64_t> by_keys;  // each up to its first digit
+    // The number of calls for each set of keys. Each key is cut off at its first digit.
+    std::map<std::set<std::string>, std::uint64_t> by_keys;
   };
   std::string test_;
   std::shared_ptr<const FaultModel> model_of_run_;
-  std::shared_ptr<const FaultModel> model_;  // the same, combined with that of the test
+  std::shared_ptr<const FaultModel> model_;  // model_of_run_, narrowed by the current test
   std::map<std::pair<std::string, std::string_view>, Counts> counts_;  // by test and method
-  std::list<std::pair<kv::LeaseId, std::string>> lease_uses_;  // the latest ones, with the client
+  std::list<std::pair<kv::LeaseId, std::string>> lease_uses_;  // recent leases, with their clients
   std::multiset<kv::LeaseId> withheld_;
   std::multiset<std::pair<ClientLink, ClientLink::Fault>> links_;
   std::list<Wait> waits_;
   std::map<NodeId, Lag> lags_;
   FaultBackups backups_;
-  int restores_ = 0;  // that still hold writes
+  int restores_ = 0;  // the number of restores that are still holding writes back
   EndedTokens tokens_;
 };
 

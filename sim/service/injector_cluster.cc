@@ -1,4 +1,4 @@
-// What the faults of calls do to the members and their store.
+// The part of Injector that carries out faults on the members and their store.
 #include <algorithm>
 
 #include "sim/service/server.h"
@@ -7,7 +7,7 @@ namespace vesper::sim {
 
 constexpr std::uint64_t kOperatorClient = 899;
 constexpr std::string_view kCompactorKey = "~vesper-sim/compact";
-// From the end of the members to their start with a backup.
+// How long the members are down during a restore.
 constexpr Duration kRestoreTime = Duration::milliseconds(100);
 
 // --- Members ---
@@ -18,12 +18,13 @@ void Injector::strike_members(CallFault::Kind kind, NodeId member, Duration leng
   if (is_stopped_) return;
   if (kind == kRestartMember) {
     world.terminate(member, length);
-    return wait(length, [&world, member] { world.restart(member); });  // sooner at a calm
+    // terminate() restarts the member by itself. This wait lets calm() restart it sooner.
+    return wait(length, [&world, member] { world.restart(member); });
   }
   for (NodeId other; other.value() < cluster_.servers.size(); other = other.next()) {
     if (kind == kOutage && world.is_up(other)) {
       world.crash(other);
-      // Members do not return together.
+      // One member restarts later than the others, as after a real outage.
       const bool is_last =
           other != member && other.next().value() % world.config().nodes == member.value();
       wait(is_last ? length * 5 / 4 : length, [&world, other] { world.restart(other); });
@@ -38,7 +39,8 @@ void Injector::strike_members(CallFault::Kind kind, NodeId member, Duration leng
   }
 }
 
-// A run that has rules can follow a restore only if its scenario announces one.
+// The checkers can handle a restore only if the scenario lists it. Runs without them can always
+// restore.
 bool Injector::may_restore() const {
   return !cluster_.has_rules || std::ranges::any_of(listed_, [](const Listed& each) {
     return each.fault.kind == CallFault::Kind::kRestore;
@@ -64,7 +66,8 @@ void Injector::on_shown(NodeId member, kv::Revision revision) {
   lags_[member].shown = std::max(lags_[member].shown, revision);
 }
 
-// Any member of etcd may apply entries late, even the leader. So it shows what it has last shown.
+// Any member of etcd may apply entries late, even the leader. A lagging member therefore stays at
+// the newest revision that it has already shown to a client.
 std::optional<kv::Revision> Injector::read_stale(NodeId member) {
   const Lag& lag = lags_[member];
   const service::Replica* const replica = cluster_.server(member).replica();
@@ -91,7 +94,7 @@ kv::Revision Injector::revision() const {
   return store == nullptr ? 0 : store->keys().revision();
 }
 
-// Until it is done, or refused for good.
+// Sends the operation to the leader as root, and retries while the cluster is unavailable.
 void Injector::execute(const kv::Operation& operation, const Then& then) {
   if (is_stopped_) return then();
   World& world = cluster_.world;
@@ -131,7 +134,8 @@ void Injector::compact_beyond(kv::Revision needed, const Then& then) {
             [this, then, is_everywhere] { wait(Duration::seconds(1), then, is_everywhere); });
   };
   if (revision() > needed) return compact();
-  // Only the past can be compacted, and a watcher may need the next revision.
+  // A compaction cannot go beyond the current revision, so first add two revisions with a dummy
+  // key.
   execute({kv::Put{kCompactorKey}}, [this, compact] {
     execute({kv::Delete{{kCompactorKey, {}}}}, compact);
   });
@@ -158,7 +162,8 @@ void Injector::clear_rules(const Then& then) {
     if (newest == nullptr || each->users().revision() > newest->users().revision()) newest = each;
   }
   if (newest == nullptr) return then();
-  // Each change runs the next one, and owns the copy of the rules that has its names.
+  // Build a chain of callbacks in which each change starts the next. The changes hold views of
+  // names in `rules`, so each callback keeps that copy alive.
   const auto rules = std::make_shared<const kv::Users>(newest->users());
   Then first = then;
   const auto prepend = [&](const kv::ChangeRules& change) {

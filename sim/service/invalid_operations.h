@@ -1,5 +1,6 @@
-// Operations that fail in every state, each with its failure. Clients send them, and a unit test
-// compares the failures with sim/check/clients/validity_model.h.
+// Lists operations that are invalid whatever the store contains, each with its expected failure.
+// Simulated clients send them, and a unit test compares the failures with
+// sim/check/clients/validity_model.h.
 #pragma once
 
 #include "core/service/requests.h"

@@ -19,7 +19,7 @@ class ServiceObserver {
   virtual void on_hash(NodeId /*member*/, std::string_view /*password*/,
                        std::string_view /*salt*/) {}
   virtual void on_fragmentation(NodeId /*member*/, std::uint64_t /*bytes*/) {}
-  // Around Service::run, which follows each turn.
+  // Called before and after Service::run, which follows each turn of the node.
   virtual void before_run(NodeId /*member*/) {}
   virtual void after_run(NodeId /*member*/, Instant /*next_deadline*/) {}
   virtual void on_drain(NodeId /*member*/) {}
@@ -31,7 +31,7 @@ class ServiceObserver {
   virtual void on_message(const Attempt& /*attempt*/, const service::Message& /*message*/) {}
   virtual void on_half_close(const Attempt& /*attempt*/) {}
   virtual void on_long_lived(const Attempt& /*attempt*/) {}
-  // So many bytes now wait for the client's window.
+  // This many bytes of replies now wait for room in the client's flow-control window.
   virtual void on_unsent(const Attempt& /*attempt*/, std::size_t /*bytes*/) {}
   // The attempt now takes this many bytes of the memory budget for streams. Called before each
   // message.

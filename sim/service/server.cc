@@ -75,7 +75,8 @@ void Server::on_start() {
   service_->start();
 }
 
-// The usable memory falls at most to the scenario's lowest limit, so the keys still fit.
+// Simulates heap fragmentation that comes and goes every few seconds. The usable memory never falls
+// below the scenario's lowest memory limit, so the keys still fit.
 void Server::fragment_later() {
   post(draws_.between(Duration::seconds(1), Duration::seconds(4)), [this](service::Service&) {
     fragment_later();
@@ -95,7 +96,8 @@ void Server::on_answer(RequestId id, const node::Answer& answer) {
 }
 
 void Server::send_slowly(RequestId id, const std::shared_ptr<const kv::Outcome>& outcome) {
-  // Without slow readers, far more than its size, so that a few records fill the share.
+  // Without slow readers, charge each record far more than its real size, so that a few records
+  // already fill the memory budget for unread results.
   const bool has_slow_readers = cluster_.spec.slow_readers.value() > 0;
   const std::uint64_t own = has_slow_readers ? kv::kReferenceBytes : 1024;
   UnsentLists::Sizes sizes;
@@ -114,8 +116,8 @@ void Server::send_slowly(RequestId id, const std::shared_ptr<const kv::Outcome>&
   post(time, [this, id](service::Service&) { lists_->remove(id); });
 }
 
-// The more the service holds, the longer the check takes, so the rarer it is. Real clients, which
-// have a facade, do not wait for it.
+// Checks the service's invariants now and then. The check takes longer with more open calls, so it
+// then runs less often. It is skipped with real clients (facade_), which it would slow down.
 void Server::verify_if_due() {
   constexpr std::size_t kLeastRuns = 16;
   const service::Service::Usage held = service_->usage();

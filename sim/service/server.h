@@ -1,4 +1,6 @@
-// One member's service (core/service), with the environment that the real runtime gives it.
+// Runs one member's client API (core/service) in the simulator. Server simulates what vesperd
+// provides to the service: connections, access to the node and its peers, a wall clock, and
+// password hashing.
 #pragma once
 
 #include "core/service/service.h"
@@ -23,20 +25,21 @@ class Server final : public Frontend,
  public:
   Server(Cluster& cluster, NodeId id);
 
-  // Call it before the start. The facade must outlive this.
+  // Call before the member starts. The facade must outlive this object.
   void set_facade(const Facade& facade) { facade_ = &facade; }
-  // Nullptr: the process is down.
+  // Returns nullptr while the process is down.
   const service::Replica* replica() const { return service_ ? this : nullptr; }
   bool is_ready() const { return service_ && service_->is_ready(); }
   bool is_listening() const { return service_ && !service_->is_draining(); }
   // Requires: is_listening().
   std::shared_ptr<Connection> accept();
-  // Nothing while the process is down.
+  // All counts are zero while the process is down.
   service::Service::Usage usage() const {
     return service_ ? service_->usage() : service::Service::Usage();
   }
 
-  // Runs the input after the delay, or when a pause is over; but only in this life of the process.
+  // post() runs the input after the delay; a paused process runs it on resuming. The input is
+  // dropped if the process ends first.
   using Input = std::function<void(service::Service&)>;
   void post(Duration delay, Input input);
 
@@ -81,10 +84,10 @@ class Server final : public Frontend,
   std::optional<service::Service> service_;
   std::optional<UnsentLists> lists_;  // only with a memory limit
   node::MemoryPressure pressure_;     // as the service has reported it
-  std::uint64_t gaps_ = 0;            // more fragmentation, too little for the service to measure
+  std::uint64_t gaps_ = 0;            // simulated fragmentation in bytes, added to each report
   std::uint64_t life_ = 0;
   std::size_t unverified_runs_ = 0;
-  std::vector<Input> held_;  // during a pause
+  std::vector<Input> held_;  // inputs that arrived while the process was paused
   std::vector<std::shared_ptr<Connection>> connections_;
 };
 

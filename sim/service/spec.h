@@ -14,12 +14,12 @@ struct ServiceSpec {
   Range<std::uint64_t> operators;
   Range<std::uint64_t> slow_readers;
   Range<std::uint64_t> boundary_testers;
-  // Not 0: a client compacts the history so often.
+  // The interval at which a client compacts the history; 0: never.
   Range<Duration> compact_every;
   // Clients log in, and an administrator keeps changing their passwords and rights.
   bool users = false;
-  // Both are means for one client: between its steps, and between its pauses, broken connections
-  // and crashes (0: it has none).
+  // Mean intervals for one client. `think_time` is between its operations. `fault_every` is between
+  // its faults (pauses, broken connections and crashes); 0 means no faults.
   Range<Duration> think_time = Duration::milliseconds(400);
   Range<Duration> fault_every = Duration::seconds(10);
 
@@ -33,11 +33,12 @@ struct ServiceSpec {
   Range<std::uint64_t> stream_bytes = 256 * 1024 * 1024;
   Range<std::uint64_t> message_bytes = 1536 * 1024;
   Range<std::uint64_t> keep_alive_window = 256;
-  // Of a stream. The service queues as much again.
+  // The flow-control window of a stream. The service queues up to the same amount behind the
+  // window.
   Range<std::uint64_t> window_bytes = 16 * 1024;
   // Calls that run at a time on one connection, besides the long-lived ones.
   Range<std::uint64_t> call_slots = 4;
-  // The clients take no other turns.
+  // If set, the clients perform only the listed turns (operations).
   std::optional<ClientTurns> only;
 
   bool has_clients() const {
@@ -46,7 +47,8 @@ struct ServiceSpec {
                    slow_readers.high + boundary_testers.high >
                0;
   }
-  // Workload n has the ids from 100 * n on, so a client keeps its draws when others are removed.
+  // The number of clients of each workload. The clients of workload n have the ids from 100 * n on,
+  // so a client keeps its id, and thus its random choices, when other workloads are removed.
   std::array<std::uint64_t, 12> client_counts() const {
     return {0,
             writers.low,
@@ -58,7 +60,7 @@ struct ServiceSpec {
             users,
             0,
             slow_readers.low,
-            0,  // the processes of property tests
+            0,  // these ids are reserved for the processes of property tests
             boundary_testers.low};
   }
   bool has_client(std::uint64_t id) const {

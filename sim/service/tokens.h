@@ -1,7 +1,7 @@
 // Keeps a token invalid for good once a fault has injected the error `invalid_token` for it. A
 // member gives equal tokens to all logins of a user at about the same time, so a new login could
-// get the invalid token again. The client then gets an alias, which is translated back for the
-// member.
+// get the invalid token again. In that case the client gets an alias, which translate() turns back
+// into the genuine token before a member sees it.
 #pragma once
 
 #include <map>
@@ -17,7 +17,7 @@ class EndedTokens {
     if (const auto* token = std::get_if<service::Token>(&presented)) ended_.insert(*token);
   }
 
-  // What a client gets for this token of a member.
+  // The token to give to the client: the genuine token, or an alias if the genuine token has ended.
   service::Token for_client(const service::Token& genuine) {
     service::Token alias = genuine;
     while (ended_.contains(alias)) ++alias.expires;

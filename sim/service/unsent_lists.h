@@ -39,8 +39,8 @@ class UnsentLists {
     lists_.erase(id);
     on_change();
   }
-  // Asserts that the node is told while unread results fill their share of the memory, and that no
-  // list whose client has stalled is kept during that time.
+  // Asserts two things while unread results fill their memory budget: the service reports this
+  // pressure to the node, and the service drops the lists of stalled clients.
   void check_after_run(node::MemoryPressure reported) {
     const Duration delay = waits_.of(WaitKind::kPressure, Duration::milliseconds(10));
     VESPER_CHECK(reported.has_unread_replies == service_.results().is_full());
@@ -79,7 +79,7 @@ class UnsentLists {
     }
 
     UnsentLists& all;
-    std::shared_ptr<const kv::Outcome> outcome;  // null: it is dropped
+    std::shared_ptr<const kv::Outcome> outcome;  // null once the service has dropped the result
     Sizes sizes;
     Instant read_at;
     const std::uint64_t restored = all.service_.freed().restored;
@@ -99,7 +99,7 @@ class UnsentLists {
   const node::Clock& clock_;
   const WaitScales waits_;
   const std::uint64_t share_;
-  Sizes held_;  // at the last change
+  Sizes held_;  // the total of all lists, as of the last on_change()
   Instant had_room_at_;
   std::map<RequestId, List> lists_;
 };

@@ -21,10 +21,11 @@ class Clone final : public std::enable_shared_from_this<Clone>,
                     node::Clients,
                     DiskSchedule {
  public:
-  // It shares the partitions and cuts of the machine `beside`. Requires: the original runs.
+  // The clone is subject to the same partitions and cuts as the machine `beside`. Requires: the
+  // original is running.
   Clone(WorldImpl& world, const Member& original, NodeId beside);
 
-  // False: its node does not start on the copied files.
+  // Returns false if the clone's node cannot start from the copied files.
   bool start();
   void receive(const SharedBytes& frame);
   bool reaches(NodeId machine) const;
@@ -36,7 +37,7 @@ class Clone final : public std::enable_shared_from_this<Clone>,
   void answer(RequestId /*request*/, const node::Answer& /*answer*/) override {}
   void finish_in(storage::DiskLane lane, Duration after) override;
   void take_turn();
-  // Unless the clone has ended by then.
+  // Runs the task after the delay, unless the clone has been destroyed by then.
   void later(Duration delay, std::function<void()> task);
 
   WorldImpl& world_;

@@ -16,7 +16,7 @@ class SimCpu {
 
   void count_input() { ++inputs_; }
   void count_bytes(std::uint64_t bytes) { bytes_ += static_cast<std::int64_t>(bytes); }
-  // `work`: NodeCounts::work. Returns how long the processor is busy.
+  // `work` is the node's running total, NodeCounts::work. Returns how long the processor is busy.
   Duration end_turn(Instant now, std::uint64_t work) {
     const auto keys = static_cast<std::int64_t>(work - std::exchange(work_, work));
     const Duration cost = spec_.per_input.value() * std::exchange(inputs_, 0) +
@@ -25,7 +25,7 @@ class SimCpu {
     free_at_ = now + cost;
     return cost;
   }
-  // The process has ended.
+  // Call when the node's process has ended.
   void reset() { *this = SimCpu(spec_); }
 
  private:

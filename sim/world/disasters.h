@@ -1,6 +1,6 @@
-// What an operator does after a disaster: a restore from a backup, or a forced new cluster. From
-// the first of these on, a world may have several clusters at a time. world_disasters.cc has the
-// code.
+// The state for simulating disaster recovery. Here a "disaster" is a restore from a backup, or a
+// forced new cluster. After the first disaster, a world may contain several clusters at a time.
+// world_disasters.cc has the code.
 #pragma once
 
 #include <cstdint>
@@ -15,26 +15,26 @@ namespace vesper::sim {
 // The arguments of `vesperctl restore --name`.
 struct RestoreOrder {
   SharedBytes backup;
-  std::string token;  // empty: that of the first cluster
+  std::string token;  // the cluster token; empty: the same as the original cluster's
   bool bumps_revision = true;
 };
 
 struct Disasters {
-  // A node that is to force a new cluster, and has not shown its id yet.
+  // A node that was told to force a new cluster, while the new cluster's id is not known yet.
   struct Forcing {
     NodeId node;
     std::uint32_t life = 0;
   };
 
   std::uint64_t count = 0;
-  // The cluster that the last one has made. The world's leader and members are those of it.
+  // The cluster that the latest disaster created. World::leader() and members() refer to it.
   std::optional<ClusterId> newest;
   std::optional<Forcing> forcing;
-  // They hear nothing from the first disaster on.
+  // Observers that assume a single history of the store. The first disaster detaches them.
   Observers of_one_history;
 };
 
-// Requires: no deleted keys are being swept.
+// Requires: the store is not in the middle of a large delete, which it applies in slices.
 StoreContents contents_of(const kv::Store& store);
 
 }  // namespace vesper::sim

@@ -8,8 +8,8 @@
 
 namespace vesper::sim {
 
-// The part of a member's process that stands between its clients and its node. The world drives it
-// together with the node; sim/service/server.h implements it.
+// The part of a member's process between the clients and the node. The world drives the frontend
+// together with the node. sim/service/server.h has the implementation.
 class Frontend {
  public:
   virtual ~Frontend() = default;
@@ -18,10 +18,10 @@ class Frontend {
   // The answer to a request from World::submit. Called from within a turn.
   virtual void on_answer(RequestId id, const node::Answer& answer) = 0;
   virtual void after_turn() = 0;
-  // By the node's clock.
+  // When the frontend next needs a turn, by the node's clock.
   virtual Instant next_deadline() const = 0;
   virtual void on_resume() = 0;
-  // Like SIGTERM. It calls World::exit when it is ready.
+  // Begins a graceful stop, like SIGTERM. The frontend calls World::exit when it has finished.
   virtual void on_terminate() = 0;
   // The node has stopped itself.
   virtual void on_stop() = 0;

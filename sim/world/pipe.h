@@ -1,5 +1,6 @@
-// Models a bandwidth that two lanes share, for one direction of a link or for a disk. Each lane
-// passes its items in order. While both lanes have items, each lane gets half of the bandwidth.
+// Models the limited bandwidth of a disk, or of one direction of a link. Two queues, called lanes,
+// share the bandwidth. Each lane transmits its items in order. While both lanes have items, each
+// lane gets half of the bandwidth.
 #pragma once
 
 #include <algorithm>
@@ -12,7 +13,7 @@
 
 namespace vesper::sim {
 
-// `Lane` is an enum with the values 0 and 1. No call may have a `now` after next_at().
+// `Lane` is an enum with the values 0 and 1. All methods require `now` <= next_at().
 template <class Lane, class Item>
 class Pipe {
  public:
@@ -28,7 +29,7 @@ class Pipe {
     to.items.push_back({std::move(item), bytes * kNanobitsOfByte});
   }
 
-  // When the next item has passed, unless another call comes before.
+  // When the next item will be fully transmitted, unless the items or the bandwidth change first.
   Instant next_at() const {
     Instant next = Instant::never();
     for (const Queue& each : queues_) {
@@ -40,7 +41,7 @@ class Pipe {
     return next;
   }
 
-  // An item that has passed, if there is one.
+  // Removes and returns a fully transmitted item, if there is one.
   std::optional<Item> pop(Instant now) {
     advance(now);
     for (Queue& each : queues_) {
@@ -53,7 +54,7 @@ class Pipe {
     return std::nullopt;
   }
 
-  // How long all items need.
+  // The time needed to transmit all remaining items.
   Duration backlog() const {
     std::uint64_t bytes = 0;
     for (const Queue& each : queues_) {
@@ -62,7 +63,7 @@ class Pipe {
     }
     return bandwidth_.time_for(bytes);
   }
-  // Of the items behind the one that is passing.
+  // The size of the lane's items, except the item that is being transmitted.
   std::uint64_t waiting_bytes(Lane lane) const {
     return queues_[static_cast<std::size_t>(lane)].waiting_bytes;
   }
@@ -74,15 +75,16 @@ class Pipe {
   }
 
  private:
-  // A bit per second is a nanobit per nanosecond, so no rounding error adds up.
+  // Sizes are in nanobits: a bit per second is a nanobit per nanosecond, so progress needs no
+  // rounding.
   static constexpr std::uint64_t kNanobitsOfByte = 8'000'000'000;
 
   struct Queued {
     Item item;
-    std::uint64_t nanobits = 0;  // that have not passed
+    std::uint64_t nanobits = 0;  // still to transmit
   };
   struct Queue {
-    std::list<Queued> items;  // an empty deque would allocate, and most pipes are never used
+    std::list<Queued> items;  // not a deque, which allocates even for the many unused pipes
     std::uint64_t waiting_bytes = 0;
   };
 

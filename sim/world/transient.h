@@ -1,5 +1,6 @@
-// The states that a node only passes through. Most bugs need a fault during one of them, so steps
-// can aim at them with the selector `in[...]`, and a hunt counts the pairs of state and fault.
+// The transient states of a node, such as an election. Most bugs need a fault during such a state.
+// So a scenario's steps can select a node by its state with `in[...]`, and a hunt counts which
+// faults have hit which states.
 #pragma once
 
 #include <cstdint>
@@ -13,18 +14,18 @@ class World;
 
 enum class Transient : std::uint8_t {
   kBootstrap,
-  kRestart,   // its store is not yet as new as before
-  kElection,  // it is a candidate
-  kTakeover,  // it leads, and has committed nothing in its term
+  kRestart,   // the node has restarted, and knows no leader or has a stale store
+  kElection,  // the node is a candidate
+  kTakeover,  // the node leads, but has committed nothing in its term
   kHandover,
   kCatchUp,
-  kSnapshot,  // it writes its own
-  kInstall,   // it receives its leader's
+  kSnapshot,  // the node is writing a snapshot
+  kInstall,   // the node is receiving the leader's snapshot
   kMemberChange,
-  kRepair,  // its log is in doubt
+  kRepair,  // the node is in doubt, because its disk has lost entries
   kFullDisk,
-  kSweep,    // it applies a large delete in slices
-  kRestore,  // it has no leader after a disaster
+  kSweep,    // the node is applying a large delete in slices
+  kRestore,  // the node has no leader after a restore or a forced new cluster
 };
 
 inline constexpr std::string_view kTransientNames[] = {

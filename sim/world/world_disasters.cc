@@ -1,4 +1,4 @@
-// Backups, restores and forced new clusters.
+// The part of World that simulates backups, restores and forced new clusters.
 #include <algorithm>
 #include <iterator>
 
@@ -11,7 +11,7 @@ namespace vesper::sim {
 
 namespace {
 
-// With the number of the disaster, it draws a restored directory's incarnation.
+// The key for drawing a restored directory's random incarnation. Each restore gets its own draw.
 constexpr DrawKey kRestoredIncarnation{Purpose::kIdentity, limits::kNodes + 1};
 
 node::InitialCluster initial_cluster_with(const std::string& token, std::uint32_t count) {
@@ -115,14 +115,16 @@ bool World::force_new_cluster(NodeId node) {
 
 // --- The cluster that the world follows ---
 
-// It may be the old one after all: a sole member, for example, has nothing to force.
+// Once the forced node has started, the world follows that node's cluster. This may still be the
+// old cluster: for example, forcing changes nothing for a sole member.
 void WorldImpl::note_forced_cluster(const Member& seen) {
   if (seen.id != disasters.forcing->node || seen.node->raft() == nullptr) return;
   follow_cluster(seen.node->view().cluster, seen.node->raft()->configuration());
 }
 
 bool WorldImpl::is_in_newest_cluster(const Member& running) const {
-  // If a crash has interrupted the forced start, the old cluster counts again.
+  // During a forced start, no node is in the newest cluster. If a crash has interrupted that start,
+  // the previous cluster counts as the newest again.
   const auto& forcing = disasters.forcing;
   if (forcing && member(forcing->node).life <= forcing->life) return false;
   return !disasters.newest || running.node->view().cluster == *disasters.newest;

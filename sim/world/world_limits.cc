@@ -1,4 +1,4 @@
-// The time that links, disks and processors take if a scenario limits them.
+// The part of World that simulates limited link bandwidth, disk throughput and CPU speed.
 #include <algorithm>
 #include <utility>
 
@@ -8,9 +8,10 @@ namespace vesper::sim {
 
 namespace {
 
-constexpr Size kRealQueue{std::uint64_t{8} << 20};  // net/peers/link.h
+constexpr Size kRealQueue{std::uint64_t{8} << 20};  // vesperd's send queue (net/peers/link.h)
 
-// Earlier events of the pipe stay in the queue, and find that nothing has passed.
+// Schedules the event for the pipe's next finished item. Outdated events of the pipe need not be
+// cancelled: they find no finished item, and do nothing.
 void await_pipe(EventQueue& queue, const Member& owner, Event event) {
   event.generation = owner.life;
   event.who = owner.id.value();
@@ -30,7 +31,8 @@ void await_disk(EventQueue& queue, const Member& owner) {
 
 // --- Links ---
 
-// As in a real link, a full lane drops all that waits, and one long frame does not count.
+// As in vesperd, a send queue (lane) that overflows drops all its waiting frames, and one oversized
+// frame does not count towards the queue's limit.
 void WorldImpl::enqueue(NodeId to, Member::Outgoing outgoing) {
   Member& from = member(outgoing.frame.from);
   const LinkSpec& link = links.config(from.id, to);

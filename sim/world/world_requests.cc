@@ -1,4 +1,4 @@
-// Requests to the nodes and their answers, and the graceful stops of frontends.
+// The part of World that passes requests to nodes, routes the answers, and stops nodes gracefully.
 #include <utility>
 
 #include "sim/world/answers.h"
@@ -8,7 +8,7 @@ namespace vesper::sim {
 
 // This bit is set in the id of an operator's request.
 constexpr std::uint64_t kOfOperator = std::uint64_t{1} << 63;
-// And this one in that of a frontend.
+// This bit is set in the id of a frontend's request.
 constexpr std::uint64_t kOfFrontend = std::uint64_t{1} << 62;
 
 // --- Requests ---

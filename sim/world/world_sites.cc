@@ -1,7 +1,8 @@
-// Machines that are copied or moved. Every address of an id leads to its machine, except those that
-// the machine has left and that of its clone. Only frames from and to such an id need the Roster of
-// the other end. A handshake takes no time, and a process keeps its ProcessId over restarts, so
-// that late frames of an earlier life still arrive.
+// The part of World that simulates cloned and moved machines. Every address of a member leads to
+// the member's machine, except the addresses that it has moved away from and the address of its
+// clone. So the simulator consults a peer's Roster, which decides what process counts as a member,
+// only for frames from or to a cloned or moved member. A handshake takes no time. A process keeps
+// its ProcessId across restarts, so that delayed frames from before a restart still arrive.
 #include <fmt/format.h>
 
 #include "sim/world/clone.h"
@@ -15,7 +16,8 @@ node::PeerClaim WorldImpl::new_site(NodeId id) {
   return {id, process, fmt::format("{}@site{}", name_of(id), process.value())};
 }
 
-// A real node's first membership change records the addresses of all.
+// Fills in missing addresses, because in vesperd the first membership change records the addresses
+// of all members.
 void Member::meet(const node::AddressRecord& record) {
   std::vector<std::string> addresses;
   for (const auto& each : world_.members) addresses.push_back(name_of(each->id));
@@ -24,7 +26,7 @@ void Member::meet(const node::AddressRecord& record) {
   roster.meet(std::move(whole));
 }
 
-// As the runtime does, it takes the first address at which a process answers.
+// Like vesperd, connects to the first of the peer's addresses at which a process answers.
 const node::PeerClaim* WorldImpl::dial(Member& from, const Member& to) {
   for (const std::string& url : from.roster.urls_of(to.id)) {
     const bool is_of_clone = to.clone && url == to.clone->claim().url;

@@ -4,7 +4,8 @@ namespace vesper::sim::hunt {
 
 namespace {
 
-// The first fault, which leads to the state. Returns the node that is likely to get into it.
+// Adds an episode's first fault, which provokes `state`. Returns the node likely to enter the
+// state.
 Selector provoke(StepChain& chain, Transient state) {
   using enum Transient;
   if (state == kBootstrap || state == kRestore) return chain.any_node();
@@ -21,7 +22,7 @@ Selector provoke(StepChain& chain, Transient state) {
     take_away(the_leader());
   } else if (state == kCatchUp || state == kInstall) {
     take_away(who);
-    // The node misses more than writes.
+    // Sometimes the absent node also misses a membership change.
     if (chain.percent(35)) change_members(chain, who);
     chain.then<actions::Note>(time * 9 / 10);
     if (state == kInstall && chain.percent(50)) save_snapshot(chain, the_leader());
@@ -67,10 +68,11 @@ Selector aim_at(StepChain& chain, Transient state) {
   chain.expect_to_wait(chain.election);
   Selector who =
       chain.pin({.kind = Selector::Kind::kIn, .number = static_cast<std::uint32_t>(state)});
-  // A change of members has several entries.
+  // A membership change has several phases. Often wait for the phase of joint consensus.
   if (state == Transient::kMemberChange && chain.percent(60))
     who = chain.choose(chain.when<actions::Note>("leader.joint == 1"), the_leader());
-  // Into one of its later steps, each of which takes a message or a sync.
+  // Sometimes wait for a later phase of the state. Each phase takes about one message and one
+  // fsync.
   const Duration step = mean_of(chain.scenario.network.delay) + mean_of(chain.scenario.disk.sync);
   if (chain.percent(50)) chain.then<actions::Note>(chain.percent_of(step, 1, 400));
   return who;

@@ -14,14 +14,15 @@ namespace vesper::sim::hunt {
 struct Aim {
   Transient state;
   std::uint64_t weight;
-  std::span<const FaultKind> fitting;  // the faults of what a node needs most in that state
+  std::span<const FaultKind> fitting;  // faults of the resource that the state depends on most
 };
 
 // The states that the scenario can reach.
 std::vector<Aim> aims_in(const Scenario& scenario);
 // Adds a fault that leads to the state. Returns a node in the state, or one that is about to be.
 Selector aim_at(StepChain& chain, Transient state);
-// Adds one of the faults. False: none of them fits the scenario and is permitted by the chain.
+// Adds a random fault of `kinds`. Returns false if it finds none that both fits the scenario and is
+// permitted by the chain.
 bool strike(StepChain& chain, std::span<const FaultKind> kinds, const Selector& who);
 // With `ends_load`, the clients stop before the second fault, so that no request heals the damage.
 void draw_episode(StepChain& chain, std::span<const FaultKind> kinds, bool ends_load);

@@ -5,7 +5,7 @@ namespace vesper::sim::hunt {
 
 namespace {
 
-// Sometimes for longer than a lease lasts.
+// Transfers leadership repeatedly. Sometimes the series lasts longer than a lease's TTL.
 void hand_over_often(StepChain& chain, const Selector& /*who*/) {
   const bool is_long = chain.percent(25);
   const Duration term = ms(chain.between(is_long ? 1000 : 100, 1900));
@@ -18,7 +18,7 @@ void restart_in_turn(StepChain& chain, const Selector& /*who*/) {
   chain.expect_to_wait(ms(700 * chain.nodes));
 }
 
-// The transfer holds writes up, and fails.
+// Transfers leadership to a faulty follower, so that the transfer blocks writes and then fails.
 void hand_over_in_vain(StepChain& chain, const Selector& /*who*/) {
   if (chain.nodes < 3) return;
   const Selector target = chain.pin(chain.any_follower());
@@ -32,7 +32,8 @@ void raise_version(StepChain& chain, const Selector& who) {
   if (chain.percent(50)) chain.weighted(disk_faults()).add(chain, who);
 }
 
-// The lineages of a disaster go by directories, and know no copy of one.
+// Clones or moves a machine. Scenarios with a restore or a forced new cluster are skipped, because
+// their checker tracks each data directory and does not allow for copies.
 void copy_or_move(StepChain& chain, const Selector& who) {
   if (chain.nodes < 3 || has_disaster(chain.scenario)) return;
   chain.await_bootstrap();
@@ -51,8 +52,8 @@ std::vector<Selector> machines_from(std::uint64_t first, std::uint64_t end) {
   return all;
 }
 
-// Each restore leaves out a minority, which keeps what an earlier one, or the first cluster, has
-// left on its disk.
+// Restores the cluster from a backup, often without a minority of the nodes. Those nodes may keep
+// their data from the original cluster or from an earlier restore.
 void restore(StepChain& chain, actions::Restore how, bool is_first) {
   std::vector<Selector> nodes = chain.shuffled_nodes();
   const std::uint64_t minority = (chain.nodes - 1) / 2;
@@ -84,7 +85,7 @@ void restore_repeatedly(StepChain& chain) {
   }
 }
 
-// The survivor goes on alone, and new machines join it.
+// Forces a new cluster that consists of one surviving node, and then adds spare machines to it.
 void force_and_regrow(StepChain& chain) {
   const Selector survivor = chain.pin(chain.leader_or_any());
   chain.when<actions::Note>(survivor.name + ".durable > 0");
@@ -116,13 +117,13 @@ void hand_over(StepChain& chain, const Selector& /*who*/) {
   if (chain.percent(60)) step.to = chain.any_follower();
 }
 
-// Otherwise all nodes have their snapshots at the same entries.
+// Without such requested snapshots, all nodes would take their snapshots at the same indexes.
 void save_snapshot(StepChain& chain, const Selector& who) {
   chain.on<actions::Snapshot>(who);
   chain.scenario.steps.back().name = "saved" + chain.fresh_name();
 }
 
-// Up to two voters leave and up to two join. Once in a run, one leaves because its disk is lost.
+// Up to two voters leave and up to two join. At most once per run, a leaving voter's disk is wiped.
 void change_members(StepChain& chain, const Selector& /*who*/) {
   const Scenario& scenario = chain.scenario;
   if (scenario.cluster.spares.value() == 0 || has_step<actions::ForceNewCluster>(scenario)) return;
@@ -135,7 +136,7 @@ void change_members(StepChain& chain, const Selector& /*who*/) {
   }
   for (std::uint64_t gone = chain.below(3); gone > 0 && voters.size() > 1; --gone) {
     const auto leaving = voters.begin() + static_cast<std::ptrdiff_t>(chain.below(voters.size()));
-    // A sole initial member with an empty disk bootstraps another cluster if it is cut off.
+    // Never wipe the only initial member: if it is cut off, it would bootstrap a second cluster.
     if (chain.nodes > 1 && voters.size() > 2 && !has_step<actions::Wipe>(scenario) &&
         !has_disaster(scenario) && chain.percent(20)) {
       chain.when<actions::Wipe>("successes > 0 or leader exists") = {{{*leaving}},
@@ -151,7 +152,8 @@ void change_members(StepChain& chain, const Selector& /*who*/) {
   chain.expect_to_wait(chain.election);
 }
 
-// The operator first asks too early.
+// A rolling upgrade. The operator tries to raise the cluster version too early, while a node still
+// runs the old build, and tries again after starting the rolling restart.
 void upgrade(StepChain& chain, Duration at) {
   chain.scenario.cluster.old_nodes = 1;
   chain.scenario.cluster.upgrade_at = at;

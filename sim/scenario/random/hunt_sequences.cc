@@ -1,4 +1,5 @@
-// Faults of messages and of several nodes, in orders that are critical for consensus.
+// Fault sequences for hunts. They hit messages or several nodes, in orders that are likely to
+// expose bugs in consensus.
 #include "sim/scenario/random/hunt_faults.h"
 
 namespace vesper::sim::hunt {
@@ -79,7 +80,7 @@ void delay_messages(StepChain& chain, const Selector& who) {
   chain.expect_to_wait(delay);
 }
 
-// They often arrive in another term, or in another life of the node.
+// Holds messages back, so that they often arrive in a later term or after the node has restarted.
 void hold_messages(StepChain& chain, const Selector& who) {
   decide_on_messages<actions::Hold>(chain, who);
   if (chain.percent(30)) crash(chain, who);
@@ -99,8 +100,8 @@ void replay_messages(StepChain& chain, const Selector& who) {
   }
 }
 
-// Frames from another cluster. They use the id of only one node, and never come with membership
-// changes: a node gives up if most others seem to be in another cluster.
+// Sends frames from another cluster. A node gives up if most of its peers seem to be in another
+// cluster. So all these frames use one sender id, and runs with membership changes get none.
 void send_strays(StepChain& chain, const Selector& /*who*/) {
   const Scenario& scenario = chain.scenario;
   if (chain.nodes < 3 || scenario.cluster.spares.value() > 0 || has_disaster(scenario)) return;
@@ -152,8 +153,9 @@ void hand_back(StepChain& chain, const Selector& old) {
   chain.when<actions::Note>("leader == " + old.name);
 }
 
-// A leader receives answers from its earlier leadership. Both last about equally long, so that
-// their heartbeat rounds have the same numbers. The leader's own messages are lost by then.
+// A re-elected leader receives replies from its earlier term. It has led about equally long in both
+// terms, so the old replies carry heartbeat round numbers that look current. Meanwhile its outgoing
+// links are cut, so it gets no current replies.
 void answer_earlier_term(StepChain& chain, const Selector& /*who*/) {
   const Duration election = chain.election;
   chain.then<actions::Transfer>();
@@ -172,8 +174,8 @@ void answer_earlier_term(StepChain& chain, const Selector& /*who*/) {
   get_at(chain, old, ms(chain.below(20)));
 }
 
-// A leader is cut off with one follower and appends entries to both logs. The next leader
-// truncates both. Then the first one leads again and receives the old replies of that follower.
+// A leader is cut off with one follower and appends entries to both logs. The next leader truncates
+// both logs. Then the first leader is re-elected and receives that follower's old replies.
 void acknowledge_truncated_entries(StepChain& chain, const Selector& /*who*/) {
   if (chain.nodes < 5) return;
   const Selector old = chain.pin(the_leader());
@@ -190,7 +192,8 @@ void acknowledge_truncated_entries(StepChain& chain, const Selector& /*who*/) {
   chain.then<actions::Release>(chain.percent_of(chain.election, 60, 140));
 }
 
-// The leader hands over, and a partition hides the election from it and one follower.
+// The leader transfers leadership, but a partition hides the election from the old leader and one
+// follower. Both then get reads.
 void read_beside_successor(StepChain& chain, const Selector& /*who*/) {
   if (chain.nodes < 3) return;
   const Selector old = chain.pin(the_leader());
@@ -205,7 +208,8 @@ void read_beside_successor(StepChain& chain, const Selector& /*who*/) {
   }
 }
 
-// The successor campaigns when the leader has given the transfer up, and may not hear of it.
+// Delays TimeoutNow, so that the successor may campaign after the leader has abandoned the
+// transfer. Often the old leader is also cut off from that election, and gets reads.
 void hand_over_late(StepChain& chain, const Selector& /*who*/) {
   const Selector old = chain.pin(the_leader());
   chain.then<actions::Transfer>();

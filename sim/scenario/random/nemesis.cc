@@ -16,7 +16,8 @@ bool has_word(const std::vector<std::string>& words, std::string_view word) {
   return std::find(words.begin(), words.end(), word) != words.end();
 }
 
-// A hunt's own partitions have random groups. This one has one of the named shapes.
+// Adds a partition with one of the named shapes. The partitions of a hunt have random groups
+// instead.
 void partition_in_shape(StepChain& chain, const Selector& who) {
   using enum PartitionShape;
   auto& partition = chain.on<actions::Partition>(who);
@@ -43,7 +44,7 @@ bool shares_key_with_clients(const Scenario& scenario, const Action& action) {
 
 std::function<bool(const Step&)> permits_only(std::vector<std::string> kinds,
                                               const Scenario& scenario) {
-  // These faults show only after a restart.
+  // Permit crashes too, because damage and disk errors show only after a restart.
   if (has_word(kinds, "damage") || has_word(kinds, "disk-error")) kinds.emplace_back("crash");
   return [kinds = std::move(kinds), &scenario](const Step& step) {
     if (makes_calls(step.action)) return shares_key_with_clients(scenario, step.action);
@@ -51,7 +52,7 @@ std::function<bool(const Step&)> permits_only(std::vector<std::string> kinds,
   };
 }
 
-// Gives the new steps, from `first` on, what the table says about each fault.
+// Copies the line, `name` and `keep_quorum` of [nemesis] to the new steps, which begin at `first`.
 void label_faults(Scenario& scenario, std::size_t first, const NemesisSpec& spec) {
   std::uint64_t round = last_round(scenario.steps);
   bool has_fault = false;
@@ -64,7 +65,7 @@ void label_faults(Scenario& scenario, std::size_t first, const NemesisSpec& spec
     if (!spec.name.empty()) step.round = ++round;
   }
   if (has_fault || spec.name.empty()) return;
-  // Expectations refer to the name, so some step must have it.
+  // No fault was drawn. Expectations may refer to the name, so give it to the first new step.
   scenario.steps[first].name = spec.name;
   scenario.steps[first].round = ++round;
 }

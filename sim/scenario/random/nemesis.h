@@ -14,7 +14,8 @@ std::vector<std::string> nemesis_kinds();
 // The default of `kinds`: the faults that lose no data and leave the members as they are.
 std::vector<std::string> usual_nemesis_kinds();
 
-// Appends the steps for the scenario's seed, and removes the table. Requires: all else is drawn.
+// Appends the steps for the scenario's seed, and removes the table. Requires: all other random
+// choices of the scenario have been made.
 void draw_nemesis(Scenario& scenario);
 
 }  // namespace vesper::sim

@@ -62,7 +62,8 @@ std::vector<Selector> all_selectors(Step& step) {
   return all;
 }
 
-// Each random word in one step gets other nodes. Requires: has_enough_nodes.
+// Replaces the step's random words, such as "minority", by nodes. No node is chosen twice.
+// Requires: has_enough_nodes.
 void choose_nodes(Dice& dice, std::uint64_t nodes, const std::set<std::string>& given, Step& step) {
   std::vector<Selector> taken = all_selectors(step);
   const auto take_follower = [&] {
@@ -116,7 +117,7 @@ class Unroller {
       for (Step& step : copy) {
         step.repeats.reset();
         step.round = round;
-        // Without `times`, nothing says how many rounds must fit into the run.
+        // Without `times`, the run may end before a later round, so those rounds are optional.
         step.optional = step.optional || (i > 0 && !repeats_.times);
         steps.push_back(std::move(step));
       }
@@ -124,8 +125,8 @@ class Unroller {
   }
 
  private:
-  // A round without a fixed time follows the last step of the round before it. So the fixed delays
-  // within a round count as part of the interval.
+  // Delays a round that has no fixed start time. The delay counts from the last step of the
+  // previous round, so the delays within a round are subtracted from the interval.
   static void wait_first(Duration interval, std::vector<Step>& round) {
     for (const Step& step : std::span(round).subspan(1)) interval = interval - step.time.low;
     if (round.front().trigger != Trigger::kAfter) {
@@ -210,7 +211,7 @@ void choose_in_steps(Scenario& scenario) {
   for (std::size_t i = 0; i < scenario.steps.size(); ++i) {
     Step& step = scenario.steps[i];
     Dice dice(choices_for(scenario.seed, "step.choice", i));
-    // A name counts as given if any of the step's choices gives it.
+    // A name counts as defined if any of the step's alternative actions defines it with `as`.
     std::vector<std::string> names;
     if (const OnNodes* on = nodes_of(step.action)) names.push_back(on->as);
     for (const Action& each : step.alternatives) {

@@ -11,13 +11,14 @@
 
 namespace vesper::sim {
 
-// "random", "follower[random]", "minority" or "majority". A step may still give one of these words
-// to a node with `as`, and then the word means that node.
+// Whether the name is "random", "follower[random]", "minority" or "majority". If a step uses such a
+// word to name a node with `as`, the word means that node in later steps.
 bool is_random_word(std::string_view name);
 // Whether the word stands for several nodes.
 bool is_random_group(std::string_view name);
 
-// Whether each random word of the step can get nodes of its own. `given`: the names from `as`.
+// Whether the cluster is large enough to give different nodes to all random words of the step.
+// `given` has the names that earlier steps have defined with `as`.
 bool has_enough_nodes(Step step, std::uint64_t nodes, const std::set<std::string>& given);
 
 // How many rounds a step has at most. Requires: the step repeats.
@@ -32,9 +33,10 @@ void choose_in_steps(Scenario& scenario);
 
 // The random numbers for one part of a scenario. They do not depend on the other parts.
 RandomStream choices_for(std::uint64_t seed, std::string_view part, std::uint64_t place);
-// A whole number of milliseconds, which keeps the times in a saved file short.
+// Draws a duration from the range in whole milliseconds, so that saved files have short numbers.
 Duration draw_interval(Dice& dice, const Range<Duration>& range);
-// Leaves one shape, and lists the nodes in the order in which they take their places in it.
+// Picks one of the partition's shapes, and lists the nodes in the order of their roles in that
+// shape.
 void choose_shape(Dice& dice, std::uint64_t nodes, actions::Partition& partition);
 
 }  // namespace vesper::sim
