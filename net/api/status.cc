@@ -79,7 +79,7 @@ void add_disk(const node::DiskUse& disk, JsonObject& json) {
 }
 
 void add_replacements(const node::ReplacementReport& report, JsonObject& json) {
-  json.array("replacements");
+  json.add("replaced", report.completed).array("replacements");
   if (const auto& running = report.running)
     json.object().add("lost", running->lost).add("substitute", running->substitute).end();
   for (const auto& [lost, why] : report.waiting)

@@ -133,7 +133,8 @@ class Rewriter {
         parts[place] += join_tables({*table});
       } else if (own->meaning.size() <= 1) {
         parts[place] += merged(*own, *table);
-      } else if (const auto rest = std::span(table, tables.end());
+      } else if (const auto rest =
+                     std::span(tables).subspan(static_cast<std::size_t>(table - tables.begin()));
                  begins_with(rest, own->meaning)) {
         parts[place] += as_written(*own);
         table += static_cast<std::ptrdiff_t>(own->meaning.size() - 1);

@@ -64,7 +64,25 @@ class Replica:
         return self.pod
 
 
-def the_pods_form_a_cluster_and_survive_new_addresses_and_a_lost_volume(programs):
+def lose_volume_under_load(replica, other):
+    """Writes at `other` until the empty pod has replaced its member. Returns the acknowledged keys."""
+    lost, written = other.etcdctl.members()[replica.name]["ID"], []
+    replica.pod.stop(signal.SIGKILL)
+    shutil.rmtree(f"{replica.name}/data")
+    replica.start()
+
+    def writes_until_replaced():
+        key = f"load/{replica.name}/{len(written)}"
+        other.etcdctl("put", key, "1")
+        written.append(key)
+        lines = other.etcdctl("member", "list").splitlines()
+        return len(lines) == 3 and not any(line.startswith(f"{lost:x},") or line.endswith("true") for line in lines)
+    eventually(writes_until_replaced, f"{replica.name} replaces its member")
+    replica.pod.wait_ready()
+    return written
+
+
+def the_pods_form_a_cluster_and_survive_new_addresses_and_lost_volumes(programs):
     with Testbed() as bed:
         image, (specs, secrets) = Image(programs), apply_the_page(bed)
         replicas = first, second, third = [Replica(bed, image, spec, secrets) for spec in specs.values()]
@@ -77,17 +95,12 @@ def the_pods_form_a_cluster_and_survive_new_addresses_and_a_lost_volume(programs
             check_equal(each.pod.stop(), 0, "the status after SIGTERM")
             each.start().wait_ready()
 
-        lost = first.etcdctl.members()[second.name]["ID"]
-        second.pod.stop(signal.SIGKILL)
-        shutil.rmtree(f"{second.name}/data")
-        empty = second.start()
-        eventually(lambda: empty.process.poll() is not None or empty.passes("livenessProbe"), "the empty pod starts")
-        first.pod.wait_ready()
-        check(not empty.passes("readinessProbe"), "a member without its data is ready")
-        first.etcdctl("member", "remove", f"{lost:x}")
-        first.etcdctl("member", "add", second.name, f"--peer-urls=https://{second.domain}:2380")
-        empty.stop()
-        second.start().wait_ready()
+        written = []
+        for each, other in zip(replicas, (second, third, first)):
+            written += lose_volume_under_load(each, other)
+        for each in replicas:
+            held = each.etcdctl("get", "--prefix", "--keys-only", "load/").split()
+            check_equal(set(written) - set(held), set(), f"acknowledged keys that {each.name} lacks")
 
         first.pod.stop(signal.SIGKILL)
         eventually(lambda: second.etcdctl("put", "later", "1"), "a write that needs the new member's vote")
@@ -95,4 +108,4 @@ def the_pods_form_a_cluster_and_survive_new_addresses_and_a_lost_volume(programs
         check_equal(sorted(third.etcdctl.members()), sorted(specs), "the members")
 
 
-main([the_pods_form_a_cluster_and_survive_new_addresses_and_a_lost_volume])
+main([the_pods_form_a_cluster_and_survive_new_addresses_and_lost_volumes])

@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include <functional>
 #include <map>
 
 #include "core/offline/survivor.h"
@@ -38,7 +39,10 @@ class Start final : Clock, BootstrapPeers, BootstrapLog {
         if (const auto done = disk.step(DiskLane::kLog)) bootstrap.on_disk_done(done->status);
       } else if (!asked_.empty()) {
         bootstrap.on_answer(read_record(std::exchange(asked_, {})));
+      } else if (const auto answer = std::exchange(replacement_, std::nullopt)) {
+        bootstrap.on_replacement_answer(*answer);
       } else {
+        on_pause();
         now_ = bootstrap.next_deadline();
         bootstrap.on_time();
       }
@@ -57,10 +61,16 @@ class Start final : Clock, BootstrapPeers, BootstrapLog {
   MemoryDisk disk;
   std::map<std::string, PeerAnswer, std::less<>> answers;  // by URL
   std::string warnings;
+  std::function<Status(NodeId lost)> on_replace;
+  std::function<void()> on_pause = [] {};
 
  private:
   Instant now() const override { return now_; }
   void ask(const std::string& url) override { asked_ = url; }
+  void ask_to_replace(const std::string& /*url*/, const PeerAnswer& /*members*/,
+                      NodeId lost) override {
+    replacement_ = on_replace(lost);
+  }
   Result<PeerAnswer> read_record(std::string_view record) const override {
     const auto found = answers.find(record);
     if (found == answers.end()) return Error{ErrorCode::kUnavailable, "does not answer"};
@@ -73,6 +83,7 @@ class Start final : Clock, BootstrapPeers, BootstrapLog {
 
   Instant now_;
   std::string asked_;
+  std::optional<Status> replacement_;
   std::uint64_t lives_ = 0;
 };
 
@@ -241,6 +252,65 @@ TEST_CASE("a node with --join waits to be added, and then starts without an answ
 
   joining.join = {"gone"};
   CHECK(start.finish(joining).value().is_member);
+}
+
+raft::Configuration three_at_urls() {
+  auto members = raft::Configuration::of_founders({Incarnation(7), Incarnation(8), Incarnation(9)});
+  members.fill_addresses({"u0", "u1", "u2"});
+  return members;
+}
+
+TEST_CASE(
+    "with --auto-replace, an empty node waits beyond its timeout, and joins as the substitute") {
+  BootstrapOptions options = as_b();
+  SUBCASE("by name") {}
+  SUBCASE("with an ip list") {
+    options = {.id = NodeId(1), .ip_list = {"u0", "u1", "u2"}};
+  }
+  options.auto_replaces = true;
+  Start start;
+  start.answers["u0"] = leader_of(three_at_urls());
+  int requests = 0;
+  start.on_replace = [&](NodeId lost) -> Status {
+    CHECK(start.disk.list().value().empty());
+    if (++requests < 200) return Error{ErrorCode::kUnavailable, "no quorum"};
+    start.answers["u0"] = leader_of(three_at_urls().with_substitute(lost, "u1").value());
+    return Error{ErrorCode::kUnavailable, "the answer is lost"};
+  };
+  const Place place = start.finish(options).value();
+  CHECK(requests == 200);
+  CHECK(place.id == NodeId(3));
+  CHECK(place.join_by == std::vector{NodeId(0), NodeId(2)});
+  CHECK(start.warnings.find("waits to replace n1: no quorum") != std::string::npos);
+}
+
+TEST_CASE("with --auto-replace, a node that a cluster has called never takes its initial id") {
+  Start start;
+  int pauses = 0;
+  start.on_pause = [&] {
+    if (++pauses == 5)
+      start.answers["u9"] = leader_of(three_at_urls().with_substitute(NodeId(1), "u1").value());
+  };
+  BootstrapOptions options{.id = NodeId(1), .ip_list = {"u0", "u1", "u2"}, .auto_replaces = true};
+  CHECK(start.finish(options).value().id == NodeId(1));
+  options.caller = "u9";
+  CHECK(start.finish(options).value().id == NodeId(3));
+}
+
+TEST_CASE("a substitute that loses its data is succeeded at the address of the same voter") {
+  CHECK(!three_at_urls().replacement());
+  const auto first = three_at_urls().with_substitute(NodeId(1), "u1").value();
+  CHECK(first.replacement() == raft::Replacement{NodeId(1), NodeId(3)});
+  const auto second = first.with_substitute(NodeId(3), "moved").value();
+  CHECK(second.replacement() == raft::Replacement{NodeId(1), NodeId(4)});
+  CHECK(second.members().size() == 4);
+  CHECK(second.find(NodeId(4))->becomes_voter);
+  CHECK(!first.with_substitute(NodeId(3), "u2").ok());
+
+  const auto learner =
+      three_at_urls().with_learner("u3").value().with_substitute(NodeId(3), "u3").value();
+  CHECK(!learner.replacement());
+  CHECK(!learner.find(NodeId(4))->becomes_voter);
 }
 
 }  // namespace

@@ -155,6 +155,11 @@ NodeStatus node_status_in(const rapidjson::Value& value, const std::string& addr
   if (value.HasMember("time_ms")) status.machine = machine_in(json, asked_at);
   for (const JsonFields each : json.list("ignored_callers"))
     status.ignored_callers.emplace_back(each.whole("id"), each.text("address"));
+  for (const JsonFields each : json.list("replacements")) {
+    if (!each.text("waits").empty())
+      status.waiting_replacements[each.whole("lost")] = each.text("waits");
+  }
+  status.completed_replacements = json.whole("replaced");
   for (const rapidjson::Value& node : json.list("nodes")) {
     if (node.IsString()) status.nodes.emplace_back(node.GetString());
   }

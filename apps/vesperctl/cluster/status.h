@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -40,6 +41,8 @@ struct NodeStatus {
   bool is_learner = false;
   std::vector<std::string> nodes;  // addresses of the members, as it knows them
   std::vector<std::pair<std::uint64_t, std::string>> ignored_callers;  // their ids and addresses
+  std::map<std::uint64_t, std::string> waiting_replacements;  // the reasons, by lost member
+  std::uint64_t completed_replacements = 0;
   std::string version;
   // Cluster versions: the one that is applied, that of its data directory, and the highest that its
   // program reads. Programs of version 2 tell none.

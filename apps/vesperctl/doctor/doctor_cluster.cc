@@ -22,13 +22,18 @@ constexpr std::chrono::milliseconds kBetweenLooks{1000};
 // `first` is asked where the operator has found it, which may be a tunnel.
 void look(std::vector<Patient>& patients, const net::MemberList& list, const NodeStatus& first) {
   net::ThreadPool threads(patients.size());
-  const auto look_at = [&list, &first](Patient& node) {
+  const auto look_at = [&](Patient& node) {
     const std::string at =
         node.member.id.value() == first.id ? first.address : node.member.client_address();
     node.before = std::exchange(node.now, ask_status(at, kLookTimeout));
     node.is_foreign =
         node.now.phase == "running" && !list.cluster.empty() && node.now.cluster != list.cluster;
-    if (node.is_foreign) node.now = {.address = node.now.address};
+    const auto has_answered = [&](const Patient& each) {
+      return each.shares_address_with(node) && node.now.is_reachable &&
+             each.member.id.value() == node.now.id;
+    };
+    if (node.is_foreign || std::ranges::any_of(patients, has_answered))
+      node.now = {.address = node.now.address};
     node.backup = node.now.is_reachable ? ask_last_backup(at) : std::nullopt;
   };
   for (Patient& each : patients) threads.post([look_at, &each] { look_at(each); });
@@ -70,7 +75,7 @@ Diagnosis Examination::run() {
   check_commits();
   check_callers();
   for (const Patient& each : patients_) {
-    if (!each.now.lost_files.empty()) continue;
+    if (!each.now.lost_files.empty() || report_replacement(each)) continue;
     if (!each.now.is_reachable) {
       report_silence(each);
       continue;
@@ -91,6 +96,7 @@ Diagnosis Examination::run() {
   check_releases();
   check_backups();
   check_cluster_version();
+  note_completed_replacements();
   const std::string state =
       leader_               ? fmt::format("{} leads in term {}", leader_->name(), leader_->now.term)
       : has_hidden_leader() ? "its leader does not answer"

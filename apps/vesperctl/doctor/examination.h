@@ -25,6 +25,11 @@ struct Patient {
 
   std::string name() const { return name_of(member.id); }
   bool is_voter() const { return member.standing != "learner"; }
+  // Only a lost member and its substitute share an address (core/node/members/replacements.h).
+  bool shares_address_with(const Patient& other) const {
+    return member.id != other.member.id && !member.address.empty() &&
+           member.address == other.member.address;
+  }
 };
 
 class Examination {
@@ -58,7 +63,7 @@ class Examination {
   bool is_cut_off(const Patient& node) const {
     return leader_ && leader_->before.role == "leader" && !node.now.leader && !node.before.leader;
   }
-  // Another node hears from it in both looks, though the doctor does not.
+  // Whether a node follows the same leader in both statuses, but the doctor cannot reach the leader.
   bool has_hidden_leader() const {
     return !leader_ && count([](auto& each) {
                          return each.now.leader && each.now.leader == each.before.leader;
@@ -86,6 +91,12 @@ class Examination {
   void check_service(const Patient& node);
   void check_membership(const Patient& node);
   void check_elections();
+
+  // In check_replacements.cc.
+  std::string why_replacement_waits(const Patient& lost) const;
+  // Returns whether a replacement explains the member's state, so that no other check applies.
+  bool report_replacement(const Patient& node);
+  void note_completed_replacements();
 
   // In check_resources.cc.
   void check_disk(const Patient& node);

@@ -60,8 +60,7 @@ class BackupInvariants final : public NodeInvariants {
     if (const auto* promised = std::get_if<node::SnapshotPromised>(&answer)) {
       // With other backups open, the node may be at its limit, so no substitute backup is demanded.
       promised_ = downloads_.empty() && by_offset_.empty() ? promised->index : Index();
-      if (facts_.directory.was_limited || facts_.disk.size() != 0)
-        by_offset_.push_back(facts_.now());
+      if (facts_.directory.was_limited || facts_.disk.size()) by_offset_.push_back(facts_.now());
     }
     if (const auto* part = std::get_if<node::BackupRead>(&answer))
       on_part(std::get<node::ReadBackup>(asked.request).backup, part->get());

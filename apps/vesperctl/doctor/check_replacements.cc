@@ -1,0 +1,72 @@
+// Findings about members that `vesperd --auto-replace` replaces, or waits to replace.
+#include <fmt/format.h>
+
+#include "apps/vesperctl/doctor/examination.h"
+
+namespace vesper::ctl {
+
+// The leader's reason comes first, because a follower knows only that it does not lead.
+std::string Examination::why_replacement_waits(const Patient& lost) const {
+  std::string why;
+  for (const Patient& each : patients_) {
+    const auto found = each.now.waiting_replacements.find(lost.member.id.value());
+    if (found != each.now.waiting_replacements.end() && (why.empty() || &each == leader_))
+      why = found->second;
+  }
+  return why;
+}
+
+bool Examination::report_replacement(const Patient& node) {
+  const std::string why = node.now.is_reachable ? "" : why_replacement_waits(node);
+  if (!why.empty()) {
+    add(fmt::format(
+            "The node of {} has an empty data directory, and waits to replace that member: {}.",
+            node.name(), why),
+        std::string("If its volume is merely not mounted, stop the node, mount the volume, and "
+                    "start the node again. ") +
+            (leader_ != nullptr || has_hidden_leader()
+                 ? "Otherwise leave the node running: it asks again by itself. Check that its data "
+                   "directory is on a persistent volume."
+                 : "Without a quorum, no member can be replaced."));
+    return true;
+  }
+  const auto other = std::ranges::find_if(
+      patients_, [&](const Patient& each) { return each.shares_address_with(node); });
+  if (other == patients_.end()) return false;
+  if (node.member.id < other->member.id) return !node.now.is_reachable;
+
+  const std::string problem =
+      fmt::format("{} is replacing {} automatically", node.name(), other->name());
+  if (other->now.is_reachable) {
+    add(fmt::format("{}, but {} is back with its data.", problem, other->name()),
+        fmt::format("Wait: the leader removes {} by itself.", node.name()));
+  } else if (node.now.is_reachable) {
+    add(problem + ", and does not vote yet.",
+        "Wait: the node votes as soon as it has caught up with a leader. If it makes no progress, "
+        "read its log.");
+    check_disk(node);
+  } else {
+    add(fmt::format("{}, but does not answer at {}. Other replacements wait for this one.", problem,
+                    node.member.address),
+        "Start that node with its usual command." +
+            (can_commit()
+                 ? fmt::format(
+                       " If its machine is gone for good: vesperctl member remove {} {}. Then: {}",
+                       leader_->member.client_address(), node.member.id.value(),
+                       replace_command(std::to_string(other->member.id.value())))
+                 : ""));
+  }
+  return true;
+}
+
+void Examination::note_completed_replacements() {
+  std::uint64_t most = 0;
+  for (const Patient& each : patients_) most = std::max(most, each.now.completed_replacements);
+  if (most == 0) return;
+  notes_.push_back(
+      fmt::format("Members that lost their data and were replaced automatically: {}. The nodes' "
+                  "logs name them.",
+                  most));
+}
+
+}  // namespace vesper::ctl
