@@ -17,6 +17,13 @@ bool is_initial_member(const WorldImpl& world, NodeId machine) {
   return machine.value() < world.config.nodes;
 }
 
+bool has_data(const SimDisk& disk) {
+  const auto file = disk.look_at(storage::kIdentityFile);
+  if (!file.ok()) return false;
+  const auto identity = storage::decode_identity(file.value().view());
+  return identity.ok() && identity.value().formed();
+}
+
 }  // namespace
 
 Starter::Starter(WorldImpl& world, Member& member, node::NodeConfig config, Random random)
@@ -107,6 +114,7 @@ std::optional<Result<node::NodeConfig>> Starter::run_turn() {
   if (place == nullptr) return std::nullopt;
   if (place->ok() && options_.auto_replaces &&
       (place->value().id != member_.id || member_.detached_volume)) {
+    if (has_data(member_.disk)) return invalid("gives up its data directory for another id");
     other_place_ = place->value();
     return Error{ErrorCode::kUnavailable, "continues as " + name_of(place->value().id)};
   }
