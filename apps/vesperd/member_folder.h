@@ -1,8 +1,8 @@
 // Detects that an operator has deleted, copied or swapped only DIR/member, as etcd's runbooks do.
 // etcd keeps all its data in that folder, but a vesper node keeps its files beside the folder. So a
-// node started with etcd's flags leaves one marker inside `member` and one among its own files. The
-// node refuses to start if the inner marker is there without the node's files, or if the files and
-// the outer marker are there without the inner marker.
+// node started with etcd's flags creates two marker files: an inner marker in DIR/member, and an
+// outer marker in DIR. The node refuses to start if the inner marker exists but the node's files
+// are gone. It also refuses if its files and the outer marker exist but the inner marker is gone.
 #pragma once
 
 #include <filesystem>

@@ -1,12 +1,12 @@
 // Chooses where the node listens, and waits for a name or an address that the machine does not have
 // yet. A machine may know its own name as a loopback address (Debian writes 127.0.1.1 into
-// /etc/hosts), which the other members cannot reach. Then the node listens
+// /etc/hosts), which the other members cannot reach. In that case the node listens
 //
 //   on all addresses                    if every client needs a certificate;
 //   on its address towards the members  if it has a secret or a certificate, but serves any client;
 //   on loopback, with a warning         otherwise.
 //
-// Listeners that the options name are bound as they are.
+// A listen address that the operator has set explicitly is used unchanged.
 #pragma once
 
 #include "apps/vesperd/options.h"

@@ -1,6 +1,6 @@
-// What the members of a cluster may use at a cluster version (core/FORMATS.md). A node and its
-// service ask for a feature by name. Version numbers are compared only where bytes are encoded,
-// where the state machine applies an entry, and where the version itself is raised.
+// Lists the features that each cluster version enables (core/FORMATS.md). A node and its service
+// ask for a feature by name. Version numbers are compared only where bytes are encoded, where the
+// state machine applies an entry, and where the version itself is raised.
 #pragma once
 
 #include "core/base/version.h"

@@ -1,6 +1,6 @@
-// How large a request may be. Only the member that takes a request checks its own limits. All
-// members apply whatever is in the log, up to widest(), so members with different limits reach the
-// same state.
+// Limits the size of a request. Only the member that receives a request from a client checks it
+// against the configured limits. When members apply the log, they all use the fixed limits of
+// widest(). So members with different settings reach the same state.
 #pragma once
 
 #include <algorithm>

@@ -1,6 +1,6 @@
-// Lets the simulator shorten or stretch each wait in core that no option sets, as FoundationDB's
-// "buggify" does. Scaling provokes races that need an unusual ratio of two waits, and lets waits
-// expire that would outlast a simulated run. A real node scales nothing.
+// Lets the simulator scale core's built-in waits (timeouts and intervals that have no option), as
+// FoundationDB's "buggify" does. Scaling provokes races that need an unusual ratio of two waits. It
+// also lets long waits expire within a short simulated run. A real node scales nothing.
 //
 // Safety must not depend on the length of any wait here. A duration on which a guarantee depends,
 // such as a read lease, is derived directly from Raft's timeouts and has no WaitKind. Durations

@@ -1,16 +1,16 @@
 // Decides, before there is a Node, whether a starting process restarts a member, bootstraps a new
 // cluster, joins one, or takes over a restore. Bootstrap is a state machine without I/O of its own:
 //
-//   kPreparing   the directory is completed, converted or forced (directory.h)
-//   kAsking      the peers are asked for their members, one after the other (place.h)
-//   kReplacing   with --auto-replace: the member at this node's address has lost its data, and
-//                the cluster is asked for a substitute (core/node/members/replacements.h)
-//   kPausing     no answer has decided: the node asks again soon, until the timeout
-//   kKeeping     what a later start will need is written to the directory
+//   kPreparing   completes a restore, converts a backup or forces a new cluster (directory.h)
+//   kAsking      asks one peer after another for its list of members (place.h)
+//   kReplacing   with --auto-replace: asks the cluster to replace the member at this node's
+//                address, which has lost its data (core/node/members/replacements.h)
+//   kPausing     waits before it asks again, if the answers were inconclusive and time is left
+//   kKeeping     saves in the data directory what a later start will need
 //   kDone
 //
-// Answers may be stale or missing, and the process may end at any point. The result only says under
-// which id the node tries: Forming (core/node/forming.h) makes sure that the cluster agrees.
+// Answers may be stale or missing, and the process may end at any point. So the resulting member id
+// is only a proposal: Forming (core/node/forming.h) makes sure that the cluster agrees.
 #pragma once
 
 #include <deque>

@@ -1,9 +1,9 @@
-// How a starting node finds its id and its peers. A node that is started by name looks in
-// its data directory, among the members of a running cluster, and in the initial cluster, in this
-// order. So the same command bootstraps a cluster, restarts a member, and brings a member back
-// after its removal and addition. Pure: Bootstrap reads the directory and asks the peers. A wrong
-// answer is safe, because the id belongs to a directory only after the cluster has agreed
-// (forming.h, membership.h).
+// Finds a starting node's id and its peers. A node that is given a name instead of an id looks in
+// its data directory, then among the members of a running cluster, and then in the initial cluster.
+// So the same command bootstraps a cluster, restarts a member, or starts a member that was removed
+// and added again. These functions do no I/O: Bootstrap reads the directory and asks the peers.
+// Choosing a wrong id is safe, because the id belongs to a directory only after the cluster has
+// agreed (forming.h, membership.h).
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-// Translates the node's answers into a call's error and effect.
+// Translates the node's answer into an RPC error, and tells whether a write may have taken effect.
 #pragma once
 
 #include "core/node/api/requests.h"

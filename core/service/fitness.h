@@ -3,11 +3,11 @@
 //
 // - A **sick** member has a lasting ailment (core/node/health/health.h), or has lost its files. It
 //   refuses the calls that would time out, and ends the streams that would get no events.
-// - An **unproven** member has started, lost its leader or begun to lag, and has not completed a
-//   linearizable read since. A write that it forwarded could time out with an unknown outcome. So
-//   the calls of a client that rotates among members (CallOptions::rotates) first wait for such a
-//   read, and go to another member if the read takes long. Other clients would only get an error,
-//   so their calls go ahead.
+// - An **unproven** member is a follower that has completed no linearizable read since it started,
+//   lost its leader or began to lag. A write that it forwards could time out with an unknown
+//   outcome. So if a client rotates among members (CallOptions::rotates), its calls first wait for
+//   such a read, and go to another member if the read takes long. A client that does not rotate
+//   would gain nothing from a refusal, so its calls do not wait.
 //
 // Service owns this class, and Handler applies its decisions.
 #pragma once

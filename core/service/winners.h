@@ -1,6 +1,7 @@
-// Remembers which recent calls have won a lock or an election at this member. Each call is
-// identified by the revision at which it put its key. A call that has won can no longer give up and
-// delete that key, so a later call may reuse the key without another put. Service owns this class.
+// Remembers which recent calls have won a lock or an election at this member, so that a holder that
+// asks again causes no write. A call that is still waiting may give up and delete its key, so a
+// second call with that key must put the key again. Once the first call has won, that put is not
+// needed. Each call is identified by the revision at which it put its key. Service owns this class.
 #pragma once
 
 #include <set>

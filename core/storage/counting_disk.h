@@ -1,5 +1,6 @@
 // Wraps a Disk and counts the unfinished batches in its background queue (DiskLane::kBackground),
-// whichever part of the node submitted them.
+// whichever part of the node submitted them. The node uses the count to detect that it is waiting
+// for background I/O, which may hang (core/node/health/disk_health.h).
 #pragma once
 
 #include "core/storage/disk.h"

@@ -1,5 +1,5 @@
-// Finds the first key of an encoded operation, without the cost of decoding it
-// (operation_bytes.cc).
+// Finds the first key of an encoded operation without the cost of decoding it, for logs and load
+// reports (core/service/request_traits.h). The code is in operation_bytes.cc.
 #pragma once
 
 #include "core/store/operation.h"

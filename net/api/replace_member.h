@@ -1,10 +1,10 @@
 // POST /peer/replace: an empty node with --auto-replace asks for a new id at the address of a lost
 // member (core/node/members/replacements.h). The body has the lost member's id, a blank, and the
-// cluster's next id as the sender knows it.
+// next unused member id, as far as the sender knows.
 //
 // The sender needs what a peer connection needs (net/peers/handshake.h): a proof of the members'
 // secret, and with TLS a node's certificate for the lost member's host. The proof covers the
-// cluster's next id, so an eavesdropper cannot use the proof for a second replacement.
+// next unused member id, so an eavesdropper cannot use the proof for a second replacement.
 #pragma once
 
 #include "core/bootstrap/place.h"

@@ -1,8 +1,8 @@
-// Tells a complete copy of a data directory from an outdated one. A copy of a running node's WAL
-// can lack any recent write, not only the last, so LastWrites keeps checksums of all that the
-// process has written to the WAL. Inventory updates the checksums. If a node's files vanish and an
-// outdated copy appears in their place, the node saves the checksums there in a file (the "note"),
-// and a start on that copy then fails. The functions that take a path are blocking.
+// Detects an outdated copy of a data directory. A WAL that was copied while its node ran can have
+// gaps before its end, so LastWrites keeps checksums of all that the process has written to the
+// WAL. Inventory updates the checksums. If a node's files vanish and an outdated copy appears in
+// their place, the node saves the checksums there in a file (the "note"), and a start on that copy
+// then fails. The functions that take a path are blocking.
 #pragma once
 
 #include <map>

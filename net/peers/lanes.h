@@ -3,9 +3,9 @@
 // the kernel has already buffered. The peer treats both links alike, and need not know which is
 // which.
 //
-// A saturated network delays and loses packets, and a new connection would have to send long frames
-// again from their start. So the bulk link has longer timeouts, and the control link decides
-// whether the peer is reachable.
+// A saturated network delays and loses packets. Reconnecting after a timeout would add to the load,
+// because long frames would be sent again from their start. So the bulk link has longer timeouts,
+// and the control link decides whether the peer is reachable.
 #pragma once
 
 #include "net/peers/link.h"

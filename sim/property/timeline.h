@@ -1,5 +1,5 @@
-// Computes two times that depend on what the programs of a property's case do: how long a fault of
-// the length Fault::kLong lasts, and when the case counts as stuck.
+// Decides how long a fault of the length Fault::kLong lasts in one case of a property test, and
+// when the case counts as stuck. Both depend on the leases and waits of the user's programs.
 #pragma once
 
 #include <algorithm>

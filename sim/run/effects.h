@@ -1,7 +1,7 @@
 // Finds the steps of a scenario that changed nothing. As a rule, an action has had an effect if the
-// world reports a fault while the action runs. There are two exceptions. The world also reports an
-// action that asks for a state which holds already. And the world reports a disk fault when it is
-// armed, although the disk operation that triggers it may never come.
+// world reports a fault while the action runs. There are two exceptions. An action has no effect if
+// it asks for a state that already holds or is impossible. An armed disk fault has no effect until
+// a disk operation triggers it.
 #pragma once
 
 #include <map>

@@ -1,6 +1,6 @@
-// Checks that sick machines do little more harm than dead ones. The check needs no formula for what
-// a cluster can serve, because it compares the run with a control: a second run that is the same up
-// to the end of its steps, and then has the sick machines crashed.
+// Checks that sick machines are not much worse for clients than dead ones. The check needs no
+// formula for what a cluster can serve, because it compares the run with a control run. The control
+// repeats the same steps, and then crashes the sick machines.
 //   worse-than-dead  the clients have at least a quarter as many successes as in the control. If
 //                    nearly all calls of the StockClient succeed in the control, nearly as many
 //                    succeed with the sick machines

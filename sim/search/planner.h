@@ -1,9 +1,9 @@
 // Plans the systematic search for bugs in a user's program, for both `vesper-sim serve` and
 // property tests. A *site* is a location in the program's code, such as "the put after the check".
-// A *place* is one occurrence of a site in a run. The planner pairs each site with each fault that
-// fits it, says which pairs to try next, and counts the untried pairs. Sites that appear only after
-// a fault are recovery code. The caller offers them like any other site, so the search covers a
-// second fault during recovery too.
+// A *place* is one occurrence of a site in a run. A *pair* is a site with one fault that fits it.
+// The caller offers pairs to the planner, which picks the next ones to try and counts the untried
+// ones. Sites that appear only after a fault are recovery code. The caller offers them like any
+// other site, so the search covers a second fault during recovery too.
 //
 // The planner runs nothing, and knows sites, faults and places only as numbers. The caller observes
 // a run, offers the pairs that its fault model allows, and turns each pick into a run.

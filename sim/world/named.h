@@ -1,6 +1,6 @@
-// Gives the names and URLs to nodes that are started by name, as in a Kubernetes StatefulSet. A
-// machine that takes over the peer URLs of an initial member is started with that member's name and
-// options.
+// Generates the names and URLs of simulated nodes that start with a name instead of an id, as in a
+// Kubernetes StatefulSet. A machine that takes over the peer URLs of an initial member is started
+// with that member's name and options.
 #pragma once
 
 #include "core/bootstrap/place.h"

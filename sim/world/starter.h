@@ -1,6 +1,7 @@
 // Runs node::Bootstrap for one start of a simulated machine, and answers its questions to peers. An
-// initial member starts with its ip list or by name, and a spare with --join or by name. An answer
-// has the peer's state at the time of the question, and may come late or not at all.
+// initial member is given an ip list or a name (named.h). A machine that joins later (a spare) is
+// given --join or a name. An answer has the peer's state at the time of the question, and may come
+// late or not at all.
 #pragma once
 
 #include <optional>

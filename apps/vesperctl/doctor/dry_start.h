@@ -1,4 +1,4 @@
-// Runs the checks with which vesperd begins in a data directory, but executes no write.
+// Runs vesperd's start-up checks on a data directory, without writing anything.
 #pragma once
 
 #include <string>

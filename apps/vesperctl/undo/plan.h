@@ -1,7 +1,7 @@
-// Decides what `vesperctl undo` does with each key, without writing anything. An undo takes back
-// changes up to the revision `until`, and leaves alone any key that has changed after `until`. For
-// an existing key, the key's revision shows such a change. For a missing key, only a deletion in
-// the history does.
+// Decides what `vesperctl undo` does with each key, without writing anything. The revision `until`
+// is the newest that the undo reverts. The undo skips any key that has changed after `until`. The
+// plan detects such a change by the key's mod revision or, if the key is missing, by a tombstone in
+// the history.
 #pragma once
 
 #include <map>

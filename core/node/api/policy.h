@@ -3,8 +3,8 @@
 // correct.
 //
 // The sizes of queues are in core/base/limits.h, and the thresholds of failure detection in
-// core/raft/peer_view.h. Pacing, WriteWindow, Backups and steady.h publish their own times, because
-// the simulator's checkers or the tests rely on them.
+// core/raft/peer_view.h. The durations of Pacing, WriteWindow, Backups and steady.h are public in
+// their own headers, because the simulator's checkers or the tests rely on them.
 #pragma once
 
 #include <cstddef>

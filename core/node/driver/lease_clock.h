@@ -1,4 +1,4 @@
-// Measures the age of leases across changes of leader. LeaseTimers owns both classes.
+// Measures the age of leases across changes of leader. LeaseTimers owns LeaseClock and Tenures.
 #pragma once
 
 #include <algorithm>

@@ -3,9 +3,9 @@
 // to have as much room as this node. Replication owns this class, and MemoryBudget enforces the
 // limits of keys and history.
 //
-// A voter counts as failed if other files have nearly filled its disk, or if the disk is too small
-// for the present keys. Such a voter must not stop the others, so its room limits the store only if
-// the other voters are too few for a quorum.
+// One full disk must not stop the cluster's writes. So DiskLimits ignores a voter whose disk is
+// nearly filled by other files, or is too small for the present keys. That voter's room limits the
+// store only if the remaining voters are too few for a quorum.
 #pragma once
 
 #include <map>

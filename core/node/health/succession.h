@@ -1,9 +1,10 @@
-// Makes a sick leader transfer leadership if it completes far less than another voter could. Such a
+// Makes a sick leader transfer leadership if another voter could serve clients far better. Such a
 // leader's heartbeats still arrive, so no election would replace it.
 //
 // - A slow leader (commit_latency.h) asks the voters to prove that they are faster (trial.h). It
-//   transfers leadership once the faster voters and the voters that cannot answer are together a
-//   quorum. If all voters are equally slow, or the load is too high, no voter passes the trial.
+//   transfers leadership once a quorum has passed this trial. If at least one voter has passed,
+//   voters that cannot answer also count towards that quorum. If all voters are equally slow, or
+//   the load is too high, no voter passes the trial.
 // - If the leader has long been cut off from several voters, those voters cannot serve their
 //   clients. The leader hands over to a voter that reaches all voters. A single cut link causes no
 //   handover, because nobody can tell which end is sick.

@@ -1,7 +1,7 @@
 // Detects a slow link from a follower to its leader. While forwarded writes take long, the follower
-// sends pings behind them, to learn whether the writes wait in the link or at the leader. If they
-// wait in the link, a trial (trial.h) shows which end is faulty: a follower that passes the trial
-// complains to the leader.
+// pings the leader on the same connection, to learn whether the writes wait in the link or at the
+// leader. If they wait in the link, the follower tests its links to the other voters (trial.h). If
+// those links are fast, the fault is at the leader's end, and the follower tells the leader so.
 #pragma once
 
 #include "core/node/health/trial.h"

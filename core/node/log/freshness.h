@@ -4,10 +4,10 @@
 // current again when it has applied the log up to one of these indexes:
 //
 //   - A read index that the node has obtained since the restart, which needs a quorum.
-//   - A fence: a commit record in the WAL (storage::LogRecord::Commit) by which the node promises
-//     to apply no later entry. The node writes a fence when it is idle and when it stops. A plain
-//     commit record lifts the fence as soon as that record is durable. The record is written
-//     together with the next entries, so it needs no extra fsync.
+//   - A fence: a commit record in the WAL (storage::LogRecord::Commit) with `is_fence` set, by
+//     which the node promises to apply no later entry. The node writes a fence when it is idle and
+//     when it stops. The fence is lifted once a later commit record without `is_fence` is durable.
+//     That later record usually shares its fsync with the next entries.
 //
 // Replication owns this class.
 #pragma once

@@ -1,8 +1,9 @@
 // Finds the items with the greatest total weight in a stream (the heavy hitters), in constant
 // memory and constant time per update. It runs the Space-Saving algorithm within each set of a
 // set-associative table. A new item replaces the lightest item of its set and inherits that item's
-// weight, so an item with many small updates can still rise. The new item's Row does not inherit
-// anything, so a Row never overcounts.
+// weight, so an item with many small updates can still rise. Weights only decide which item is
+// evicted. The caller keeps an item's statistics in a Row, which starts afresh for each new item
+// and so never overcounts.
 #pragma once
 
 #include <algorithm>

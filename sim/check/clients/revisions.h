@@ -1,7 +1,7 @@
 // Checks that the revision which a member shows to clients does not go back across a restart:
-//   revision-goes-back  a read, a new watcher, a progress notice, a status or a saved snapshot has
-//                       no lower revision than a reply that the member gave before its restart,
-//                       from the same data directory and in the same cluster
+//   revision-goes-back  each revision shown after a restart is at least as high as all those shown
+//                       before the restart, from the same data directory and cluster. This covers
+//                       reads, new watchers, progress notices, statuses and saved snapshots
 // A data directory that a fault has damaged is exempt. Once a fault has altered the state of any
 // member, all members are exempt, because a snapshot can carry the altered state to each of them.
 #pragma once

@@ -1,7 +1,7 @@
 // Measures which features of requests a run uses, for coverage reports. Each feature is called an
-// input: an alternative of a variant, a value of an enum or a bool, or any other field being
-// neither zero nor empty. The list of inputs is derived from the request types, and each input has
-// one bit in Marks.
+// input. Each alternative of a variant is an input, and so is each value of an enum or a bool. Any
+// other field is one input, which counts as used if the field is neither zero nor empty. The list
+// of inputs is derived from the request types, and each input has one bit in Marks.
 #pragma once
 
 #include <string>

@@ -9,9 +9,9 @@
 //                         cluster with at least the revision that its node had on its disk
 //   election-safety, leader-completeness, state-machine-safety
 //                         as in safety.h, within each lineage
-// One case is exempt from the last three rules. A node that is restored a second time gets a new
-// directory, without its votes and entries. A member that never met the old directory cannot notice
-// that loss. If a lineage has worked with both directories, it counts as forked, and is exempt.
+// A forked lineage is exempt from the three rules of safety.h. A node that is restored a second
+// time gets a new directory, without its votes and entries. A member that never met the old
+// directory cannot notice that loss. A lineage is forked if it has worked with both directories.
 #pragma once
 
 #include <deque>

@@ -3,7 +3,7 @@
 //   replacement    a leader adds a substitute only for a sender with credentials, while it hears a
 //                  quorum but not the lost member, while no other replacement runs, and not soon
 //                  after the last one at that address
-//   one-directory  an id never takes part with a second data directory, and no second cluster is
+//   one-directory  each member id is only ever used by one data directory, and no second cluster is
 //                  bootstrapped while a directory of the first exists
 #pragma once
 
