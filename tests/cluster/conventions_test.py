@@ -270,20 +270,6 @@ def import_reports_its_steps(programs):
                      {"type": "result", "revision": 2, "keys": 1, "leases": 0}], "the report")
 
 
-def import_uses_tls_if_it_has_certificates_for_the_source(programs):
-    with SecureCluster(programs, 1) as source, Cluster(programs, 1) as target:
-        source.start_all()
-        target.start_all()
-        source.put_done("key", "value")
-        old, new = source.addresses[0][8:], target.addresses[0][7:]
-        options = shlex.join(source.authority.options(source.authority.pair("client"), "--etcd-")) + " --until-quiet 0"
-        ctl(target, f"import http://{old} {new} {options} --timeout 300ms", 1)
-        check("'x' is not an address" in ctl(target, f"import {old},x {new} {options}", 2).stderr, "a missing port")
-        ctl(target, f"import {old} {new} {options}", VESPERCTL_CACERT=source.authority.file)
-        check_equal(ctl(target, f"del {new} key").stdout, "1\n", "the imported keys")
-        check("all 1 keys" in ctl(target, f"import {old} {options}", VESPER_ENDPOINTS=new).stdout, "without ADDRESS")
-
-
 def a_timeout_without_a_unit_is_whole_milliseconds(programs):
     at = f"127.0.0.1:{free_ports(1)[0]}"
     for text in ("5.0", "0.5", "5.", "1e3", "0x1d", "+5"):
@@ -319,6 +305,5 @@ if __name__ == "__main__":
           an_ip_list_needs_no_schemes,
           certs_reports_its_files_and_their_expiry,
           import_reports_its_steps,
-          import_uses_tls_if_it_has_certificates_for_the_source,
           a_timeout_without_a_unit_is_whole_milliseconds,
           a_healthy_endpoint_is_preferred], calm=True)

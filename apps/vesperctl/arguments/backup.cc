@@ -70,17 +70,6 @@ void add_restored_member(CLI::App& restore, RestoreOptions::Member& member) {
   ignore("--initial-memory-map-size", "no file is mapped");
 }
 
-// Splits the argument at its commas. Throws CLI::ValidationError.
-std::vector<std::string> addresses_in(const CLI::Option& argument, const char* scheme) {
-  std::vector<std::string> addresses;
-  std::istringstream in(argument.as<std::string>() + ',');
-  for (std::string each; std::getline(in, each, ',');) {
-    addresses.push_back(net::with_scheme(each, scheme));
-    if (!Api::is_address(addresses.back())) throw CLI::ValidationError(check_address(tidied(each)));
-  }
-  return addresses;
-}
-
 }  // namespace
 
 void add_wal(CLI::App& app, Work& work) {
@@ -136,26 +125,21 @@ void add_import(CLI::App& app, Work& work) {
                                   "Copy the keys and leases of a running etcd, follow its "
                                   "changes, and say when to switch",
                                   run_import, options);
-  const CLI::Option* const source =
-      command.add_option("ENDPOINT")
-          ->description(
-              "Members of etcd, with commas. host:port means http://, or https:// with "
-              "--etcd-cacert or --etcd-cert")
-          ->type_name("TEXT")
-          ->required();
-  const CLI::Option* const target =
-      command.add_option("ADDRESS")
-          ->description(
-              "Members of an empty vesper cluster, with commas. host:port always means http://")
-          ->type_name("TEXT")
-          ->required();
+  const auto add_members = [&](const char* name, std::vector<std::string>& to, const char* help) {
+    const auto set = [&to](const std::string& list) {
+      std::istringstream in(list + ',');
+      for (std::string each; std::getline(in, each, ',');) {
+        each = tidied(each);
+        to.push_back(each.find("://") == std::string::npos ? tidied("http://" + each) : each);
+        if (!Api::is_address(to.back())) throw CLI::ValidationError(check_address(each));
+      }
+    };
+    command.add_option_function<std::string>(name, set, help)->required();
+  };
+  add_members("ENDPOINT", options->source,
+              "Members of etcd, with commas. host:port means http://, so write https:// for TLS");
+  add_members("ADDRESS", options->target, "Members of an empty vesper cluster, in the same way");
   net::TlsFiles& tls = options->source_tls;
-  command.parse_complete_callback([options, source, target, &tls] {
-    const bool has_certificates = !tls.authority.empty() || !tls.certificate.empty();
-    options->source = addresses_in(*source, has_certificates ? "https" : "http");
-    // VESPERCTL_CACERT may be set although the target has no TLS, which earlier releases allowed.
-    options->target = addresses_in(*target, "http");
-  });
   command.add_option("--etcd-cacert", tls.authority, "As etcdctl's --cacert, for etcd with TLS");
   command.add_option("--etcd-cert", tls.certificate, "As etcdctl's --cert");
   command.add_option("--etcd-key", tls.key, "As etcdctl's --key");

@@ -11,7 +11,7 @@ namespace vesper::ctl {
 
 inline constexpr const char* kEndpointsUsage =
     "An address may be host:port. That means http://, or https:// with --cacert or --cert.\n"
-    "Only the ADDRESS of import needs https:// to be written out.\n"
+    "Only import needs https:// to be written out.\n"
     "After a command, you can omit ADDRESS if VESPER_ENDPOINTS, or else ETCDCTL_ENDPOINTS, lists\n"
     "members, separated by commas. vesperctl uses the first member that knows a leader.";
 

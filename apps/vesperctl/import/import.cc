@@ -384,9 +384,11 @@ class Import {
                .add("users", all.users)
                .add("roles", all.roles)
                .add("auth_enabled", all.are_enabled));
-    if (!all.are_enabled && !options_.json)
-      say("the new cluster lets every client do everything until you give root a password or a "
-          "certificate, and run etcdctl auth enable");
+    if (all.are_enabled) return;
+    fmt::print(
+        options_.json ? stderr : stdout,
+        "the new cluster lets every client do everything until you give root a password or a "
+        "certificate, and run etcdctl auth enable\n");
   }
 
   Status finish() {
