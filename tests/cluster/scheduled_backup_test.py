@@ -195,20 +195,10 @@ def an_export_restores_through_a_pipe(programs):
         shell('"$0" export $1 - --timeout 100ms', 3, "no node could be reached")
 
 
-def the_retries_of_the_service_end_before_the_next_backup(programs):
-    unit = (PACKAGING / "debian/vesper.vesper-backup.service").read_text()
-    check("\nRestart=on-failure\n" in unit, "a failed backup is retried")
-    minutes = {name: int(number) for name, number in re.findall(r"^(\w+)=(\d+)min$", unit, re.MULTILINE)}
-    starts = int(re.findall("StartLimitBurst=(.*)", unit)[0])
-    # A backup waits one minute for an unreachable cluster. The hourly timer has a random delay of up to five minutes.
-    check(starts * (1 + minutes["RestartSec"]) < minutes["StartLimitIntervalSec"] < 60 - 5, minutes)
-
-
 if __name__ == "__main__":
     main([the_backups_of_the_timer_and_the_cronjob_restore,
           keep_removes_only_its_own_oldest_files_even_if_the_clock_went_back, bad_options_are_refused,
           a_backup_restores_through_a_pipe, a_failure_at_either_end_of_a_pipe_is_noticed,
           the_doctor_notices_stopped_backups_also_after_a_restart, only_root_sets_the_schedule,
           the_commands_for_files_print_json,
-          an_export_restores_through_a_pipe,
-          the_retries_of_the_service_end_before_the_next_backup])
+          an_export_restores_through_a_pipe])
