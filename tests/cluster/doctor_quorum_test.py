@@ -133,7 +133,7 @@ def all_nodes_lose_their_files_while_they_run(programs):
         wait_until(lambda: all(cluster.status(node)["lost_files"] for node in range(3)), "all nodes notice")
         remedy = advises(cluster, "Without these nodes there is no leader", "the backup with the highest entry")
         newest = max(range(3), key=lambda node: cluster.status(node)["applied"])
-        must([*command_in(cluster, remedy, "backup"), cluster.addresses[newest], "saved"], cwd=cluster.dir)
+        must(command_in(cluster, remedy, "backup", ADDRESS=cluster.addresses[newest], FILE="saved"), cwd=cluster.dir)
         obey_rebuild(cluster, remedy, "restore", FILE="saved")
 
 

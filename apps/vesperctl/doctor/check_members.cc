@@ -106,7 +106,7 @@ void Examination::check_files(const Patient& node) {
   if (node.now.lost_files.empty()) return;
   const std::string restore = "restore the backup: " + restore_command();
   const std::string rebuild =
-      leader_ || has_hidden_leader()
+      can_commit() || has_hidden_leader()
           ? "replace the member: " + replace_command(std::to_string(node.member.id.value()))
       : patients_.size() == 1
           ? restore
@@ -171,7 +171,8 @@ void Examination::check_majority() {
         complete > 0 && able + complete >= needed
             ? "Restart the nodes whose files are complete."
             : "Unless a quorum gets complete files back, back up each member with vesperctl "
-              "backup --local, stop all nodes, and restore the backup with the highest entry: " +
+              "backup --local ADDRESS FILE, stop all nodes, and restore the backup with the "
+              "highest entry: " +
                   restore_command());
   } else if (!leader_ && able < needed) {
     add(fmt::format("There is no majority: it takes {} of the {} voters, and {} can vote. Reads "

@@ -73,7 +73,8 @@ std::size_t end_of_first_sentence(std::string text, const std::string& path) {
 }
 
 // Most refusals of vesperd have one sentence about the problem, and then say what to do. For the
-// others, the remedy depends on the directory: a fresh restore has no cluster to replace a member.
+// others, the remedy depends on the directory. A freshly restored directory has no running cluster
+// yet, so `member replace` cannot help.
 Finding explain_refusal(const std::string& path, const Error& error) {
   const std::string& text = error.message;
   if (const std::size_t end = end_of_first_sentence(text, path); end != std::string::npos)
@@ -109,14 +110,16 @@ Finding ask_for_wal_directory(const std::string& path) {
 }
 
 Finding without_data(const char* problem, const std::string& id) {
-  return {
-      problem,
-      fmt::format("Check the path, and that its disk is mounted. If the node has never been "
-                  "part of a cluster, start the node. If the node's data is lost and the other "
-                  "members have a quorum, replace the node, with an empty data directory: "
-                  "vesperctl member replace ADDRESS {} NEW_ADDRESS. Without a quorum, the cluster "
-                  "needs recovery instead, so ask a remaining member: vesperctl doctor ADDRESS",
-                  id)};
+  return {problem,
+          fmt::format("Check the path, and that its disk is mounted. If the node has never been "
+                      "part of a cluster, start the node. If the node's data is lost and the other "
+                      "members have a quorum, start the node with --auto-replace, or replace the "
+                      "member by hand, with an empty data directory: "
+                      "vesperctl member replace ADDRESS {} NEW_ADDRESS. If no member has data, "
+                      "restore a backup (vesperctl restore --help). "
+                      "Otherwise a cluster without a quorum needs recovery, so ask a remaining "
+                      "member: vesperctl doctor ADDRESS",
+                      id)};
 }
 
 void examine_node(storage::Disk& disk, const storage::Identity& identity, const std::string& path,
@@ -205,8 +208,9 @@ Diagnosis examine_directory(const std::string& path, const std::string& wal_dire
               "vesperd)."}}};
   }
   if (!disk.ok()) return {found.subject, {unusable(path, disk.error(), {})}};
-  if (wal_directory.empty() && needs_wal_directory(path))
-    return {found.subject, {ask_for_wal_directory(path)}};
+  std::error_code unreadable;
+  const bool lacks_wal = std::filesystem::is_empty(wal_directory, unreadable) || unreadable;
+  if (lacks_wal && needs_wal_directory(path)) return {found.subject, {ask_for_wal_directory(path)}};
   const Result<FirstStep> step = dry_start(path, wal_directory, *disk.value());
   if (!step.ok()) return {found.subject, {explain_refusal(path, step.error())}};
   if (step.value() != FirstStep::kOpen) {
@@ -222,8 +226,9 @@ Diagnosis examine_directory(const std::string& path, const std::string& wal_dire
   if (!identity.ok()) return {found.subject, {unusable(path, identity.error(), "ID")}};
   if (!identity.value()) {
     return {found.subject,
-            {without_data(
-                "It has no data of a node. Only a node that has never run can start here.", "ID")}};
+            {without_data("It has no data of a node. Only a node that has never run, or one with "
+                          "--auto-replace, can start here.",
+                          "ID")}};
   }
   check_access(path, found.findings);
   found.subject += " of " + name_of(identity.value()->node);

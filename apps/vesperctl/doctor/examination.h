@@ -63,7 +63,7 @@ class Examination {
   bool is_cut_off(const Patient& node) const {
     return leader_ && leader_->before.role == "leader" && !node.now.leader && !node.before.leader;
   }
-  // Whether a node follows the same leader in both statuses, but the doctor cannot reach the leader.
+  // Whether a node follows the same leader in both statuses, which the doctor cannot reach.
   bool has_hidden_leader() const {
     return !leader_ && count([](auto& each) {
                          return each.now.leader && each.now.leader == each.before.leader;
