@@ -194,7 +194,11 @@ vesper::Result<PeerSecret> secret_for_replacement(vesper::VesperdOptions options
   if (!options.node.auto_replaces) return PeerSecret();
   const auto ports = vesper::bind_ports(options, logger);
   if (!ports.ok()) return ports.error();
-  return secret_for(ports.value(), options, logger);
+  const auto secret = secret_for(ports.value(), options, logger);
+  // A single member may run without a secret. run_node finds out whether this node is alone.
+  const bool may_be_alone =
+      options.identity && options.identity->initial_cluster.members().size() <= 1;
+  return !secret.ok() && may_be_alone ? PeerSecret() : secret;
 }
 
 // 3 tells a supervisor that restarting the node is useless.

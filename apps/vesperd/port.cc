@@ -41,7 +41,8 @@ struct OtherMembers {
 OtherMembers resolve_other_members(const VesperdOptions& options) {
   OtherMembers others;
   for (const auto& [id, member] : options.addresses) {
-    if (id == options.node.id) continue;
+    // A substitute also has its own address under the id of the member that it has replaced.
+    if (member.line == options.addresses.at(options.node.id).line) continue;
     const auto found = net::resolve_host(member.host, member.port);
     if (!found.ok()) continue;
     if (found.value().front().is_loopback()) {

@@ -192,7 +192,8 @@ Result<node::Place> find_place(const VesperdOptions& options, const ClusterConta
        .wal = storage::DiskPlan(machine.measure()).fitted(options.node.wal),
        .sessions = options.node.sessions,
        .ip_list = options.node.addresses,
-       .auto_replaces = options.node.auto_replaces},
+       .auto_replaces = options.node.auto_replaces,
+       .had_data = has_wal_marker(options)},
       {clock, machine, machine, machine, random.value(), foreign ? &*foreign : nullptr});
   return machine.run(bootstrap, clock);
 }

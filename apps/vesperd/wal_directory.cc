@@ -47,7 +47,8 @@ Status check_wal_directory(const VesperdOptions& options, net::Logger& logger) {
   }
   if (!trace.ok()) return trace.error();
   if (trace.value().empty()) return {};
-  if (options.node.auto_replaces && !is_wal_of_etcd(trace.value())) return {};
+  const bool has_peers = options.identity && options.identity->initial_cluster.members().size() > 1;
+  if (options.node.auto_replaces && has_peers && !is_wal_of_etcd(trace.value())) return {};
   const char* const meaning =
       is_wal_of_etcd(trace.value())
           ? "is a WAL of etcd, which vesper cannot open. Save a snapshot with etcd, and restore it"
@@ -55,6 +56,12 @@ Status check_wal_directory(const VesperdOptions& options, net::Logger& logger) {
   return Error{ErrorCode::kMismatch,
                fmt::format("{} has no data, but {} {}. To start empty, empty --wal-dir too", data,
                            trace.value().string(), meaning)};
+}
+
+bool has_wal_marker(const VesperdOptions& options) {
+  std::error_code ignored;
+  return !options.wal_directory.empty() &&
+         std::filesystem::exists(options.wal_directory + '/' + kWalMarker, ignored);
 }
 
 void mark_wal_directory(const VesperdOptions& options, net::Logger& logger) {

@@ -11,8 +11,9 @@ namespace {
 constexpr FixedWait kAskingPause{WaitKind::kMemberRepeat, Duration::milliseconds(200)};
 // With --auto-replace, a node may wait for hours, so it asks less often.
 constexpr FixedWait kLongAskingPause{WaitKind::kMemberRepeat, Duration::milliseconds(500)};
-// The last answer that counted. With it, a node that has joined starts when no member answers: a
-// new member's log is empty, and with --join it needs its own address before it can get one.
+// Holds the last usable list of members. A node that has joined needs the list to start when no
+// member answers: a new member's Raft log is empty, and --join does not give the node's own address.
+// The file also reminds an empty node that its cluster exists.
 constexpr const char* kMembersFile = "members";
 
 }  // namespace
@@ -81,12 +82,14 @@ void Bootstrap::restart_by_name() {
 // other member, the node refuses the directory.
 Place Bootstrap::restart_by_line() const {
   const NodeId id = stored_ ? stored_->node : options_.id;
-  // The file of members shows at which address the directory has joined. That file may be damaged,
-  // or older than a change of addresses, so the flag also admits any id that has no line.
+  // The file of members shows at which line's address the directory has joined. If that file is
+  // damaged or outdated, the flag admits any id that has no line.
+  const raft::Urls& lines = options_.ip_list;
   const raft::Member* const joined = kept_ ? kept_->find(id) : nullptr;
-  const bool is_substitute =
-      (joined != nullptr && joined->has_peer_url(options_.own_urls().front())) ||
-      (options_.auto_replaces && id.value() >= options_.ip_list.size());
+  const auto line = joined != nullptr ? std::ranges::find(lines, joined->address) : lines.end();
+  const bool is_substitute = line != lines.end()
+                                 ? *line == lines[options_.id.value()]
+                                 : options_.auto_replaces && id.value() >= lines.size();
   if (id == options_.id || !is_substitute) return {.id = options_.id};
   return {.id = id, .members = kept_.value_or(PeerAnswer()).members, .is_member = true};
 }
@@ -102,6 +105,7 @@ void Bootstrap::choose_peers() {
 
   // Nobody calls between `member remove` and `member add`, so an earlier call counts too.
   raft::Urls cluster;
+  if (options_.had_data) cluster = peers_;
   if (kept_ && !is_of_other_cluster(*kept_)) cluster = peers_in(*kept_, own_urls);
   if (!options_.caller.empty()) cluster = {options_.caller};
   is_called_ = !cluster.empty();
@@ -155,7 +159,7 @@ void Bootstrap::on_answer(Result<PeerAnswer> answer) {
 }
 
 void Bootstrap::take(PeerAnswer answer) {
-  if (!options_.named && kept_ && kept_->cluster != answer.cluster) {
+  if (!options_.finds_id_by_url() && kept_ && kept_->cluster != answer.cluster) {
     why_ = asked_ +
            " belongs to another cluster than this data directory; to join it, use an "
            "empty one";
@@ -239,7 +243,7 @@ Result<Place> Bootstrap::choose_by_id() {
   Result<Place> place = answer_ ? place_of_id(options_.id, *answer_, options_.join.front())
                                 : Error{ErrorCode::kUnavailable, why_};
   if (!place.ok() && is_known) {
-    // So a removed node starts too, and the members tell it about its removal.
+    // A removed node thereby starts too, and the members tell it about its removal.
     environment_.log.warn("no list of members yet: " + place.error().message);
     environment_.log.inform("starts with the stored list of members");
     answer_.reset();
@@ -261,7 +265,7 @@ void Bootstrap::keep(Result<Place> result) {
   std::vector<storage::DiskOp> ops;
   // The node refuses the directory of another node, so such a directory must stay as it is.
   const bool is_own = options_.finds_id_by_url() || !stored_ || stored_->node == options_.id;
-  if (answer_ && is_own && (result_.ok() || (is_called_ && !kept_))) {
+  if (answer_ && is_own && (result_.ok() || ((is_called_ || options_.auto_replaces) && !kept_))) {
     kept_ = answer_;
     ops = storage::replace_file(kMembersFile, as_bytes(answer_->record));
   } else if (options_.named && result_.ok() && kept_) {

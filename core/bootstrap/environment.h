@@ -27,6 +27,7 @@ struct BootstrapOptions {
   WaitScales waits = {};
   raft::Urls ip_list = {};     // by id; if it is empty, a node with an ip list always keeps `id`
   bool auto_replaces = false;  // needs `named` or `ip_list`
+  bool had_data = false;       // a trace outside the empty directory shows that the cluster exists
 
   // Whether an empty node finds its id by looking for its own peer URLs among the members.
   bool finds_id_by_url() const { return named || auto_replaces; }

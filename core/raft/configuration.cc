@@ -123,6 +123,9 @@ Status Configuration::check_address(NodeId id, std::string_view address) const {
 Result<Configuration> Configuration::with_address(NodeId id, std::string_view address) const {
   VESPER_CHECK(!joint_);
   if (find(id) == nullptr) return impossible(name_of(id) + " is not a member of this cluster");
+  if (const auto running = replacement();
+      running && (running->lost == id || running->substitute == id))
+    return impossible(name_of(id) + " cannot move during an automatic replacement");
   VESPER_TRY(check_address(id, address));
   Configuration next = *this;
   next.find(id)->set_peer_urls(split_urls(address));

@@ -99,12 +99,6 @@ void add_node_metrics(const Runtime& runtime, MetricsText& to) {
                "Attempts to give up the leadership that no operator asked for.");
   to.by_reason("vesper_snapshots_total", node::kSnapshotCauses, reasons.snapshots,
                "Snapshots that this node has made, received or loaded.");
-  const node::ReplacementReport replacements = runtime.replacements();
-  to.number("vesper_replacements_total", replacements.completed,
-            "Automatic replacements of a member that this node has seen complete.");
-  to.number("vesper_replacements_pending",
-            replacements.waiting.size() + (replacements.running ? 1 : 0),
-            "Automatic replacements that are in progress, or that this node has just refused.");
   to.number("vesper_write_backlog", counts.backlog,
             "Writes that wait to be admitted to the Raft log.");
   to.number("etcd_server_slow_apply_total", runtime.vitals().slow_applies(),
@@ -141,6 +135,14 @@ void add_node_metrics(const Runtime& runtime, MetricsText& to) {
             "Whether the WAL has lost entries that are not repaired yet.");
   to.number("vesper_state_differences_total", view.differences,
             "Consistency checks in which another member's state differed from this node's.");
+}
+
+void add_replacement_metrics(const node::ReplacementReport& replacements, MetricsText& to) {
+  to.number("vesper_replacements_total", replacements.completed,
+            "Automatic replacements of a member that this node has seen complete.");
+  to.number("vesper_replacements_pending",
+            replacements.waiting.size() + (replacements.running ? 1 : 0),
+            "Automatic replacements that are in progress, or that this node has just refused.");
 }
 
 void add_latency_metrics(const Runtime& runtime, MetricsText& to) {
@@ -363,6 +365,7 @@ HttpReply metrics_reply(const Runtime& runtime, const etcd::Calls::Totals& calls
                         const ThreadLoads& threads) {
   MetricsText to;
   add_node_metrics(runtime, to);
+  add_replacement_metrics(runtime.replacements(), to);
   add_latency_metrics(runtime, to);
   add_activity_metrics(runtime, to);
   add_peer_metrics(runtime, to);

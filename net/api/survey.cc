@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "net/api/peer_access.h"
+#include "net/json/fields.h"
 #include "net/json/json.h"
 #include "net/runtime.h"
 
@@ -86,8 +87,13 @@ Survey::Question status_question() {
 std::vector<RawJson> statuses_of(const std::vector<Survey::Member>& members) {
   std::vector<RawJson> statuses;
   for (const Survey::Member& each : members) {
+    // A lost member and its substitute share an address, but only one of them has answered.
+    const bool is_own_reply =
+        std::ranges::count(members, each.address, &Survey::Member::address) == 1 ||
+        JsonFields(parse_json(each.reply.body)).whole("id") == each.id.value();
     JsonBody json;
-    json.add("id", each.id).add("standing", each.standing).add("status", status_in(each.reply));
+    json.add("id", each.id).add("standing", each.standing);
+    json.add("status", is_own_reply ? status_in(each.reply) : std::nullopt);
     json.add("address", null_if_empty(each.client_address));
     if (!each.name.empty()) json.add("name", each.name);
     statuses.push_back({json.finish()});

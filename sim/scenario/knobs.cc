@@ -138,7 +138,7 @@ constexpr Knob kAllKnobs[] = {
     wait_knob<WaitKind::kNotice>({"wait_notice",
      "knob: % of the time between two checks whether a watcher needs a notification"}, 10, 100),
     wait_knob<WaitKind::kReplacement>({"wait_replacement",
-     "knob: % of the time until a new member may be replaced automatically"}, 2, 20),
+     "knob: % of the time until a new member may be replaced automatically"}, 5, 30),
 };
 // clang-format on
 static_assert(std::ranges::count_if(kAllKnobs, &Knob::is_wait) ==

@@ -149,7 +149,7 @@ Scenario hunt_scenario(std::uint64_t seed) {
     upgrade(chain, ready);
   } else if (chain.nodes >= 3 && scenario.cluster.spares.value() == 0 &&
              scenario.service->operators.value() == 0 &&
-             Dice(stream(seed, kReplacements)).percent(15)) {
+             Dice(stream(seed, kReplacements)).percent(20)) {
     replace_lost_members(chain, ready);
   }
   draw_chaos(chain, ready);

@@ -10,6 +10,7 @@ from certificates import SecureCluster, must
 from doctor_steps import RecordingCluster, advises, is_healthy, obey_rebuild
 from harness import ETCDCTL, PATIENCE, ask, check, check_equal, main, run, wait_until
 from load import Load
+from members import caught_up
 from named_members_test import Pods
 
 
@@ -70,9 +71,9 @@ def lose_each_volume_in_turn(cluster):
         load.until(lambda: cluster.votes_as(node, 5 + node), f"node {node} votes again")
     load.finish()
     cluster.await_log(0, "the automatic replacement of n4 by n9 is complete")
-    metrics = str(ask(cluster.addresses[4], "GET", "/metrics").body)
+    metrics = ask(cluster.addresses[0], "GET", "/metrics").body
     check(re.search(r"vesper_replacements_pending 0\b", metrics), "no replacement is pending")
-    check(re.search(r"vesper_replacements_total [45]\b", str(ask(cluster.addresses[0], "GET", "/metrics").body)), "the count")
+    check(re.search(r"vesper_replacements_total [45]\b", metrics), "the number of replacements")
     for node in range(5):
         cluster.kill(node)
     cluster.start_all()
@@ -86,6 +87,8 @@ def five_nodes_with_an_ip_list_lose_their_volumes_under_load(programs):
     with Listed(programs, 5) as cluster:
         lose_each_volume_in_turn(cluster)
         cluster.kill(1)
+        cluster.kill(2)
+        check_equal(cluster.start(1, data_dir=cluster.data_dir(2)).wait(PATIENCE), 1, "the status on another's volume")
         RecordingCluster.start(cluster, 1)  # without the flag
         cluster.await_vote(1, 6)
 
@@ -189,6 +192,45 @@ def with_tls_a_clients_certificate_replaces_no_member(programs):
         is_healthy(cluster)
 
 
+def a_marker_in_the_wal_directory_allows_a_replacement_but_no_bootstrap(programs):
+    with Named(programs, 3) as pods:
+        options = [f"--wal-dir={pods.dir}/wal{pod}" for pod in range(3)]
+        for pod in range(3):
+            pods.start(pod, options[pod])
+        for pod in range(3):
+            pods.await_log(pod, "ready to serve")
+        pods.lose_volume(2, options[2])
+        pods.await_vote(2, 3)
+        for pod in range(3):
+            pods.pause(pod)
+        for pod in range(3):
+            pathlib.Path(pods.log_file(pod)).unlink()
+            pods.lose_volume(pod, options[pod])
+        for pod in range(3):
+            pods.await_log(pod, "has not found its id yet")
+
+
+def replaced_members_move_with_lines_for_their_new_ids(programs):
+    with Listed(programs, 3, spare=5) as cluster:
+        cluster.start_with_a_key()
+        for node in (1, 2):
+            cluster.lose_volume(node)
+            cluster.await_vote(node, 2 + node)
+        cluster.put_until_done("replaced", 1)
+        for node in range(3):
+            caught_up(cluster, node)
+        for node in range(3):
+            cluster.kill(node)
+        cluster.addresses, cluster.founders, cluster.voters = cluster.spare, 5, {0, 3, 4}
+        pathlib.Path(cluster.ip_list).write_text("\n".join(cluster.addresses))
+        for old, new in enumerate((0, 3, 4)):
+            cluster.start(new, data_dir=cluster.data_dir(old))
+        is_healthy(cluster)
+        cluster.kill(4)
+        cluster.start(4)
+        cluster.await_vote(4, 5)
+
+
 def flags_that_do_not_fit_are_refused(programs):
     with Listed(programs, 1) as cluster:
         for words in ([cluster.ip_list, "--form"], ["--join", cluster.addresses[0]]):
@@ -203,4 +245,6 @@ main([five_nodes_with_an_ip_list_lose_their_volumes_under_load,
       an_empty_node_that_reaches_nobody_at_first_finds_the_cluster_later,
       only_a_node_with_the_secret_replaces_a_member_of_a_cluster_with_users,
       with_tls_a_clients_certificate_replaces_no_member,
+      a_marker_in_the_wal_directory_allows_a_replacement_but_no_bootstrap,
+      replaced_members_move_with_lines_for_their_new_ids,
       flags_that_do_not_fit_are_refused])

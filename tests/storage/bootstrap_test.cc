@@ -272,7 +272,7 @@ TEST_CASE(
   start.answers["u0"] = leader_of(three_at_urls());
   int requests = 0;
   start.on_replace = [&](NodeId lost) -> Status {
-    CHECK(start.disk.list().value().empty());
+    CHECK(!storage::read_identity(start.disk).value());
     if (++requests < 200) return Error{ErrorCode::kUnavailable, "no quorum"};
     start.answers["u0"] = leader_of(three_at_urls().with_substitute(lost, "u1").value());
     return Error{ErrorCode::kUnavailable, "the answer is lost"};
@@ -306,6 +306,7 @@ TEST_CASE("a substitute that loses its data is succeeded at the address of the s
   CHECK(second.members().size() == 4);
   CHECK(second.find(NodeId(4))->becomes_voter);
   CHECK(!first.with_substitute(NodeId(3), "u2").ok());
+  CHECK(!first.with_address(NodeId(1), "moved").ok());
 
   const auto learner =
       three_at_urls().with_learner("u3").value().with_substitute(NodeId(3), "u3").value();

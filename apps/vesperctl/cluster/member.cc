@@ -72,6 +72,8 @@ bool are_voters(const MemberList& list, const std::vector<std::uint32_t>& ids) {
 std::string start_flags(const MemberList& list, const MemberLine& added) {
   raft::Urls pairs;
   for (const MemberLine& member : list.members) {
+    // A substitute repeats the address of the member that it replaces.
+    if (member.id != added.id && list.find_at(member.address) != &member) continue;
     const std::string known = member.profile.is_named() ? member.profile.name : name_of(member.id);
     pairs.push_back((member.id == added.id ? "NAME" : known) + "=" + member.address);
   }

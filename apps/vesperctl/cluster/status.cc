@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdio>
 
+#include <set>
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
@@ -192,7 +193,9 @@ std::vector<StatusRow> statuses_of_all(const NodeStatus& asked, std::chrono::mil
   const auto is_asked = [&](const StatusRow& row) {
     return row.node.is_reachable && row.id == asked.id;
   };
-  if (std::ranges::count_if(all, is_asked) == 1) return all;
+  // A lost member and its substitute have the same address, too.
+  const bool are_distinct = std::set(asked.nodes.begin(), asked.nodes.end()).size() == all.size();
+  if (are_distinct && std::ranges::count_if(all, is_asked) == 1) return all;
   const std::int64_t asked_at = ms_since_1970();
   const rapidjson::Document json =
       document_in(Api(3 * timeout).send(asked.address, "GET", "/cluster", ""));

@@ -15,8 +15,9 @@ void lose_volume(StepChain& chain, const Selector& who) {
 // The member is alive, or only away for a while. A leader that was paused hears no quorum.
 void impersonate(StepChain& chain, const Selector& who) {
   if (chain.percent(70)) {
-    const auto fault = chain.one_of<decltype(&crash)>({crash, isolate, pause_process});
-    fault(chain, chain.percent(30) ? the_leader() : who);
+    const auto fault =
+        chain.one_of<decltype(&crash)>({crash, isolate, pause_process, pause_process});
+    fault(chain, chain.percent(45) ? the_leader() : who);
     chain.lasts(chain.election * 2);
     chain.then<actions::Note>(chain.percent_of(chain.election, 100, 190));
   }
@@ -64,6 +65,12 @@ void replace_lost_members(StepChain& chain, Duration from) {
     if (chain.percent(20)) chain.on<actions::CloneMachine>(victim).beside = chain.any_node();
     const auto fault = chain.percent(30) ? impersonate : lose_volume;
     fault(chain, victim);
+    if (chain.percent(25)) {
+      // The first substitute loses its volume too, as soon as it has joined.
+      chain.when<actions::Note>(fmt::format("n{}.commit > 0", chain.nodes));
+      chain.expect_to_wait(chain.election * 4);
+      lose_volume(chain, victim);
+    }
     if (chain.nodes >= 5 && chain.percent(40)) lose_volume(chain, any_victim());
     const Selector who = await_replacement_step(chain);
     if (chain.percent(20)) lose_volume(chain, victim);
