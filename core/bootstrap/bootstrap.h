@@ -26,12 +26,13 @@ class Bootstrap {
   Bootstrap(const Bootstrap&) = delete;
   Bootstrap& operator=(const Bootstrap&) = delete;
 
-  // Each of these may read the disk, which blocks. At most one batch or question is open.
+  // Each of these may read the disk, which blocks. Bootstrap waits for at most one thing at a time:
+  // a batch of disk operations, or the answer of a peer.
   void start();
   void on_disk_done(const Status& status);
   void on_answer(Result<PeerAnswer> answer);
   void on_replacement_answer(const Status& answer);
-  // Call it at next_deadline().
+  // Call this at next_deadline().
   void on_time();
   Instant next_deadline() const { return step_ == Step::kPausing ? asks_at_ : Instant::never(); }
 
@@ -74,13 +75,13 @@ class Bootstrap {
   bool is_called_ = false;  // a cluster is known to exist, so the node must not bootstrap one
   std::deque<std::string> to_ask_;
   std::string asked_;
-  bool asks_leader_ = false;          // `asked_` comes from an answer
+  bool asks_leader_ = false;          // `asked_` is the leader that another peer has named
   std::optional<PeerAnswer> answer_;  // the leader's if it has answered, or else the latest
   bool has_leaders_answer_ = false;   // in this round
-  std::string answered_by_;           // the peer that gave `answer_`; empty: in an earlier round
-  std::string why_;                   // why no peer has given a usable answer
-  std::string said_;                  // the last warning
-  NodeId lost_;                       // the member that this node has asked to replace
+  std::string answered_by_;  // the source of `answer_`; empty until a peer answers this round
+  std::string why_;          // why no peer has given a usable answer
+  std::string said_;         // the last warning
+  NodeId lost_;              // the member that this node has asked to replace
   Instant asks_at_;
   Instant gives_up_at_;
 

@@ -298,7 +298,7 @@ bool StoreDriver::apply(const raft::Entry& entry, kv::Work& work) {
       (replication_.is_snapshot_postponed() || !machine_.may_begin(entry.payload()))) {
     return false;
   }
-  if (!machine_.is_busy() && (budget_.must_pause(entry.payload()) || backups_.await_state()))
+  if (!machine_.is_busy() && (budget_.must_pause(entry.payload()) || backups_.is_awaiting_state()))
     return false;
   kv::Verdict verdict = kv::Verdict::kNone;
   if (entry.kind() == raft::EntryKind::kCommand && !machine_.is_busy()) {
@@ -365,7 +365,8 @@ void StoreDriver::serve(Instant now) {
 // that end.
 StoreDriver::Urgency StoreDriver::sweep() {
   if (!machine_.store().keys().is_sweeping()) return Urgency::kNone;
-  const bool is_awaited = !unapplied_.empty() || watches_.has_streams() || backups_.await_state();
+  const bool is_awaited =
+      !unapplied_.empty() || watches_.has_streams() || backups_.is_awaiting_state();
   machine_.sweep(kv::Work(is_awaited ? options_.slice_keys : options_.slice_keys / 8 + 1));
   return is_awaited ? Urgency::kAtOnce : Urgency::kLeisure;
 }

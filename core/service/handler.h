@@ -29,7 +29,7 @@ struct Context {
   const node::StoreOptions store_options;
   const WaitScales waits;
   const Phase& phase;
-  const Instant& led_at;  // when the node last knew a leader; initially, its start time
+  const Instant& knew_leader_at;  // when the node last knew a leader; initially, its start time
   const Replica& replica;
   NodeClient& node;
   Peers& peers;

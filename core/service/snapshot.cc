@@ -15,7 +15,7 @@ class SnapshotHandler final : public Handler {
 
   bool has_lost_quorum() const {
     return !view().leader &&
-           context_.timers.now() - context_.led_at >= context_.store_options.call_timeout;
+           context_.timers.now() - context_.knew_leader_at >= context_.store_options.call_timeout;
   }
 
   // The error code is not kUnavailable, because etcd's clients would then retry for ever.

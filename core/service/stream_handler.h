@@ -31,7 +31,8 @@ class StreamHandler : public Handler {
   void verify() const override;
 
  protected:
-  // Called if the client wants an error when the node loses its leader. Must watch for that loss.
+  // Must begin to watch for the loss of the leader. Called only for a client that has asked to get
+  // an error on that loss.
   virtual void follow_leader() = 0;
   virtual void take(const Message& message) = 0;
   virtual void on_last_message() {}

@@ -10,7 +10,7 @@ namespace vesper::kv {
 
 namespace {
 
-// Parses a JSON escape of a backslash, `u` and four hex digits, and advances `rest` past it.
+// Parses JSON's escape for a UTF-16 unit (backslash, `u`, four hex digits), and advances `rest`.
 std::optional<std::uint32_t> take_utf16_unit(std::string_view& rest) {
   constexpr std::size_t kLength = 6;
   if (rest.size() < kLength || !rest.starts_with("\\u")) return std::nullopt;

@@ -31,7 +31,7 @@ class RepetitionReader {
   void count_steps(TableReader& reader, std::uint64_t count);
 
   const Scenario& scenario_;
-  std::uint64_t rounds_ = 0;  // how often the step that was read last runs; 0: it does not repeat
+  std::uint64_t rounds_ = 0;  // the most runs of the step that was read last; 0: no repeats
   std::uint64_t unrolled_steps_ = 0;
 };
 

@@ -48,8 +48,8 @@ bool may_help(const Step& step) {
       step.action);
 }
 
-// Removes a step. If the step waited for a condition, the next step inherits the condition, because
-// later steps rely on that wait.
+// Removes a step. If the step waited for a condition, a next step with `after` inherits the
+// condition, because later steps rely on that wait.
 std::vector<Step> without_step(std::vector<Step> steps, std::size_t gone) {
   const bool passes_wait_on = steps[gone].trigger == Trigger::kWhen && gone + 1 < steps.size() &&
                               steps[gone + 1].trigger == Trigger::kAfter;

@@ -166,7 +166,7 @@ TEST_CASE("a backup is rejected if the node has no state to capture in time") {
   Member member;
   member.backups.take(RequestId(1), OpenBackup());
   member.backups.expire_requests(member.time);
-  REQUIRE(member.backups.await_state());
+  REQUIRE(member.backups.is_awaiting_state());
 
   member.backups.expire_requests(member.backups.next_deadline());
 

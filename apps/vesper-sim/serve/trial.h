@@ -72,7 +72,7 @@ class Trials {
   bool is_out_of_time() const { return wall_seconds() >= deadline_; }
 
   // Runs the plans that `next` returns, --jobs at a time, and passes each result to `take`. Stops
-  // when there are no more plans, or when `take` returns false.
+  // when there are no more plans, when `take` returns false, at --max-time, or after a signal.
   void run(const std::function<std::optional<TrialPlan>()>& next,
            const std::function<bool(TrialResult)>& take) const;
 

@@ -47,7 +47,7 @@ bool Backups::make_room() {
   return true;
 }
 
-bool Backups::await_state() const {
+bool Backups::is_awaiting_state() const {
   return std::ranges::any_of(open_, &Open::awaits_state);
 }
 

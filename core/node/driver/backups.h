@@ -48,7 +48,7 @@ class Backups {
   bool empty() const { return open_.empty(); }
   // Whether a backup waits to capture the store. The caller must not begin to apply another entry
   // meanwhile, because a capture needs a store with no change in progress.
-  bool await_state() const;
+  bool is_awaiting_state() const;
   // Does one turn's share of preparing the backups. Returns whether work remains.
   bool serve();
   // Advances the backups past the compacted changes. Call it before the store frees history, with

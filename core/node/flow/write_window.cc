@@ -39,7 +39,7 @@ bool WriteWindow::has_room(WriteCost next, WriteCost oldest) const {
   const auto is_within = [&](WriteCost limit) {
     return used_.bytes - oldest.bytes < limit.bytes && used_.scans - oldest.scans < limit.scans;
   };
-  if (is_at_most()) return false;
+  if (is_at_maximum()) return false;
   return is_within(least_) || is_within(size());
 }
 
@@ -73,7 +73,7 @@ void WriteWindow::on_applied(const Slot& slot, WriteCost cost, Instant now) {
 
 void WriteWindow::on_crowded() {
   const Duration time = used_.scans >= least_.scans ? kScansTime : kBytesTime;
-  round_.target = is_at_most() ? Duration() : std::min(time, round_.target.value_or(time));
+  round_.target = is_at_maximum() ? Duration() : std::min(time, round_.target.value_or(time));
 }
 
 Duration WriteWindow::drain_time() const {

@@ -77,7 +77,7 @@ class WriteWindow {
     std::optional<Duration> target;
   };
   WriteCost size() const;
-  bool is_at_most() const { return used_.bytes >= most_.bytes || used_.scans >= most_.scans; }
+  bool is_at_maximum() const { return used_.bytes >= most_.bytes || used_.scans >= most_.scans; }
   std::optional<Round> usual_round() const;
 
   const WriteCost least_;

@@ -83,8 +83,8 @@ void RateChecker::on_request_answered(Instant at, NodeId /*node*/, RequestId id,
     close_window(at, flow);
 }
 
-// Whether some disk may rightly refuse a write of `more` bytes. The thresholds are a little below
-// the promises of apps/manual/DISK.md: 40 % of the smallest disk for keys, and 10 % for one write.
+// Whether some disk may rightly refuse a write of `more` bytes. apps/manual/DISK.md promises 40 %
+// of the smallest disk for keys, and 10 % for one write. The thresholds here are a little lower.
 bool RateChecker::is_any_disk_filled(std::size_t more) const {
   return std::ranges::any_of(disks_, [&](const auto& each) {
     const std::uint64_t size = each.second->size().value_or(UINT64_MAX);
@@ -103,8 +103,8 @@ void RateChecker::on_turn_end(Instant /*at*/, const node::Node& node, const SimD
   if (use.shortage != node::Shortage::kNone || do_reads_wait) ++load_.shortages;
 }
 
-// The longest allowed mean wait for a success. The baseline may be fast by chance, or have no
-// request, so it counts as at least two round trips: the time of a forwarded request.
+// The longest allowed mean wait for a success. The baseline's mean wait may be short by chance, or
+// missing. So it is raised to at least two round trips, which is the time of a forwarded request.
 Duration RateChecker::longest_wait(const Flow& flow) const {
   const Duration usual = flow.baseline.waited / std::max<std::int64_t>(flow.baseline.successes, 1);
   // A call may scan keys that did not exist during the baseline, with a pause after each slice.

@@ -190,13 +190,13 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     if (facts_.config.store.memory_limit != 0 &&
         facts_.world.node(member).memory().shortage == node::Shortage::kLasting)
       ++life.lasting_shortages;
-    const Duration leaderless = now - life.led_at.value_or(life.started);
+    const Duration leaderless = now - life.knew_leader_at.value_or(life.started);
     if (leaderless >=
         facts_.wait(WaitKind::kLeaderless, facts_.config.raft.election_timeout_max * 2))
       life.lost_uptime = life.uptime;
     if (leaderless >= facts_.config.store.call_timeout) life.alone_uptime = life.uptime;
     if (const raft::Raft* const raft = facts_.world.node(member).raft(); raft && raft->leader()) {
-      life.led_at = now;
+      life.knew_leader_at = now;
       life.led_uptime = life.uptime;
     }
     follow_proof(life, facts_.world.view(member));

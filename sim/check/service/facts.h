@@ -37,8 +37,8 @@ struct MemberFacts {
   // machine or a jump of the clock does not make a call count as late.
   Duration uptime;
   Instant last_turn;
-  std::optional<Instant> led_at;  // when the member last knew a leader
-  Duration led_uptime;            // `uptime` at led_at
+  std::optional<Instant> knew_leader_at;  // when the member last knew a leader
+  Duration led_uptime;                    // `uptime` at knew_leader_at
   // The latest `uptime` at which the member had been without a leader for two election timeouts.
   std::optional<Duration> lost_uptime;
   // The latest `uptime` at which the member had been without a leader for a whole call timeout.

@@ -220,7 +220,7 @@ void Judge::judge_no_leader() const {
   if (view.leader) return report("has-leader", "ends with \"no leader\", but the member has one");
   if (replies_ > 0) facts_.marks.hit("stream ended: no leader");
   const Instant now = facts_.now(member_.id);
-  const bool is_starting = !member_.led_at && !member_.drained_at &&
+  const bool is_starting = !member_.knew_leader_at && !member_.drained_at &&
                            now - member_.started < facts_.config.raft.election_timeout_max * 3;
   const bool is_forming = view.phase == node::Phase::kForming;
   if (is_starting && is_forming &&

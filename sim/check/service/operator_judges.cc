@@ -164,7 +164,8 @@ class SnapshotJudge final : public Judge {
   bool was_alone() const {
     if (was_full_ && facts_.now(member_.id) - opened_.at >= facts_.config.store.call_timeout)
       return true;
-    const Duration leaderless = facts_.now(member_.id) - member_.led_at.value_or(member_.started);
+    const Duration leaderless =
+        facts_.now(member_.id) - member_.knew_leader_at.value_or(member_.started);
     return leaderless >= facts_.config.store.call_timeout || member_.alone_uptime >= opened_.uptime;
   }
 

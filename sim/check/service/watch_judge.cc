@@ -228,8 +228,8 @@ class WatchJudge final : public Judge {
             "which is older than the request");
     require(reply.revision <= facts_.state_of(member_.id).revision, reply,
             "which the member has not reached");
-    const bool has_replayed =
-        member_.led_at && reply.revision >= facts_.calls.state_after(member_.enforced).revision;
+    const bool has_replayed = member_.knew_leader_at &&
+                              reply.revision >= facts_.calls.state_after(member_.enforced).revision;
     require(has_replayed || facts_.now(member_.id) - member_.started >=
                                 facts_.config.raft.election_timeout_max * 3,
             reply, "from a member that has yet to replay its log");
