@@ -12,8 +12,8 @@ constexpr FixedWait kAskingPause{WaitKind::kMemberRepeat, Duration::milliseconds
 // With --auto-replace, a node may wait for hours, so it asks less often.
 constexpr FixedWait kLongAskingPause{WaitKind::kMemberRepeat, Duration::milliseconds(500)};
 // Holds the last usable list of members. A node that has joined needs the list to start when no
-// member answers: a new member's Raft log is empty, and --join does not give the node's own address.
-// The file also reminds an empty node that its cluster exists.
+// member answers: a new member's Raft log is empty, and --join does not give the node's own
+// address. The file also reminds an empty node that its cluster exists.
 constexpr const char* kMembersFile = "members";
 
 }  // namespace
