@@ -68,11 +68,16 @@ def a_node_of_another_cluster_has_a_members_address(programs):
         alone = pathlib.Path(cluster.dir, "alone.txt")
         alone.write_text(cluster.addresses[node])
         stranger = cluster.spawn([programs.vesperd, 0, alone, "--data-dir", f"{cluster.dir}/stranger"], stderr=subprocess.DEVNULL)
-        remedy = advises(cluster, f"{cluster.addresses[node]} belongs to another cluster", f"--data-dir of n{node}")
+        remedy = advises(cluster, f"{cluster.addresses[node]} belongs to another cluster", "vesperctl backup")
         advises(cluster, "One more failure", "Mend")
         obey(cluster, remedy, "backup", FILE="stranger.backup")
         stranger.terminate()
         stranger.wait()
+        # Without its quorum, the other cluster cannot be backed up.
+        run([programs.vesperctl, "restore", "stranger.backup", "other", "--nodes", "3"], cwd=cluster.dir, check=True)
+        cluster.start(node, data_dir=f"other/n{node}")
+        advises(cluster, "belongs to another cluster", f"--data-dir of n{node}", cluster.addresses[0], "vesperctl backup")
+        cluster.kill(node)
         cluster.start(node)
 
 

@@ -113,8 +113,8 @@ class Backup {
     if (status_.leader && !status_.is_current) return "the node has not caught up since its start";
     if (!status_.is_current) {
       return "the node has restarted without a quorum, and cannot know how far it had applied. Ask "
-             "another member. If the quorum is lost for good, start this one with "
-             "--force-new-cluster, or use vesperctl recover-with-data-loss";
+             "another member. If the quorum is lost for good, stop the nodes, and see "
+             "vesperctl recover-with-data-loss --help";
     }
     if (options_.is_local) {
       return "the node makes no local copy: that needs release 0.3.0. Stop it, and use vesperctl "

@@ -35,11 +35,14 @@ Finding explain_silence(const Patient& node, const std::string& leader_at,
           : fmt::format(" If the node's data is lost: vesperctl member replace {} {} NEW_ADDRESS",
                         leader_at, shown_id);
   if (node.is_foreign) {
-    return {
-        fmt::format("The node at {} belongs to another cluster.", now.address),
-        fmt::format("Clients may have written to it, so first: vesperctl backup {} FILE. Then stop "
-                    "that node, and start it with the ip list and the --data-dir of n{}.{}",
-                    now.address, id, replace)};
+    const std::string save =
+        node.has_foreign_leader
+            ? fmt::format("first: vesperctl backup {} FILE. Then stop", now.address)
+            : "keep its data directory. Stop";
+    return {fmt::format("The node at {} belongs to another cluster.", now.address),
+            fmt::format("Clients may have written to it, so {} that node, and start it with the "
+                        "options and the --data-dir of n{}.{}",
+                        save, id, replace)};
   }
   if (!now.tls_problem.empty()) return tls_fails(now);
   if (now.is_overloaded) {
@@ -49,9 +52,13 @@ Finding explain_silence(const Patient& node, const std::string& leader_at,
   if (!node.member.has_joined() && !leader_at.empty()) {
     return {fmt::format("n{} was added at {}, but has never started.", id, now.address),
             fmt::format(
-                "Start it: vesperd {0} --join {1}, or by name with this peer URL. Or remove it: "
+                "Start it with an empty --data-dir and the other options of the members: vesperd "
+                "{0} --join {1}{2}, "
+                "or, if the members use etcd's flags, with this peer URL and "
+                "--initial-cluster-state existing. Or remove it: "
                 "vesperctl member remove {1} {0}",
-                id, leader_at)};
+                id, leader_at,
+                leader_at.starts_with("https:") ? " --cacert FILE --cert FILE --key FILE" : "")};
   }
   return {fmt::format("n{} does not answer at {}.", id,
                       now.address.empty() ? node.member.address : now.address),

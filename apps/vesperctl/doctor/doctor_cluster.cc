@@ -28,6 +28,7 @@ void look(std::vector<Patient>& patients, const net::MemberList& list, const Nod
     node.before = std::exchange(node.now, ask_status(at, kLookTimeout));
     node.is_foreign =
         node.now.phase == "running" && !list.cluster.empty() && node.now.cluster != list.cluster;
+    node.has_foreign_leader = node.is_foreign && node.now.leader && node.now.is_current;
     const auto has_answered = [&](const Patient& each) {
       return each.shares_address_with(node) && node.now.is_reachable &&
              each.member.id.value() == node.now.id;
@@ -97,6 +98,13 @@ Diagnosis Examination::run() {
   check_backups();
   check_cluster_version();
   note_completed_replacements();
+  const auto has_command = [](const Finding& each) {
+    return each.remedy.find("ctl ") != std::string::npos;
+  };
+  if (address_.starts_with("https:") && std::ranges::any_of(findings_, has_command))
+    notes_.emplace_back(
+        "A command that contacts the cluster also needs your --cacert, --cert and --key, before "
+        "its other words.");
   const std::string state =
       leader_               ? fmt::format("{} leads in term {}", leader_->name(), leader_->now.term)
       : has_hidden_leader() ? "its leader does not answer"
@@ -119,7 +127,9 @@ Result<Diagnosis> examine_cluster(const std::string& address) {
   if (!list) {
     return Error{ErrorCode::kUnavailable,
                  "no node tells the members at " + address +
-                     ". Ask another one, or run vesperctl doctor on this node's data directory"};
+                     ". If the cluster uses TLS, give --cacert, --cert and --key. Otherwise ask "
+                     "another member, and read this node's log. If the node does not run, give the "
+                     "doctor its data directory"};
   }
   std::vector<Patient> patients;
   for (const net::MemberLine& each : list->members) patients.push_back({each});

@@ -128,7 +128,7 @@ void examine_node(storage::Disk& disk, const storage::Identity& identity, const 
   if (!identity.formed()) {
     return found.findings.push_back(
         without_data("The directory has no log and belongs to no cluster. A member that has lost "
-                     "its data cannot start here.",
+                     "its data can start here only with --auto-replace.",
                      id));
   }
   if (const Status noted = node::refuse_divergence_note(disk); !noted.ok())
@@ -146,6 +146,10 @@ void examine_node(storage::Disk& disk, const storage::Identity& identity, const 
          "because it may lose more."});
   }
   found.subject += fmt::format(", up to entry {}", log.last_index().value());
+  found.notes.push_back(
+      fmt::format("The directory belongs to cluster {:016x}. To see whether that is your cluster, "
+                  "and whether n{} is still a member: vesperctl member list ADDRESS",
+                  identity.cluster.value(), id));
   check_room(path, net::api::free_bytes(path), stored.value().snapshots.newest().bytes,
              found.findings);
 }
@@ -200,6 +204,12 @@ Diagnosis examine_directory(const std::string& path, const std::string& wal_dire
   Diagnosis found{"The data directory " + path};
   if (std::error_code error; !std::filesystem::exists(path, error) && !error)
     return {found.subject, {without_data("The directory does not exist.", "ID")}};
+  if (std::error_code ignored; std::filesystem::is_regular_file(path, ignored)) {
+    return {found.subject,
+            {{"This is a file, and not a data directory.",
+              "Give the doctor the --data-dir of a node. To test a backup, restore it into a new "
+              "directory."}}};
+  }
   const auto disk = net::PosixDisk::open({.directory = path, .writes = false});
   if (!disk.ok() && disk.error().code == ErrorCode::kMismatch) {
     return {found.subject,

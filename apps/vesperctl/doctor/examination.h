@@ -22,6 +22,7 @@ struct Patient {
   NodeStatus now;
   bool is_foreign = false;  // a node of another cluster answers there, which counts as no answer
   std::optional<LastBackup> backup = {};
+  bool has_foreign_leader = false;  // the other cluster works, so a backup of it is possible
 
   std::string name() const { return name_of(member.id); }
   bool is_voter() const { return member.standing != "learner"; }
