@@ -70,6 +70,12 @@ Result<Place> place_among(const PeerAnswer& answer, const MemberIdentity& own,
   if (!answer.is_committed)
     return Error{ErrorCode::kUnavailable, "a change of the members is in progress"};
   if (at_own_url != nullptr && !at_own_url->has_joined()) return place_as(*at_own_url, own, answer);
+  if (!answer.is_of_leader && answer.leader_url.empty()) {
+    return Error{ErrorCode::kUnavailable,
+                 "the data directory is empty, and the cluster has no leader that could add this "
+                 "node. If that lasts, "
+                 "run vesperctl doctor with the client URL of a running member"};
+  }
   const ErrorCode code = answer.is_of_leader ? ErrorCode::kMismatch : ErrorCode::kUnavailable;
   const std::string urls = raft::joined(own.peer_urls);
   const std::string add =

@@ -262,7 +262,8 @@ void Forming::on_form(const Frame& frame, const Form& form_message) {
              name_of(config.id) +
              ": an empty node may have forgotten a vote, so it does not take part. Start it "
              "with its old data directory; if that is lost for good, replace the member "
-             "(vesperctl member replace)"});
+             "(vesperctl member replace). That needs a quorum of the other members; without one, "
+             "ask vesperctl doctor"});
   }
   version_ = frame.version;
   form(frame.cluster, form_message, Formed{.told_by = frame.from});

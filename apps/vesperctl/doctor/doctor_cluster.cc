@@ -98,10 +98,17 @@ Diagnosis Examination::run() {
   check_backups();
   check_cluster_version();
   note_completed_replacements();
-  const auto has_command = [](const Finding& each) {
-    return each.remedy.find("ctl ") != std::string::npos;
+  const auto mentions = [this](std::string_view word) {
+    return std::ranges::any_of(findings_, [word](const Finding& each) {
+      return each.remedy.find(word) != std::string::npos;
+    });
   };
-  if (address_.starts_with("https:") && std::ranges::any_of(findings_, has_command))
+  if (mentions("NEW_ADDRESS"))
+    notes_.emplace_back(
+        "NEW_ADDRESS is the address at which the members will reach the new node: with etcd's "
+        "flags, its peer URL. "
+        "Start that node with an empty --data-dir and your usual options.");
+  if (address_.starts_with("https:") && mentions("ctl "))
     notes_.emplace_back(
         "A command that contacts the cluster also needs your --cacert, --cert and --key, before "
         "its other words.");

@@ -19,10 +19,12 @@ bool is_handover(const Frame& frame, const raft::Raft& raft) {
 }  // namespace
 
 Error other_directory(NodeId id, const std::string& says) {
-  return {ErrorCode::kMismatch, says + name_of(id) +
-                                    " has another data directory, and an empty one cannot replace "
-                                    "it. Remove the member and add a new one (vesperctl member "
-                                    "replace)"};
+  return {
+      ErrorCode::kMismatch,
+      says + name_of(id) +
+          " has another data directory, and an empty one cannot replace "
+          "it. Remove the member and add a new one (vesperctl member "
+          "replace). That needs a quorum of the other members; without one, ask vesperctl doctor"};
 }
 
 Error removed(NodeId id, const std::string& says) {

@@ -54,7 +54,7 @@ void ReplacementChecker::on_submitted(Instant /*at*/, NodeId node, RequestId /*i
   Process& process = machines_[node.value()].process;
   const raft::Raft* const raft = process.node != nullptr ? process.node->raft() : nullptr;
   if (raft == nullptr || !raft->is_leader()) return;
-  const NodeId next = raft->configuration().next_id();
+  const std::pair next(raft->term(), raft->configuration().next_id());
   if (const auto* replace = std::get_if<node::ReplaceMember>(&request))
     process.objections[next] = objection_to(*replace, process);
   if (node::is_any_of<node::AddMember>(request)) process.objections.erase(next);
@@ -105,8 +105,12 @@ void ReplacementChecker::on_configuration(Instant at, const node::NodeView& view
   if (process.node == nullptr) return;
   for (NodeId added = std::max(first_new, view.id.next()); added < end; added = added.next()) {
     process.added_at.try_emplace(added, process.node->now());
-    const std::string objection = std::exchange(process.objections[added], {});
-    if (view.role == node::Role::kLeader && !objection.empty()) {
+    // The leader may step down in the turn in which it appends the entry, so the entry's term
+    // counts.
+    const raft::Log& log = process.node->raft()->log();
+    if (index <= log.base().index) continue;
+    if (const std::string& objection = process.objections[{log.term_at(index), added}];
+        !objection.empty()) {
       violations_.blame({view.id, index}, "replacement", " adds the substitute {}, although {}",
                         name_of(added), objection);
     }

@@ -42,8 +42,8 @@ class ReplacementChecker final : public Checker {
     std::map<NodeId, Instant> any_frame_at;        // by sender
     std::map<NodeId, Instant> heartbeat_reply_at;  // by sender; only replies of the current term
     std::map<NodeId, Instant> added_at;            // of members that were added during this life
-    // By the id that a substitute would get: why the last request for that id had to be refused.
-    std::map<NodeId, std::string> objections;
+    // Why the last request had to be refused, by its term and the id that its substitute would get.
+    std::map<std::pair<Term, NodeId>, std::string> objections;
     std::optional<NodeId> next_id;
   };
   struct Machine {
