@@ -81,7 +81,8 @@ Result<LogPosition> Raft::add_substitute(Instant now, NodeId lost, std::string_v
   const std::optional<Replacement> running = configuration().replacement();
   if (running && (running->substitute != lost || configuration().is_voter(lost)))
     return wait(name_of(running->lost) + " is being replaced, and one replacement runs at a time");
-  if (!is_silent(lost)) return wait(name_of(lost) + " still answers the leader");
+  if (!is_silent(lost))
+    return wait("the leader has not yet missed " + name_of(lost) + " for an election timeout");
   VESPER_TRY(can_commit_by(configuration()));
   Configuration known = configuration();
   known.fill_addresses(addresses);

@@ -31,7 +31,7 @@ HttpReply answer_call(const OwnIdentity& own, const HttpRequest& request, Called
   if (call.to != own.id) {
     return error_reply(421,
                        "this is " + name_of(own.id) + ", not " + name_of(call.to) +
-                           ": the nodes have different ip lists, or that member is being replaced");
+                           ": the nodes have different ip lists, or that member has a substitute");
   }
   const std::string nonce = new_nonce(own.process);
   const std::string proof = own.secret.proof(call, nonce);

@@ -100,7 +100,7 @@ def three_of_five_directories_are_lost(programs):
         for node in lost:
             cluster.kill(node)
             shutil.rmtree(cluster.data_dir(node))
-        advises(cluster, "does not exist", "Without a quorum, the cluster needs recovery", cluster.data_dir(2))
+        advises(cluster, "does not exist", "without a quorum needs recovery", cluster.data_dir(2))
         advises_recovery()
 
         for node in lost:  # with a link to a member, an empty node would exit

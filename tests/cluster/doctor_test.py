@@ -74,10 +74,12 @@ def a_node_of_another_cluster_has_a_members_address(programs):
         stranger.terminate()
         stranger.wait()
         # Without its quorum, the other cluster cannot be backed up.
-        run([programs.vesperctl, "restore", "stranger.backup", "other", "--nodes", "3"], cwd=cluster.dir, check=True)
-        cluster.start(node, data_dir=f"other/n{node}")
-        advises(cluster, "belongs to another cluster", f"--data-dir of n{node}", cluster.addresses[0], "vesperctl backup")
-        cluster.kill(node)
+        alone.write_text(f"{cluster.addresses[node]}\n{cluster.spare[0]}")
+        stranger = cluster.spawn([programs.vesperd, 0, alone, "--form", "--data-dir", f"{cluster.dir}/half"],
+                                 stderr=subprocess.DEVNULL)
+        advises(cluster, "belongs to another cluster", f"--data-dir of n{node}", without="vesperctl backup")
+        stranger.terminate()
+        stranger.wait()
         cluster.start(node)
 
 

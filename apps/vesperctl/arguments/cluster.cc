@@ -130,7 +130,8 @@ void add_member(CLI::App& app, Work& work) {
   CLI::App& replace = add_member_command(
       member, work, "replace",
       "Replace a member by a new node. Adds the new node, waits until it was started and has "
-      "caught up, then makes it a voter and removes the old member in one step. If interrupted, "
+      "caught up, then makes it a voter and removes the old member in one step. If the new node "
+      "has the old member's address, the old member is removed first. If interrupted, "
       "run it again",
       run_member_replace, options);
   replace.add_option("OLD_ID", options->ids.front(), "Id of the member to remove")

@@ -114,7 +114,8 @@ class Backup {
     if (!status_.is_current) {
       return "the node has restarted without a quorum, and cannot know how far it had applied. Ask "
              "another member. If the quorum is lost for good, stop the nodes, and see "
-             "vesperctl recover-with-data-loss --help";
+             "vesperctl recover-with-data-loss --help. A node with etcd's flags also has "
+             "--force-new-cluster";
     }
     if (options_.is_local) {
       return "the node makes no local copy: that needs release 0.3.0. Stop it, and use vesperctl "

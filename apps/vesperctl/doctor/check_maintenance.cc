@@ -26,7 +26,8 @@ std::string describe_seconds(std::uint64_t seconds) {
 
 Finding tls_fails(const NodeStatus& node) {
   return {fmt::format("TLS fails: {} {}.", node.address, node.tls_problem),
-          fmt::format("Check the doctor's own --cacert, --cert and --key. Or the node needs a new "
+          fmt::format("Check the doctor's own --cacert, --cert and --key; vesperctl certs client "
+                      "makes a certificate. If those are right, the node needs a new "
                       "certificate. {}",
                       kRenew)};
 }

@@ -452,6 +452,7 @@ void Membership::refuse(const Frame& frame, Refusal::Reason reason) {
 
 void Membership::speak(Instant now) {
   lineage_.run_turn(in_.disk);
+  replacements_.forget_old_refusals(now);
   if (now >= next_announcement_) announce_lineage(now);
   if (!tell_formed_.empty()) {
     for (const NodeId peer : std::exchange(tell_formed_, {})) {

@@ -92,7 +92,7 @@ class Membership {
   void on_restored(Index last);
 
   void look(NodeView& view) const;
-  ReplacementReport replacements() const { return replacements_.report(in_.clock.now()); }
+  ReplacementReport replacements() const { return replacements_.report(); }
   void verify() const;
 
  private:

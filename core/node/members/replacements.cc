@@ -63,6 +63,11 @@ void Replacements::note_refusal(Instant now, NodeId lost, std::string why) {
   if (raft_.configuration().find(lost) != nullptr) refusals_[lost] = {now, std::move(why)};
 }
 
+void Replacements::forget_old_refusals(Instant now) {
+  std::erase_if(refusals_,
+                [now](const auto& each) { return now - each.second.at > kRefusalLifetime; });
+}
+
 std::optional<raft::Configuration::Change> Replacements::final_change(
     raft::Replacement replacement) const {
   const auto [lost, substitute] = replacement;
@@ -79,11 +84,9 @@ std::optional<raft::Configuration::Change> Replacements::final_change(
   return raft::Configuration::Change{.remove = {substitute}};
 }
 
-ReplacementReport Replacements::report(Instant now) const {
+ReplacementReport Replacements::report() const {
   ReplacementReport report{.running = running_, .completed = completed_};
-  for (const auto& [lost, refused] : refusals_) {
-    if (now - refused.at <= kRefusalLifetime) report.waiting.emplace(lost, refused.why);
-  }
+  for (const auto& [lost, refused] : refusals_) report.waiting.emplace(lost, refused.why);
   return report;
 }
 

@@ -39,12 +39,13 @@ class Replacements {
   Status check_backoff(Instant now, const raft::Member& lost) const;
   // Remembers for report() why the empty node at the address of `lost` has to wait.
   void note_refusal(Instant now, NodeId lost, std::string why);
+  void forget_old_refusals(Instant now);
   // Returns the change that completes or abandons the replacement, or nullopt if neither is due.
   // Raft may still refuse the change. Requires: this node leads.
   std::optional<raft::Configuration::Change> final_change(raft::Replacement replacement) const;
 
   bool is_running() const { return running_.has_value(); }
-  ReplacementReport report(Instant now) const;
+  ReplacementReport report() const;
   void verify() const;
 
  private:
