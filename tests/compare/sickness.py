@@ -1,6 +1,7 @@
-"""Five machines and a client at one switch, and their faults. A machine is a network namespace with a volume in memory.
+"""Connects five nodes and a client to one virtual switch, and injects faults. Each runs on its own machine, which is a
+network namespace. A node's machine also has a tmpfs volume.
 
-A fault is a context manager, which fails if the fault has touched nothing."""
+Each fault is a context manager, which raises an error if the fault has had nothing to act on."""
 
 import base64
 import contextlib
@@ -27,14 +28,15 @@ from sync_gate import SyncGate
 
 CLONE_NEWNS, CLONE_NEWNET, PR_SET_PDEATHSIG = 0x20000, 0x40000000, 1
 VICTIMS = {"leader": [0], "follower": [1], "all": list(range(nodes.NODES))}
-CLIENT = nodes.NODES  # the number of its machine
-VOLUME_MB, RESERVED_MB = 256, 18  # on such a volume, the WAL of vesper reserves less than that
+CLIENT = nodes.NODES  # the index of the client's machine
+VOLUME_MB, RESERVED_MB = 256, 18  # on a volume of VOLUME_MB, vesper's WAL reserves less than RESERVED_MB
 BULK_BYTES, BULK_PUTS_A_SECOND = 500_000, 4
 CATCH_UP_MB, CATCH_UP_KBIT, CATCH_UP_SECONDS, RESTART_PAUSE_SECONDS = 6, 4000, 15, 2
 
 
 def isolate() -> None:
-    """Gives this process the namespaces for one SickCluster. They end with it, and it ends with its parent."""
+    """Moves this process into new network and mount namespaces for one SickCluster. The namespaces vanish when the
+    process exits, and the kernel kills the process when its parent exits."""
     libc = ctypes.CDLL(None)
     libc.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
     check(libc.unshare(CLONE_NEWNS | CLONE_NEWNET) == 0, "cannot make network and mount namespaces")
@@ -81,7 +83,7 @@ class SickCluster(wan.WanCluster):
             super().start(node)
 
     def write_bulk(self, megabytes: int) -> None:
-        """Another client writes through the last member. Its operations are not counted."""
+        """Writes `megabytes` in large puts through the last member. These puts are not part of the measured load."""
         body = b'{"key": "YnVsaw==", "value": "%s"}' % base64.b64encode(os.urandom(BULK_BYTES))
 
         def is_written() -> bool:
@@ -107,7 +109,8 @@ def narrow_link(cluster: SickCluster, kbit: int, is_uplink: bool) -> Iterator[No
 
 @contextlib.contextmanager
 def lost_packets(cluster: SickCluster, match: str) -> Iterator[None]:
-    """The switch drops them, because the sender's own firewall would tell TCP."""
+    """Drops the sick node's packets that satisfy the nftables expression `match`. The rule is on the switch, because a
+    firewall on the sender would report each drop to the sender's TCP stack."""
     rules = "".join(f"{side} port{cluster.sick} {match} counter drop; " for side in ("iifname", "oifname"))
     must(["nft", f"table bridge sick {{ chain loss {{ type filter hook forward priority 0; {rules}}}; }}"])
     yield
@@ -133,11 +136,13 @@ def stalled_syncs(cluster: SickCluster, seconds: float) -> Iterator[None]:
 
 @contextlib.contextmanager
 def full_disk(cluster: SickCluster) -> Iterator[None]:
-    """Another program takes all free space, also what the node frees, while writes use up what the WAL has reserved."""
+    """Fills the sick node's volume with an unrelated file, which also takes any space that the node frees later.
+    Meanwhile, large puts use up the space that the WAL has reserved."""
     volume = cluster.volume(cluster.sick)
     with open(volume / "other", "wb") as other:
         for _ in range(RESERVED_MB):
-            # In steps, because a call takes nothing if the node has meanwhile used some of the space.
+            # Allocate in small steps. One call for all free space would fail, and allocate nothing, if the node had
+            # meanwhile used some of that space.
             with contextlib.suppress(OSError):
                 while free := shutil.disk_usage(volume).free:
                     os.posix_fallocate(other.fileno(), other.seek(0, os.SEEK_END), min(free, BULK_BYTES))
@@ -156,7 +161,8 @@ def vanished_files(cluster: SickCluster) -> Iterator[None]:
 
 @contextlib.contextmanager
 def rolling_restart(cluster: SickCluster) -> Iterator[None]:
-    """The first member, which leads, misses many writes. A narrow link delays its catch-up equally in all systems."""
+    """Restarts the members one by one. The first is the leader, and misses many writes while it is down. It then
+    catches up over a rate-limited link, so that the catch-up is equally slow in all compared systems."""
     for node in cluster.victims:
         cluster.terminate(node)
         if node == cluster.sick:
@@ -197,8 +203,9 @@ class Fault:
     inject: Callable[[SickCluster], contextlib.AbstractContextManager[None]]
     places: tuple[str, ...] = ("leader", "follower")  # keys of VICTIMS
     needs_gates: bool = False
-    needs_packets: bool = False  # as a wire would carry them, without segmentation offload; that costs CPU time
-    unfolding_seconds: int = 0  # its rows are that much longer
+    # Turns segmentation offload off, so that packets have the sizes that a real wire carries. This costs CPU time.
+    needs_packets: bool = False
+    unfolding_seconds: int = 0  # extra measuring time, for a fault that takes a while to play out
 
 
 FAULTS = {

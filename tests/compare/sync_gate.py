@@ -20,7 +20,7 @@ POLL_MS, IDLE_POLL_MS = 10, 200
 
 
 def intercept_syncs() -> int:
-    """Returns a file that reports the syncs of this thread and of its future children."""
+    """Returns a seccomp file descriptor that reports the syncs of this thread and of its future child processes."""
     library = ctypes.CDLL("libseccomp.so.2")
     library.seccomp_init.restype = ctypes.c_void_p
     rules = ctypes.c_void_p(library.seccomp_init(ACT_ALLOW))
@@ -31,16 +31,17 @@ def intercept_syncs() -> int:
     library.seccomp_release(rules)
     check(not any(errors) and listener >= 0, "cannot intercept syncs: seccomp refuses user notifications")
     own = os.dup(listener)
-    library.seccomp_reset(None, 0)  # closes the library's file, so that the next filter gets a new one
+    library.seccomp_reset(None, 0)  # closes `listener`, so that the next filter gets a new descriptor
     return own
 
 
 class SyncGate:
-    """Each sync of the process that start() makes waits for `delay` seconds. A change affects waiting syncs too."""
+    """Delays each sync of the process that start() launches by `delay` seconds. A new value of `delay` also applies to
+    the syncs that are already waiting."""
 
     def __init__(self, start: Callable[[], None]) -> None:
         self.delay, self.delayed, self.is_open = 0.0, 0, True
-        self.thread = ThreadPoolExecutor(1)  # a thread keeps its filter for life
+        self.thread = ThreadPoolExecutor(1)  # a separate thread, because a seccomp filter cannot be removed
         self.listener = self.thread.submit(intercept_syncs).result()
         self.thread.submit(start).result()
         self.serving = self.thread.submit(self.serve)
@@ -63,7 +64,7 @@ class SyncGate:
                 self.control(NOTIF_SEND, waiting.popleft()[1] + struct.pack("qiI", 0, 0, FLAG_CONTINUE))
 
     def control(self, request: int, data: bytearray) -> bool:
-        """False if a signal has interrupted the sync. The process then calls it again."""
+        """Runs a seccomp ioctl. Returns False if a signal has interrupted the sync, which the process then retries."""
         try:
             fcntl.ioctl(self.listener, request, data)
         except OSError as error:

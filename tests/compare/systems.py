@@ -1,4 +1,5 @@
-"""The systems that threads, storm and pages compare: etcd, a base build, and vesper with each number of I/O threads."""
+"""Starts the systems that the benchmarks `threads`, `storm` and `pages` compare: etcd, a baseline build of vesper, and
+the build under test with each chosen number of I/O threads."""
 
 import argparse
 import contextlib
@@ -32,7 +33,7 @@ class System:
                 security.use_rsa(cluster)
             if self.etcd:
                 nodes.start(cluster)
-            else:  # an older build ignores the variable, but would refuse the option
+            else:  # an older build ignores VESPER_IO_THREADS, but would refuse --io-threads
                 nodes.start(cluster, *vesper_options, environment={"VESPER_IO_THREADS": str(self.io_threads)})
             if is_secure:
                 security.enable_rbac(cluster, nodes.wait_leading_node(cluster))

@@ -25,7 +25,7 @@ from workload import build_go
 REGIONS = 3
 ROUND_TRIPS_MS = {(0, 1): 30, (1, 2): 70, (0, 2): 100}
 SET_UP_MBIT = 1000
-CLIENTS = REGIONS  # the number of their device
+CLIENTS = REGIONS  # the index of the clients' TUN device, after one device for each region
 TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454CA, 0x1, 0x1000
 # With larger packets than the Internet's, the router leaves more CPU time to the nodes.
 MTU = 9000
@@ -36,7 +36,7 @@ def address_of(device: int) -> str:
 
 
 class WanCluster(Cluster):
-    """Both programs get the same flags, and only those that a cluster needs. Node 0 leads."""
+    """A cluster of vesperd or etcd in which node 0 leads. Both programs get the same minimal set of flags."""
 
     client = ()
     log_level = "error"
@@ -60,7 +60,7 @@ class WanCluster(Cluster):
         return node
 
     def add_namespace(self) -> int:
-        """Returns the id of the process that holds it."""
+        """Creates a network namespace. Returns the id of the process that keeps the namespace alive."""
         holder = self.spawn(["unshare", "--net", "cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
         holder.stdin.write(b"\n")
         check(holder.stdout.readline(), "cannot make a network namespace")
@@ -78,14 +78,14 @@ class WanCluster(Cluster):
             must([*enter, "sh", "-ec", f"ip link set lo up; ip link set {name} up mtu {MTU} txqueuelen 5000;"
                                        f"ip address add {address_of(number)}/16 dev {name}"])
         self.router = self.spawn([build_go("router"), *devices], pass_fds=devices, stdin=subprocess.PIPE, text=True,
-                                 env={**os.environ, "GOMAXPROCS": "16"})  # each of its tasks blocks a thread
+                                 env={**os.environ, "GOMAXPROCS": "16"})  # each goroutine blocks a thread
         for device in devices:
             os.close(device)
-        # The delay comes before the first connection, because TCP remembers its shortest round trip.
+        # Set the links' delays before any node connects, because a TCP connection remembers its shortest round trip.
         self.limit_links(SET_UP_MBIT)
 
     def limit_links(self, mbit: float) -> None:
-        """All nodes of two regions share one link."""
+        """Sets the delay and the rate between each pair of regions. All traffic between two regions shares one link."""
         for pair, round_trip in ROUND_TRIPS_MS.items():
             for ends in pair, pair[::-1]:
                 print(*ends, round_trip / 2000, mbit * 1e6 / 8, file=self.router.stdin, flush=True)
@@ -123,7 +123,7 @@ class WanCluster(Cluster):
         wait_until(leads, f"node 0 of {self.name} leads")
 
     def call(self, node: int, path: str, **fields: object) -> dict:
-        """The reply, which is empty after an error."""
+        """Calls etcd's JSON API at `node`. Returns the reply, or an empty dict after an error."""
         nodes.check_running(self)
         try:
             reply = ask(self.addresses[node], "POST", f"/v3/{path}", fields, timeout=2)
@@ -132,7 +132,7 @@ class WanCluster(Cluster):
             return {}
 
     def serves(self, node: int) -> bool:
-        """Whether it answers a linearizable read, for which it must have caught up."""
+        """Whether `node` answers a linearizable read, which it can do only after it has caught up."""
         return bool(self.call(node, "kv/range", key="AA=="))
 
     def term(self) -> int:

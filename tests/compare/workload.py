@@ -64,7 +64,8 @@ def build_go(name: str) -> pathlib.Path:
 
 
 class Client:
-    """A process of workload.go that has filled the store. It ends with the cluster."""
+    """A process of workload.go. The constructor waits until the process has filled the store. Stopping the cluster also
+    stops the process."""
 
     def __init__(self, cluster: Cluster, endpoints: list[str], workload: Workload, seconds: float) -> None:
         flags = {"endpoints": ",".join(endpoints), "seconds": seconds, **dataclasses.asdict(workload)}
@@ -87,7 +88,8 @@ class Generator:
     seconds: float
 
     def run(self, cluster: Cluster, workload: Workload, profile: pathlib.Path | None = None) -> Result:
-        """Starts and ends the cluster. `profile`: a file for perf's samples of the nodes."""
+        """Starts the cluster, measures `workload`, and stops the cluster. If `profile` is given, perf writes a profile
+        of the nodes to that file."""
         with cluster:
             nodes.start(cluster)
             client = Client(cluster, cluster.addresses, workload, self.seconds)

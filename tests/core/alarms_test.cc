@@ -1,4 +1,5 @@
-// What the simulator's model does not reach: the limit, and the bytes in a snapshot.
+// Tests the parts of alarms that the simulator's model does not cover: the limit on the number of
+// alarms, and their encoding in a snapshot.
 #include <doctest/doctest.h>
 
 #include "core/store/store.h"

@@ -1,4 +1,5 @@
-// Backups from memory, beside a store that changes; and the memory that loading one demands.
+// Tests backups that a node serves from memory while its store keeps changing. Also tests how much
+// memory is needed to load a snapshot.
 #include <doctest/doctest.h>
 
 #include "core/base/random.h"
@@ -206,7 +207,7 @@ TEST_CASE("a snapshot after a delete of long keys loads into the memory that the
   };
   CHECK(fits(before));
   CHECK(!fits(before / 2));
-  member.compact();  // now the tombstones have the keys
+  member.compact();  // now only the tombstones hold the long keys
   CHECK(fits(before));
   CHECK(!fits(before / 2));
 }

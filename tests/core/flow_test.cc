@@ -18,7 +18,8 @@ struct Gate : NodeBench {
     accept_entries();
     apply();
   }
-  // The clock moves without Raft's timers, so the leader stays.
+  // Appends an entry, and leaves it uncommitted for `span`. Raft's timers do not run meanwhile, so
+  // the leader does not step down.
   void leave_uncommitted(Duration span) {
     REQUIRE(admit(Kind::kDelete) == "admitted");
     time = time + span;
@@ -212,7 +213,7 @@ TEST_CASE("the budget of a disk keeps room for two snapshots") {
 TEST_CASE("the smallest disk limits the store, unless it has failed and no quorum needs it") {
   struct Row {
     const char* why;
-    std::vector<DiskLimit> told;  // by n1, n2
+    std::vector<DiskLimit> told;  // the limits that n1 and n2 report, in this order
     std::uint64_t put;
   };
   const DiskLimit small{12 * kMiB};
@@ -243,7 +244,7 @@ TEST_CASE("a disk hangs after four long election timeouts, and a slow write coun
     bool awaits_background;
     Duration later;
     bool hangs;
-    bool is_quick;  // it writes within 100 ms
+    bool is_quick;  // the expected result of writes_within(100 ms)
   };
   each_row<Row>({{"a quick write", ms(100), false, ms(0), false, true},
                  {"a slow write", ms(101), false, ms(1999), false, false},

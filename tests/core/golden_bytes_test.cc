@@ -133,7 +133,7 @@ TEST_CASE("every command has its bytes") {
   CHECK(commands.size() == std::variant_size_v<Command>);
 }
 
-// Also checks that the bytes are read as the same frame.
+// Returns the encoded frame in hexadecimal. Also checks that the frame survives decoding.
 std::string hex_of(const node::FrameBody& body, ClusterVersion version) {
   const node::Frame frame{ClusterId(0xc1), Incarnation(0xd2), NodeId(1), NodeId(2), body, version};
   const Bytes bytes = bytes_of([&](Bytes& out) { encode_frame(frame, out); });

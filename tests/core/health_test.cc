@@ -1,4 +1,4 @@
-// When a node takes a member for lost or sick, and when a leader gives way.
+// Tests when a node considers a member lost or sick, and when a leader transfers leadership.
 #include "core/raft/peer_view.h"
 #include "tests/core/node_bench.h"
 
@@ -16,7 +16,7 @@ TEST_CASE("each kind of silence has its threshold") {
   struct Row {
     const char* why;
     raft::Silence silence;
-    Duration longest;  // after which the member is still heard
+    Duration longest;  // the longest silence for which is_heard() is still true
   };
   const Duration tick = Duration::nanoseconds(1);
   each_row<Row>(
@@ -85,7 +85,7 @@ TEST_CASE("a leader gives way to a quorum of faster voters, or if its disk hangs
     const char* why;
     bool commits;
     bool hangs;
-    std::vector<std::uint32_t> faster;  // they answer each question with an offer
+    std::vector<std::uint32_t> faster;  // the voters that answer each probe by offering to lead
     std::optional<Ailment> ailment;
     bool is_wal_waiting = false;
   };
@@ -124,7 +124,7 @@ TEST_CASE("a follower whose writes wait finds out which end of the link is sick"
   struct Row {
     const char* why;
     Duration waited;
-    std::optional<NodeId> answers;  // n1 leads
+    std::optional<NodeId> answers;  // the only peer that answers probes; n1 is the leader
     bool is_sick;
     bool complains;
   };

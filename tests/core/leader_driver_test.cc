@@ -1,4 +1,5 @@
-// What only a leader's driver does: it takes forwarded writes, and ends leases.
+// Tests the parts of core/node/driver that act only on a leader: appending forwarded writes, and
+// expiring leases.
 #include "core/node/driver/forwards.h"
 #include "core/node/driver/lease_timers.h"
 #include "tests/core/node_bench.h"
@@ -55,11 +56,11 @@ TEST_CASE("a leader appends each forwarded put once, and keeps one that may soon
 }
 
 TEST_CASE("a leader ends a lease whose time has passed since its last renewal") {
-  static constexpr kv::LeaseId kLease = 7;  // of two seconds
+  static constexpr kv::LeaseId kLease = 7;  // has a TTL of two seconds
   struct Row {
     const char* why;
-    std::optional<KeepAlive> asked;  // after one second
-    bool is_refused;                 // every proposal
+    std::optional<KeepAlive> asked;  // a request that n1 sends after one second
+    bool is_refused;                 // whether every proposal after the grant is refused
     Duration time;
     bool is_alive;
   };

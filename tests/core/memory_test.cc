@@ -1,4 +1,4 @@
-// The limit of a process, and what unread replies may hold of it.
+// Tests how a process finds its memory limit, and how much memory unread replies may hold.
 #include <doctest/doctest.h>
 
 #include <fstream>
@@ -156,7 +156,8 @@ struct List final : UnreadResults::Result {
   bool is_dropped = false;
 };
 
-// Results have a share of 1,050 bytes. The outcome has the key "a", and each record counts 10,000.
+// The memory budget for unread results is 1,050 bytes. `outcome` holds the record of the key "a",
+// and each record counts as 10,000 bytes.
 struct Results : node::Clock {
   Results() {
     put("a");

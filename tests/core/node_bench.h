@@ -1,6 +1,6 @@
-// The surroundings of one part of a node: n0's Raft in a cluster of three voters, its store and its
-// disk. The test plays the clock and the other two members. Raft's writes are durable at once, and
-// do not pass through the WAL.
+// A fixture for testing one component of a node. It provides the Raft instance, store and disk of
+// n0, in a cluster of three voters. The test advances the clock, and acts as the other two members.
+// Raft's writes are durable at once, and do not pass through the WAL.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -27,7 +27,7 @@ void each_row(std::initializer_list<Row> rows, Check check) {
   }
 }
 
-// A disk that has only a size.
+// An in-memory disk whose measure() always returns `volume`, whatever files the disk holds.
 struct MeasuredDisk final : storage::Disk {
   explicit MeasuredDisk(storage::Volume of_size) : volume(of_size) {}
   Result<std::vector<storage::FileInfo>> list() override { return files.list(); }
@@ -50,7 +50,7 @@ struct NodeBench : Clock, FrameSink, Reporter {
     settle();
   }
   void follow(std::uint32_t leader, Term term) { receive(leader, term, raft::HeartbeatRequest{}); }
-  // The leader's first entry is not committed yet.
+  // Makes n0 the leader, but does not commit the first entry of its term.
   void elect() {
     elapse(raft.config().election_timeout_max);
     receive(1, raft.term().next(), raft::PreVoteReply{true});

@@ -154,7 +154,7 @@ TEST_CASE_FIXTURE(Ports, "a small put of /request does not wait behind a full wi
   writes.add(RequestId(3), {Writes::Kind::kPut, {}, kTimeout});
   writes.add(RequestId(4), {Writes::Kind::kCall, large, options.call_timeout});
 
-  take_answer<Rejected>(RequestId(3));  // what Ports::propose says
+  take_answer<Rejected>(RequestId(3));  // the put has reached Ports::propose()
   CHECK(writes.backlog() == 1);
 }
 

@@ -16,7 +16,7 @@ using Waits = std::vector<Duration>;
 constexpr Duration kAtOnce;
 constexpr auto kSpare = Pacing::kWhileSpare.real;
 
-// n0 leads five voters, which have acknowledged these indexes.
+// n0 leads a cluster of five voters. `matches` gives the match index of each, from n0 to n4.
 struct PacedLeader {
   explicit PacedLeader(const std::array<std::uint64_t, 5>& matches) {
     for (std::uint32_t id = 0; id < matches.size(); ++id) {
@@ -24,7 +24,8 @@ struct PacedLeader {
           .on_accepted(Instant(), Index(matches[id]), Index(0));
     }
   }
-  // For n1 to n4. The default is an append that follows entry 100.
+  // Returns how long the leader delays `body` to each of n1 to n4. The default message is an append
+  // that follows entry 100.
   Waits waits(const raft::MessageBody& body = raft::AppendRequest{{Term(1), Index(100)}}) {
     Waits all;
     for (std::uint32_t to = 1; to < progress.size(); ++to) {
@@ -33,7 +34,8 @@ struct PacedLeader {
     }
     return all;
   }
-  // For n4, which commits need.
+  // Appends `entries` entries, and returns their delay to n4. If all voters have the same match
+  // index, n4 is one of the followers that the leader relies on for commits.
   Duration append(std::size_t entries) {
     raft::AppendRequest request{{Term(1), last}};
     request.entries.resize(entries);
@@ -104,7 +106,7 @@ TEST_CASE("entries leave as soon as nearly all recent writers have written again
   leader.acknowledge_after(us(1'000));
   CHECK(leader.append(20) == us(1'000));
   leader.acknowledge_after(Pacing::kBusyTime.real);
-  CHECK(leader.append(20) == kAtOnce);  // the other 80 have stopped
+  CHECK(leader.append(20) == kAtOnce);  // the other 80 writers have stopped
 }
 
 TEST_CASE("rounds of heartbeats for many reads go at once only to the majority that is ahead") {

@@ -1,4 +1,5 @@
-// Pages and counts of a range at earlier revisions: their results, and their work.
+// Tests paginated reads and counts of a key range at earlier revisions: the results must be
+// correct, and must take little work.
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 
@@ -13,7 +14,7 @@ std::string key(std::uint64_t number) {
   return fmt::format("k{:06}", number);
 }
 
-// Creates the key, or deletes it.
+// Deletes the key if it exists, and creates it otherwise.
 void toggle(Store& store, const std::string& name) {
   if (store.get(name) != nullptr) {
     store.erase(store.keys().tree().find(name));
@@ -61,7 +62,8 @@ Store restored(Store& store) {
   return copy;
 }
 
-// Random changes, while sweeps and freeing lag behind.
+// Changes a store at random. The store's background work (sweeping deleted ranges and freeing
+// compacted history) gets only a small budget, so it lags behind.
 struct Churn {
   std::uint64_t below(std::uint64_t end) { return mix64(keys, ++draws) % end; }
   Revision any_revision() {

@@ -1,4 +1,5 @@
-// How a node that is started by name finds its id, and how names and URLs are stored.
+// Tests how a node that is started with etcd's flags finds its member id, and how the members'
+// names and URLs are stored.
 #include "core/bootstrap/place.h"
 
 #include <doctest/doctest.h>

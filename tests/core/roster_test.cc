@@ -86,7 +86,7 @@ TEST_CASE("of a line of the ip list and a recorded address, only the newer is di
   CHECK(started({"a", "b"}, record_of({"a", "updated"}), first).urls_of(kPeer) == Urls{"updated"});
 
   Roster moved = started({"a", "new"}, record_of({"", ""}), first);
-  moved.meet(record_of({"a", "b"}, 2));  // it had lagged
+  moved.meet(record_of({"a", "b"}, 2));  // the lagging log only now records the old address
   CHECK(moved.urls_of(kPeer) == Urls{"new"});
   CHECK(started({"a", "new"}, record_of({"a", "b"}), moved.list()).urls_of(kPeer) == Urls{"new"});
   moved.meet(record_of({"a", "updated"}, 3));

@@ -70,7 +70,9 @@ struct LoneService final : node::Clock, WallClock, Cryptography, PasswordHasher,
   const kv::Store* data = nullptr;
   std::vector<std::string> hashed;
   node::NodeView state{.is_current = true};
-  std::vector<node::Request> asked;  // only their types count: their views have ended
+  // The requests that the service has submitted. Check only their types, because the string views
+  // in them dangle.
+  std::vector<node::Request> asked;
   Service service{{}, {.waiting_requests_max = 18}, {*this, *this, *this, *this, *this, *this}};
 };
 
@@ -98,7 +100,8 @@ TEST_CASE("at its deadline a write is cancelled, and its end tells whether it ma
   CHECK(seen.ending.value().error == deadline_exceeded());
 }
 
-// A follower that has not proved yet that it keeps up.
+// The service of an unproven follower: one that has not completed a linearizable read yet
+// (core/service/fitness.h).
 struct Following {
   Following() {
     lone.state.leader = NodeId(1);
@@ -148,7 +151,7 @@ TEST_CASE_FIXTURE(Following,
     lone.open(next, any_put(), {.rotates = true});
     lone.pass(Duration::seconds(1));
     CHECK(next.ending.value().error == try_elsewhere());
-    CHECK(!seen.ending);  // it may take effect
+    CHECK(!seen.ending);  // the first write was submitted, and may take effect
   }
   lone.service.verify();
 }

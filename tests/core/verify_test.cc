@@ -9,7 +9,7 @@
 namespace vesper::verify_test {
 namespace {
 
-// The message must show which assertion has failed.
+// Checks that `verify` aborts the process with a message that contains `assertion`.
 template <class Verify>
 void check_fails(Verify verify, std::string_view assertion) {
   const net_test::Death death = net_test::death_of(verify);

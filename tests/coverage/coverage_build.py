@@ -1,4 +1,4 @@
-"""Builds vesper-sim around a special copy of core. All other objects come from an ordinary build."""
+"""Builds vesper-sim with an instrumented or mutated copy of core/. All other objects come from an ordinary build."""
 
 import argparse
 import concurrent.futures
@@ -59,7 +59,8 @@ class Program:
         return errors
 
     def hunt(self, seeds: str | None, *flags: str, **environment: str) -> subprocess.CompletedProcess[str]:
-        """Exits if the hunt neither passes, nor finds a violation, nor runs out of memory."""
+        """Runs a hunt. The expected outcomes are a pass, a violation and a lack of memory. Any other ends this
+        script."""
         length = f"--seeds={seeds}" if seeds else f"--minutes={self.options.minutes}"
         done = subprocess.run([self.path, "hunt", length, f"--jobs={self.options.jobs}", *flags], cwd=self.folder,
                               env=os.environ | environment, text=True, errors="replace", capture_output=True)

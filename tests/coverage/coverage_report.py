@@ -10,7 +10,8 @@ from typing import Any
 
 KINDS = ("lines", "branches", "functions")
 ASSERTION = re.compile(r"\s*VESPER_(CHECK|UNREACHABLE)\b")
-# Constants have one side. The compiler demands a case for each value of an enum, so a switch has no other side either.
+# Branches on these lines are not counted. A constant condition always goes the same way. A switch never takes its
+# implicit default, because the compiler demands a case for each value of an enum.
 ONE_SIDED = re.compile(r"\b(switch \(|if constexpr |while \(true\))")
 
 Place = tuple[str, int]  # a file and a line
@@ -18,7 +19,7 @@ Place = tuple[str, int]  # a file and a line
 
 @dataclasses.dataclass(frozen=True, order=True)
 class Item:
-    """A line, a function, or one side of a branch. All instances of a template share it."""
+    """A line, a function, or one side of a branch. All instances of a template share one Item."""
     file: str
     line: int
     kind: str
@@ -37,7 +38,7 @@ class Excuse:
 
 
 def items_of(function: dict[str, Any], file: str, source: list[str]) -> Iterator[tuple[Item, int]]:
-    """The function and its branches, each with its count."""
+    """Yields an Item for the function and for each side of its branches, with the number of times that it ran."""
     line, column = function["regions"][0][:2]
     yield Item(file, line, "functions", column, "never called: " + source[line - 1].strip()), function["count"]
     macros = {region[6]: region[:4] for region in function["regions"] if region[5] == 0 and region[6] != 0}
@@ -56,7 +57,8 @@ def items_of(function: dict[str, Any], file: str, source: list[str]) -> Iterator
 
 
 def read(root: Path, functions: list[dict[str, Any]], lcov: str, counted: set[str]) -> Reached:
-    """`counted` names the functions with counters. An inline function that core itself never uses has none."""
+    """Returns whether each Item of core was reached. Only the functions in `counted`, which have profile counters, are
+    included. An inline function that core itself never uses has no counters."""
     sources = {path: path.read_text().splitlines() for path in (root / "core").rglob("*") if path.is_file()}
     reached: Reached = collections.defaultdict(bool)
     measured: set[Place] = set()
@@ -130,6 +132,7 @@ def tables(reached: Reached, excuses: list[Excuse]) -> str:
 
 
 def unreached(reached: Reached) -> list[str]:
-    """Leaves out the branches of lines that never ran: the function or the branch before them is listed."""
+    """Lists the functions and branches that were never reached. Omits a branch whose whole line never ran, because the
+    list already has the function or the earlier branch that leads to that line."""
     return [f"{item.file}:{item.line}: {item.text}" for item in sorted(reached) if item.text and not reached[item]
             and (item.kind == "functions" or reached.get(Item(item.file, item.line, "lines")))]

@@ -1,4 +1,4 @@
-"""The logic of both commands, without a compiler."""
+"""Tests the logic of tests/coverage/run and tests/coverage/mutants, without a compiler."""
 
 import pathlib
 import tempfile

@@ -1,6 +1,7 @@
 """Finds the mechanical mutants of a C++ file, and writes them behind the switch `is_mutant(number)`.
 
-It reads text and relies on clang-format, which puts spaces around binary operators but not inside of templates."""
+The search uses regular expressions, not a parser. It relies on clang-format, which puts spaces around binary
+operators but not around the angle brackets of templates."""
 
 import collections
 import dataclasses
@@ -11,10 +12,10 @@ from pathlib import PurePath
 
 OPERATORS = {"<": "<=", "<=": "<", ">": ">=", ">=": ">", "==": "!=", "!=": "==", "&&": "||", "||": "&&"}
 LITERAL = r"""//.*|"(?:\\.|[^"\\\n])*"|(?<!\w)'(?:\\.|[^'\\])+'"""
-# Assertions, what the compiler evaluates, and the arguments of templates.
+# Matches assertions, compile-time expressions and template arguments.
 NOT_MUTATED = (r"\b(VESPER_CHECK|static_assert|requires)\b[^;]*|\bif constexpr .*|\bconstexpr\b[^;]*"
                r"|(?<=\w)<[\w:, *&]+>")
-# What has a lower precedence than || ends a condition.
+# Matches the tokens that delimit a condition, because they bind less tightly than ||.
 SEPARATOR = r"[,;]|\s[-+|&]?=\s|\s[?:]\s|\breturn\s"
 # A call, an assignment or a jump. A declaration has a space after its type, and so does not match.
 STATEMENT = (r"(?:[;{}]\s*\n +|\)\s+|\belse )(?!(?:if|for|while|switch|const|noexcept|override)\b)"
@@ -81,7 +82,8 @@ def mutants_of(file: str, text: str) -> Iterator[Mutant]:
 
 
 def with_switches(file: str, text: str, mutants: list[Mutant]) -> str:
-    """A mutant's number is its index. Requires: none overlap. Ensures: the lines keep their numbers."""
+    """Returns `text` with each mutant of `file` behind `is_mutant(N)`, where N is the mutant's index in `mutants`.
+    Requires: no two mutants overlap. Ensures: the lines keep their numbers."""
     for number, mutant in sorted(enumerate(mutants), key=lambda pair: -pair[1].begin):
         if mutant.file == file:
             old = text[mutant.begin:mutant.end]

@@ -1,4 +1,4 @@
-"""kubeadm's files, a store with etcd's flags, and the servers of Kubernetes."""
+"""Sets up a Kubernetes control plane: kubeadm's files, a cluster of etcd or vesper, and the Kubernetes servers."""
 
 import base64
 import concurrent.futures
@@ -21,7 +21,7 @@ ADDRESS = f"{NETWORK}254"
 
 
 class Machine:
-    """The files of a node of the control plane. kubeadm takes their folder for the root."""
+    """The files of one control-plane node. They are in a folder that kubeadm uses as its root directory (--rootfs)."""
 
     def __init__(self, name, address=ADDRESS, enter=()):
         self.name, self.address, self.enter, self.root = name, address, enter, pathlib.Path(name).resolve()
@@ -63,7 +63,7 @@ class Store:
         self.etcdctl, self.processes = machine.etcdctl(self.urls[0]), {}
 
     def identity(self, member):
-        """The flags that a restore needs too."""
+        """Returns the flags that identify `member`. Both the server and a snapshot restore take these flags."""
         return [f"--name=m{member}", f"--data-dir={self.name}-{member}",
                 f"--initial-advertise-peer-urls={self.peers[member]}",
                 "--initial-cluster=" + ",".join(f"m{i}={self.peers[i]}" for i in self.members)]
@@ -112,7 +112,7 @@ class Apiserver:
                    and self.get("/api/v1/namespaces/default"), "the apiserver")
 
     def start(self, program, *options):
-        """A controller manager or a scheduler."""
+        """Starts kube-controller-manager or kube-scheduler as a client of this apiserver."""
         return self.bed.spawn(program, program, "--kubeconfig", self.kubeconfig, "--secure-port=0",
                               "--leader-elect-lease-duration=90s", "--leader-elect-renew-deadline=60s", *options)
 
@@ -148,7 +148,7 @@ class Apiserver:
             list(pool.map(create_share, range(8)))
 
     def objects(self, path):
-        """By name. They are read in pages."""
+        """Lists the objects at `path` page by page, and returns a dict from name to object."""
         found, token = {}, ""
         while token is not None:
             page = self.get(f"{path}?limit=300&continue={token}")

@@ -1,4 +1,4 @@
-"""An apiserver, a controller manager and a scheduler on three members."""
+"""Runs the Kubernetes apiserver, controller manager and scheduler on a vesper cluster of three members."""
 
 import concurrent.futures
 import signal

@@ -1,4 +1,4 @@
-"""apps/packaging/image, and what its files can do alone."""
+"""Tests the script apps/packaging/image, and that the container image has all files that its programs need."""
 
 import filecmp
 import os

@@ -10,7 +10,7 @@ from pods import Image, Pod
 from testbed import PATIENCE, Testbed, eventually, must
 
 PODS = "/api/v1/namespaces/kube-system/pods"
-# As in apps/manual/REPLACE_ETCD.md.
+# apps/manual/REPLACE_ETCD.md tells users to give the image this repository and tag.
 REPOSITORY, TAG = "localhost/vesper", "3.6.5-vesper"
 SHARED_FILES = ("sa.key", "sa.pub", *(f"{name}.{kind}" for name in ("ca", "front-proxy-ca", "etcd/ca")
                                       for kind in ("crt", "key")))
@@ -32,7 +32,8 @@ class Node(Machine):
         return self.pod
 
     def register(self, api):
-        """What a kubelet would do. kubeadm finds the members by the annotations of these pods."""
+        """Registers the node and its static pods with the apiserver, as a kubelet would. kubeadm finds the members by
+        the annotations of these pods."""
         self.objects = [f"/api/v1/nodes/{self.name}"]
         api.create("/api/v1/nodes", self.name)
         for pod in map(self.manifest, ("etcd", "kube-apiserver")):
@@ -53,7 +54,8 @@ class Node(Machine):
         for file in SHARED_FILES:
             shutil.copy(first.pki / file, self.pki / file)
         shutil.copy(first.etc / "admin.conf", self.root)
-        # A kubelet would get these files with a bootstrap token. Reset reads the name of the node from them.
+        # Generate the kubelet's configuration files, because `kubeadm reset` reads the node's name from them. A real
+        # kubelet would get these files with a bootstrap token.
         self.configure(InitConfiguration=self.registration | self.endpoint,
                        ClusterConfiguration=list(yaml.safe_load_all((first.root / "kubeadm.yaml").read_text()))[1])
         self.phases("init", "kubeconfig kubelet", "kubelet-start")
@@ -77,7 +79,8 @@ class Node(Machine):
 
 
 def check_voters(*nodes):
-    """kubeadm also reports success if it has not found the member that it should remove."""
+    """Checks that each of `nodes` lists exactly `nodes` as members, all of them voters. kubeadm's exit status is not
+    enough: kubeadm reports success even if it has not found the member that it should remove."""
     for asked in nodes:
         listed = {name: (each["peerURLs"], each.get("clientURLs"), each.get("isLearner", False))
                   for name, each in asked.etcdctl(asked.url).members().items()}
@@ -86,7 +89,8 @@ def check_voters(*nodes):
 
 
 def restore(programs, *nodes):
-    """The pods keep their commands, each with another --initial-cluster."""
+    """Restores all `nodes` from one snapshot. The pods restart with the commands that kubeadm wrote, so their values of
+    --initial-cluster differ from each other."""
     nodes[0].etcdctl(nodes[0].url)("snapshot", "save", "saved.db")
     for node in nodes:
         node.pod.stop()

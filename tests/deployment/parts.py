@@ -1,4 +1,5 @@
-"""Installs the programs that Debian 12 lacks. Each function does that once, and returns their folder."""
+"""Installs the programs that Debian 12 lacks. A function with @part installs its programs unless they are already
+there, and returns the folder that contains them."""
 
 import functools
 import pathlib
@@ -9,7 +10,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 WORK = ROOT / "build-deployment"
 KUBERNETES = "1.34.3"
-# Those from which a cluster is upgraded one node at a time.
+# The commits of the earlier releases from which upgrade_test.py does a rolling upgrade.
 RELEASES = ("85eb1ab", "5c59629", "541d3cb", "24eb08c")
 
 
@@ -47,7 +48,7 @@ def kubernetes(folder):
 
 @part("etcd-3.5", "usr/bin")
 def etcd(folder):
-    """From Debian 13, by this machine's mirror. The machine's own sources and packages do not change."""
+    """Unpacks Debian 13's etcd from this machine's mirror. The machine's apt sources and packages do not change."""
     if not debian_mirrors():
         sys.exit("etcd 3.5 comes from Debian 13, but apt knows no mirror of Debian: run apt-get update")
     keys = "/usr/share/keyrings/debian-archive-keyring.gpg"
@@ -66,7 +67,7 @@ def debian_mirrors():
 
 
 def release(commit):
-    """From this repository's history."""
+    """Returns a function that builds the vesperd of `commit` from this repository's history."""
     @part(f"vesper-{commit}", "build/apps")
     def built(folder):
         must(ROOT / "apps/install-packages", "build")

@@ -18,7 +18,7 @@ def build_image(programs, *options):
 
 
 class Image:
-    """Built by the project's script, and unpacked by tools that check its format and its digests."""
+    """A container image from apps/packaging/image. skopeo and umoci unpack it, and check its format and digests."""
 
     def __init__(self, programs, *options, transport="oci-archive"):
         build_image(programs, "--output=image.tar", *options)
@@ -29,7 +29,8 @@ class Image:
         self.process = json.loads(pathlib.Path("bundle/config.json").read_text())["process"]
 
     def command(self, words, mounts, variables, user=0):
-        """Runs `words` as process 1, with a read-only root. `mounts`: for each folder in the image, one outside."""
+        """Returns a command that runs `words` in the image as process 1, with a read-only root. `mounts` maps each
+        mount point in the image to a folder outside."""
         steps = [["mount", "--bind", "-r", self.root, self.root]]
         for inside, outside in {"/proc": "/proc", "/etc/hosts": "/etc/hosts", **mounts}.items():
             point = self.root / inside.lstrip("/")
@@ -44,7 +45,8 @@ class Image:
 
 class Pod:
     def __init__(self, bed, host, image, pod, volumes):
-        """`volumes`: the folder for each name."""
+        """Starts the pod's container on `host`. `volumes` maps each volume's name to the folder that backs the
+        volume."""
         self.host, [self.container], variables = host, pod["spec"]["containers"], {}
         check_equal(self.container["image"], image.name, "the pod's image")
 

@@ -1,4 +1,4 @@
-"""The steps of apps/manual/REPLACE_ETCD.md and the way back, beneath an apiserver."""
+"""Moves a Kubernetes apiserver's data from etcd to vesper, as apps/manual/REPLACE_ETCD.md describes, and back."""
 
 import json
 
@@ -6,7 +6,7 @@ from control_plane import AN_EVENT, EVENTS, MAPS, Apiserver, Machine, Store
 from harness import check, check_equal, main, run
 from testbed import Testbed, kill, must
 
-# Then no lease ends, and no history, while two stores are compared.
+# With these apiserver flags, no lease expires and no history is compacted while the test compares two stores.
 STEADY = ("--endpoint-reconciler-type=none", "--etcd-compaction-interval=0", "--lease-reuse-duration-seconds=0")
 
 
@@ -21,7 +21,8 @@ def state_of(etcdctl, compacted):
 
 
 def change_objects(api, known, prefix):
-    """An update succeeds only if the object still has the revision that is known."""
+    """Updates, creates and deletes objects, and returns all ConfigMaps. The updates also check the revisions: each
+    succeeds only if the object still has the resourceVersion that `known` records."""
     names = sorted(name for name in known if name.startswith("map-"))
     for name in names[-20:]:
         api.call("PUT", f"{MAPS}/{name}", known[name] | {"data": {"by": prefix}})

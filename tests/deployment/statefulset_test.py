@@ -18,7 +18,7 @@ SERVICE = "vesper.store.svc"
 
 
 def apply_the_page(bed):
-    """Returns the pods and the secrets, by name."""
+    """Runs the commands of CONTAINERS.md. Returns the resulting pods and secrets, as two dicts keyed by name."""
     machine = Machine("cp").init()
     store = Store(bed, machine, "etcd", "etcd", size=1).start()
     api = Apiserver(bed, machine, store.urls)
@@ -56,7 +56,7 @@ class Replica:
         return folder
 
     def start(self):
-        """Each start has a new address."""
+        """Starts the pod, each time with a new IP address."""
         host = self.bed.add_host(self.name)
         volumes = {each["name"]: self.volume(each) for each in self.spec["spec"]["volumes"]}
         self.pod = Pod(self.bed, host, self.image, self.spec, volumes)
@@ -65,7 +65,8 @@ class Replica:
 
 
 def lose_volume_under_load(replica, other):
-    """Writes at `other` until the empty pod has replaced its member. Returns the acknowledged keys."""
+    """Restarts `replica` with an empty data volume, and writes through `other` until `replica` has replaced its lost
+    member. Returns the keys of the acknowledged writes."""
     lost, written = other.etcdctl.members()[replica.name]["ID"], []
     replica.pod.stop(signal.SIGKILL)
     shutil.rmtree(f"{replica.name}/data")

@@ -13,9 +13,9 @@ import time
 
 from harness import ETCDCTL, Failure, check, dying_with_parent, run
 
-# In seconds. It only ends a test that hangs.
+# The timeout for waits, in seconds. It is generous, because its only purpose is to end a test that hangs.
 PATIENCE = 180
-# Reserved for examples. The test itself has the address 254.
+# This subnet is reserved for documentation (RFC 5737). The test process itself has the address 192.0.2.254.
 NETWORK = "192.0.2."
 
 
@@ -26,7 +26,7 @@ def must(*command, **options):
 
 
 def eventually(condition, what):
-    """Returns the first true value of `condition`, which may also fail until then."""
+    """Polls `condition`, and returns its first true value. A failed check or an I/O error counts as a false value."""
     end, problem = time.monotonic() + PATIENCE, ""
     while time.monotonic() < end:
         try:
@@ -65,7 +65,7 @@ class Etcdctl:
 
 
 class Testbed(contextlib.ExitStack):
-    """Its folder is the current one."""
+    """Owns a test's processes, its hosts and a temporary folder, which is the working directory during the test."""
 
     def __enter__(self):
         check([name for _, name in socket.if_nameindex()] == ["lo"], "start this test with tests/deployment/run")
@@ -95,7 +95,7 @@ class Testbed(contextlib.ExitStack):
         return process
 
     def name(self, addresses):
-        """These names resolve from now on, on all hosts."""
+        """Adds `addresses`, a dict from host name to IP address, to the /etc/hosts that all hosts share."""
         self.names |= addresses
         self.hosts_file.write_text("".join(f"{address} {name}\n" for name, address in self.names.items()))
 

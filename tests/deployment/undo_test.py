@@ -1,4 +1,5 @@
-"""A mistaken delete beneath a running apiserver: the audit log finds it, and vesperctl undo takes it back."""
+"""Deletes a running apiserver's keys directly in the store, finds that delete in the audit log, and reverts it with
+`vesperctl undo`."""
 
 import json
 import pathlib
@@ -21,7 +22,7 @@ def audited_deletes():
 
 
 def check_watched(*kinds):
-    """kubectl has printed each kind of event for every object."""
+    """Checks that kubectl's watch has printed an event of each of `kinds`, in this order, for every object."""
     expected = [[kind, f"map-{number:04}"] for kind in kinds for number in range(OBJECTS)]
     eventually(lambda: len(whole_lines("kubectl.log")) >= len(expected), f"kubectl prints {kinds}")
     check([line.split()[:2] for line in whole_lines("kubectl.log")] == expected, f"kubectl's events are not {kinds}")
@@ -42,7 +43,8 @@ def deleted_objects_return_without_a_restart(programs):
     with Testbed() as bed:
         machine = Machine("cp").init()
         store = Store(bed, machine, "vesper", programs.vesperd).start(flags=["--audit-log=audit-{member}"])
-        # The apiserver's cache drops a watcher that lags in a burst, also on etcd, and kubectl then exits.
+        # Turn the apiserver's watch cache off. The cache drops a watcher that lags during a burst of events, and
+        # kubectl then exits. This happens with etcd too.
         api = Apiserver(bed, machine, store.urls, "--watch-cache-sizes=configmaps#0")
         api.create_many(MAPS, "map", OBJECTS, data={"setting": "precious"})
         before = contents(api)

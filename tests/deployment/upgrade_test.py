@@ -1,6 +1,6 @@
 """The steps of apps/manual/UPGRADE.md on clusters of earlier releases, while clients write.
 
-With VESPER_UPGRADE_FROM, it builds no release, and starts from the vesperd in that folder."""
+If VESPER_UPGRADE_FROM names a folder, the test builds no release, and upgrades from the vesperd in that folder."""
 
 import copy
 import json
@@ -22,7 +22,8 @@ def wait_for_writes(clients):
 
 
 def restart(cluster, nodes, vesperd, clients):
-    """Each node leads after its restart, so each release leads the other."""
+    """Restarts `nodes` one by one with the program `vesperd`. Each restarted node is made the leader, so that the test
+    covers both a new leader with old followers and an old leader with new followers."""
     cluster.programs.vesperd = vesperd
     for node in nodes:
         check_equal(cluster.terminate(node), 0, "the status after SIGTERM")
@@ -56,7 +57,7 @@ def upgrade(programs, old):
             check_equal(run(raise_version).returncode != 0, needs_raise, "whether an old member prevents the raise")
             restart(cluster, NODES[2:], new, clients)
             must(*raise_version)
-            # Without a new version, the way back stays open.
+            # If the cluster version did not change, a downgrade to the old release must still work.
             restart(cluster, NODES, new if needs_raise else old, clients)
         finally:
             finish(clients)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Snapshots from and to a real etcd: the first on the PATH."""
+"""Moves snapshots between vesper and a real etcd, in both directions. Uses the first etcd on the PATH."""
 
 import gzip
 import hashlib
@@ -18,7 +18,7 @@ from etcd3.etcdrpc import rpc_pb2 as pb  # noqa: E402
 from etcd_client import ALL, Client, error_of, started  # noqa: E402
 from harness import ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, get, main, run, wait_until  # noqa: E402
 
-ETCDUTL = ["etcdutl"] if shutil.which("etcdutl") else ETCDCTL  # etcd 3.4 has only one tool
+ETCDUTL = ["etcdutl"] if shutil.which("etcdutl") else ETCDCTL  # etcd 3.4 has no etcdutl
 ROOT = "--user=root:sésame"
 
 
@@ -82,7 +82,8 @@ class Members(Cluster):
 
 
 def fill(client, writes=300):
-    """Returns the compacted revision. Keys are not in the order of their revisions."""
+    """Writes leases and random keys, so that key order differs from revision order. Then compacts about half of the
+    history, and returns the compacted revision."""
     draw, leases = random.Random(1), [0, 1, 256, 2**62]
     for lease in leases[1:]:
         client.lease.LeaseGrant(pb.LeaseGrantRequest(ID=lease, TTL=1000 + lease % 7))
@@ -158,7 +159,7 @@ def everything_goes_from_etcd_to_three_members_and_back(programs):
         client = back.serve(file)
         check_same(observed(client, compacted), expected, "etcd")
 
-        # etcd rewrites the pages.
+        # Make etcd rewrite the bbolt pages that vesper has generated.
         client.kv.DeleteRange(pb.DeleteRangeRequest(key=b"0", range_end=b"3"))
         client.kv.Compact(pb.CompactionRequest(revision=client.put(b"k"), physical=True))
         succeeds(*ETCDUTL, "snapshot", "status", saved(back))

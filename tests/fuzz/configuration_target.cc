@@ -23,7 +23,9 @@ void check_place(const Error& error, std::string_view bytes) {
           "an error names no line beyond the file");
 }
 
-// The same file from another editor, below one more line. Requires: it is text.
+// Returns the file as another editor might save it: with a byte order mark, CRLF line ends and
+// blanks around each line. Also adds a comment line at the top.
+// Requires: decode_text() accepts `bytes`.
 std::string saved_again(std::string_view bytes) {
   const std::string text = decode_text("file", bytes).value();
   std::string saved = std::string(kByteOrderMark) + "# a comment\r\n";

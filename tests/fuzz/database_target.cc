@@ -1,5 +1,6 @@
-// A database of etcd. What the reader accepts must make a snapshot that a node loads. Both ways to
-// write it back must give one file, which has the same state.
+// Fuzzes the reader of etcd's bbolt database files. An accepted file must yield a snapshot that a
+// node can load. An offline export and a node's streaming converter must then write identical
+// database files, and reading such a file must give the original state.
 #include "core/snapshot/loader.h"
 #include "core/snapshot/writer.h"
 #include "net/api/etcd/database_converter.h"
@@ -13,7 +14,7 @@ namespace {
 
 namespace database = net::etcd::database;
 
-// A few keys make a tree of three levels.
+// With pages this small, a few keys are enough for a B+ tree of three levels.
 constexpr net::bolt::Layout kTinyPages{.page_bytes = 128, .leaf_bytes = 80, .fan_out = 3};
 
 Result<database::Contents> contents_of(std::string_view file) {
@@ -31,7 +32,7 @@ std::string exported(const node::FlatState& state) {
   return file;
 }
 
-// A few records at a time.
+// Converts `backup` to a database file as a node does: a few records at a time.
 std::string converted(node::BackupImage backup) {
   while (!backup.is_collected()) {
     kv::Work work(3);
@@ -46,7 +47,8 @@ std::string converted(node::BackupImage backup) {
   return file;
 }
 
-// No edit would pass the checksum.
+// Recomputes the checksum of the first meta page. Otherwise the reader would reject that page
+// whenever the fuzzer has changed its fields.
 std::string with_valid_meta(std::string file) {
   if (file.size() < kTinyPages.page_bytes) return file;
   FieldWriter<8> sum;

@@ -1,5 +1,6 @@
-// gRPC. The input begins with a size of pieces in one byte. After an F follow frames of HTTP/2.
-// After any other byte follows one call: lines `name value`, an empty line, and the body.
+// Fuzzes the gRPC server. The input's first byte sets the size of the pieces in which data arrives.
+// If the second byte is 'F', the rest is raw HTTP/2 frames. Otherwise the rest describes one call:
+// header lines `name value`, an empty line, and the body.
 #include <algorithm>
 #include <cstdlib>
 #include <map>
@@ -16,7 +17,7 @@ struct Exchange {
   std::vector<std::string> messages;
   std::string token;
   bool needs_leader = false;
-  bool has_ended = false;  // the requests of a stream, without an error
+  bool has_ended = false;  // the client's side of a stream has ended without an error
   std::string output;
 };
 
@@ -79,7 +80,7 @@ Exchange serve(std::string_view frames, std::size_t piece) {
   return service.seen;
 }
 
-// Removes the messages that are whole and not compressed.
+// Removes and returns the messages of `body`, stopping before an incomplete or compressed one.
 std::vector<std::string> take_messages(std::string_view& body) {
   std::vector<std::string> messages;
   for (std::string_view rest = body; rest.size() >= 5 && take_byte(rest) == 0; body = rest) {
@@ -114,7 +115,7 @@ bool check_call(std::string_view bytes, std::size_t piece) {
   const Exchange seen = serve(frames_of_call(1, headers, bytes, piece), 7 * piece);
 
   std::vector<std::string> expected = take_messages(bytes);
-  // What it unpacks to is not modelled.
+  // The test does not predict the contents of a gzip message, so it skips the other checks.
   if (last["grpc-encoding"] == "gzip" && bytes.starts_with('\1')) return !seen.messages.empty();
   const bool is_grpc = last[":method"] == "POST" && !last.contains("origin") &&
                        last["content-type"].starts_with("application/grpc");

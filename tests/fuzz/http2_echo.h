@@ -1,5 +1,6 @@
-// Plain requests over HTTP/2, with a handler that sends each body back. The path picks the kind of
-// reply: /value, /long, /stream, /later, or any other for a short one.
+// Serves plain (non-gRPC) requests over HTTP/2, with a handler that sends each body back. The path
+// picks the kind of reply: /value, /long, /stream or /later. Any other path gets an ordinary reply
+// at once.
 #pragma once
 
 #include "net/grpc/session.h"

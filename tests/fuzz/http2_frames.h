@@ -5,7 +5,8 @@
 
 namespace vesper::fuzz {
 
-inline constexpr std::size_t kCallBytesMax = 4096;  // its headers fit into one frame
+// Limits the size of a fuzzed call, so that the call's headers fit into one frame.
+inline constexpr std::size_t kCallBytesMax = 4096;
 inline constexpr char kDataFrame = 0;
 inline constexpr char kHeadersFrame = 1;
 inline constexpr char kResetFrame = 3;
@@ -22,7 +23,7 @@ inline std::string frame_of(char type, char flags, char stream, std::string_view
   return std::string{0, size(8), size(0), type, flags, 0, 0, 0, stream}.append(bytes);
 }
 
-// RFC 7541 section 5.2.
+// Appends `text` as an HPACK string literal (RFC 7541 section 5.2).
 inline void append_literal(std::string_view text, std::string& out) {
   std::size_t size = text.size();
   if (size >= 127) {
@@ -49,7 +50,7 @@ inline std::string preface() {
   return "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame_of(kSettingsFrame, 0, 0, "");
 }
 
-// Requires: less than 65536.
+// Encodes `number` in big-endian order. Requires: number < 65536.
 inline std::string four_bytes(int number) {
   return {0, 0, static_cast<char>(number >> 8), static_cast<char>(number)};
 }
@@ -58,7 +59,7 @@ inline std::string cancel_frame(char stream) {
   return frame_of(kResetFrame, 0, stream, four_bytes(8));
 }
 
-// Of all streams.
+// Returns a SETTINGS frame that sets the initial flow-control window of all streams.
 inline std::string window_setting(int bytes) {
   return frame_of(kSettingsFrame, 0, 0, std::string{0, 4} + four_bytes(bytes));
 }

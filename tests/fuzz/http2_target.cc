@@ -1,12 +1,13 @@
-// Plain requests over HTTP/2. The input begins with a size of pieces in one byte. After an F follow
-// frames. After any other byte follows one request: headers `name value|`, another |, and the body.
+// Fuzzes plain (non-gRPC) requests over HTTP/2. The input's first byte sets the size of the pieces
+// in which data arrives. If the second byte is 'F', the rest is raw frames. Otherwise the rest
+// describes one request: headers of the form `name value|`, another `|`, and the body.
 #include "tests/fuzz/http2_echo.h"
 
 namespace vesper::fuzz {
 
 namespace {
 
-// Small, so that short inputs reach them.
+// The limits are small, so that short inputs reach them.
 const net::HttpLimits kHttp2Limits{
     .requests = 2, .body_bytes = 8192, .reply_bytes = 128, .message_bytes = 64, .head_bytes = 512};
 
@@ -21,7 +22,7 @@ void close_and_check(Http2Echo& echo) {
     require(each.body.size() <= kHttp2Limits.message_bytes, "a body has a limit");
 }
 
-// A second passes after each piece.
+// Feeds `frames` to the server in pieces of `piece` bytes, one piece per simulated second.
 bool check_http2_frames(std::string_view frames, std::size_t piece) {
   Http2Echo echo(kHttp2Limits);
   for (int step = 1; !frames.empty() && echo.exchange(take_bytes(frames, piece)); ++step) {

@@ -1,4 +1,5 @@
-// HTTP/1.1. The input is a size of pieces in one byte, and then the bytes of a connection.
+// Fuzzes the HTTP/1.1 reader. The input's first byte sets the size of the pieces in which data
+// arrives. The rest is what a client sends on one connection.
 #include <cctype>
 #include <cstdlib>
 
@@ -10,7 +11,7 @@ namespace vesper::fuzz {
 
 namespace {
 
-// Small, so that short inputs reach them.
+// The limits are small, so that short inputs reach them.
 constexpr std::size_t kHeadBytes = 512;
 constexpr std::size_t kBodyBytes = 64;
 
@@ -18,7 +19,7 @@ struct Request {
   std::string method;
   std::string target;
   std::string body;
-  std::size_t end = 0;  // in the bytes of the connection
+  std::size_t end = 0;  // the offset at which the request ends in the connection's input
   bool keep_alive = false;
   bool operator==(const Request&) const = default;
 };
@@ -87,7 +88,8 @@ std::string take_chunks(std::string_view& bytes) {
   return body;
 }
 
-// Reads a request as a careless proxy would. If it sees another one, requests can be smuggled.
+// Parses the next request as a careless proxy would, and checks that the result equals `ours`. A
+// difference would allow request smuggling.
 void take_same_request(std::string_view& bytes, const Request& ours) {
   require(take_until(bytes, " ") == ours.method, "the method is the first word");
   require(take_until(bytes, " ").ends_with(ours.target), "the target is the second word");

@@ -1,5 +1,6 @@
-// Requests in protobuf and JSON. The input is a line with a target, and then a body. Of etcd's
-// methods that need a node, only the JSON is read: the target `#N` chooses one by the byte N.
+// Fuzzes the parsers of requests in protobuf and JSON. The input's first line is a request target,
+// such as /v3/kv/put, and the rest is the body. The special target `#N` uses the byte N to choose
+// one of kConversationRequests, and checks only the conversion from JSON to protobuf.
 #include <rapidjson/document.h>
 
 #include <algorithm>
@@ -46,7 +47,8 @@ bool is_json(std::string_view text) {
   return reader.value(value) && reader.end();
 }
 
-// Compares our reader with RapidJSON. False: it is not JSON, or the two may differ on it.
+// Parses `text` with RapidJSON, and checks that our reader agrees on whether the text is valid.
+// Returns false if the text is not JSON, or is of a kind on which the two parsers may differ.
 bool parse_by_library(std::string_view text, rapidjson::Document& document) {
   if (text.find('\0') != std::string_view::npos) {
     require(!is_json(text), "JSON has no zero byte");
@@ -55,7 +57,8 @@ bool parse_by_library(std::string_view text, rapidjson::Document& document) {
   const auto brackets =
       std::count_if(text.begin(), text.end(), [](char c) { return c == '[' || c == '{'; });
   if (brackets >= net::kJsonDepthMax) return false;
-  // The library reads on behind a character that is cut short, and overflows in a long exponent.
+  // Avoid two bugs of RapidJSON. It reads past the end of a truncated UTF-8 character, so pad the
+  // text. It overflows on a long negative exponent, so skip any text that may have one.
   const std::string padded = std::string(text).append(4, '\0');
   for (std::size_t at = padded.find('-'); at != std::string::npos; at = padded.find('-', at + 1)) {
     if (padded.find_first_not_of("0123456789", at + 1) > at + 9) return false;
@@ -69,7 +72,8 @@ bool parse_by_library(std::string_view text, rapidjson::Document& document) {
   return !document.HasParseError();
 }
 
-// The way back. The elements of a list follow each other, and go into one array.
+// Converts protobuf back to JSON. The elements of a repeated field are consecutive in `in`, and go
+// into one array.
 std::string json_of(const etcd::Message& message, protozero::pbf_reader in) {
   std::string json;
   std::uint32_t previous = 0;
@@ -201,7 +205,7 @@ bool check_messages(std::string_view bytes) {
 std::string example_of(const etcd::Message& message) {
   std::string json;
   for (const etcd::Field& field : message.fields) {
-    // A number, a text and base64 at once.
+    // "1000" is valid as a number, as a string and as base64.
     std::string value = field.type == etcd::Type::kBool ? "true" : R"("1000")";
     if (!field.values.empty()) value = '"' + std::string(field.values.back()) + '"';
     if (field.message != nullptr) value = example_of(*field.message);

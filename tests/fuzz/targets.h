@@ -13,7 +13,7 @@ namespace vesper::fuzz {
 struct Target {
   // Returns whether the parser has accepted anything. Throws if a property does not hold.
   bool (*check)(std::string_view bytes);
-  std::vector<std::string> examples;  // all are accepted
+  std::vector<std::string> examples;  // `check` must return true for each
 };
 
 Target http_target();
@@ -24,12 +24,12 @@ Target messages_target();
 Target configuration_target();
 Target database_target();
 
-// Unlike VESPER_CHECK, it lets a property test shrink the input.
+// Throws instead of aborting as VESPER_CHECK does, so that a property test can shrink the input.
 inline void require(bool holds, const char* property) {
   if (!holds) throw std::logic_error(std::string("check failed: ") + property);
 }
 
-// Removes the first byte; 0 if there is none.
+// Removes and returns the first byte. Returns 0 if `bytes` is empty.
 inline std::size_t take_byte(std::string_view& bytes) {
   if (bytes.empty()) return 0;
   const auto first = static_cast<unsigned char>(bytes.front());
@@ -37,21 +37,22 @@ inline std::size_t take_byte(std::string_view& bytes) {
   return first;
 }
 
-// Removes a big-endian number.
+// Removes and returns a big-endian number that is `digits` bytes long.
 inline std::size_t take_length(std::string_view& bytes, int digits) {
   std::size_t length = 0;
   for (int i = 0; i < digits; ++i) length = length * 256 + take_byte(bytes);
   return length;
 }
 
-// Removes so many bytes, or all.
+// Removes and returns the first `count` bytes, or all bytes if there are fewer.
 inline std::string_view take_bytes(std::string_view& bytes, std::size_t count) {
   const std::string_view taken = bytes.substr(0, count);
   bytes.remove_prefix(taken.size());
   return taken;
 }
 
-// Removes the bytes up to `end`, or all. The result is without `end`.
+// Removes and returns the bytes before the first `end`, or all bytes if there is no `end`. Also
+// removes that `end`.
 inline std::string_view take_until(std::string_view& bytes, std::string_view end) {
   const std::string_view taken = take_bytes(bytes, bytes.find(end));
   take_bytes(bytes, end.size());

@@ -1,4 +1,4 @@
-// The fuzzers' checks on their examples, with a few random edits.
+// Runs each fuzz target on its examples, and on copies of the examples with a few random edits.
 #include "tests/fuzz/targets.h"
 
 #include <doctest/doctest.h>
@@ -13,7 +13,8 @@ std::size_t draw_below(std::size_t end) {
   return *rc::gen::resize(rc::kNominalSize, rc::gen::inRange<std::size_t>(0, end));
 }
 
-// Each edit replaces up to two bytes by any byte, or by a piece of an example.
+// Returns an example with one to three edits. Each edit replaces up to two bytes with a random
+// byte, or with a piece of an example.
 std::string draw_input(const std::vector<std::string>& examples) {
   std::string input = examples[draw_below(examples.size())];
   for (std::size_t edits = 1 + draw_below(3); edits > 0; --edits) {

@@ -1,4 +1,5 @@
-// WebSocket. The input is a size of pieces in one byte, and then the client's frames.
+// Fuzzes the WebSocket server. The input's first byte sets the size of the pieces in which data
+// moves. The rest is the client's frames.
 #include "net/websocket/connection.h"
 #include "tests/fuzz/memory_connection.h"
 
@@ -7,9 +8,10 @@ namespace vesper::fuzz {
 namespace {
 
 using Texts = std::vector<std::string>;
-// Small, so that short inputs reach it.
+// The limit is small, so that short inputs reach it.
 constexpr std::size_t kWebSocketMessageBytes = 200;
-// Of a reply to a message that begins with +. About one frame of wslay.
+// If a message begins with '+', its reply gets this much padding, which about fills one frame of
+// the wslay library.
 constexpr std::size_t kPaddingBytes = 4090;
 
 std::string line_for(std::string message) {
@@ -17,7 +19,8 @@ std::string line_for(std::string message) {
   return std::string(message.starts_with('+') ? kPaddingBytes : 1, '>') + message;
 }
 
-// Answers each message with a line, every second one in parts. The message "end" finishes it.
+// Answers each message with a line, and writes every second line in pieces. The message "end"
+// finishes the stream.
 struct LineEcho final : ManualStream {
   LineEcho(Texts& seen, std::size_t most) : messages(seen), piece(most) {}
 
@@ -31,7 +34,8 @@ struct LineEcho final : ManualStream {
   const std::size_t piece;
 };
 
-// The whole messages before a close frame, without any check (RFC 6455 section 5.2).
+// Returns the complete messages before the first close frame (RFC 6455 section 5.2). Does not
+// validate the frames.
 Texts messages_in(std::string_view frames) {
   Texts messages;
   for (std::string message; frames.size() >= 2;) {
@@ -51,7 +55,8 @@ Texts messages_in(std::string_view frames) {
   return messages;
 }
 
-// Gives it the events that a server would. False: it has ended.
+// Calls `socket` as a server's event loop would, until there is nothing left to do. Returns false
+// if the WebSocket has ended.
 bool run_until_quiet(net::WebSocketConnection& socket, MemoryConnection& link) {
   for (int round = 0; !link.transport.take_successor(); ++round) {
     require(round < 10'000'000, "the server comes to rest");
@@ -72,7 +77,8 @@ bool is_prefix_of(const Texts& part, const Texts& all) {
   return std::ranges::mismatch(part, all).in1 == part.end();
 }
 
-// Returns what the stream has got. The first piece arrives with the handshake.
+// Sends `frames` over a new connection, and returns the messages that the server's stream has
+// received. The first piece of `frames` arrives together with the handshake.
 Texts converse(std::string_view frames, std::size_t piece) {
   MemoryConnection link({}, piece);
   link.input = frames;
@@ -106,7 +112,7 @@ bool check_websocket(std::string_view bytes) {
   return !whole.empty();
 }
 
-// With a mask of zeros. Requires: fewer than 256 bytes.
+// Returns a frame whose masking key is zero. Requires: `payload` has fewer than 256 bytes.
 std::string client_frame(char kind, const std::string& payload) {
   const std::string length = payload.size() < 126
                                  ? std::string{static_cast<char>(128 + payload.size())}

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Checks that the violations in the source are exactly those that have a meaning in sim/check/meanings.cc.
 
-A violation is found by the form that reports it. If a new form hides one, its meaning seems unused, and the test
-fails too: then add the form here."""
+The test finds violations with patterns for the code that reports them. If no pattern matches a new way of reporting
+a violation, the test fails because that violation's meaning seems unused. In that case, add a pattern here."""
 
 import pathlib
 import re
@@ -12,20 +12,20 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 TABLE = ROOT / "sim/check/meanings.cc"
 FOLDERS = ("sim/check", "sim/scenario", "sim/run", "sim/search", "sim/serve", "sim/property", "apps/vesper-sim",
            "apps/property")
-# These have a fail() for bad input.
+# These files are skipped, because their fail() reports bad input and not a violation.
 READERS = ("sim/check/clients/history.cc", "sim/check/clients/json_members.cc",
            "sim/check/coverage/coverage.cc", "sim/check/liveness/recovery.cc",
            "apps/vesper-sim/shard_file.cc")
 
 NAME = r'"([a-z]+(?:-[a-z]+)*)"'
 TOKEN = re.compile(r'''"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])'|//[^\n]*|.''', re.DOTALL)
-# The first argument that is a name is the violation.
+# In these calls, the first argument that matches NAME is the violation's name.
 CALL = re.compile(r"\b(?:report|report_within|report_end|blame|require|fail)\(|\bOverdue(?: \w+)?[({]|\bViolation\{")
-# The fourth argument is.
+# In a call of expect(), the violation's name is the fourth argument.
 EXPECT = re.compile(r"\bexpect\(")
 ELSEWHERE = (rf"\.(?:invariant|violation) = {NAME}", rf"\brule = {NAME}", r" violation=([a-z-]+)",
              rf'\? {NAME} : "linearizability"')
-# Files in which a pattern of their own is a violation.
+# Additional patterns for the names of violations. Each pattern applies to one file only.
 BY_FILE = {
     "sim/property/case.cc": rf"(?:return |,\s+)\{{{NAME},",
     "sim/run/remark.h": rf"kStrict = {NAME}",
@@ -35,7 +35,7 @@ BY_FILE = {
 
 
 def arguments(code, begin):
-    """Of the call whose bracket opens just before `begin`."""
+    """Returns the arguments of the call whose bracket opens just before `begin`."""
     found, depth = [""], 0
     for token in TOKEN.finditer(code, begin):
         text = token.group()

@@ -19,7 +19,8 @@ std::string file_with_permission(kv::KeyRange keys) {
   return file;
 }
 
-// In etcd, such a permission allows nothing. In vesper, it allows all keys before its end.
+// In etcd, a permission whose range starts at the empty key allows nothing. In vesper, it allows
+// all keys before the range's end.
 TEST_SUITE("database") {
   TEST_CASE("a permission from the empty key is exported from the least key") {
     CHECK((file_with_permission({"", "m"}) == file_with_permission({{"\0", 1}, "m"})));

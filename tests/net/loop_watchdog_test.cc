@@ -22,7 +22,8 @@ using std::chrono::milliseconds;
 
 constexpr StallDetector::Limits kLimits{.deadlocked_samples = 20, .cpu_time = milliseconds(50)};
 
-// A loop that stays in one task until the end of the test, in one of several ways.
+// An event loop that a task can block until the test ends: by spinning, by waiting for a lock, or
+// by waiting in read().
 class HeldLoop {
  public:
   HeldLoop() {

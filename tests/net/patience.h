@@ -6,9 +6,10 @@
 
 namespace vesper::net_test {
 
-// It only ends a test that hangs. Bounds on time belong in scenarios and in tests/compare.
+// The timeout for waits. It is generous, because its only purpose is to end a test that hangs.
+// Checks of speed belong in scenarios and in tests/compare.
 constexpr std::chrono::milliseconds kPatience{60'000};
-// For a time limit that must not be the cause of what a test waits for.
+// Use this value for a timeout of the code under test that must not fire while the test waits.
 constexpr std::chrono::milliseconds kBeyondPatience = 60 * kPatience;
 
 template <class Condition>

@@ -17,7 +17,8 @@ void ask_without_reading(Http2Echo& echo, std::string_view path, std::string_vie
   for (const char stream : streams) REQUIRE(echo.exchange(frames_of_post(stream, path, kBody)));
 }
 
-// No client repeats a request after INTERNAL_ERROR.
+// Returns the streams that the server has reset with INTERNAL_ERROR. The server must use this code,
+// because no client repeats a request after it.
 Ids failed_streams(Http2Echo& echo) {
   REQUIRE(echo.exchange());
   Ids streams;

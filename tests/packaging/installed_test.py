@@ -59,7 +59,8 @@ class Installed(unittest.TestCase):
         return [tuple(line.split(maxsplit=1)) for line in self.sim("list", *words, **options).stdout.splitlines()]
 
     def other_installation(self):
-        """Its only scenario fails, and its path needs quotes."""
+        """Makes a second installation, and returns its vesper-sim. The installation's only scenario fails, and its path
+        needs quotes in a shell."""
         top = pathlib.Path("it's moved")
         program = top / self.program.relative_to(self.tree)
         program.parent.mkdir(parents=True)

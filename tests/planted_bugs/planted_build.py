@@ -1,7 +1,8 @@
 """Links vesper-sim with one bug, and compiles as little as possible for it.
 
-The core is compiled once, file by file, so no object has an inlined copy of another file's function. For a bug, the
-files that it affects are compiled as one, and replace their objects. All other objects come from an ordinary build."""
+The core is compiled once, file by file, so no object has an inlined copy of another file's function. The files that a
+bug affects are then compiled as one translation unit, which replaces their objects. All objects outside the core come
+from an ordinary build."""
 
 import concurrent.futures
 import functools
@@ -15,9 +16,10 @@ import planted_runs
 from planted_runs import COPY, PROGRAM, WORK, must
 
 OBJECTS = WORK / "objects"
-CHANGED = WORK / "changed"  # its files hide those of the copy
+CHANGED = WORK / "changed"  # holds the files with the planted bug; precedes COPY on the include path
 PRECOMPILED = '#include <fmt/format.h>\n#include "core/node/node.h"\n'
-# The optimiser takes longer than it saves for a bug with at most this limit: most need only 100 seeds.
+# A bug whose limit is at most this many seeds is compiled without optimisation. Most such bugs are found within 100
+# seeds, so optimising would take more time than it saves.
 SHORT_SEARCH = 3000
 
 
@@ -76,7 +78,7 @@ class Builder:
         return float(must(command, f"compiling {source}", cwd=OBJECTS).cpu)
 
     def plant(self, planted: planted_patches.Planted) -> float:
-        """Returns the CPU seconds that it took."""
+        """Builds the program with the bug `planted`. Returns the CPU seconds for compiling and linking."""
         texts = planted_patches.changed_files(planted, COPY)
         shutil.rmtree(CHANGED, ignore_errors=True)
         for file, text in texts.items():
@@ -90,7 +92,8 @@ class Builder:
         if planted.test:
             linker = Linker(linker.build, planted_runs.TESTS, planted_runs.TESTS_TARGET)
         level = 1 if planted.seeds > SHORT_SEARCH else 0
-        # The linker takes the first copy of an inline function: the changed one, or else an optimised one.
+        # The linker keeps the first copy of an inline function. If the bug changes a header, the new object goes first,
+        # so that the changed copy wins. Otherwise it goes last, so that an optimised copy from `kept` wins.
         if any(file.endswith(".h") for file in texts):
             return self.compile([f"-O{level}"], unit, output) + linker.link([output, *kept])
         return self.compile([f"-O{level}", "-include", f"O{level}.h"], unit, output) + linker.link([*kept, output])

@@ -32,7 +32,7 @@ def gallery(patches: list[Planted]) -> list[tuple[str, Planted]]:
 
 
 def violations(scenario: str) -> list[str]:
-    """One for each seed that fails."""
+    """Runs `scenario` with each seed, and returns the violation's name for each seed that fails."""
     runs = (planted_runs.simulate("run", scenario, "--seed", str(seed)) for seed in range(1, SEEDS + 1))
     return [rule for done in runs for rule in re.findall(r"^FAIL .* violation=(\S+)", done.output, re.MULTILINE)]
 

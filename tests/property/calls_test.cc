@@ -30,7 +30,7 @@ Task<std::string> outcome_of(Task<T> call) {
   co_return outcome + ';';
 }
 
-// Revisions 2 to 4.
+// In a new store, these puts make the revisions 2 to 4.
 Task<> put_three(Client& client) {
   const std::vector<std::string> keys{"k/a", "k/b", "k/c"};
   for (const std::string& key : keys) co_await client.put(key, "1");

@@ -83,7 +83,8 @@ TEST_CASE("fenced writes come in the order of their tokens, and every lock is re
   CHECK(check("tokens rise", plans, property));
 }
 
-// Equal values, equal puts, several calls with one lease, and writes to the keys of locks.
+// Makes legal but unusual calls: it repeats identical puts and values, shares one lease among
+// several calls, and writes directly to a lock's key.
 Task<> use_carelessly(Client& client, int choice, Lease& lease, Lock& lock) {
   if (choice == 0 || lease == Lease::kNone) lease = co_await client.grant(3s);
   if (choice <= 2 || lock.key.empty()) lock = co_await client.lock("lock", lease);

@@ -40,7 +40,7 @@ def build_lock(arguments):
 
 
 def follow_tutorial(arguments):
-    """Runs the tutorial's commands, which use the library in the build folder. Meson has built it already."""
+    """Runs the tutorial's commands, which use the library in the build folder. Meson has built the library."""
     page = (ROOT / "apps/manual/FIRST_PROPERTY.md").read_text()
     source, block, shown = ("".join(re.findall(f"```{kind}\n(.*?)```", page, re.DOTALL))
                             for kind in ("cpp", "sh", "text"))
@@ -71,7 +71,7 @@ def check_example(program, fix, violation, seeds=(1,)):
 
 
 def check_planned_failure():
-    """With few random cases, the planner finds the bug. Its case shrinks and replays like any other."""
+    """With few random cases, the planner finds the bug. That case shrinks and replays like any other."""
     outputs = (subprocess.run(["./lock"], env={**os.environ, "RC_PARAMS": f"seed={seed} max_success=2"}, text=True,
                               capture_output=True, check=False).stdout for seed in range(1, 30))
     output = next(each for each in outputs if "fails in planned case" in each)

@@ -1,4 +1,5 @@
-"""A case that ends its process still gives its plan, the place, and a command that replays it. Runs fatal.cc."""
+"""Runs fatal.cc to check that a property test which kills its own process still prints the case's plan, where in the
+case the process died, and a command that replays the case."""
 
 import os
 import re
@@ -15,7 +16,7 @@ CLIENT = 'in client 3; its last call is put "k" = "v"'
 
 def shell(command, seconds="0"):
     environment = {**os.environ, "RC_PARAMS": "seed=1 max_success=1", "VESPER_CPU_SECONDS": seconds}
-    for name in "ASAN_OPTIONS", "UBSAN_OPTIONS":  # these crashes are intended, so they leave no file of findings
+    for name in "ASAN_OPTIONS", "UBSAN_OPTIONS":  # the crashes are intended, so write no sanitizer report files
         environment[name] = environment.get(name, "") + ":log_path=stderr"
     with tempfile.TemporaryDirectory() as folder:
         return subprocess.run(f"exec env {command}", shell=True, env=environment, cwd=folder, text=True, check=False,

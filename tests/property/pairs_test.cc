@@ -1,4 +1,5 @@
-// The systematic search of property tests, without the random cases before it, and the fault model.
+// Tests the systematic search of property tests (PairSearch) without the random cases that normally
+// precede it. Also tests the fault model, which limits the kinds and lengths of faults.
 #include <doctest/doctest.h>
 
 #include <set>
@@ -89,7 +90,8 @@ TEST_CASE("a call that appears only after an error meets a second fault") {
   CHECK(rc::toString(*outcome.failed).find(".more_faults = {ClientFault{") != std::string::npos);
 }
 
-// Fails if the clock of one program goes on while that of the other stands still.
+// Returns a property with a background program and operations. It fails if one of the two, the
+// victim, is held up for 7 s in a put while the other keeps running.
 Property two_clocks(bool victim_is_background) {
   return [victim_is_background](Simulation& simulation, const Plan<int>& plan) {
     Time ticked = 0ms;

@@ -1,5 +1,5 @@
 // A leader and a follower at the ends of a link with a delay and a rate, in virtual time: how well
-// entries and snapshots fill the link, how much waits in it, and what is sent twice.
+// entries and snapshots fill the link, how much data queues up in the link, and what is sent twice.
 #include <doctest/doctest.h>
 
 #include <map>

@@ -18,7 +18,8 @@ from xml.etree import ElementTree
 # `put KEY` for the shell, with the key in base64.
 PUT = """put() { curl -sf --noproxy '*' -o /dev/null "${ETCD_ENDPOINTS%%,*}/v3/kv/put" -d '{"key":"'$1'"}'; }; """
 A, B, C = "put YQ==", "put Yg==", "put Yw=="
-# A child, and a daemon in a session of its own. The file pids appears when all three run.
+# Makes the shell start a child, and a daemon in a session of its own. The file `pids` then appears, with the process
+# ids of the shell, the child and the daemon.
 FAMILY = "sleep 99 & echo $$ $! >new; (setsid sleep 99 & echo $! >>new); mv new pids; "
 PAUSE = '[[step]]\nname = "paused"\nat = "{}"\ndo = "pause"\nnode = "n2"\nfor = "10ms"\n'
 ONLY_ONCE = '[[expect]]\nnever = "version(a) > 1"\n'
@@ -192,7 +193,7 @@ class Serve(ServeCase):
 
     def test_no_process_outlives_a_signal(self):
         for number in (signal.SIGINT, signal.SIGTERM, signal.SIGKILL, signal.SIGPIPE):
-            process = self.start("--no-faults", *shell(FAMILY + "yes"))  # and nobody reads the output
+            process = self.start("--no-faults", *shell(FAMILY + "yes"))  # nobody reads the output of `yes`
             self.wait_until(lambda: os.path.exists("pids"))
             if number == signal.SIGPIPE:
                 process.stdout.close()

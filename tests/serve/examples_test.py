@@ -36,7 +36,8 @@ def check_example(name, *command):
 
 
 def check_helper(file, language, tests, *command):
-    """The manual's helper is a part of this file."""
+    """Checks that `file` contains the first code block in `language` from sim/SERVE.md, and that the tests in `file`
+    pass under `vesper-sim serve`. `tests` is their expected number."""
     assert (ROOT / "sim/SERVE.md").read_text().split(f"```{language}\n")[1].split("```")[0] in file.read_text()
     simulate("serve", "--no-faults", "--strict", "--junit", "junit.xml", "--timeout", "4m", "--", *command, file)
     assert pathlib.Path("junit.xml").read_text().count('name="serve seed 1: ') == tests

@@ -27,7 +27,8 @@ PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + b"\0\0\0\x04\0\0\0\0\0"
 
 @contextlib.contextmanager
 def served(programs, scenario="", *options, status=0):
-    """Afterwards the cluster has `output` and `recording`."""
+    """Runs `vesper-sim serve`, and yields an object with the members' `addresses`. After the `with` block, checks the
+    replay, and adds the run's `output` and `recording` to that object."""
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
         (folder / "s.toml").write_text(f'version = 1\nname = "s"\n{scenario}\n[cluster]\nnodes = 3\n')
@@ -49,7 +50,7 @@ def served(programs, scenario="", *options, status=0):
 
 
 def steps(*actions):
-    """Each waits until a key with its name exists."""
+    """Returns scenario steps that apply `actions` to n2. Each step waits until a key named after its action exists."""
     return "step = [" + ", ".join(f'{{when = "version({do}) == 1", do = "{do}", node = "n2"}}' for do in actions) + "]"
 
 
@@ -95,7 +96,7 @@ def all_protocols_reach_one_store(programs):
         watch = websocket.create_connection(follower.replace("http", "ws") + "/v3/watch", PATIENCE)
         watch.send(json.dumps({"create_request": {"key": b64("k")}}))
         check(json.loads(watch.recv())["result"]["created"], "the watcher")
-        for _ in range(2):  # no simulated client writes a value again after it was refused or applied
+        for _ in range(2):  # a real client may put the same value again, which simulated clients never do
             check_equal(put(leader, "k", "v").body, '{"code":"success"}', "a put")
         check_equal(json.loads(watch.recv())["result"]["events"][0]["kv"]["value"], b64("v"), "the event")
         ask(follower, "POST", "/v3/kv/put", {"key": b64("k"), "value": b64("json")})

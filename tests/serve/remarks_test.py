@@ -28,9 +28,11 @@ def post(path, request):
 
 
 def daemon(is_fixed):
-    """Follows a key that changes once. Like some real clients, it ignores the message that cancels its watch."""
+    """Watches a key that changes once. Unless `is_fixed`, ignores the message that cancels the watch, as some real
+    clients do."""
     key = {"key": base64.b64encode(b"a").decode()}
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(post("kv/range", key).status))  # too late for a repair
+    # A read during shutdown comes too late to count as a recovery from the cancelled watch.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(post("kv/range", key).status))
     writer = None
     while True:
         revision = int(json.load(post("kv/range", key))["header"]["revision"])

@@ -225,7 +225,8 @@ class Suites(ServeCase):
 
     def test_faults_end_when_the_calls_have_stopped_and_then_it_hangs(self):
         script = f"{A} || {{ {control('step', {'do': 'pause', 'node': 'n2'})} sleep 999; }}"
-        # The lease extends the limit for busy commands.
+        # The lease's TTL extends the command's overall timeout, so that the check for a command that has stopped
+        # calling fires first.
         lease = "at 1 put b 1 --lease $(at 1 lease grant 60 | cut -d' ' -f2); "
         text = self.serve("--shrink-seconds", "0",
                           *shell(TOOLS + control("calm") + lease + control("test", "a") + script),

@@ -1,4 +1,5 @@
-// The aim of faults at calls, and their words. scenarios/aimed_*.toml show what each kind does.
+// Tests how faults are aimed at calls, and how such faults are parsed and reported.
+// scenarios/aimed_*.toml show what each kind of fault does.
 #include <doctest/doctest.h>
 
 #include "sim/run/runner.h"
@@ -17,7 +18,7 @@ Result<Scenario> parse(const std::string& text) {
                         "file");
 }
 
-// One member, and the connections of a real program.
+// A cluster of one member. execute() calls it as a real program does under `vesper-sim serve`.
 struct Outside {
   Outside() {
     cluster.servers = {&server};
@@ -104,7 +105,8 @@ TEST_CASE("random faults break no invariant, and their file hits the same calls"
     const auto choose = [&](Cluster& cluster, const StoreModel&) {
       cluster.faults.set_chooser(
           [draws = cluster.draws(Cluster::Draws::kClientFaults, 0)](const Target& call) mutable {
-            // Few calls suit the faults of watches.
+            // Watch calls get a fault more often, because few calls suit the faults that need a
+            // watch.
             const std::uint64_t kind = draws.below(call.method == "Watch" ? 30 : 200);
             FaultChoice choice{static_cast<Kind>(kind)};
             if (choice.kind >= Kind::kCutMember) choice.length = Duration::milliseconds(500);
@@ -126,7 +128,7 @@ TEST_CASE("random faults break no invariant, and their file hits the same calls"
     CHECK(listed.hash == chosen.hash);
     CHECK(listed.remarks.empty());
   }
-  // The rules of these runs do not expect a restore.
+  // No restore may fire, because the checkers can handle one only if the scenario lists it.
   CHECK(!kinds.contains(Kind::kRestore));
   CHECK(kinds.size() == std::size(kCallFaultWords) - 1);
 }

@@ -1,4 +1,5 @@
-// Each remark of the judge of calls, and the correct programs that look most like its mistake.
+// Tests each remark that CallJudge (sim/remarks/judge.h) makes about a mistake in a user's program.
+// Also tests that correct programs with very similar calls get no remark.
 #include <doctest/doctest.h>
 
 #include "sim/remarks/facts.h"
@@ -13,7 +14,8 @@ namespace {
 constexpr kv::KeyRange kJobs{"jobs/", "jobs0"};
 constexpr Duration kLongEnough = remarks::kFairTime + Duration::seconds(3);
 
-// One member, and a real program with named connections. The judge ignores the operator's.
+// A cluster of one member. The test acts as the user's program, over named connections. The judge
+// ignores the connection kOperatorName, so changes made through it are not the program's own.
 struct Served {
   Served() {
     cluster.servers = {&server};
@@ -69,7 +71,8 @@ struct Served {
     judge.on_call_step(world.now(), {0, CallStep::Noted{text, lasts}, client});
   }
 
-  // The watch of a listing is refused, and the program lacks jobs/1 of revision 2.
+  // The program lists the jobs, but its watch from that point is refused as compacted. So the
+  // program misses the put of jobs/1 at revision 2.
   void lose_watch_to_compaction() {
     list();
     change("jobs/1");

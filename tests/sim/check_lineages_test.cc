@@ -1,5 +1,5 @@
-// The rules about restarts and disasters, fed by hand: each can fail, and each allows what correct
-// nodes do.
+// Feeds hand-written events to the checkers of restarts and disaster recovery. Each invariant must
+// be able to fail, and must allow what correct nodes do.
 #include <doctest/doctest.h>
 
 #include "sim/check/clients/revisions.h"
@@ -51,7 +51,7 @@ class Machines {
     lineages.on_applied({}, views[node], testing::entry(1, 1, value), {.state_hash = state_hash});
     ready(node, {});
   }
-  // The two commit an entry.
+  // Makes `leader` lead term 1 with `follower`, and lets both apply an entry with `value`.
   void work(std::uint32_t leader, std::uint32_t follower, std::string_view value = "1") {
     lead(leader, 1);
     follow(follower, leader);

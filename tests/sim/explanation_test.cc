@@ -40,7 +40,8 @@ class Failure {
   }
 
   const RunResult& result() const { return result_; }
-  // Without the topic. Empty: there is no such line.
+  // Returns the rest of the explanation's line that begins with `topic` and a colon, or an empty
+  // string if there is no such line.
   std::string line(const std::string& topic) const {
     for (const std::string& each : split(result_.explanation, '\n')) {
       if (each.starts_with(topic + ": ")) return each.substr(topic.size() + 2);

@@ -1,4 +1,5 @@
-// The list of unused inputs, the model of validation, and the generator of near misses.
+// Tests the coverage list of request fields that no run has used, the checkers' model of request
+// validation, and the generator of near misses: requests with exactly one invalid detail.
 #include "sim/check/coverage/inputs.h"
 
 #include <doctest/doctest.h>
@@ -17,7 +18,8 @@ bool is_listed(const Marks& marks, const std::string& name) {
   return std::ranges::count(unused_inputs(marks), name) == 1;
 }
 
-// Has the user, the leases and the keys that the generator expects, and a compacted revision.
+// Returns a model with a compacted revision, and with the user, the leases and the keys that the
+// generator of near misses expects.
 StoreModel prepared_model() {
   StoreModel model;
   const auto write = [&](const kv::Operation& operation) {
@@ -47,8 +49,9 @@ Fate fate_of(const near_miss::Drawn& drawn, StoreModel model) {
   if (!flaws_of(std::get<service::Execute>(drawn.request).operation, operation).empty() ||
       model.refusal(operation, {drawn.user}, model.now()))
     return Fate::kRefused;
-  // A wrong revision or lease does no harm in a branch that is not taken, and one valid change of
-  // the rules removes a permission that does not exist.
+  // For these operations, success says nothing about validity. An invalid transaction succeeds if
+  // its wrong revision or lease is in the branch that is not taken. One valid RBAC change fails,
+  // because it removes a permission that does not exist.
   if (node::is_any_of<kv::Transaction, kv::ChangeRules>(operation.what)) return Fate::kOther;
   return std::holds_alternative<kv::Outcome>(model.write(operation, 0)) ? Fate::kDone
                                                                         : Fate::kRefused;
@@ -109,7 +112,8 @@ TEST_CASE("a drawn operation is valid until any one of its details is spoiled") 
       if (fate == Fate::kRefused) ++refused;
     }
   }
-  // Most misses are in transactions, for which the check above cannot fail.
+  // Most near misses are transactions, for which fate_of() never returns kDone. The check in the
+  // loop cannot fail for them, so also demand that most near misses are refused.
   CHECK(refused * 4 > misses * 3);
 }
 

@@ -17,7 +17,7 @@ inline std::string words(std::span<const std::string_view> all) {
 
 struct Value {
   std::string type;
-  std::string usual;  // the default, as in a file; empty: none
+  std::string usual;  // the default value in a scenario file's syntax; empty if there is none
   bool operator==(const Value&) const = default;
 };
 
@@ -38,7 +38,7 @@ struct Key {
 struct KeyList {
   using Name = std::string_view;
 
-  Name table;  // as in bounds.h
+  Name table;  // the table's name as bounds.h spells it, such as "[[clients]]"
   std::vector<Key> keys;
 
   void add(KeyWord word, Value said, bool is_required = false) {

@@ -1,4 +1,5 @@
-// The finite world: bandwidth and queues of links, throughput of disks, and the cost of turns.
+// Tests the simulator's resource limits: the bandwidth and queues of links, the throughput of
+// disks, and the CPU time of a node's turns.
 #include <doctest/doctest.h>
 
 #include <map>
@@ -48,7 +49,7 @@ struct Meter final : WorldObserver {
 
   std::map<std::uint64_t, Duration> queued;
   std::map<std::tuple<NodeId, NodeId, Lane>, std::uint64_t> last;
-  std::map<std::pair<NodeId, NodeId>, Duration> fastest;  // for one byte
+  std::map<std::pair<NodeId, NodeId>, Duration> fastest;  // least queueing time per byte
   std::map<NodeId, Instant> free_at;
   int overtaken = 0;
   int early_turns = 0;

@@ -1,4 +1,5 @@
-// The search for a quorum, the rate of service, and runs whose faults last.
+// Tests the liveness checks: the search for a connected quorum, the rate at which a quorum must
+// serve requests, and the verdicts on runs whose faults never end.
 #include "sim/check/liveness/liveness.h"
 
 #include <doctest/doctest.h>
@@ -23,7 +24,8 @@ TEST_CASE("a quorum's nodes reach each other, and a leader's only the leader") {
   CHECK(leads_quorum(five, star, NodeId(0)));
   CHECK_FALSE(leads_quorum(five, star, NodeId(1)));
 
-  // A greedy search would take n1 after n0.
+  // Also connect n3 with n4, so that {n0, n3, n4} is the only quorum. A greedy search would miss
+  // that quorum, because it would take n1 after n0.
   const Works with_pair = [&](NodeId a, NodeId b) {
     return star(a, b) || a.value() + b.value() == 7;
   };
@@ -38,7 +40,8 @@ TEST_CASE("a quorum has a majority of each configuration") {
   CHECK(has_quorum(joint, [](NodeId a, NodeId b) { return std::max(a, b) < NodeId(4); }));
 }
 
-// One client of the leader n0, whose requests took 50 ms before a fault. The deadline is 20 s.
+// Feeds a RateChecker with one client's requests to the leader n0. Each request took 50 ms before a
+// fault, and the cluster has 20 s to recover.
 class Served {
  public:
   explicit Served(node::Request kind = node::Put{"k", "1"}) : request_(std::move(kind)) {
@@ -47,7 +50,7 @@ class Served {
     rate.restart();
   }
 
-  // The answers take turns.
+  // Makes one request after another for `seconds`. The replies cycle through `answers`.
   void serve(std::int64_t seconds, std::int64_t latency_ms,
              const std::vector<node::Answer>& answers = {node::PutDone()}) {
     for (const Instant end = now + Duration::seconds(seconds); now < end; ++requests_) {

@@ -8,7 +8,7 @@ namespace {
 
 constexpr std::uint64_t kMebibyte = std::uint64_t{1} << 20;
 
-// World::submit needs one.
+// The answers to World::submit() go to a Frontend, so the tests must attach one.
 struct DropsAnswers final : Frontend {
   void on_start() override {}
   void on_answer(RequestId /*id*/, const node::Answer& /*answer*/) override {}

@@ -20,7 +20,7 @@ std::string put_of(std::size_t size) {
   return bytes_of({kv::Put{"z", std::string(size, 'v')}});
 }
 
-// It visits 2,000 keys.
+// Returns a transaction that visits 2,000 keys: ten compares, each over the 200 keys of Bench.
 std::string scan(bool writes) {
   const kv::Compare exist{.keys = {"k", "l"}, .relation = kv::Compare::Relation::kGreater};
   kv::Transaction transaction{.compares = std::vector(10, exist)};
@@ -55,14 +55,14 @@ struct Load {
   std::string operation;
   Duration interval;  // zero: the next call follows the answer
   Duration timeout = kSecond * 2;
-  std::vector<std::uint32_t> members = {0};  // counted from the leader
+  std::vector<std::uint32_t> members = {0};  // the members to call in turn; 0 is the leader
   std::uint64_t client = 1;
 
   struct Tally {
     int in_time = 0;
     int refused = 0;
     int failed = 0;
-    Duration slowest;  // of those in time
+    Duration slowest;  // the highest latency of a call that succeeded in time
   } tally = {};
 };
 
@@ -127,7 +127,8 @@ class Bench : DirectClients {
   std::map<RequestId, std::pair<Load*, Instant>> open_;
 };
 
-// Offers five times the capacity. Returns the longest wait of another client's rare requests.
+// Sends `heavy` at five times the cluster's capacity, which is `per_second` calls a second. Another
+// client sends `rare` twice a second. Returns the highest latency of that other client.
 Duration check_goodput(const WorldConfig& config, Load heavy, int per_second,
                        std::string rare = put_of(10)) {
   Bench bench(config);

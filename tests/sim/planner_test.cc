@@ -1,4 +1,5 @@
-// The order in which the planner tries pairs of a site and a fault, and how it counts them.
+// Tests the order in which the planner tries pairs of a site (a location in the user's program) and
+// a fault, and how it counts the pairs. sim/search/planner.h defines the terms.
 #include "sim/search/planner.h"
 
 #include <doctest/doctest.h>

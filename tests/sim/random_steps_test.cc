@@ -165,7 +165,7 @@ TEST_CASE("overlapping rounds keep their own names and values") {
       "final.that = 'running == 5'\n";
   CHECK(verdict(run(rounds + "expect = [{after = 'hit', until = 'back', always = 'v.up == 0'},"
                              "{after = 'hit', within = '2500ms', that = 'v.up == 1'}]")) == "pass");
-  // The first round has seen five nodes, and the second one four.
+  // `running at hit` is 5 in the first round and 4 in the second, so only the first round fails.
   const RunResult result =
       run(rounds + "expect = [{after = 'hit', within = '2s', that = 'running at hit == 4'}]");
   CHECK(result.found.ends_with("this hit was at 3s"));

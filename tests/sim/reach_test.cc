@@ -1,4 +1,5 @@
-// Equal faults get equal verdicts, whichever words made them, and excuse no more than they must.
+// Tests that equivalent faults get the same liveness verdict, however the scenario expresses them.
+// A fault may excuse a lack of progress only if it can really prevent progress.
 #include "sim/check/liveness/reach.h"
 
 #include <doctest/doctest.h>
@@ -17,7 +18,7 @@ namespace {
 
 const std::string kQuiet =
     "duration = '4s'\n[cluster]\nnodes = 3\npreformed = true\n[[clients]]\nrate = '6/s'\n";
-// Nobody ever campaigns: it stands for a bug that stalls the cluster.
+// Stops all clocks, so that no node ever campaigns. This imitates a bug that stalls the cluster.
 const std::string kStall = step_at("0s", "do = 'clock'\nnode = 'all'\nstands_still = true");
 
 constexpr const char* kDeadly[] = {"drop = 1.0", "corrupt = 1.0", "delay = '1000s'",
@@ -39,7 +40,8 @@ std::string endless_rule(const std::string& match, const std::string& action) {
                      action);
 }
 
-// All ways to say that nothing from these nodes arrives. `match` names them for on_message.
+// Returns all ways in which a scenario can keep the messages of `nodes` from arriving. `match`
+// selects the same senders in the syntax of on_message.
 std::vector<std::string> ways_to_silence(const std::string& nodes, const std::string& match) {
   const std::string ends = "from = " + nodes + "\nto = ['n0', 'n1', 'n2']\n";
   std::vector<std::string> ways{"[[link]]\n" + ends + "lose = ['1..']\n"};

@@ -1,5 +1,6 @@
-// A scenario that fails on its own rule shrinks to one with the same cause. The shrinker is not
-// told the cure, and each test then applies the cure to the result.
+// Tests that a scenario which fails one of its own expectations shrinks to a scenario that fails
+// for the same cause. A cure is an edit that makes the original pass. The shrinker is not told the
+// cure, which must also make the shrunk scenario pass.
 #include "sim/search/same_failure.h"
 
 #include <doctest/doctest.h>

@@ -1,6 +1,7 @@
-// Generates scenarios/KEYS.md from the parser's declarations of keys, and fails if it is stale.
-// The keys that the parser reads one by one are listed here. So that no list can drift, the keys of
-// each table are compared with those that the parser offers when it refuses an unknown one.
+// Generates scenarios/KEYS.md from the parser's declarations of keys, and fails if the page is
+// stale. The parser reads some keys without a declaration, so this file lists them by hand. To keep
+// the lists current, the test compares each table's keys with the keys that the parser suggests
+// when it refuses an unknown key.
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -50,7 +51,7 @@ std::vector<std::string> split(std::string names) {
   return {std::istream_iterator<std::string>(in), {}};
 }
 
-// The keys that the parser offers instead of the key `zz` in this text.
+// Parses `text`, which has the unknown key `zz`, and returns the keys that the error suggests.
 Names offered(const std::string& text) {
   const auto parsed = parse_scenario("version = 1\nname = 'a'\n" + text, "probe");
   REQUIRE(!parsed.ok());
@@ -77,7 +78,8 @@ class Page {
     text += line + '\n';
   }
 
-  // `accepted`: the parser's keys. `listed`: those that the page has in another place.
+  // Adds a section with the keys of `list`. Checks that `list` and `listed` together have exactly
+  // the keys in `accepted`, which come from the parser. The page describes `listed` elsewhere.
   void table(std::string_view title, const KeyList& list, const Names& accepted,
              Names listed = {}) {
     heading(title);
@@ -265,14 +267,15 @@ std::ptrdiff_t uses(const std::vector<Key>& all, const Key& key) {
   return std::count(all.begin(), all.end(), key);
 }
 
-// Several actions have it, and no other key of this name is as frequent.
+// Whether several actions have `key`, and every different key with the same name is rarer.
 bool is_shared(const std::vector<Key>& all, const Key& key) {
   return uses(all, key) > 1 && std::none_of(all.begin(), all.end(), [&](const Key& other) {
            return other.name == key.name && other != key && uses(all, other) >= uses(all, key);
          });
 }
 
-// Leaves out the `common` keys. `all` has the keys of the whole section.
+// Describes `action` and its keys, except the `common` keys. `all` has the keys of all actions in
+// this section of the page.
 void add_action(Page& page, const Action& action, const std::vector<Key>& all,
                 const std::vector<Key>& common) {
   std::vector<Key> own = keys_of(action);
@@ -293,7 +296,8 @@ void add_action(Page& page, const Action& action, const std::vector<Key>& all,
   }
 }
 
-// Lists the shared keys of the actions of named clients, or of the others. Returns all their keys.
+// Lists the keys that several actions share. Considers the actions of named clients if
+// `of_clients`, and all other actions if not. Returns all keys of these actions, shared or not.
 std::vector<Key> add_shared_keys(Page& page, bool of_clients) {
   std::vector<Key> all;
   for (const Action& action : all_actions()) {

@@ -10,13 +10,13 @@ namespace {
 
 constexpr const char* kFormed = "[cluster]\nnodes = 3\npreformed = true\n";
 
-// The steps are inline tables, from line 4 on.
+// `steps` is a list of TOML inline tables. It begins on line 4 of the parsed scenario.
 Result<Scenario> parse(const std::string& steps, const std::string& rest = kFormed) {
   return parse_scenario("version = 1\nname = 'a'\nduration = '8s'\nstep = [" + steps + "]\n" + rest,
                         "f");
 }
 
-// Also checks that the scenario can be saved.
+// Runs the scenario. Also checks that saving and parsing it again gives an equal scenario.
 RunResult run(const std::string& steps, const std::string& rest = kFormed) {
   const Result<Scenario> parsed = parse(steps, rest);
   REQUIRE_MESSAGE(parsed.ok(), (parsed.ok() ? steps : parsed.error().message));

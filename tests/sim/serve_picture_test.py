@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
-"""Opens pictures of failed runs of vesper-sim serve in Chromium. With a function's name, this file is the program
-that fails. It makes a new connection for each call."""
+"""Opens pictures of failed runs of vesper-sim serve in Chromium.
+
+If its first argument names one of its functions, this script acts as the failing program under test instead. That
+program makes a new connection for each call."""
 
 import base64
 import contextlib
@@ -72,7 +74,8 @@ class Pictures(unittest.TestCase):
         cls.tab = cls.enterClassContext(browser.Browser())
 
     def open(self, function: str, scenario: str = "") -> str:
-        """Returns the texts on the first screen of the canvas."""
+        """Runs `function` under vesper-sim serve, and opens the picture. Returns the texts on the canvas's first
+        screen."""
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (folder / "run.toml").write_text('version = 1\nname = "run"\ncluster = { nodes = 3 }\n' + scenario)
         done = subprocess.run([sys.argv[2], "serve", str(folder / "run.toml"), "--out", str(folder), "--timeout", "5m",

@@ -9,7 +9,7 @@ namespace {
 
 using enum CallFault::Kind;
 using Calls = std::vector<Target>;
-using Faults = std::map<std::size_t, FaultChoice>;  // by the place of the call
+using Faults = std::map<std::size_t, FaultChoice>;  // the key is the call's index in Calls
 
 Target call(std::string_view method, std::string_view prefix, std::int64_t ttl = 0) {
   Target made;
@@ -73,7 +73,7 @@ class Search {
   CallPlanner planner_;
 };
 
-// The places that the first seeds hit with each kind.
+// For each kind of fault, returns the indexes of the calls that it hits in the first `seeds` runs.
 std::map<CallFault::Kind, std::set<std::size_t>> hits_of(const Calls& calls,
                                                          std::uint64_t seeds = 25,
                                                          const AllowedFaults& allowed = {}) {
@@ -153,7 +153,7 @@ TEST_CASE("serve plan: the calls that recover from a fault become pairs, and mee
   CHECK(search.coverage().recovery_pairs > 0);
   CHECK(second_faults.contains({kLoseRequest, 6}));  // the listing
   CHECK(second_faults.contains({kCompact, 7}));      // the new watch
-  CHECK(second_faults.contains({kLoseReply, 9}));    // its first events
+  CHECK(second_faults.contains({kLoseReply, 9}));    // the new watch's first events
 }
 
 TEST_CASE("serve plan: at most two of eight calls in a row meet a fault") {

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
-"""The command `vesper-sim shrink`: the file that it writes, cures, and Ctrl-C. shrink_command_test.py VESPER-SIM"""
+"""Tests `vesper-sim shrink`: the file that it writes, the options --cure and --fixed-sim, and Ctrl-C.
+
+Usage: shrink_command_test.py VESPER-SIM"""
 
 import os
 import pathlib

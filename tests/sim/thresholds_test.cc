@@ -1,4 +1,5 @@
-// Thresholds of a node that only trade one cost for another, so that no invariant knows them.
+// Tests a node's thresholds for compactions and snapshots. They only trade one cost for another, so
+// a wrong threshold would break no invariant of the simulator.
 #include <doctest/doctest.h>
 
 #include "sim/clients/crowd.h"

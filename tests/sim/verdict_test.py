@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
-"""No verdict by accident: vesper-sim names the lines of a scenario that tested nothing. verdict_test.py VESPER-SIM"""
+"""Tests that vesper-sim names the lines of a scenario that tested nothing, so that no scenario passes by accident.
+
+Usage: verdict_test.py VESPER-SIM"""
 
 import json
 import pathlib
@@ -12,7 +14,7 @@ from xml.etree import ElementTree
 
 PROGRAM = pathlib.Path(sys.argv[1]).resolve()
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-FIRST_LINE = 6  # of the steps that a test gives
+FIRST_LINE = 6  # the line of a.toml on which Verdicts.write() puts a test's first step
 
 
 def step(action, keys="", trigger="after='100ms'"):
@@ -40,7 +42,7 @@ def twice(one):
 
 
 def shadowed(action, keys=""):
-    """The rule of an earlier step takes the message."""
+    """Returns steps of which the last has no effect, because the first already acts on the same message."""
     return [message(action, "type='HeartbeatRequest', count=9", keys), step("note", trigger="after='1ms'"),
             message(action, "type='HeartbeatRequest'", keys)]
 
@@ -51,7 +53,7 @@ def never_hit(fault):
 
 PUT = step("put", "node='leader', key='k', value='1'")
 GRANT = client("grant", "lease='l', ttl='9s', keep_alive=true")
-# In each row the last step changes nothing, and all others do.
+# In each row, the last step has no effect, and every other step has an effect.
 IDLE = [
     [on("crash"), on("clone")],
     twice(on("move")),
@@ -108,7 +110,8 @@ IDLE = [
     [GRANT, client("progress")],
     [client("watch", "key='w'"), client("progress"), *twice(client("cancel"))],
 ]
-# n1 is down from the step "down" on. Whether each passes only on undefined values.
+# Maps each expectation to whether it passes only because a value in it is undefined, which must cause a remark. n1 is
+# down from the step "down" on.
 EXPECTATIONS = {
     "never='leader.term > leader.term at start'": True,
     "never='leader.term > leader.term at down'": False,
@@ -143,7 +146,7 @@ class Verdicts(unittest.TestCase):
         return done.stdout
 
     def write(self, steps, expectations=(), final=""):
-        """Each step and expectation takes one line. They begin when n0 leads."""
+        """Writes a.toml, with one line for each step and each expectation. `steps` begin after n0 has become leader."""
         (self.folder / "a.toml").write_text(
             "version = 1\nname = 'a'\nduration = '2s'\nstep = [{at='0s', do='note', name='start'},\n"
             "{at='50ms', do='timeout', node='n0', name='elect'}, {at='200ms', do='note'},\n"

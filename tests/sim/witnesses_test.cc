@@ -1,4 +1,5 @@
-// Rules name the operations that witness a violation, and the log of operations knows those names.
+// Tests that a violation refers to its witnesses, which are the client operations that demonstrate
+// it, and that OperationLog resolves these references.
 #include <doctest/doctest.h>
 
 #include "sim/check/service/checker.h"
@@ -11,7 +12,8 @@ namespace {
 
 using Lines = std::vector<std::string>;
 
-// One correct member. Each test tells the rules of a wrong answer.
+// A cluster of one correct member. To cause a violation, a test reports a made-up wrong answer to
+// the checkers.
 struct Observed {
   Observed() {
     calls.set_audience({&log});

@@ -1,4 +1,4 @@
-// Which restored members take each other for members of one cluster.
+// Tests how members that were restored from a backup decide whether they belong to one cluster.
 #include "core/node/members/lineage.h"
 
 #include <doctest/doctest.h>

@@ -27,7 +27,7 @@ Bytes put_of(std::string_view key, std::string_view json,
   return bytes;
 }
 
-// n1 on its directory.
+// Runs the node n1 on the given data directory. The test sends it messages as n2.
 class Member final : node::Clock, node::Network, node::Clients, node::Observer {
  public:
   explicit Member(MemoryDisk directory) : disk(std::move(directory)) { REQUIRE(node.open().ok()); }
@@ -52,7 +52,7 @@ class Member final : node::Clock, node::Network, node::Clients, node::Observer {
     }
     hear_in_next_term(std::move(append));
   }
-  // One operation of the disk. False: there is none.
+  // Runs one pending disk operation. Returns false if none is pending.
   bool step() {
     const DiskLane lane = disk.has_work(DiskLane::kLog) ? DiskLane::kLog : DiskLane::kBackground;
     if (!disk.has_work(lane)) return false;
@@ -108,7 +108,8 @@ TEST_CASE("a directory of each release is whole after a crash at any step of its
     first.commit(commands);
     do {
       CAPTURE(first.disk.steps());
-      // Every combination of the first unsynced changes; later ones repeat the pattern.
+      // The bits of `kept` say which of the first four unsynced changes survive the crash. Later
+      // changes repeat that pattern.
       for (unsigned kept = 0; kept < 16; ++kept) {
         Member again(
             first.disk.after_crash([&](std::size_t i) { return (kept >> i % 4 & 1) != 0; }));

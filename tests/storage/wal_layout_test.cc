@@ -1,4 +1,5 @@
-// Layout 3 of the log's groups, and the way to it from layout 2.
+// Tests layout 3 of the WAL's groups, and the upgrade from layout 2. A group holds the records of
+// one fsync, between a head and a mark with checksums. core/storage/wal.h describes the layouts.
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 
@@ -19,10 +20,11 @@ using Bytes = std::vector<std::byte>;
 
 constexpr const char* kFirst = "segment-0000000000000001.log";
 constexpr WalOptions kOptions{.segment_bytes = 256 * 1024};
-// The first group has a term. The second has the entry under test.
+// The offset of the second group, which has the entry under test. The first group has only a term.
 constexpr std::size_t kGroup = format::kGroupsBegin + 2 * kSectorBytes;
 constexpr std::size_t kBeforePayload = format::kHeadBytes + 1 + raft::Entry::kHeaderBytes;
-// The polynomial of CRC-32C: wherever these bits are in zeros, the checksum is that of the zeros.
+// The polynomial of CRC-32C. Writing these bits anywhere into a run of zeros leaves the checksum
+// unchanged.
 constexpr std::uint64_t kPolynomial = 0x1'05ec'76f1;
 
 ClusterVersion format_of(MemoryDisk disk) {
@@ -88,14 +90,15 @@ std::byte* in_sector(Bytes& payload, std::size_t sector) {
   return payload.data() + sector * kSectorBytes - kBeforePayload;
 }
 
-// Zeros that end in the group's fifth sector, with these words at the starts of its sectors.
+// Returns a payload of zeros that ends in the group's fifth sector. `words` maps the number of a
+// sector of the group to a word that is stored at the start of that sector.
 Bytes sparse(const std::map<std::size_t, std::uint64_t>& words) {
   Bytes payload(4 * kSectorBytes);
   for (const auto& [sector, word] : words) store_little(in_sector(payload, sector), word);
   return payload;
 }
 
-// Contains the head and the mark of a later group, with the right checksums.
+// Returns a payload that imitates the head and the mark of a later group, with valid checksums.
 Bytes forged(ClusterVersion layout) {
   const Incarnation incarnation = testing::formed_identity().incarnation;
   Bytes group(kSectorBytes);
@@ -208,7 +211,7 @@ TEST_CASE("a mark with an unwritten sector is invalid, even if its checksum matc
   CHECK_FALSE(format::decode_mark(mark, incarnation));
 }
 
-// In hexadecimal; a run of more than eight equal bytes is written as (count*byte).
+// Returns `bytes` in hexadecimal. A run of more than eight equal bytes is written as (count*byte).
 std::string spell(ByteView bytes) {
   std::string text;
   while (!bytes.empty()) {

@@ -1,4 +1,5 @@
-// Entries that have left memory are read back from the log, and recovery reads it in parts.
+// Tests reading entries back from the WAL after their eviction from memory. Also tests recovery,
+// which reads the WAL in parts.
 #include "core/storage/wal_reader.h"
 
 #include <doctest/doctest.h>
@@ -24,7 +25,7 @@ struct Written {
     reader.request(entry.position());
     return reader.on_disk_done(*disk.step(DiskLane::kBackground));
   }
-  // Returns the name of the segment.
+  // Flips a bit in the part of the WAL that is read for `entry`. Returns the segment's file name.
   std::string damage(const raft::Entry& entry) {
     const WalIndex::Extent& extent = life->wal().index().find(entry.index());
     std::string name = format::segment_name(extent.segment);
@@ -42,7 +43,7 @@ struct Written {
   std::optional<testing::Life> life = testing::Life::begin(disk, history, options, problem);
 };
 
-// Opens every file, but cannot read beyond its first range.
+// A disk on which read_range() fails unless the range begins at the start of the file.
 class FailingDisk final : public Disk {
  public:
   explicit FailingDisk(Disk& disk) : disk_(disk) {}

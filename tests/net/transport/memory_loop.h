@@ -56,12 +56,12 @@ class MemorySocket final : public net::Socket {
 struct Wire {
   Pipe to_server;
   Pipe to_client;
-  // Who watches the server's end.
+  // The loop that watches the server's socket, the receiver of the events, and the epoll mask.
   const net::Reactor* loop = nullptr;
   net::Reactor::Source* source = nullptr;
   std::uint32_t watched = 0;
 };
-// By the descriptor of the server's end, which is negative so that it names no real file.
+// The key is the descriptor of the server's socket. It is negative, so that it names no real file.
 using Wires = std::map<int, Wire, std::greater<>>;
 
 class MemoryLoop final : public net::Reactor {
@@ -77,9 +77,10 @@ class MemoryLoop final : public net::Reactor {
     }
     return next;
   }
-  // Time may pass between these two, as it does on a busy machine.
+  // The test may advance the clock between begin_round() and finish_round(), to simulate a busy
+  // machine.
   void begin_round() { now_ = trial_.clock; }
-  // `meanwhile` runs before each user's step, and stands for the other threads.
+  // `meanwhile` runs before each User::end_round(), and does the work of the other threads.
   void finish_round(const std::function<void()>& meanwhile) {
     for (const auto& [descriptor, wire] : wires_) {
       if (const std::uint32_t events = events_of(wire)) wire.source->on_ready(events);

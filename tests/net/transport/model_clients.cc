@@ -8,7 +8,8 @@ constexpr net::HttpLimits kLimits{.write_time = kWriteTime};
 constexpr const char* kWholeReplies = "replies arrive whole and in order";
 constexpr const char* kStaysConnected = "a healthy client keeps its connection";
 
-// Only the long waits of a seed count as stalled time. Its other steps take less than the margin.
+// Whether the server may have seen a stall of at least `limit`. `stalled` counts only the time in
+// Run::wait(). The margin of 4 s covers the time that the seed's other steps take.
 bool may_exceed(LoopTime::duration stalled, std::chrono::milliseconds limit) {
   return stalled + 4s >= limit;
 }
@@ -184,7 +185,8 @@ void GrpcClient::on_goaway(const nghttp2_goaway& frame) {
   count(Event::kFlood);
 }
 
-// The status that a client then makes up itself is not a signal of the server.
+// When the connection closes, a real client makes up a status for each open call. That status does
+// not come from the server, so the checks of on_status() do not apply.
 void GrpcClient::on_server_closed() {
   if (!has_goaway_ || !streams_.empty()) {
     require(may_be_dropped(), kStaysConnected);
@@ -225,7 +227,7 @@ std::int32_t GrpcClient::begin(Call& call) {
 }
 
 void GrpcClient::cancel(std::int32_t id) {
-  produce();  // or nghttp2 would not send the call at all
+  produce();  // otherwise the reset would make nghttp2 drop the unsent call
   nghttp2_submit_rst_stream(session_, 0, id, NGHTTP2_CANCEL);
   ++resets_;
   if (find(id)) end(id);
@@ -262,7 +264,8 @@ void GrpcClient::on_status(Stream& stream) {
   const RpcError& status = *stream.status;
   if (status.code == Code::kOk)
     return require(call.is_finished && !call.error && call.replies.empty(), kWholeReplies);
-  // A retry policy of gRPC may name any code.
+  // If no response headers came before the status, gRPC's own retry policy may repeat the call.
+  // Such a policy can list any status code.
   if (!stream.has_headers || clientv3_repeats(*call.method, status)) repeat(call);
   if (status.code == Code::kDeadlineExceeded) count(Event::kDeadline);
   if (!call.error) return check_abort(stream);
@@ -280,10 +283,12 @@ void GrpcClient::on_reset(Stream& stream, std::uint32_t code) {
   count(Event::kReset);
 }
 
-// The transport has ended the call, and not the handler.
+// For a call that the server's transport has ended instead of the handler, checks that the
+// transport had a valid reason.
 void GrpcClient::check_abort(const Stream& stream) const {
   const Call& call = stream.call;
-  // Go's client takes a reset before its own timer for a broken server.
+  // A reply that has begun must get extra time after the deadline. Go's client reports a server
+  // fault if the stream is reset before the client's own timer fires.
   const Span grace = stream.has_headers ? 500ms : 0ms;
   if (trial_.has_small_budgets || (trial_.clock - grace >= call.deadline && !call.takes_effect))
     return;

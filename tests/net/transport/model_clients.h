@@ -22,7 +22,7 @@ class ModelClient {
   bool is_open() const { return channel_.is_open(); }
   void set_stall(Stall stall) { stall_ = stall; }
   void on_time_passed(LoopTime::duration time);
-  // Closes, and gives up its calls.
+  // Closes the connection, and abandons the open calls.
   virtual void leave() = 0;
 
  protected:
@@ -36,7 +36,7 @@ class ModelClient {
   std::string output_;
   bool ends_output_ = false;  // shuts down its sending side when output_ is sent
   Stall stall_ = Stall::kNone;
-  LoopTime::duration stalled_{};  // in total
+  LoopTime::duration stalled_{};  // the total time spent in stalls of any kind
   LoopTime::duration socket_stalled_{};
 };
 
@@ -60,7 +60,7 @@ class GrpcClient final : public ModelClient {
   ~GrpcClient() override { nghttp2_session_del(session_); }
 
   bool takes_calls() const { return is_open() && !has_goaway_; }
-  // Returns its stream.
+  // Starts `call`, and returns its HTTP/2 stream id.
   std::int32_t begin(Call& call);
   void cancel(std::int32_t id);
   void cancel_any();
@@ -75,7 +75,7 @@ class GrpcClient final : public ModelClient {
     LoopTime::duration stalled_before;
     std::string output;
     std::string input;
-    bool has_headers = false;  // apart from the status
+    bool has_headers = false;  // response headers have arrived, separately from the status
     bool has_replies = false;
     std::optional<RpcError> status;
   };
@@ -96,12 +96,13 @@ class GrpcClient final : public ModelClient {
   nghttp2_session* session_ = nullptr;
   const LoopTime began_ = trial_.clock;
   std::map<std::int32_t, Stream> streams_;
-  std::vector<std::pair<std::int32_t, std::size_t>> unacknowledged_;  // by a WINDOW_UPDATE
+  // The stream id and size of each received chunk of data that still uses up flow-control window.
+  std::vector<std::pair<std::int32_t, std::size_t>> unacknowledged_;
   std::size_t resets_ = 0;
   bool has_goaway_ = false;
 };
 
-// As in apps/manual/RETRIES.md.
+// How many unanswered calls one connection may cancel in a burst (apps/manual/LIMITS.md).
 inline constexpr std::size_t kAllowedResets = 10'000;
 
 }  // namespace vesper::transport_test

@@ -26,7 +26,8 @@ net::Effect effect_if(bool is_possible) {
 
 }  // namespace
 
-// A watch has any number of replies. A lock waits, and has one.
+// Serves a Watch call, which has any number of replies, or a Lock call, which waits and then has at
+// most one reply.
 class ModelHandler::Stream final : public net::ServerStream,
                                    public std::enable_shared_from_this<Stream> {
  public:
@@ -111,7 +112,8 @@ void ModelHandler::decide(Call& call, LoopTime deadline) {
   }
 }
 
-// Adds one to call.replies. Nullptr: it is to be sent in one piece.
+// Appends a random reply to call.replies. Returns a LongReply that writes the reply in pieces, or
+// nullptr if the caller should send the reply in one piece.
 std::unique_ptr<net::LongReply> ModelHandler::make_reply(Call& call) {
   const std::string& text = call.replies.emplace_back(trial_.text());
   call.has_long_reply = trial_.one_in(text.size() > 1000 ? 2 : 20);

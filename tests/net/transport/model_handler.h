@@ -1,5 +1,6 @@
-// Stands for the service: it answers at once or later, with a short or long reply or any error,
-// says truthfully whether a call may take effect, and keeps the deadlines that it is told.
+// Replaces the service in the transport test. The handler answers at once or later, with a short
+// reply, a long reply or a random error. It tells the transport truthfully whether a call may take
+// effect, and answers each call by the call's deadline.
 #pragma once
 
 #include "net/server/server.h"
@@ -12,7 +13,7 @@ class ModelHandler final : public net::HttpHandler, private net::Reactor::User {
   ModelHandler(Trial& trial, net::Reactor& loop) : trial_(trial) { loop.add(*this); }
   void set_server(net::HttpServer& server) { server_ = &server; }
 
-  // One of the open streams sends a message or ends.
+  // Picks a random stream. If that stream is still open, it sends a message or ends.
   void advance_stream();
   void finish_streams();
   std::size_t begun_while_draining() const { return begun_while_draining_; }

@@ -98,7 +98,8 @@ class Run {
   const Method& any_method() { return *trial_.pick({&kRange, &kPut, &kGrant, &kWatch, &kLock}); }
   std::int32_t begin(const Method& method) { return grpc().begin(trial_.new_call(method)); }
 
-  // The clients act in the middle of a round, which is sometimes late.
+  // Runs one round of the event loop, and lets the clients act in the middle of the round. By then
+  // the clock has advanced, sometimes by as much as 50 ms, so the loop's cached time is stale.
   void step() {
     loop_.begin_round();
     trial_.clock += trial_.up_to(trial_.one_in(10) ? 50ms : 1ms);
@@ -128,7 +129,9 @@ class Run {
     trial_.repeats.pop_back();
   }
 
-  // A visitor leaves in the middle of its calls, often while messages are between two threads.
+  // Disconnects the visitor, or connects a new one if there is none. A visitor is a client that
+  // leaves in the middle of its calls, often while messages are in transit between an I/O thread
+  // and the event loop.
   void replace_visitor() {
     if (visitor_) return std::exchange(visitor_, {})->leave();
     clients_.push_back(visitor_ = std::make_shared<GrpcClient>(trial_, connect()));
@@ -174,7 +177,7 @@ class Run {
     return has_moved;
   }
 
-  // Time passes only when nothing else can happen.
+  // Runs the server and the clients for `time`. The clock advances only when all of them are idle.
   void wait(Span time) {
     const LoopTime end = trial_.clock + time;
     for (int silent_rounds = 0; trial_.clock < end;) {
@@ -221,9 +224,9 @@ class Run {
     finish_round();
     wait(1s);
     for (const Call& call : trial_.calls) require(call.has_ended, "each call ends");
-    // On each connection, the headers of one call may have been arriving.
+    // Allow one call for each connection, whose headers were partly received when GOAWAY was sent.
     require(handler_.begun_while_draining() <= drained_connections_, "no call begins after GOAWAY");
-    finish_round();  // takes the acknowledgements that wake nobody
+    finish_round();  // collects the I/O threads' Sent reports that did not wake the event loop
     require(server_.unfinished() == 0, "the server keeps no call that has ended");
     for (const auto& of : accounts_)
       require(of->bodies.used + of->long_bodies.used + of->requests.used + of->replies.used == 0,

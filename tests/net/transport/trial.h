@@ -10,7 +10,8 @@
 
 namespace vesper::transport_test {
 
-// Shorter than the default, so that many seeds stall beyond it.
+// The server's write timeout. It is shorter than the default, so that a client's stall exceeds it
+// in many seeds.
 inline constexpr std::chrono::seconds kWriteTime{10};
 
 using namespace std::chrono_literals;
@@ -21,7 +22,7 @@ using Span = std::chrono::microseconds;
 
 // If the rule does not hold, prints it with the seed and ends the program.
 void require(bool holds, const char* rule);
-// Counts a situation that the seeds must reach.
+// Situations that the default seeds, taken together, must reach. count() records one occurrence.
 enum class Event : std::uint8_t {
   kReply,
   kRepeat,
@@ -49,25 +50,25 @@ inline constexpr Method kLock{.path = "/v3lockpb.Lock/Lock", .writes = true, .is
 
 using Headers = std::vector<std::pair<std::string, std::string>>;
 
-// One attempt.
+// One attempt at an RPC. A retry is a new Call.
 struct Call {
   const Method* method = nullptr;
-  std::string request;  // begins with its index in Trial::calls
+  std::string request;  // begins with this call's index in Trial::calls
   std::string token;
-  std::string authorization;  // counts only without a token
+  std::string authorization;  // the server must ignore it if `token` is set
   bool needs_leader = false;
   std::optional<Span> timeout;
   LoopTime deadline = net::kNever;
 
-  // At the handler.
+  // What the handler has seen and decided.
   bool has_arrived = false;
   bool takes_effect = false;
   bool has_long_reply = false;
   bool is_finished = false;
-  std::deque<std::string> replies;  // that the client has not received yet
+  std::deque<std::string> replies;  // sent, but not yet received by the client
   std::optional<RpcError> error;
 
-  // At the client.
+  // What the client has seen and decided.
   bool has_ended = false;
   bool is_repeated = false;
 
@@ -87,7 +88,7 @@ struct Trial {
   Span up_to(Span most) {
     return Span(random.between(1, static_cast<std::uint64_t>(most.count())));
   }
-  // Most are short, and some fill several windows.
+  // Returns a random payload. Most payloads are short, and some fill several flow-control windows.
   std::string text() {
     const std::size_t size = random.below(one_in(4 + calls.size() / 8) ? 3 * window : 40);
     std::string bytes = std::to_string(random.next());
@@ -104,7 +105,8 @@ struct Trial {
     if (call.timeout) call.deadline = clock + *call.timeout;
     return calls.emplace_back(std::move(call));
   }
-  // In a random order. `prefix`: that of custom metadata in this protocol.
+  // Returns the call's metadata as headers, in a random order. `prefix` goes before the names of
+  // custom metadata: "Grpc-Metadata-" for HTTP/1.1, and nothing for gRPC.
   Headers metadata_of(const Call& call, const std::string& prefix) {
     Headers all;
     const auto add = [&](const std::string& name, const std::string& value) {
@@ -119,7 +121,8 @@ struct Trial {
 
   RandomStream random;
   const bool has_tls = one_in(4);
-  // Then the server may refuse or drop anything, but the other rules hold.
+  // With small memory budgets, the server may refuse any call or drop any connection. All other
+  // rules of the test still apply.
   const bool has_small_budgets = one_in(8);
   const std::size_t window = pick<std::size_t>({16, 1000, 65'535});
   const std::size_t socket_bytes = pick<std::size_t>({500, 20'000, 300'000});
@@ -130,7 +133,7 @@ struct Trial {
   LoopTime clock = LoopTime() + 1h;
   bool is_draining = false;
   std::deque<Call> calls;
-  std::vector<const Method*> repeats;  // that the client has not begun yet
+  std::vector<const Method*> repeats;  // the methods of the retries that have not begun yet
 };
 
 }  // namespace vesper::transport_test
