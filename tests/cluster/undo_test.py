@@ -385,6 +385,23 @@ def a_saved_plan_outlasts_its_source(programs):
         check_equal(store.state(), before, "the keys")
 
 
+def skipped_values_are_reported_as_kept_only_if_the_plan_was_saved(programs):
+    with one_node(programs) as store:
+        for folder, is_saved in ("/dev/null", False), (store.cluster.dir, True):
+            store.place["env"] |= {"XDG_STATE_HOME": folder, "TMPDIR": folder}
+            store.lease.LeaseGrant(pb.LeaseGrantRequest(ID=1, TTL=100_000), timeout=PATIENCE)
+            store.put(b"leased", lease=1)
+            store.put(b"plain", MARK)
+            words = f"undo --rev {store.clear()} --yes"
+            store.lease.LeaseRevoke(pb.LeaseRevokeRequest(ID=1), timeout=PATIENCE)
+
+            with relay(store, before=store.compact) as address:
+                done = run(store.command(words, address), timeout=3 * PATIENCE, **store.place)
+
+            check("1 undone, 1 skipped" in done.stdout, done.stdout + done.stderr)
+            check_equal("so they stay in" in done.stderr, is_saved, done.stderr)
+
+
 def json_types_return(programs):
     with one_node(programs) as store:
         values = {"a": False, "b": "false", "c": {"d": [1.5, None]}}
@@ -458,6 +475,7 @@ def a_plan_that_an_earlier_release_saved_without_a_home_is_resumed(programs):
 
 if __name__ == "__main__":
     main([a_large_delete_stays_in_the_history_until_new_writes_need_its_room, a_saved_plan_outlasts_its_source,
+          skipped_values_are_reported_as_kept_only_if_the_plan_was_saved,
           json_types_return, a_json_type_that_the_cluster_version_cannot_store_is_reported,
           a_lock_changes_hands_only_on_request, a_lease_with_foreign_keys_holds_up_only_its_own,
           history_is_the_same_in_the_cluster_and_in_its_backups, a_transaction_is_taken_back_only_after_a_yes,

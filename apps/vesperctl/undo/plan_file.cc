@@ -103,9 +103,10 @@ Result<std::optional<SavedPlan>> PlanFile::read() {
 Status PlanFile::write(const Plan& plan) {
   Status written;
   for (const std::filesystem::path& place : places_) {
-    path_ = place;
     written = write_plan(plan, place);
-    if (written.ok()) break;
+    if (!written.ok()) continue;
+    path_ = place;
+    break;
   }
   return written;
 }
