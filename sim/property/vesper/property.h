@@ -95,6 +95,15 @@ struct ClientFault {
   bool spares_background = false;
 };
 
+namespace detail {
+// The default value of the vectors in the templates below. With `= {}` instead, g++ 12 crashes on a
+// literal Plan that omits such a vector.
+template <class T>
+std::vector<T> none() {
+  return {};
+}
+}  // namespace detail
+
 // One run of your program. A client carries out its operations one after another.
 template <class What>
 struct Operation {
@@ -104,7 +113,7 @@ struct Operation {
   std::optional<ClientFault> fault = {};
   // Further faults, for example at a call that recovers from `fault`. They never hit a background
   // program.
-  std::vector<ClientFault> more_faults = {};
+  std::vector<ClientFault> more_faults = detail::none<ClientFault>();
 };
 
 // A fault that hits only one background program. `fault.call` counts that program's calls from the
@@ -119,9 +128,9 @@ struct BackgroundFault {
 template <class What>
 struct Plan {
   Cluster cluster = {};
-  std::vector<Fault> faults = {};
-  std::vector<Operation<What>> operations = {};
-  std::vector<BackgroundFault> background_faults = {};
+  std::vector<Fault> faults = detail::none<Fault>();
+  std::vector<Operation<What>> operations = detail::none<Operation<What>>();
+  std::vector<BackgroundFault> background_faults = detail::none<BackgroundFault>();
 };
 
 // --- Clients ---
