@@ -95,15 +95,6 @@ struct ClientFault {
   bool spares_background = false;
 };
 
-namespace detail {
-// The default value of the vectors in the templates below. With `= {}` instead, g++ 12 crashes on a
-// literal Plan that omits such a vector.
-template <class T>
-std::vector<T> none() {
-  return {};
-}
-}  // namespace detail
-
 // One run of your program. A client carries out its operations one after another.
 template <class What>
 struct Operation {
@@ -113,7 +104,11 @@ struct Operation {
   std::optional<ClientFault> fault = {};
   // Further faults, for example at a call that recovers from `fault`. They never hit a background
   // program.
-  std::vector<ClientFault> more_faults = detail::none<ClientFault>();
+  std::vector<ClientFault> more_faults = {};
+
+  // g++ 12 crashes on an initializer that omits a vector of a class template, unless the compiler
+  // has already evaluated whether that vector's constructor is noexcept.
+  static_assert(noexcept(decltype(more_faults)()));
 };
 
 // A fault that hits only one background program. `fault.call` counts that program's calls from the
@@ -128,9 +123,14 @@ struct BackgroundFault {
 template <class What>
 struct Plan {
   Cluster cluster = {};
-  std::vector<Fault> faults = detail::none<Fault>();
-  std::vector<Operation<What>> operations = detail::none<Operation<What>>();
-  std::vector<BackgroundFault> background_faults = detail::none<BackgroundFault>();
+  std::vector<Fault> faults = {};
+  std::vector<Operation<What>> operations = {};
+  std::vector<BackgroundFault> background_faults = {};
+
+  // These assertions avoid the crash of g++ 12 that the comment in Operation describes.
+  static_assert(noexcept(decltype(faults)()));
+  static_assert(noexcept(decltype(operations)()));
+  static_assert(noexcept(decltype(background_faults)()));
 };
 
 // --- Clients ---
