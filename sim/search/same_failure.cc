@@ -37,11 +37,10 @@ void SameFailure::require_cure(std::function<bool(const Scenario&)> is_cured) {
 // scenarios that barely pass with the control, where the user's real fix might miss the deadline.
 void SameFailure::learn_controls(const Scenario& failing) {
   const std::vector<std::uint64_t> other_seeds = other_failing_seeds(failing);
-  const std::optional<std::uint64_t> other_seed =
-      other_seeds.empty() ? std::nullopt : std::optional(other_seeds.front());
+  const bool has_other_seed = !other_seeds.empty();
   std::vector<Check> tries{{more_time(), failing.seed}};
   for (Control& control : controls_for(failing, original_.line)) {
-    if (control.is_broad || other_seed) tries.push_back({std::move(control), failing.seed});
+    if (control.is_broad || has_other_seed) tries.push_back({std::move(control), failing.seed});
   }
   std::vector<Check> cures = confirmed(tries, failing);
   const bool time_helps = !cures.empty() && cures.front().control.what == more_time().what;
@@ -54,9 +53,12 @@ void SameFailure::learn_controls(const Scenario& failing) {
   const std::size_t kept = other_seeds.size() >= kFailingSeedsKept ? kFailingSeedsKept : 1;
   for (std::size_t i = 0; i < std::min(kept, other_seeds.size()); ++i)
     checks_.push_back({{"with another seed", unchanged}, other_seeds[i], false});
-  std::vector<Check> again = cures;
-  for (Check& each : again) each.seed = other_seed.value_or(0);
-  again = other_seed ? confirmed(again, failing) : std::vector<Check>();
+  std::vector<Check> again;
+  if (has_other_seed) {
+    again = cures;
+    for (Check& each : again) each.seed = other_seeds.front();
+    again = confirmed(again, failing);
+  }
   for (const Check& each : cures) {
     const auto is_it = [&](const Check& other) { return other.control.what == each.control.what; };
     if (each.control.is_broad || std::ranges::any_of(again, is_it)) checks_.push_back(each);
