@@ -17,7 +17,14 @@ void impersonate(StepChain& chain, const Selector& who) {
   if (chain.percent(70)) {
     const auto fault =
         chain.one_of<decltype(&crash)>({crash, isolate, pause_process, pause_process});
-    fault(chain, chain.percent(45) ? the_leader() : who);
+    const bool strikes_leader = chain.percent(45);
+    if (strikes_leader && fault == pause_process) {
+      // Without the cut, the leader would read its followers' waiting frames before the request.
+      chain.on_link<actions::Cut>(the_leader(), the_rest()).both = true;
+      chain.lasts(chain.election * 3);
+      chain.then<actions::Note>(chain.election / 10);
+    }
+    fault(chain, strikes_leader ? the_leader() : who);
     chain.lasts(chain.election * 2);
     chain.then<actions::Note>(chain.percent_of(chain.election, 100, 190));
   }
