@@ -1,8 +1,8 @@
 // Decides which piece of a snapshot a leader sends to one member, and when. Pieces are read one at
 // a time, and sent as far as a window allows. A late reply causes no retransmission, because on a
-// slow link the duplicates would delay the other pieces. Instead the leader **asks**: it sends a
-// short message after the pieces. If the member answers that message without having acknowledged
-// the pieces, they were lost.
+// slow link the duplicates would delay the other pieces. Instead the leader **asks** whether the
+// pieces have arrived, by sending an empty AppendRequest after them. If the member answers that
+// request without having acknowledged the pieces, the pieces were lost.
 //
 // After a loss, only one piece is in flight at a time for a while, and this period grows with each
 // further loss. That also suits a member of release 0.2.0, which drops the pieces that arrive while

@@ -57,8 +57,8 @@ void Wal::verify_segments() const {
 
 void Wal::verify_space() const {
   VESPER_CHECK(!next_.is_there || (!next_.is_asked && next_.bytes >= kSegmentBytesMin));
-  // Work waits for disk space only while is_full(). try_again() is called only then, so the work
-  // would otherwise wait for ever.
+  // If any work waits for disk space, is_full() must be true. The node calls try_again() only while
+  // the disk counts as full, and without that call the work would wait for ever.
   VESPER_CHECK(is_full() || (!refused_ && !repair_waits_ && !raise_.is_refused));
   VESPER_CHECK(is_full() || !next_.is_asked || next_ticket_ != 0);
   VESPER_CHECK(!refused_ || flight_bytes_ == 0);

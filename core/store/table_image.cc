@@ -107,7 +107,7 @@ const Change* TableImage::next_compacted() const {
 
 // Before the table frees a record that was deleted at the compacted revision, it copies the key for
 // the tombstone. If the image still held the record, a long key would be in memory twice. So
-// follow() stops at such a change until the reader has taken it.
+// follow() stops at such a deletion until the reader has taken the tombstone.
 bool TableImage::awaits_reader() const {
   const Change* const change = is_collected() ? next_compacted() : nullptr;
   return change != nullptr && change->deleted_at == table_.compacted() &&

@@ -1,6 +1,7 @@
-// POST /peer/replace: an empty node with --auto-replace asks for a new id at the address of a lost
-// member (core/node/members/replacements.h). The body has the lost member's id, a blank, and the
-// next unused member id, as far as the sender knows.
+// POST /peer/replace: a node with --auto-replace and an empty data directory asks a peer for a new
+// member id, to replace the lost member whose address the node has
+// (core/node/members/replacements.h). The body has the lost member's id, a blank, and the next
+// unused member id, as far as the sender knows.
 //
 // The sender needs what a peer connection needs (net/peers/handshake.h): a proof of the members'
 // secret, and with TLS a node's certificate for the lost member's host. The proof covers the

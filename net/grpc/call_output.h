@@ -14,8 +14,8 @@ class CallOutput {
   // Sets the "rest": the part of a unary call's reply that is encoded later, piece by piece.
   void set_rest(std::shared_ptr<LongReply> message) { rest_ = std::move(message); }
   LongReply* rest() const { return rest_.get(); }
-  // Begins the reply with `start`, reusing the memory of `buffer`. Requires: the rest, if any, is
-  // measured.
+  // Begins the reply with `start`, reusing the memory of `buffer`.
+  // Requires: if rest() is set, its length is known (LongReply::measure() has returned true).
   void begin(std::string_view start, std::string buffer);
   // Charges the memory that this object holds to the budget. False: the budget has no room.
   bool count();

@@ -81,8 +81,9 @@ void then_restart_all(Scenario& scenario, Duration pause) {
   add_step<actions::Restart>(scenario, Trigger::kAfter, ms(10)).nodes = {everybody()};
 }
 
-// Adds clients that write several times the disk's `size`. In some seeds their live keys fit on the
-// disk, and in others the keys would exceed the disk's limit for keys.
+// Adds clients whose writes add up to several times `size`, the disk's capacity. In some seeds
+// their live keys fit on the disk. In others the live keys would exceed the store's size limit,
+// which a node derives from the disk's capacity.
 void add_disk_fillers(Dice& draws, std::uint64_t size, Scenario& scenario) {
   const std::uint64_t value = size / draws.between(25, 200);
   const std::uint64_t percent = draws.percent(40) ? 70 : draws.between(2, 35);
@@ -261,9 +262,10 @@ Duration pause_backups(Dice& draws, Scenario& scenario) {
   return kLoadBegins;
 }
 
-// Fills the store, shrinks it, and restarts the nodes. Either they restart with unchanged memory
-// before the compaction, or with less memory after the compaction. In the second case,
-// `memory_swing` gives a node much memory after its first restart and little after its second.
+// Restarts the nodes, fills the store, shrinks the store with a compaction, and restarts the nodes
+// again. In some seeds, `memory_swing` gives the nodes much memory at the first restart and little
+// at the second. In the other seeds, the memory limit is constant, and the nodes also restart
+// before the compaction.
 Duration shrink_store(Dice& draws, Scenario& scenario) {
   lift_other_limits(draws, scenario);
   scenario.duration = Duration::seconds(12);

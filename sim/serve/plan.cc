@@ -11,8 +11,8 @@ namespace {
 using Harm = Move::Harm;
 
 constexpr std::size_t kStrikesOfRunMax = 32;
-// At most two faults hit this many consecutive calls, because a correct program may limit its
-// retries.
+// In any window of this many consecutive calls, at most two calls get a fault, because a correct
+// program may limit its retries.
 constexpr std::uint64_t kCallsForTwoFaults = 8;
 constexpr std::size_t kRecoverySitesMax = 6;  // after one strike
 constexpr Duration kTimeToRecover = Duration::seconds(5);
@@ -25,17 +25,22 @@ Harm harm_of_move(std::size_t move) {
   return all_moves()[move].harm;
 }
 
-// The costs are tuned so that the first 25 runs try nearly all moves: the most promising moves
-// twice, and each long move once.
+// The numbers are values of Planner::Group::cost: a move with a higher cost is repeated less often.
+// They are tuned so that the first 25 runs try nearly all moves: the most promising moves twice,
+// and each long move once.
 Planner::Group group_of_move(std::size_t move) {
   const Harm harm = harm_of_move(move);
   return {move, move, harm == Harm::kRare ? 4u : harm == Harm::kLong ? 30u : 11u};
 }
 
-// Ranks a second fault, which hits the recovery from the first. Recovery code breaks most often if
-// the same fault comes again, or if its own call fails (the move `failure`), so these go first. A
-// lost session runs more recovery code than one failed call does, so it ranks earlier too. The same
-// fault at the same method gets its own group, so as not to queue behind other recovery calls.
+// Returns the planner's group for the fault `second`, which hits the program while it recovers from
+// the fault `first`. The group runs earlier if:
+// - `second` repeats the move of `first`, or is the move `failure`, which makes the call fail.
+//   These two faults break recovery code most often.
+// - `first` has Harm::kSession or Harm::kRare. Losing a watch, a lease or a token runs more
+//   recovery code than one failed call does.
+// If `second` repeats both the move and the RPC method of `first`, the group is a separate one, so
+// that `second` does not queue behind the faults for other recovery calls.
 Planner::Group group_of_recovery(const PlannedFault& first, const PlannedFault& second,
                                  std::size_t failure) {
   const Harm harm = harm_of_move(first.move);
@@ -180,8 +185,9 @@ std::optional<FaultChoice> PlannedChooser::operator()(const Target& call) {
   const std::optional<PlannedFault>& second = run_[strike].second;
   if (!second) log_.mark_recovery(strike);
   if (!second || second->fault.aim.method != call.method) return std::nullopt;
-  // The site need not match in two cases: keys that differ from run to run give the same code a new
-  // site, and the site of watch events depends on which events arrive.
+  // The second fault normally hits only a call at the planned site, with two exceptions. If keys
+  // differ from run to run, the same code gets a new site in each run. And the site of WatchEvents
+  // depends on which events arrive.
   const bool may_be_renamed = !rehearsed_.contains(place.site) &&
                               !rehearsed_.contains(second->place.site) &&
                               second->fault.aim.key != call.prefix;

@@ -17,7 +17,7 @@ from harness import ETCDCTL, PATIENCE, ask, check, check_equal, flip, main, run,
 
 ETCDUTL = ["etcdutl"] if shutil.which("etcdutl") else ["etcdctl"]  # etcd 3.4 has only one tool
 FORCE = "--force-new-cluster"
-# Calls without a quorum fail soon. The tests repeat those that must succeed.
+# Short timeouts make a call fail quickly if there is no quorum. Other calls may time out too, so the tests retry.
 QUICK = ["--election-timeout=300", "--heartbeat-interval=30", "--call-timeout=1500", "--request-timeout=600"]
 FIRST_WAL = "member/wal/0000000000000000-0000000000000000.wal"
 ALL = (0, 1, 2)
@@ -28,7 +28,7 @@ def b64(text):
 
 
 def files_in(folder):
-    """The size and the beginning of each."""
+    """Maps each file under `folder`, except lock files, to its size and its first 64 KiB."""
     found = {}
     for path in pathlib.Path(folder).rglob("*"):
         if path.is_file() and path.name != "lock":
@@ -38,7 +38,7 @@ def files_in(folder):
 
 
 def killed_beyond(file_bytes, command):
-    """The kernel kills the program when it makes a longer file."""
+    """Runs `command`, and checks that the kernel kills the process for growing a file beyond `file_bytes`."""
     done = run(["prlimit", "--core=0", f"--fsize={file_bytes}", *command])
     check_equal(done.returncode, -signal.SIGXFSZ, f"the status of {done}")
 
@@ -153,7 +153,8 @@ def three_restored_members_become_one_cluster_with_their_users(programs):
 
 
 def one_restored_member_grows_again(programs):
-    """kubespray, Talos and k0s restore one member. k3s also forces it, and keeps a file in its directory."""
+    """kubespray, Talos and k0s restore one member. k3s also passes --force-new-cluster, and keeps an extra file
+    in the member's data directory."""
     with saved(programs) as cluster:
         cluster.lose(*ALL)
         cluster.restore_by_etcd(1, "--initial-cluster-token=k8s_etcd", alone=True)
@@ -178,8 +179,8 @@ def a_killed_conversion_is_completed(programs):
                 check_equal(run(command).returncode, 1, "with its port in use")
             os.rename(cluster.dir + "/copy", folder / name)
 
-        for interrupt in (lambda: killed_beyond(100, command),  # in the snapshot
-                          lambda: killed_beyond(100_000, command),  # in the log, after the plan
+        for interrupt in (lambda: killed_beyond(100, command),  # while writing the snapshot
+                          lambda: killed_beyond(100_000, command),  # in WAL creation, with RestorationPlan saved
                           lambda: stop_after_conversion("member.converted")):
             cluster.lose(0)
             cluster.restore_by_etcd(0)
@@ -389,7 +390,8 @@ def a_backup_needs_a_quorum_unless_it_is_local(programs):
 
 def a_member_that_cannot_know_its_state_gives_no_copy(programs):
     with Members(programs) as cluster:
-        # It is never idle for long enough to note how far it has applied.
+        # A member records its applied index after several idle heartbeat intervals. Long intervals let the crash
+        # come first.
         cluster.serve("--heartbeat-interval=500", "--election-timeout=2500")
 
         def crashes_unsure():

@@ -18,7 +18,7 @@ TEST_CASE("only printable UTF-8 stays as it is") {
       {"a/\xc3\xa4\xf0\x9f\x98\x80", "a/\xc3\xa4\xf0\x9f\x98\x80"},
       {"\"\n\x1b\x7f", R"(\"\\x0a\\x1b\\x7f)"},
       {R"(\x0a)", R"(\\x5cx0a)"},
-      {"\xc2\x9b", R"(\\xc2\\x9b)"},                    // a terminal's control
+      {"\xc2\x9b", R"(\\xc2\\x9b)"},                    // a terminal control character (CSI)
       {"\xe2\x80\xa8", R"(\\xe2\\x80\\xa8)"},           // a line separator
       {"\xc0\xaf", R"(\\xc0\\xaf)"},                    // overlong
       {"\xed\xa0\x80", R"(\\xed\\xa0\\x80)"},           // a surrogate

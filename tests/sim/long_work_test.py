@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Long commands of vesper-sim show progress, and keep their results after a signal. Lack of memory is no violation,
-each failure keeps its own file, and JUnit files keep their text."""
+"""Long commands of vesper-sim show progress, and keep their results after a signal. Lack of memory is no violation.
+Saving a failure never overwrites another failure's file. JUnit files preserve every character that XML allows."""
 
 import json
 import os
@@ -83,7 +83,7 @@ class Case(unittest.TestCase):
         return text
 
     def junit(self):
-        """The kind of each case in a.xml."""
+        """Maps the name of each test case in a.xml to its outcome, such as `passed`, `failure` or `error`."""
         suite = ElementTree.parse("a.xml").getroot()
         for attribute, path in ("tests", "testcase"), ("failures", "*/failure"), ("errors", "*/error"):
             self.assertEqual(int(suite.get(attribute)), len(suite.findall(path)))

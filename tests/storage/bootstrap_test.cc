@@ -1,4 +1,5 @@
-// What a start decides from the directory and from the peers' answers, with crashes in between.
+// Tests how a starting node chooses its cluster and member id from its data directory and its
+// peers' answers. Some tests crash the node during a restore or a start.
 #include "core/bootstrap/bootstrap.h"
 
 #include <doctest/doctest.h>
@@ -30,7 +31,8 @@ class Start final : Clock, BootstrapPeers, BootstrapLog {
  public:
   explicit Start(MemoryDisk directory = {}) : disk(std::move(directory)) {}
 
-  // Nullopt: it has crashed after so many operations of the disk.
+  // Runs the bootstrap. Returns nullopt, to simulate a crash, if the bootstrap needs more disk
+  // operations than `operations`.
   std::optional<Result<Place>> run(const BootstrapOptions& options, int operations = INT32_MAX) {
     Bootstrap bootstrap(options, {*this, disk, *this, *this, Random(++lives_)});
     for (bootstrap.start(); bootstrap.result() == nullptr;) {
@@ -101,7 +103,7 @@ void submit_all(Restoration restoration, MemoryDisk& disk) {
     disk.submit({DiskLane::kLog, 1, std::move(ops)});
 }
 
-// Of b, with all operations still to be done.
+// Returns a disk on which the restore of member b is queued, but no operation has run yet.
 MemoryDisk restoring() {
   MemoryDisk disk;
   disk.put(kRestoringSnapshot, {});
@@ -117,7 +119,8 @@ MemoryDisk finished(MemoryDisk disk) {
   return disk;
 }
 
-// Keeps nothing that is not synced, all of it, and every second change.
+// Returns four states in which a crash could leave the disk. They differ in which unsynced changes
+// survive: none, all, the even-numbered ones, or the odd-numbered ones.
 std::vector<MemoryDisk> after_crashes(const MemoryDisk& disk) {
   return {disk.after_crash([](std::size_t) { return false; }),
           disk.after_crash([](std::size_t) { return true; }),

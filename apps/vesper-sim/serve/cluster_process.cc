@@ -12,8 +12,8 @@ namespace vesper::app {
 namespace {
 
 // The time until which a fault may affect a client. A fault that hits members gets extra time: in
-// an outage, one member stays down 25 % longer, and the client then needs a moment to find a leader
-// and to reconnect.
+// an outage, the last member restarts only after 1.25 times `fired.lasts`, and the client then
+// needs a moment to find a leader and to reconnect.
 Instant end_of(const sim::FiredFault& fired) {
   using enum sim::CallFault::Kind;
   const sim::CallFault::Kind kind = fired.fault.kind;

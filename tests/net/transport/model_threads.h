@@ -1,6 +1,7 @@
-// I/O threads without threads: the real workers and dispatchers, whose rounds run when the seed
-// chooses. As in production, a worker runs only if it has been woken or has a ready socket, so a
-// lost wake-up stops its connections.
+// Simulates the I/O threads on the test's own thread, with the real workers and dispatchers. The
+// seed decides when each worker runs a round (one iteration of its loop). Like a real thread, a
+// worker runs only if it has been woken or has a ready socket, so a lost wake-up stalls the
+// worker's connections.
 #pragma once
 
 #include "net/io/dispatcher.h"
@@ -24,7 +25,7 @@ class ModelThreads {
   bool has_work() const {
     return std::ranges::any_of(threads_, [this](const Thread& each) { return is_due(each); });
   }
-  // Each thread gets no round, or several.
+  // Runs a random number of rounds, possibly zero, on each thread that has work.
   void run_some() {
     for (Thread& each : threads_) {
       while (is_due(each) && trial_.random.below(100) < trial_.thread_speed) {
@@ -37,7 +38,8 @@ class ModelThreads {
     }
   }
 
-  // Call when no loop has work. The event loop must not sleep on a report that opens a window.
+  // Checks for a lost wake-up: the event loop must not be asleep while its unread Sent reports
+  // acknowledge a whole send window of one connection. Requires: no loop has work.
   void check_rest() {
     for (Thread& thread : threads_) {
       std::vector<net::io::Report>& waiting = thread.mail.reports.take();
@@ -67,7 +69,8 @@ class ModelThreads {
 
   bool is_due(const Thread& thread) const { return thread.loop.next_round() <= trial_.clock; }
 
-  // Only a connection's last message with bytes may reach beyond its window.
+  // Checks flow control: once a connection's bytes in the mailbox reach `window`, no further
+  // WithBytes message of that connection may follow.
   template <class WithBytes, class Message>
   static void check_window(net::io::Mailbox<Message>& mailbox, std::size_t window, Event full) {
     std::vector<Message>& waiting = mailbox.take();

@@ -1,4 +1,4 @@
-// A queue whose producers retry. A job can be taken twice, unless you run it with --idempotent.
+// A queue whose producers retry. A job can be taken twice, unless you pass --idempotent.
 #include <vesper/property.h>
 using namespace vesper::property;
 
