@@ -12,7 +12,8 @@ namespace vesper::app {
 
 namespace {
 
-// Messages use the first unit that divides an amount.
+// Larger units come first, and binary sizes come before decimal sizes, because amount_text() prints
+// an amount in the first unit that gives a whole number.
 constexpr std::array kUnits{
     kDays,
     Unit{Unit::Kind::kTime, "h", 3600 * kSeconds.factor},
@@ -33,7 +34,7 @@ constexpr std::array kUnits{
     kBytes,
 };
 
-// G and Gi are short for GiB.
+// Looks up a unit, ignoring case. A binary unit may be abbreviated: G and Gi both mean GiB.
 std::optional<Unit> find_unit(Unit::Kind kind, std::string_view typed) {
   const std::string name = ascii_lower_case(typed);
   for (const Unit& unit : kUnits) {
@@ -44,7 +45,8 @@ std::optional<Unit> find_unit(Unit::Kind kind, std::string_view typed) {
   return std::nullopt;
 }
 
-// In quantity.unit. A time may have several parts, each with its unit.
+// Parses `text`, and returns the amount in quantity.unit, or nullopt if `text` is malformed. A time
+// may have several parts, as in 1h30m.
 std::optional<long double> amount_in(std::string_view text, const Quantity& quantity) {
   const std::string whole(trim_blanks(text));
   long double sum = 0;
@@ -81,7 +83,8 @@ Result<std::int64_t> parse_quantity(std::string_view text, const Quantity& quant
                       ? "is not a time; write a number with ms, s, m, h or d, such as 30s"
                       : "is not a size; write a number with B, KiB, MiB or GiB, such as 64MiB");
   }
-  // A decimal fraction, as in 0.1s, is not exact in binary.
+  // A decimal fraction, as in 0.1s, is not exact in binary, so a nearly whole amount counts as
+  // whole.
   const long double nearest = std::round(*amount);
   const bool is_whole = std::abs(*amount - nearest) <= std::abs(nearest) * 1e-15L;
   const long double exact = is_whole ? nearest : *amount;

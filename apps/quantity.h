@@ -1,4 +1,5 @@
-// Reads the sizes and times that people give to vesperd and vesperctl, such as 4GiB or 1h30m. Pure.
+// Parses the sizes and times that people give to vesperd and vesperctl, such as 4GiB or 1h30m. Does
+// no I/O.
 #pragma once
 
 #include <cstdint>
@@ -31,19 +32,22 @@ inline constexpr Unit kGibibytes{Unit::Kind::kSize, "GiB", 1 << 30};
 
 // The values that an option accepts.
 struct Quantity {
-  Unit unit;  // of the limits and of the result
+  Unit unit;  // the unit of `min`, `max` and the parsed amount
   std::int64_t min = INT64_MIN;
   std::int64_t max = INT64_MAX;
-  std::optional<Unit> default_unit;  // of a number without a unit, if that differs from `unit`
+  std::optional<Unit> default_unit;  // applies to a number without a unit; nullopt means `unit`
 };
 
-// Rounds only to bytes and nanoseconds: 500ms in whole seconds could become 0, which often means
-// "never". Errors: kInvalid, which quotes the text and says what to write instead.
+// Returns the amount in quantity.unit. A fraction of a byte or of a nanosecond is rounded down. A
+// fraction of a larger unit is an error, because rounding could turn 500ms into 0 seconds, which
+// often means "never".
+// Errors: kInvalid; the message quotes the text and says what to write instead.
 Result<std::int64_t> parse_quantity(std::string_view text, const Quantity& quantity);
 
-// In the largest unit that divides the amount, such as "5m" for 300 seconds.
+// Formats `amount`, which is given in `unit`. Uses a larger unit if the number stays whole: 300
+// seconds become "5m".
 std::string amount_text(std::int64_t amount, const Unit& unit);
-// Such as "1ms to 1h".
+// Formats the range of allowed values, such as "1ms to 1h".
 std::string range_text(const Quantity& quantity);
 
 }  // namespace vesper::app

@@ -6,11 +6,11 @@
 
 namespace vesper::app {
 
-// What a number without a unit may be. kWhole refuses 0100, which could be meant as octal, and
-// 1.000, which could be meant as a thousand.
+// Says which numbers are accepted without a unit. kWhole refuses 0100, which could be meant as
+// octal, and any decimal point, because 1.000 could be meant as a thousand. kDecimal accepts both.
 enum class BareNumber : std::uint8_t { kWhole, kDecimal };
 
-// The option receives its value as a number of quantity.unit.
+// Makes `option` accept a value with a unit, and converts the value to an integer in quantity.unit.
 inline CLI::Option* with_unit(CLI::Option* option, const Quantity& quantity,
                               BareNumber bare = BareNumber::kWhole) {
   const auto convert = [quantity, bare](std::string& text) -> std::string {

@@ -8,7 +8,8 @@
 
 namespace vesper::app {
 
-// Writes each byte that is not printable ASCII as \xNN. This also reveals a typographic dash.
+// Writes each byte that is not printable ASCII as \xNN. So a message also shows if the user has
+// typed a typographic dash, which looks like "-".
 std::string escape_typed(std::string_view typed);
 
 // Maps each option that is valid only in another place to the advice to print after its name.

@@ -1,7 +1,8 @@
 // Keeps relative paths working in containers that were set up for the image of release 0.2.0. That
-// image started in /var/lib/vesper, and pods still have their volumes there. The current image
-// starts in /var/lib/etcd, as etcd's does, and names both directories in
-// VESPER_WORKING_DIRS=CURRENT:FORMER. Nothing changes unless the process starts in CURRENT.
+// image has the working directory /var/lib/vesper, and pods still mount their volumes there. The
+// current image uses /var/lib/etcd, like etcd's image, and names both directories in
+// VESPER_WORKING_DIRS=CURRENT:FORMER. The variable has no effect unless the process starts in
+// CURRENT.
 #pragma once
 
 #include <fcntl.h>
@@ -40,7 +41,8 @@ inline bool has_visible_files(const std::filesystem::path& folder) {
   return error == std::errc::permission_denied;
 }
 
-// Changes to FORMER if that is a volume or has files, so that relative paths keep their meaning.
+// Makes FORMER the working directory if FORMER is a mounted volume or has files, so that relative
+// paths keep their meaning.
 inline WorkingDirectories enter_working_directory() {
   const char* const variable = std::getenv("VESPER_WORKING_DIRS");
   const std::string both = variable == nullptr ? "" : variable;
@@ -54,7 +56,8 @@ inline WorkingDirectories enter_working_directory() {
       std::filesystem::equivalent(".", found.former, ignored) ||
       !(is_volume(found.former) || has_visible_files(found.former)))
     return {};
-  std::filesystem::current_path(found.former, ignored);  // an error shows when data is opened
+  // A failure is ignored here, and is reported when the program opens its data.
+  std::filesystem::current_path(found.former, ignored);
   return found;
 }
 

@@ -27,8 +27,8 @@ namespace vesper::property {
 namespace {
 
 constexpr const char* kMaxTimeVariable = "VESPER_MAX_TIME";
-// Without a time budget, each random case that passes allows this many simulator events for the
-// planned cases (see Search).
+// Without a time budget, the planned cases (see Search) have a budget of simulator events. Each
+// random case that passes adds this many events to that budget.
 constexpr std::uint64_t kEventsPerRandomCase = 20'000;
 constexpr std::uint64_t kEventsOfSetUp = 300;        // the cost of starting a case, in events
 constexpr std::uint64_t kPlannedPerRandomCase = 25;  // applies only with a time budget
@@ -47,7 +47,7 @@ std::uint32_t sum_of(const detail::Case& one) {
   return crc32c(as_bytes(one.input));
 }
 
-// A line on the standard error every few seconds, so that a long search does not look stuck.
+// Prints a line to standard error every few seconds, so that a long search does not look stuck.
 class SearchProgress {
  public:
   void count(const std::string& name, bool is_shrinking) {
@@ -165,9 +165,9 @@ void write_picture(const Trials& trials, const Trial& failed) {
   fmt::print("picture: {}\n", file);
 }
 
-// If a program gave up during a fault, the user may not require it to survive that fault, so this
-// says how to exclude faults. A violated `always` condition gets no such advice, because the
-// condition must hold even if a client crashes.
+// Prints how to exclude faults if a client program threw an uncaught error during a fault, because
+// the user may not need the program to survive that fault. A violated `always` condition gets no
+// such advice, because the condition must hold even if a client crashes.
 void print_advice(const CaseReport& failed) {
   if (failed.history.uncaught.empty() || failed.history.faults == 0) return;
   if (failed.result.violation == "always") return;
@@ -217,7 +217,8 @@ std::optional<std::chrono::nanoseconds> budget_of_time() {
 }
 
 // Searches for a failing case. Random cases run first. Then follow "planned" cases, in which
-// PairSearch aims faults at specific calls, within the limits that the random cases have shown.
+// PairSearch aims faults at specific calls. A planned case stays within the range that the random
+// cases have covered (PlanLimits), such as their number of clients and their kinds of faults.
 class Search {
  public:
   Search(const std::string& name, const rc::Gen<detail::Case>& cases)
@@ -228,7 +229,8 @@ class Search {
       if (!try_random()) return false;
     }
     if (drawn_limits_.clients > 0) pairs_.emplace(drawn_limits_.within(run_limits_), params_.seed);
-    // Without a time budget, the limit counts events, so that the seed alone decides the result.
+    // Without a time budget, the search is limited by its number of simulator events, so that the
+    // result depends only on the seed, and not on the machine's speed.
     const std::uint64_t events_max = kEventsPerRandomCase * static_cast<std::uint64_t>(passed_);
     while (budget_ ? has_time(1) : planned_events_ < events_max) {
       const std::optional<PairSearch::Attempt> attempt = pairs_ ? pairs_->next() : std::nullopt;

@@ -1,7 +1,7 @@
 // Reports a case of a property test that never returns, because the case aborts, crashes, exits or
-// loops for ever. After the report, the process ends as it would have without the guard, through
-// any signal handler of the user, a test framework or a sanitizer. After an endless loop, the guard
-// calls abort().
+// loops for ever. After the report, the process ends as it would have without the guard: a signal
+// handler that the user, a test framework or a sanitizer has installed still runs. After reporting
+// an endless loop, the guard calls abort().
 #pragma once
 
 #include <csignal>

@@ -17,15 +17,15 @@ struct Replay {
   std::string property;  // the property's name, converted by file_name_of()
   std::string version;
   std::uint32_t input_sum = 0;  // a checksum of the input, to detect a changed generator
-  std::uint64_t seed = 0;       // of the generator
+  std::uint64_t seed = 0;       // the seed of RapidCheck's generator
   int size = 0;
   std::vector<std::size_t> shrinks;  // for each shrinking step, the index of the chosen candidate
-  std::optional<PlanShape> shape;    // for a case of the systematic search
+  std::optional<PlanShape> shape;    // set only for a case that PairSearch has planned
 };
 
 // Converts a property's name into a file name with only letters, digits and underscores.
 std::string file_name_of(const std::string& property);
-// The release, and the hash of the sources that determine a run.
+// Returns vesper's release, and a hash of the source files that can affect a simulated run.
 std::string this_version();
 
 std::optional<Replay> parse_replay(const std::string& text);

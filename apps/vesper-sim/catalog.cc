@@ -57,7 +57,8 @@ std::string nearest_scenario(const std::string& typed) {
   const std::string stem = fs::path(typed).stem();
   const std::vector<std::string> names = scenario_names();
   const std::string nearest = suggestion(stem, names);
-  // The documentation names the incident scenarios without this prefix, so users may omit it.
+  // The documentation names the incident scenarios without the prefix "incident_", so users may
+  // omit the prefix too.
   const std::string incident = "incident_" + stem;
   return std::ranges::binary_search(names, incident) ? suggestion(incident, names) : nearest;
 }

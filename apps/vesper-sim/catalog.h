@@ -1,4 +1,5 @@
-// Finds scenario files by their names: the user's own, then those that come with the program.
+// Finds a scenario file by name, first among the user's files, and then among the scenarios that
+// are bundled with vesper-sim.
 #pragma once
 
 #include <string>

@@ -30,7 +30,7 @@ class MappedFile {
     if (mapped.data_ == MAP_FAILED) return failed;
     return mapped;
   }
-  // Never unmapped: the process ends after the command.
+  // The file is never unmapped, so the view stays valid until the process ends.
   ByteView bytes() const { return {static_cast<const std::byte*>(data_), size_}; }
 
  private:

@@ -16,8 +16,9 @@ struct AddressMargin {
 
 // Call set_address_margin() before other threads start.
 [[gnu::weak]] void set_address_margin(AddressMargin margin);
-// Returns the free bytes inside partly used pages, plus the unusable address space beyond
-// AddressMargin::spare_bytes. A run of free pages is unusable if the longest request does not fit.
+// Returns the free bytes inside partly used pages, plus the amount by which the unusable address
+// space exceeds AddressMargin::spare_bytes. A range of free pages is unusable if the longest
+// request does not fit into it.
 [[gnu::weak]] std::uint64_t heap_fragmentation();
 
 }  // namespace vesper

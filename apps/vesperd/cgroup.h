@@ -8,7 +8,7 @@
 
 namespace vesper {
 
-// In bytes.
+// The memory limit in bytes.
 std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root = "");
 // The CPU quota in cores, rounded down.
 std::optional<std::uint64_t> cgroup_cpu_limit(const std::string& root = "");

@@ -11,13 +11,15 @@ namespace vesper {
 
 struct DirectoryToCheck {
   std::string path;
-  NodeId node = {};  // only for the advice in an error
+  NodeId node = {};  // used only to suggest a --data-dir in an error message
   bool has_etcd_flags = false;
   std::string wal_directory = {};
 };
 
-// Only reads. Refuses all data that is not a node's, except a restore of etcdutl, whose WAL is the
-// result. Such a restore has named members, so it needs etcd's flags. Errors say what to do.
+// Checks the directory without changing it, and refuses data that is recognised as foreign
+// (foreign_directory.h). The exception is the output of `etcdutl snapshot restore`, for which the
+// restored WAL is returned. That output identifies members by name, so it is accepted only with
+// etcd's flags. Returns nullopt for any other acceptable directory. Error messages say what to do.
 Result<std::optional<RestoredWal>> check_directory(const DirectoryToCheck& directory);
 
 }  // namespace vesper

@@ -1,13 +1,14 @@
 // Recognizes the WAL that `etcdutl snapshot restore` writes, in etcd 3.4 to 3.6. For N members it
 // has exactly these records:
 //
-//   the checksum's seed, the metadata, an empty snapshot    as in every first file of a WAL
-//   N entries of term 1, each of which adds a member        as at a member that etcd bootstraps
+//   the checksum's seed, the metadata, an empty snapshot    (every WAL begins with these)
+//   N entries of term 1, each of which adds a member        (etcd's bootstrap also writes these)
 //   a hard state of term 1 with a vote, and commit N
 //   a snapshot at entry N
 //
 // A running etcd never votes in term 1, because members begin in that term and every election
-// raises the term. So etcd serves clients only in a later term, which it first appends to the WAL.
+// raises the term. So only a restore writes this hard state. Before etcd serves clients, it appends
+// a later term to the WAL. So a WAL with only these records has never been used to serve clients.
 #pragma once
 
 #include <optional>
@@ -18,7 +19,7 @@
 namespace vesper {
 
 struct RestoredWal {
-  node::InitialCluster cluster;  // its token is etcd's cluster id
+  node::InitialCluster cluster;  // etcd's cluster id, in hexadecimal, is the cluster token
   NodeId id;
   std::string path = {};  // set by EtcdRestore::find
 };

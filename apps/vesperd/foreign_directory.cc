@@ -110,7 +110,7 @@ Status refuse_foreign_directory(const std::string& directory, NodeId node) {
     std::error_code error;
     for (fs::directory_iterator at(folder, error), end; at != end; at.increment(error)) {
       if (++seen > kSearchedEntries) return {};
-      // File systems keep copies of old data in folders such as .snapshot and .zfs.
+      // Skip hidden folders, because file systems keep copies of old data in .snapshot or .zfs.
       const std::string name = at->path().filename();
       if (name.starts_with('.') || name == "lost+found") continue;
       if (const std::string data = describe_data(at->path(), level, node); !data.empty()) {

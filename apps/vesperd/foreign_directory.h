@@ -1,6 +1,6 @@
 // Keeps a node from starting with an empty store when its operator meant it to serve existing data.
-// The checks refuse a data directory that belongs to etcd, lies above a node's directory, or holds
-// a backup. They only read, and ignore unknown content such as lost+found or the ip list.
+// The checks refuse a data directory that belongs to etcd, contains a node's directory, or holds a
+// backup. They change no file, and ignore unknown content such as lost+found or the ip list.
 #pragma once
 
 #include <string>
@@ -18,8 +18,8 @@ bool has_files_of_a_node(const std::string& directory);
 // already has a node's files, passes. Errors: kMismatch; the message says what to do.
 Status refuse_foreign_directory(const std::string& directory, NodeId node);
 
-// Refuses a new data directory directly inside another one, as after a restore to /var/lib/etcd
-// for a node that uses /var/lib/etcd/default. Errors: kMismatch.
+// Refuses a directory without data whose parent is a node's data directory. That happens if a
+// backup is restored to /var/lib/etcd, but the node uses /var/lib/etcd/default. Errors: kMismatch.
 Status refuse_nested_directory(const std::string& directory);
 
 // If `directory` has no data, returns a sibling directory with a node's data. Otherwise, or if

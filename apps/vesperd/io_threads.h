@@ -10,7 +10,8 @@
 
 namespace vesper {
 
-// The cores that this process may use, by its affinity and its cgroup's quota.
+// Returns how many cores this process may use, according to its CPU affinity and its cgroup's
+// quota.
 inline std::uint64_t usable_cores() {
   cpu_set_t allowed;
   const std::uint64_t cores = ::sched_getaffinity(0, sizeof allowed, &allowed) == 0
@@ -19,8 +20,9 @@ inline std::uint64_t usable_cores() {
   return std::min(cores, cgroup_cpu_limit().value_or(cores));
 }
 
-// Half of the cores stay for the event loop, the disk's threads and the kernel. On one or two cores
-// an I/O thread would only compete with the event loop.
+// I/O threads get at most half of the cores, which leaves the rest to the event loop, the disk's
+// threads and the kernel. On one or two cores, an I/O thread would only compete with the event
+// loop.
 inline std::size_t default_io_threads(std::uint64_t cores, std::uint64_t memory_limit) {
   constexpr std::uint64_t kMost = 8;
   // Allow one thread per 256 MiB of the memory limit. A thread's stack, caches and long messages

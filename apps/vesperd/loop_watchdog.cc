@@ -89,7 +89,7 @@ std::chrono::nanoseconds cpu_time_of_other_threads() {
 }
 
 [[noreturn]] void end_stalled_process(Stall stall, const net::Logger& logger) {
-  fmt::memory_buffer text;  // on the stack
+  fmt::memory_buffer text;  // uses the stack, because the allocator may be deadlocked
   fmt::format_to(fmt::appender(text),
                  "ended: the event loop {}. This is a bug in vesperd, and has not harmed the data: "
                  "start the node again, and report it with the log",

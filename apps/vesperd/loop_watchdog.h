@@ -14,9 +14,9 @@ namespace vesper {
 
 enum class Stall : std::uint8_t { kDeadlock, kSpin };
 
-// Distinguishes a stuck event loop from a slow one. The detector counts samples and CPU time
-// instead of elapsed time, because only elapsed time grows while the process is paused or waits for
-// a CPU. The detector takes no lock and does not allocate.
+// Distinguishes a stuck event loop from a slow one. The detector counts samples and CPU time.
+// Elapsed time would cause false alarms, because it also grows while the process is paused or waits
+// for a CPU. The detector takes no lock and does not allocate.
 class StallDetector {
  public:
   static constexpr std::chrono::seconds kInterval{1};  // between two samples

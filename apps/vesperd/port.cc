@@ -22,8 +22,8 @@ namespace {
 
 constexpr std::chrono::milliseconds kBindPause{250};
 // How long to wait for this machine to get the address to bind. An address that is still missing
-// then probably belongs to another node. The wait also spaces out restarts, so that the systemd
-// unit never reaches its start limit.
+// after this time probably belongs to another node. The wait also spaces out restarts, so that the
+// systemd unit never reaches its start limit.
 constexpr std::chrono::seconds kAddressPatience{30};
 constexpr const char* kDebianOwnAddress = "127.0.1.1";
 
@@ -41,7 +41,8 @@ struct OtherMembers {
 OtherMembers resolve_other_members(const VesperdOptions& options) {
   OtherMembers others;
   for (const auto& [id, member] : options.addresses) {
-    // A substitute also has its own address under the id of the member that it has replaced.
+    // Skip this node by address instead of by id, because a substitute's address is also listed
+    // under the id of the member that it has replaced.
     if (member.line == options.addresses.at(options.node.id).line) continue;
     const auto found = net::resolve_host(member.host, member.port);
     if (!found.ok()) continue;
@@ -72,8 +73,8 @@ std::optional<Binding> binding_towards(const std::vector<net::HostAddress>& memb
     ++local;
   }
   if (local == 0 || local < members.size()) return std::nullopt;
-  // All members run on this machine, so the routes do not show which address they use for this
-  // node.
+  // All members run on this machine, so the routes do not show at which address the members dial
+  // this node. Listen on all addresses, but accept only local connections.
   return Binding{.host = all_addresses(), .is_confined = true};
 }
 

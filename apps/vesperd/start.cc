@@ -58,7 +58,8 @@ class Machine final : public storage::Disk, public node::BootstrapPeers, public 
         secret_(std::move(secret)),
         logger_(logger) {}
 
-  // Creates and locks the directory. A start that fails before it writes leaves none behind.
+  // Creates and locks the data directory. A missing directory is opened only for the first write,
+  // so a start that fails earlier leaves no empty directory behind.
   Status open() {
     if (disk_) return {};
     auto disk = net::PosixDisk::open(directory_);
@@ -107,7 +108,8 @@ class Machine final : public storage::Disk, public node::BootstrapPeers, public 
   void warn(const std::string& text) override { logger_.line(net::LogLevel::kWarning, text); }
 
  private:
-  // The message of an error follows the URL.
+  // Asks the peer at `url` for its list of members. An error's message has no subject, because
+  // Bootstrap puts the URL in front of it.
   Result<node::PeerAnswer> members_at(const std::string& url) const {
     const auto failure = [](std::string why) {
       return Error{ErrorCode::kUnavailable, std::move(why)};
@@ -130,7 +132,9 @@ class Machine final : public storage::Disk, public node::BootstrapPeers, public 
   std::optional<Status> replacement_answer_;
 };
 
-// A lone initial member has no peer that could tell it that its cluster exists.
+// Warns if the data directory has no data, but a sibling directory has a node's data. Only the sole
+// member of an initial cluster needs this warning: it has no peer to learn from that its cluster
+// already exists.
 void warn_of_neighbour(const VesperdOptions& options, net::Logger& logger) {
   if (!options.identity || options.identity->initial_cluster.members().size() > 1) return;
   const std::string other = neighbour_with_data(options.data_directory);
@@ -198,8 +202,9 @@ Result<node::Place> find_place(const VesperdOptions& options, const ClusterConta
   return machine.run(bootstrap, clock);
 }
 
-// Sets the addresses that count until the Raft log has others. They get the scheme of the node's
-// options, because a stored list of members may be from before the cluster got TLS.
+// Sets the members' addresses, which the node uses until its Raft log provides addresses. Each
+// address gets the scheme (http or https) that the node's options use, because a stored list of
+// members may be from before the cluster switched to TLS.
 Status set_addresses(const node::Place& place, VesperdOptions& options) {
   const std::string& like = options.identity       ? options.identity->peer_urls[0]
                             : options.join.empty() ? options.addresses.at(place.id).line
@@ -223,7 +228,8 @@ Status set_addresses(const node::Place& place, VesperdOptions& options) {
 void resolve_own_urls(VesperdOptions& options) {
   if (!options.identity) return;
   node::MemberIdentity& own = *options.identity;
-  // A new pod's name takes a while to appear.
+  // At a first start, wait for host names to resolve, because a new Kubernetes pod's name takes a
+  // while to appear in DNS.
   const std::chrono::seconds patience(has_files_of_a_node(options.data_directory) ? 0 : 30);
   own.peer_urls =
       net::urls_as_listed(own.initial_cluster, {own.profile.name, own.peer_urls}, patience);

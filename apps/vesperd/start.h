@@ -9,9 +9,11 @@
 
 namespace vesper {
 
-// What the node needs to deal with a cluster that exists.
+// What a starting node needs to contact an existing cluster.
 struct ClusterContact {
-  std::string caller;  // Runtime::caller of an earlier attempt; empty: none
+  // The peer URL of a member whose message made this empty node repeat its start (Runtime::caller).
+  // Empty at the first attempt.
+  std::string caller;
   net::Secret secret;  // needed only with --auto-replace
 };
 
@@ -20,7 +22,8 @@ struct ClusterContact {
 Result<node::Place> bootstrap(VesperdOptions& options, const ClusterContact& contact,
                               net::Logger& logger);
 
-// Blocking. A named node takes the spelling that the initial cluster has for its peer URLs.
+// If the node has etcd's flags, replaces its peer URLs by its URLs in --initial-cluster, provided
+// that both resolve to the same addresses. Blocks on DNS lookups.
 void resolve_own_urls(VesperdOptions& options);
 
 }  // namespace vesper

@@ -10,8 +10,9 @@
 
 namespace vesper {
 
-// Fails if the data directory has no data although --wal-dir has the marker or a WAL of etcd.
-// Changes no file. Errors: kMismatch, kIo; their messages tell the operator what to do.
+// Fails if the data directory has no data although --wal-dir has the marker or a WAL of etcd. With
+// --auto-replace, the marker is accepted if the initial cluster has other members. Changes no file.
+// Errors: kMismatch, kIo; their messages tell the operator what to do.
 Status check_wal_directory(const VesperdOptions& options, net::Logger& logger);
 bool has_wal_marker(const VesperdOptions& options);
 // Creates the marker if it is missing, which blocks on the disk. A failure is only logged.

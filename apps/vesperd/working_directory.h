@@ -9,8 +9,9 @@
 
 namespace vesper {
 
-// Prefers the working directory that already has the data, and otherwise one that is a volume.
-// Errors: kMismatch (both have data).
+// Makes `data_directory` absolute if the former working directory is in use. Chooses the working
+// directory under which the data already exists, or else the working directory that is a mounted
+// volume. Errors: kMismatch (both working directories have a node's data).
 Status locate_data(const app::WorkingDirectories& tops, std::string& data_directory);
 
 }  // namespace vesper

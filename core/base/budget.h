@@ -19,14 +19,16 @@ class Budget {
   std::size_t bound() const { return bound_; }
   std::size_t used() const { return bound_ - free_; }
 
-  // What one client uses of one budget. Starts with nothing.
+  // The amount that one client uses of one budget.
   struct Account {
     std::size_t used = 0;
   };
 
   // Whether the client may use `more` in addition to what its account has.
   bool admits(const Account& account, std::size_t more) const {
-    constexpr std::size_t kTimes = 8;  // one client: at most 8/9 of the budget; two: 8/17 each
+    // A client may hold up to about kTimes times the amount that remains free. So a single client
+    // gets at most 8/9 of the budget, and two equal clients get 8/17 each.
+    constexpr std::size_t kTimes = 8;
     return more <= free_ && account.used + more <= kTimes * (free_ - more + 1);
   }
 

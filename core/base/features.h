@@ -8,7 +8,8 @@
 namespace vesper {
 
 struct Features {
-  // A revision names a state of the store, so local reads and backups are possible.
+  // A revision identifies one state of the store. Serializable reads and local backups depend on
+  // this.
   bool has_revisions = false;
 
   bool has_alarms = false;
@@ -16,9 +17,9 @@ struct Features {
   bool has_large_requests = false;  // requests may exceed the default RequestLimits
   bool has_memory_limits = false;   // members tell each other their limits of memory
   bool has_profiles = false;        // the configuration has the members' names and URLs
-  bool has_work_limits = false;     // applying an entry limits its scans and copies
+  bool has_work_limits = false;     // an entry may scan and copy only a limited amount of data
 
-  bool has_disk_limits = false;  // members tell each other their room for a snapshot
+  bool has_disk_limits = false;  // members tell each other their disk space for a snapshot
   bool has_fences = false;       // the WAL records the commit index
   bool has_lease_checkpoints = false;
   bool has_quota_in_puts = false;  // log entries of `PUT /request` carry the store's quota

@@ -37,7 +37,8 @@ inline std::optional<std::string_view> null_if_empty(std::string_view text) {
 
 struct JsonStyle {
   bool is_spaced = false;  // writes a space after each comma and colon
-  // Replaces RapidJSON's way to write a string value, which copies invalid UTF-8 unchanged.
+  // If set, this function writes the string values. Otherwise RapidJSON writes them, and copies
+  // invalid UTF-8 unchanged.
   void (*append_string)(std::string_view text, std::string& out) = nullptr;
 };
 
@@ -102,9 +103,9 @@ class JsonObject {
   std::string_view text_so_far() const { return out_.text; }
 
  private:
-  // The output stream for RapidJSON's writer. If a call to the writer emits a separator, the
-  // separator is that call's first character. So only the first character can need a space after
-  // it.
+  // The output stream for RapidJSON's writer, which adds the spaces of JsonStyle::is_spaced. A
+  // separating comma or colon is always the first character that a call to the writer emits. So
+  // only that character is checked, and commas and colons inside strings get no space.
   struct Output {
     using Ch = char;
     void Put(char c) {
@@ -139,7 +140,7 @@ class JsonObject {
   const JsonStyle style_;
   Output out_;
   rapidjson::Writer<Output> writer_{out_};
-  std::string open_;  // the brackets that have not ended
+  std::string open_;  // the opening brackets of the objects and arrays that are still open
 };
 
 }  // namespace vesper

@@ -16,16 +16,18 @@ class MemoryPlan {
   static constexpr std::uint64_t limit_for(std::uint64_t live) { return kFixed + 2 * live; }
 
   constexpr std::uint64_t keys() const { return rest_ / 2; }
-  // The history's share when the keys take `live` bytes. It includes half of the keys' unused
-  // share, and as much of the other half as the `deleted` bytes need.
+  // The history's share when the keys take `live` bytes. On top of its base share, the history may
+  // borrow half of the keys' unused share. From the other half, it may borrow up to `deleted`
+  // bytes, which is the memory that deleted keys take in the history.
   constexpr std::uint64_t history(std::uint64_t live, std::uint64_t deleted = 0) const {
     const std::uint64_t half = (keys() - std::min(keys(), live)) / 2;
     return rest_ / 12 + half + std::min(half, deleted);
   }
   // The share for history that is compacted, but not freed yet.
   constexpr std::uint64_t compacted() const { return rest_ / 16; }
-  // The total share for keys, history and compacted history. After the limit was lowered, the keys
-  // may exceed their share. The total then grows, so that both kinds of history keep their shares.
+  // The total share for keys, history and compacted history. If an operator lowers the memory
+  // limit, the keys may exceed their share. The total then grows by the excess, so that both kinds
+  // of history keep their shares.
   constexpr std::uint64_t store(std::uint64_t live) const {
     return std::max(keys(), live) + history(keys()) + compacted();
   }

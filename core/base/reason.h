@@ -4,8 +4,8 @@
 namespace vesper {
 
 struct Reason {
-  const char* label;  // of a metric
-  const char* text;   // a clause for logs and probes
+  const char* label;  // the value of a metric's label
+  const char* text;   // a clause that states the reason in a message
 };
 
 }  // namespace vesper

@@ -10,7 +10,7 @@
 namespace vesper {
 
 struct RequestLimits {
-  std::size_t bytes = limits::kRequestBytes;  // in etcd's encoding
+  std::size_t bytes = limits::kRequestBytes;  // a request's maximum size in etcd's encoding
   std::size_t operations = limits::kTransactionOperations;
 
   static constexpr RequestLimits widest() {

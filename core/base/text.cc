@@ -16,8 +16,8 @@ namespace {
 constexpr std::array<std::string_view, 10> kTextBlanks{
     " ", "\t", "\n", "\r", "\f", "\v", "\xc2\xa0", "\xe2\x80\xaf", "\xe2\x80\x8b", kByteOrderMark};
 
-// Requires: `bytes` begins with a byte order mark. At the first invalid character, the result ends
-// with a zero byte.
+// Requires: `bytes` begins with a byte order mark. The conversion stops at the first invalid
+// character and appends a zero byte, which makes decode_text() report an error for that line.
 std::string utf8_of_utf16(std::string_view bytes) {
   const std::size_t high = bytes.starts_with('\xfe') ? 0 : 1;
   const auto unit = [&](std::size_t at) -> std::uint32_t {

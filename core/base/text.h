@@ -35,9 +35,9 @@ constexpr bool is_letter_or_digit(char c) {
 // The text without white space at both ends, including no-break and zero-width spaces.
 std::string_view trim_blanks(std::string_view text);
 std::string ascii_lower_case(std::string_view text);
-// Keeps blank elements, and does not trim them.
+// Splits `text` at each separator. Keeps empty elements, and trims no element.
 std::vector<std::string> split_exactly(std::string_view text, char separator = ',');
-// Trims each element, and drops the empty elements.
+// Splits `text` at each separator, trims each element, and drops the empty elements.
 std::vector<std::string> split(std::string_view text, char separator = ',');
 // Appends the code point in UTF-8.
 void append_code_point(std::uint32_t point, std::string& text);
@@ -48,7 +48,8 @@ struct Utf8Sequence {
 // Decodes the multi-byte character at the start of `bytes`. Requires: `bytes` is not empty.
 Utf8Sequence first_utf8_sequence(std::string_view bytes);
 
-// "; did you mean 'NAME'?" with the nearest known name, or empty if none is near.
+// Returns "; did you mean 'NAME'?", where NAME is the name in `known` that is most similar to
+// `typed`. Returns "" if no name is similar enough.
 std::string suggestion(std::string_view typed, const std::vector<std::string>& known);
 
 // Nullopt: the text is not exactly one number of this type.

@@ -15,7 +15,8 @@
 
 namespace vesper {
 
-// Waits that must keep their ratio share a kind. sim/scenario/knobs.cc describes each kind.
+// If the ratio between two waits must not change, both have the same kind, so that they are scaled
+// together. sim/scenario/knobs.cc describes each kind.
 enum class WaitKind : std::uint8_t {
   kTransfer,
   kReadRepeat,
@@ -55,7 +56,7 @@ enum class WaitKind : std::uint8_t {
   kCount,
 };
 
-// A wait whose length does not follow Raft's timeouts.
+// A wait whose length is a constant, and is not derived from Raft's timeouts.
 struct FixedWait {
   WaitKind kind;
   Duration real;

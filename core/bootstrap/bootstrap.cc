@@ -9,7 +9,8 @@ namespace vesper::node {
 namespace {
 
 constexpr FixedWait kAskingPause{WaitKind::kMemberRepeat, Duration::milliseconds(200)};
-// With --auto-replace, a node may wait for hours, so it asks less often.
+// The pause between two rounds of asking the peers is longer with --auto-replace, because the node
+// may then wait for hours.
 constexpr FixedWait kLongAskingPause{WaitKind::kMemberRepeat, Duration::milliseconds(500)};
 // Holds the last usable list of members. A node that has joined needs the list to start when no
 // member answers: a new member's Raft log is empty, and --join does not give the node's own
@@ -78,12 +79,15 @@ void Bootstrap::restart_by_name() {
   finish(std::move(place));
 }
 
-// The directory may belong to a substitute for the member of this node's line. If it belongs to any
-// other member, the node refuses the directory.
+// Chooses the id of a node that has an ip list and data. The id is normally the number of the
+// node's line in that list. But if the data directory belongs to a substitute for that line's
+// member, the node takes the substitute's id. With any other member's directory, the id stays the
+// line's number, so the node refuses the directory later.
 Place Bootstrap::restart_by_line() const {
   const NodeId id = stored_ ? stored_->node : options_.id;
-  // The file of members shows at which line's address the directory has joined. If that file is
-  // damaged or outdated, the flag admits any id that has no line.
+  // kMembersFile has the address with which the directory's member joined, and a substitute has the
+  // address of this node's line. If that file is damaged or outdated, and --auto-replace is set,
+  // any id beyond the end of the ip list counts as a substitute.
   const raft::Urls& lines = options_.ip_list;
   const raft::Member* const joined = kept_ ? kept_->find(id) : nullptr;
   const auto line = joined != nullptr ? std::ranges::find(lines, joined->address) : lines.end();
@@ -103,7 +107,9 @@ void Bootstrap::choose_peers() {
   std::ranges::remove_copy(options_.ip_list, std::back_inserter(peers_), own_urls.front());
   if (!peers_.empty() && !options_.auto_replaces) return;
 
-  // Nobody calls between `member remove` and `member add`, so an earlier call counts too.
+  // Look for evidence that the cluster exists. A member's message to this node (options_.caller) is
+  // such evidence, but no member sends one between `member remove` and `member add`. So the
+  // evidence that an earlier start has left on disk counts too.
   raft::Urls cluster;
   if (options_.had_data) cluster = peers_;
   if (kept_ && !is_of_other_cluster(*kept_)) cluster = peers_in(*kept_, own_urls);
@@ -131,7 +137,8 @@ void Bootstrap::begin_round() {
   to_ask_.assign(peers_.begin(), peers_.end());
   why_.clear();
   answered_by_.clear();
-  // A node that has once seen its cluster must not bootstrap another one.
+  // A node that finds its id by URL keeps the answer of an earlier round: once the node has seen
+  // its cluster, it must not bootstrap another cluster.
   if (!options_.finds_id_by_url()) answer_.reset();
   ask_next();
 }
@@ -150,7 +157,7 @@ void Bootstrap::on_answer(Result<PeerAnswer> answer) {
     if (!was_leader_asked) why_ = asked_ + " " + answer.error().message;
     return ask_next();
   }
-  // A node that is behind may not know a new member yet.
+  // Also ask the leader that this peer names, because a lagging peer may not know a new member yet.
   const std::string& leader = answer.value().leader_url;
   asks_leader_ = !was_leader_asked && !answer.value().is_of_leader && !leader.empty();
   if (asks_leader_) to_ask_.push_front(leader);
@@ -165,15 +172,18 @@ void Bootstrap::take(PeerAnswer answer) {
            "empty one";
     return;
   }
-  // The initial cluster may be out of date, and this peer may be on its way out.
+  // In later rounds, also ask the members that this answer lists. The configured list of peers may
+  // be out of date, and the answering peer may be about to leave the cluster.
   if (options_.finds_id_by_url()) add_peers(peers_in(answer, options_.own_urls()));
-  // An answer from before this node got its id could make the node give up that id.
+  // Ignore a list of members from before this node got its id, because such a list could make the
+  // node give up that id.
   if (options_.auto_replaces && kept_ && answer.cluster == kept_->cluster && stored_ &&
       stored_->node >= answer.next_id) {
     why_ = asked_ + " does not know " + name_of(stored_->node) + " yet";
     return;
   }
-  // Only initial members know the token, so the leader's answer is not enough.
+  // Only initial members know the cluster token, so the leader's answer may lack it. Take the token
+  // from any answer of the same cluster, and go on asking while a needed token is unknown.
   if (answer.token == 0 && answer_ && answer_->cluster == answer.cluster)
     answer.token = answer_->token;
   const bool needs_token = options_.named && options_.named->state == ClusterState::kNew;
@@ -202,7 +212,8 @@ void Bootstrap::end_round() {
                                : choose_by_id());
 }
 
-// The next round finds the substitute among the members, also if this answer is lost.
+// The answer does not contain the substitute's id. The next round finds that id in the list of
+// members, which also works if this answer is lost.
 void Bootstrap::on_replacement_answer(const Status& answer) {
   VESPER_CHECK(step_ == Step::kReplacing);
   if (!answer.ok()) {
@@ -243,7 +254,8 @@ Result<Place> Bootstrap::choose_by_id() {
   Result<Place> place = answer_ ? place_of_id(options_.id, *answer_, options_.join.front())
                                 : Error{ErrorCode::kUnavailable, why_};
   if (!place.ok() && is_known) {
-    // A removed node thereby starts too, and the members tell it about its removal.
+    // Fall back to the stored list of members. A removed node then starts too, and learns of its
+    // removal from the members.
     environment_.log.warn("no list of members yet: " + place.error().message);
     environment_.log.inform("starts with the stored list of members");
     answer_.reset();
@@ -263,13 +275,14 @@ void Bootstrap::keep(Result<Place> result) {
   result_ = std::move(result);
   step_ = Step::kKeeping;
   std::vector<storage::DiskOp> ops;
-  // The node refuses the directory of another node, so such a directory must stay as it is.
+  // If the directory belongs to another node, do not write to it. This node will refuse it later.
   const bool is_own = options_.finds_id_by_url() || !stored_ || stored_->node == options_.id;
   if (answer_ && is_own && (result_.ok() || ((is_called_ || options_.auto_replaces) && !kept_))) {
     kept_ = answer_;
     ops = storage::replace_file(kMembersFile, as_bytes(answer_->record));
   } else if (options_.named && result_.ok() && kept_) {
-    kept_.reset();  // the members of a cluster that this initial member does not belong to
+    // This node bootstraps a new cluster, so the stored list describes another cluster's members.
+    kept_.reset();
     ops = storage::remove_file(kMembersFile);
   }
   if (options_.named && result_.ok()) {

@@ -18,8 +18,8 @@ constexpr const char* kErrorWords[] = {
 
 bool has_error_words(const std::string& output) {
   const std::string tail = tail_of(output);
-  // A test runner prints a summary after the error, so search the whole tail. Other programs print
-  // the error last, so search only their last line.
+  // A test runner, recognised by the word FAIL, prints a summary after the error, so search the
+  // whole tail. Other programs print the error last, so search only their last line.
   const bool has_summary = tail.find("FAIL") != std::string::npos;
   const std::string lines = has_summary ? tail : tail.substr(tail.rfind("\n ") + 1);
   for (const std::string& line : split_exactly(ascii_lower_case(lines), '\n')) {

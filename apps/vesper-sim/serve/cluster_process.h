@@ -19,7 +19,8 @@ struct FaultSource {
 };
 
 struct FaultReport {
-  std::vector<sim::CallFault> fired;   // call faults, except those that a test requested
+  // The faults that hit calls, except faults that a test requested.
+  std::vector<sim::CallFault> fired;
   std::vector<std::size_t> steps_run;  // the indexes of the scenario's fault steps that ran
   std::vector<std::string> effective;  // the kind of each fault that had an effect
   std::string unfired;                 // a line for each fault that never fired or had no effect

@@ -75,8 +75,8 @@ Result<std::string> control_text_of(ControlKind kind, std::string_view body) {
     return Error{ErrorCode::kInvalid, "the body must be the test's name: one line of UTF-8"};
   }
   net::JsonReader json(body);
-  // Validate the whole body first. That limits its nesting depth, and so the recursion of
-  // toml_of().
+  // Validate the whole body first. The validation refuses deep nesting, which bounds the recursion
+  // of toml_of().
   if (std::string_view raw; json.value(raw) && json.end()) json = net::JsonReader(body);
   std::vector<std::string> pairs = toml_pairs_of(json);
   if (!json.ok()) return invalid("the body must be a JSON object: " + json.error());

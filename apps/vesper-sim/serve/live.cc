@@ -37,10 +37,11 @@ constexpr Duration kQuietUntilCalm = Duration::seconds(15);
 constexpr Duration kQuietUntilHang = Duration::seconds(9);
 // The longest backoff that a client is assumed to reach while its connections are refused.
 constexpr Duration kReconnectBackoff = Duration::seconds(25);
-// A lease with a longer TTL is assumed to clean up old keys, so no test waits for it to expire.
+// A lease with a longer TTL is assumed to serve for removing old keys, and not for a lock. So the
+// program is not expected to wait until such a lease expires.
 constexpr Duration kLongestLockLease = Duration::seconds(60);
 constexpr Duration kJudgingInterval = Duration::milliseconds(100);
-// The longest that a run continues after LiveOptions::run_for, in case its faults never end.
+// The longest time that a run continues after LiveOptions::run_for, in case its faults never end.
 constexpr Duration kLongestOvertime = Duration::seconds(120);
 
 class RecordingFile {
@@ -86,8 +87,8 @@ struct LiveRun final : sim::WorldObserver {
   explicit LiveRun(const LiveOptions& wanted) : options(wanted) {}
   void on_fault(Instant at, const sim::Fault& fault) override {
     const bool is_first_election = std::exchange(is_new, false);
-    // Only the faults of steps are reported here. A fault aimed at a call has its own report, which
-    // already describes the effect on the members.
+    // Only the faults that scenario steps cause are reported here. LiveClients reports each fault
+    // that is aimed at a call, and that report already describes the effect on the members.
     if (!is_first_election && has_steps) tell_fault(at, describe(fault), {});
   }
   void tell_fault(Instant at, const std::string& sentence, Duration lasts) {
@@ -137,7 +138,8 @@ class LiveClients final : public sim::RemoteClients {
     run_.longest_lease = std::max(run_.longest_lease, lease);
     if (target.method != "LeaseKeepAlive") {
       end_pause();
-      // These calls may wait for a lock that a fault has orphaned, until the lock's lease expires.
+      // These calls may wait for a lock whose holder could not release it because of a fault. Such
+      // a wait lasts until the lock's lease expires.
       const bool waits =
           target.method == "Watch" || target.method == "Lock" || target.method == "Campaign";
       awaits_lease_until_ = waits ? target.at + lease : Instant();

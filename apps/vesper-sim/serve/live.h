@@ -15,14 +15,15 @@ namespace vesper::app {
 namespace news {
 // The cluster is ready for a client's first call.
 struct Ready {
-  std::vector<std::string> urls;  // of the initial members
+  std::vector<std::string> urls;  // the client URLs of the initial members
   std::string control;
 };
 struct Fault {
   Duration at;
   std::string sentence;
   Duration lasts;
-  Duration lease;  // the longest Target::lease_time so far, ignoring those over 60 s
+  // The longest TTL of a lease that a fault could have hit so far, ignoring TTLs over 60 s.
+  Duration lease;
 };
 struct Hangs {};
 // LiveOptions::run_for is over, and the program has had time to react to all faults.
@@ -55,7 +56,7 @@ struct LiveOptions {
 struct Traffic {
   std::uint64_t connections = 0;
   std::uint64_t calls = 0;
-  Duration longest_pause;    // the longest time after a call without another call
+  Duration longest_pause;    // the longest time in which the program made no call
   bool has_met_tls = false;  // a client has tried TLS on a plaintext port
 };
 

@@ -20,10 +20,11 @@ Result<sim::RunResult> replay_live(const sim::recording::Reader& recording,
                                    const sim::Observers& observers,
                                    std::optional<std::uint64_t> stops_at = {});
 
-// Writes the picture of a recording. For a long recording, the picture covers only the part around
-// the first fault. If the replay finds no violation itself, the picture shows `violation`, if
-// given. The first line of `detail` describes that violation, and any further lines are the end of
-// the program's output. Error messages name the file.
+// Writes the picture of a recording. The picture of a long recording covers only the part around
+// the first fault, or the last part if the simulator has evidence against the cluster. If the
+// replay passes and `violation` is not empty, the picture shows `violation` as the run's failure.
+// The first line of `detail` describes that violation, and any further lines are the end of the
+// program's output. Error messages name the file.
 Status draw_recording(const std::string& recording, const std::string& picture_file,
                       const std::string& violation = {}, const std::string& detail = {},
                       const sim::CallRemarks& remarks = {});

@@ -7,9 +7,10 @@ namespace {
 constexpr std::string_view kPathsOfProcess[] = {"/", "/status", "/cluster", "/metrics",
                                                 "/debug/vars"};
 
-// Returns a copy of the reply that is safe to give to the transport. The transport consumes the
-// outcome, so it gets its own copy: the socket must not change the simulation's state. The
-// transport would also read long events from the store again, but the member may be gone by then.
+// Returns a copy of the reply that the transport can use without touching the simulation's state.
+// The kv::Outcome is copied, because the transport consumes it. WatchEvents::unread is cleared,
+// because the transport would use it to reread large events from the member's store later, when the
+// member may have stopped.
 service::Reply detached(service::Reply reply) {
   if (auto* executed = std::get_if<service::Executed>(&reply.body))
     executed->outcome = std::make_shared<kv::Outcome>(*executed->outcome);
@@ -47,14 +48,18 @@ std::optional<net::HttpReply> MemberSocket::handle(net::HttpTicket ticket,
 service::CallId MemberSocket::open(service::Request&& request, service::CallOptions&& options,
                                    std::unique_ptr<service::Responder> responder) {
   sim::ClientCall call{++shared_.calls, std::move(request)};
-  // The simulated connection limits concurrent calls, so the real one must not count this call.
-  // Only a call's end tells whether a write has begun, so until then assume that it has.
+  // The simulated connection already limits concurrent calls. Marking the call as long-lived
+  // exempts it from the real connection's limit.
+  // The simulation reports only at a call's end whether a write has begun. Until then, any call
+  // that can write is assumed to have possibly taken effect.
   responder->on_long_lived();
   const auto* const execute = call.as<service::Execute>();
   if (execute ? execute->access == kv::Access::kWrite : !call.is_stream())
     responder->on_effect(service::Effect::kPossible);
   calls_.emplace(call.id, std::make_shared<Call>(Call{std::move(responder), call.is_stream()}));
-  options.rotates = false;  // the program must meet the errors that etcd would give it
+  // With `rotates`, the member would replace some errors by one that makes etcd's Go client retry
+  // at another member. The program under test must get the errors that etcd would return.
+  options.rotates = false;
   pass(call.id, sim::inputs::Open{std::move(call.request), std::move(options)});
   return service::CallId(call.id);
 }

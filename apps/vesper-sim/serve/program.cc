@@ -22,7 +22,8 @@ namespace vesper::app {
 namespace {
 
 constexpr double kSecondsToClean = 2;  // from SIGTERM to SIGKILL
-constexpr double kSecondsToDie = 10;   // then give up: a process of another user cannot be killed
+// Give up after this time, because a descendant that runs as another user cannot be killed.
+constexpr double kSecondsToDie = 10;
 constexpr int kKeeperChannel = 3;
 
 std::vector<pid_t> own_descendants() {

@@ -13,7 +13,8 @@ namespace {
 
 // How often a scenario is run before its result is trusted.
 constexpr std::size_t kTries = 3;
-// Up to this many faults are tried alone, before the search removes halves, quarters and so on.
+// The search first tries scenarios with only one fault, for up to this many faults. Then it tries
+// removing half of the faults, a quarter of them, and so on.
 constexpr std::size_t kSinglesFirst = 6;
 
 // Once the reduction has taken this long, one failing rerun is enough to confirm a failure.
@@ -26,8 +27,8 @@ struct Suspect {
   sim::StepSpan steps;
 };
 
-// Lists the removable faults, latest first. A program usually stops at its first error, so the
-// latest fault is the most likely cause.
+// Lists the removable faults: the call faults and then the steps, each with the latest first. A
+// program usually stops at its first error, so the latest fault is the most likely cause.
 std::vector<Suspect> suspects_of(const sim::Scenario& scenario) {
   std::vector<Suspect> all;
   for (const sim::StepSpan chain : sim::chains_of(scenario.steps)) {

@@ -1,6 +1,6 @@
-// Reduces a failing scenario to as few faults as still make the user's command fail. Unlike in
-// sim/search/shrink.h, each run costs real seconds and is not deterministic, so a run that passes
-// does not prove that its scenario cannot fail.
+// Reduces a failing scenario to the fewest faults with which the user's command still fails. Unlike
+// the runs of sim/search/shrink.h, each run here takes real seconds and is not deterministic. So a
+// run that passes does not prove that its scenario cannot fail.
 #pragma once
 
 #include "apps/vesper-sim/serve/trial.h"

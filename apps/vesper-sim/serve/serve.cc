@@ -119,7 +119,8 @@ class Serving {
     return command_.max_seconds || wall_seconds() - start_ < kUsualSearchSeconds;
   }
 
-  // A run without faults shows that the command works, what it calls, and how long it takes.
+  // Runs the command once without faults, to learn whether it passes, which calls it makes, and how
+  // long it takes.
   void rehearse(std::uint64_t seed) {
     std::optional plan =
         TrialPlan{sim::drawn(base_, seed), source_of(FaultSource::Kind::kRehearsal)};
@@ -324,7 +325,8 @@ class Serving {
     return line;
   }
 
-  // Writes the recording and the picture, each unless its path is empty. Returns a line about each.
+  // Writes the recording and the picture, skipping a file whose path is empty. Returns one line of
+  // the report for each file.
   std::string save(const TrialResult& result, const std::string& recording,
                    const std::string& picture) {
     if (!result.recording.is_open()) return {};
@@ -368,7 +370,8 @@ class Serving {
   std::optional<TrialResult> last_;  // for --record and --html
 };
 
-// Whether the file or folder exists or can be made, and can be written. Otherwise errno says why.
+// Whether the file or folder is writable, or can be created. If the result is false, errno says
+// why.
 bool is_writable(const std::filesystem::path& path, bool is_folder) {
   if (std::error_code error; !is_folder && std::filesystem::is_directory(path, error)) {
     errno = EISDIR;
@@ -397,7 +400,8 @@ void warn_of_unknown_placeholders(const std::string& variable) {
 }  // namespace
 
 int serve_command(const ServeCommand& command) {
-  // Open any closed standard stream, so that no socket gets the descriptor 0, 1 or 2.
+  // Open /dev/null for each closed standard stream, so that no socket gets the descriptor 0, 1 or
+  // 2.
   for (int file = 0; file <= STDERR_FILENO; ++file) {
     if (fcntl(file, F_GETFD) < 0) open("/dev/null", O_RDWR);
   }

@@ -19,7 +19,8 @@ void ServedSocket::start(net::HttpHandler& handler, net::Channel channel) {
 }
 
 void ServedSocket::hang_up() {
-  if (server_->has_socket(net::ConnectionId{1})) ::shutdown(watched_.fd, SHUT_RDWR);  // no GOAWAY
+  // Shut the socket down before the server stops, so that the client gets no HTTP/2 GOAWAY.
+  if (server_->has_socket(net::ConnectionId{1})) ::shutdown(watched_.fd, SHUT_RDWR);
   user_->on_stop();
 }
 

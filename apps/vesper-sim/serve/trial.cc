@@ -27,7 +27,7 @@ namespace {
 constexpr int kEndingSignals[] = {SIGINT, SIGTERM, SIGHUP, SIGPIPE};
 volatile sig_atomic_t ending_signal = 0;
 
-// Of a long output, at least this many bytes are kept at the beginning, and as many at the end.
+// When a long output is cut, at least this many bytes are kept at each of its two ends.
 constexpr std::size_t kTextKept = 512 * 1024;
 // After this many seconds, a note says that the command is still running.
 constexpr double kQuietSeconds = 20;
@@ -158,9 +158,9 @@ class Trial {
  private:
   double elapsed() const { return wall_seconds() - start_; }
 
-  // The command's timeout in seconds. The first run may use nearly all of --max-time, because it
-  // may have to download and compile. Once a fault has fired, the build is assumed to be over, and
-  // at most kDefaultSeconds remain.
+  // Returns the command's timeout in seconds. The first run may use nearly all of --max-time,
+  // because the command may first have to download and compile code. Once a fault has fired, the
+  // compilation is assumed to be over, and at most kDefaultSeconds remain.
   double timeout() const {
     if (command_.timeout) return *command_.timeout;
     if (limits_.seconds) return *limits_.seconds;
@@ -320,7 +320,8 @@ class Trial {
   bool has_died_in_test(int status) const {
     const std::vector<TestResult>& tests = result_.tests;
     if (tests.empty()) return false;
-    if (WIFSIGNALED(status) || WEXITSTATUS(status) > 128) return true;  // a shell adds 128
+    // A shell reports a child's death by a signal as 128 plus the signal's number.
+    if (WIFSIGNALED(status) || WEXITSTATUS(status) > 128) return true;
     if (tests.back().has_calmed) return false;
     const bool ends_tests_with_calm = tests.size() > 1 && tests[tests.size() - 2].has_calmed;
     return ends_tests_with_calm || !has_failed_test();
@@ -331,8 +332,8 @@ class Trial {
                                [](const TestResult& each) { return each.failure.has_value(); });
   }
 
-  // Returns advice if the command could not reach the cluster. `is_absent` means it never
-  // connected.
+  // Returns advice if the command could not reach the cluster. `is_absent` means that the command
+  // never connected.
   std::string advice(bool is_absent) const {
     if (result_.report.traffic.has_met_tls)
       return ". It spoke TLS to a port for plain text: use http://, or pass --etcd and let it "

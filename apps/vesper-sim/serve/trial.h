@@ -49,7 +49,7 @@ struct TrialResult {
   sim::CallRemarks remarks;
   std::vector<TestResult> tests;
   double seconds = 0;
-  std::string output;             // of the command; the middle of a long output is cut
+  std::string output;             // the command's output; the middle of a long output is cut
   net::FileDescriptor recording;  // an unlinked temporary file; not open if there is no recording
 };
 
@@ -66,7 +66,8 @@ class Trials {
   explicit Trials(const ServeCommand& command);
   // The signal that has ended the runs, or 0.
   static int interruption();
-  // Derives the limits of later runs from `usual`, a run without faults. --timeout overrides them.
+  // Derives the time limits of later runs from `usual`, a run without faults. --timeout overrides
+  // these limits.
   void expect(const TrialResult& usual);
   // Whether --max-time has passed. Then no run starts, and the runs in progress give no result.
   bool is_out_of_time() const { return wall_seconds() >= deadline_; }

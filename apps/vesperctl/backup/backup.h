@@ -12,7 +12,8 @@ struct BackupOptions {
   std::string file;
   std::chrono::milliseconds timeout{60'000};  // give up after this time without progress
   bool is_quiet = false;                      // prints no summary
-  bool is_local = false;                      // only what this node has applied; needs no quorum
+  // Copy only what the node at `address` has applied, which needs no quorum.
+  bool is_local = false;
   // If not 0, `file` is a directory, in which this many backups are kept (series.h).
   std::size_t keep = 0;
   // If set, the members are told to expect the next backup within this time (schedule.h).

@@ -100,8 +100,8 @@ Result<VerifiedBackup> read_backup(const BackupFile& file) {
   const auto start = source.value().read({0, storage::kSectorBytes});
   if (!start.ok()) return start.error();
   if (is_compressed(start.value().text())) return refusal(" is compressed: unpack it first");
-  // Check vesper's magic bytes first: a stored value in a vesper backup may look like the second
-  // page of etcd's database, and so mislead is_bolt_file().
+  // Check vesper's magic bytes first. is_bolt_file() also looks at the file's second page, where a
+  // stored value in a vesper backup may look like a page of etcd's database.
   if (start.value().text().starts_with("VSPKSNAP") || !net::bolt::is_bolt_file(source.value()))
     return read_own_form(source.value(), path);
   if (::flock(opened.value().get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)

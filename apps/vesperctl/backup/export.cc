@@ -62,7 +62,8 @@ Status prepare_passwords(const std::string& root_hash, kv::Users& users) {
   return {};
 }
 
-// The SHA-256 comes last, so a restore refuses the partial output of a failed export.
+// The SHA-256 is written last. The partial output of a failed export therefore lacks the hash, and
+// a restore refuses that output.
 Status export_backup(const VerifiedBackup& backup, const ExportOptions& options,
                      const std::string& root_hash) {
   const std::string& path = options.file;
@@ -97,7 +98,8 @@ Status export_backup(const VerifiedBackup& backup, const ExportOptions& options,
   return {};
 }
 
-// Where an export from a node keeps that node's backup.
+// An export from a running node first downloads a backup. Returns the temporary path for that
+// backup.
 Result<std::string> temporary_path_for(const std::string& file) {
   if (file != kStandardStream) return fmt::format("{}.part-{}", file, ::getpid());
   const auto created = create_temporary_backup();

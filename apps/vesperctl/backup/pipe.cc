@@ -36,7 +36,7 @@ Status sync_standard_output() {
 Result<TemporaryBackup> create_temporary_backup() {
   const char* const folder = std::getenv("TMPDIR");
   std::string path = folder != nullptr && *folder != '\0' ? folder : "/tmp";
-  path += "/vesper-backup-" + std::string(6, 'X');  // mkostemp replaces these
+  path += "/vesper-backup-" + std::string(6, 'X');  // mkostemp replaces the Xs
   net::FileDescriptor file(::mkostemp(path.data(), O_CLOEXEC));
   if (!file.is_open()) return with_tmpdir_advice(net::io_error("create", path));
   return TemporaryBackup{std::move(path), std::move(file)};

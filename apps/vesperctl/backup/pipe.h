@@ -12,8 +12,9 @@ namespace vesper::ctl {
 // The file name that stands for standard output or standard input.
 inline constexpr std::string_view kStandardStream = "-";
 
-// Call before opening any file or socket, which would get the number of a closed standard output.
-// Errors: kInvalid (a terminal), kIo.
+// Checks that standard output can take a backup. Call this before opening any file or socket: if
+// standard output is closed, the new file would get descriptor 1 and be mistaken for it.
+// Errors: kInvalid (the output is a terminal), kIo.
 Status check_standard_output();
 // Errors: kIo.
 Status write_standard_output(std::string_view bytes);

@@ -1,5 +1,5 @@
-// Tells the members that a scheduled backup has succeeded, and asks them about the last one
-// (net/api/backup_schedule.h).
+// Tells the members that a scheduled backup has succeeded, and asks a member about the last
+// scheduled backup (net/api/backup_schedule.h).
 #pragma once
 
 #include <chrono>
@@ -10,8 +10,9 @@
 
 namespace vesper::ctl {
 
-// Reports the backup to `source`, the node that sent it, and to all members that `source` knows. An
-// unreachable member causes only a warning, because the backup itself is good.
+// Reports a successful backup to `source`, the node from which the backup was taken, and to all
+// members that `source` knows. The next backup is due within `interval`. An unreachable member
+// causes only a warning, because the backup itself is good.
 void announce_backup(const NodeStatus& source, std::chrono::seconds interval);
 
 struct LastBackup {

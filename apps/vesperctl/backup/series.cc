@@ -31,8 +31,8 @@ Status BackupSeries::open(std::string directory) {
   }
   lock_ = net::FileDescriptor(::open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!lock_.is_open()) return unusable("open");
-  // If the file system has no locks, continue without one. One of two concurrent runs may then
-  // fail.
+  // If the file system does not support flock(), continue without the lock. If two backups then run
+  // at the same time, one of them may fail.
   if (::flock(lock_.get(), LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) return {};
   fmt::print(stderr, "vesperctl: another process has locked {}: waiting\n", directory_);
   return ::flock(lock_.get(), LOCK_EX) == 0 ? Status() : net::io_error("lock", directory_);

@@ -19,8 +19,8 @@ class BackupSeries {
   Status open(std::string directory);
   // Removes the temporary files of killed runs, and returns the path for a new backup. Errors: kIo.
   Result<std::string> begin_next(std::uint64_t cluster);
-  // Leaves `keep` backups, counting the new one, and returns the removed paths. Requires: the new
-  // backup is durable, and keep > 0. Errors: kIo.
+  // Removes the oldest backups until `keep` remain, including the new backup. Returns the removed
+  // paths. Requires: the new backup is durable, and keep > 0. Errors: kIo.
   Result<std::vector<std::string>> remove_oldest(std::size_t keep) const;
 
  private:

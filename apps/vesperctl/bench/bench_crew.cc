@@ -20,7 +20,8 @@ constexpr std::chrono::milliseconds kTick{5};
 
 std::uint64_t usable_cores() {
   cpu_set_t cores;
-  if (::sched_getaffinity(0, sizeof cores, &cores) != 0) return kThreadsMax;  // over 1024 CPUs
+  // The call fails on a machine with more than the 1024 CPUs that a cpu_set_t can hold.
+  if (::sched_getaffinity(0, sizeof cores, &cores) != 0) return kThreadsMax;
   return static_cast<std::uint64_t>(CPU_COUNT(&cores));
 }
 

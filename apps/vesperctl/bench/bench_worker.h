@@ -82,8 +82,8 @@ struct Operation {
 struct Tally {
   std::atomic<std::uint64_t> done{0};  // for the progress line
   std::array<std::uint64_t, kKindNames.size()> by_kind{};
-  std::vector<std::uint32_t> latencies_us;  // of successful operations
-  std::deque<Operation> history;            // grows without copying
+  std::vector<std::uint32_t> latencies_us;  // only successful operations are measured
+  std::deque<Operation> history;            // a deque, because it grows without copying
 };
 
 enum class Phase : std::uint8_t {

@@ -96,7 +96,8 @@ void AsyncApi::on_ready(std::uint32_t events) {
   if (!parsed.ok()) return fail();
   std::optional<ParsedReply>& whole = parsed.value();
   if (!whole) return flush();
-  // A node may refuse a partly sent request. The connection cannot be reused after that.
+  // A node may reply with an error before the whole request is sent. The connection cannot be
+  // reused after such a reply.
   if (!whole->keep_alive || sent_ < output_.size() || channel_.held() > 0) channel_.close();
   Reply& reply = whole->reply;
   // A node writes "code" as the first field, so a prefix check detects success. Parsing a long

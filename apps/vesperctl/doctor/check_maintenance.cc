@@ -68,7 +68,8 @@ void Examination::check_certificates() {
       "authority from each ca.crt.");
 }
 
-// A member that was down has missed some backups, so the newest report counts.
+// A member that was down has missed the announcements of some backups. So this check uses the
+// newest backup that any member knows of.
 void Examination::check_backups() {
   const LastBackup* last = nullptr;
   for (const Patient& each : patients_) {
@@ -77,7 +78,7 @@ void Examination::check_backups() {
   }
   if (last == nullptr || last->interval_seconds == 0) return;
   const std::string age = describe_seconds(last->age_seconds);
-  // No backup can succeed without a leader.
+  // No backup can succeed without a leader, so a late backup is then only a note, not a finding.
   if (last->age_seconds <= last->interval_seconds || leader_ == nullptr)
     return notes_.push_back("The last scheduled backup is " + age + " old.");
   add(fmt::format("Backups have stopped: the last one is {} old, and the next was due within {}.",

@@ -10,7 +10,7 @@ namespace vesper::ctl {
 namespace {
 
 constexpr std::uint64_t kLongWaitMs = 2000;
-constexpr std::uint64_t kManyLeaders = 4;  // in a minute
+constexpr std::uint64_t kManyLeaders = 4;  // this many leaders within a minute are a finding
 constexpr const char* kCheckLinks =
     "Check that the nodes can reach each other's ports, and that they have the same ip list, and "
     "the same secret or authority. Their logs say why a connection is refused.";
@@ -23,8 +23,10 @@ constexpr const char* kCheckFounders =
     "and the same secret or authority, and that none has the data directory of an earlier cluster. "
     "Their logs name the cause.";
 
-// `leader_at` is empty while no change of the members can commit. `shown_id` stands for the node in
-// a command, so that several nodes can share one remedy.
+// Returns the finding for a member that does not answer. `leader_at` is the leader's address, or
+// empty if the cluster cannot commit a membership change. `shown_id` is the id to print in the
+// command `member replace`. It may be the placeholder "ID", so that several members get the same
+// remedy.
 Finding explain_silence(const Patient& node, const std::string& leader_at,
                         const std::string& shown_id) {
   const NodeStatus& now = node.now;
@@ -70,7 +72,8 @@ Finding explain_silence(const Patient& node, const std::string& leader_at,
 
 }  // namespace
 
-// A remedy that changes the members or the cluster version needs a commit.
+// Whether the cluster can commit entries. If it cannot, the doctor must not advise changing the
+// members or the cluster version.
 bool Examination::can_commit() const {
   return leader_ != nullptr && (leader_->now.commit_wait_ms < kLongWaitMs ||
                                 leader_->now.commit > leader_->before.commit);

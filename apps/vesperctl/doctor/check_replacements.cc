@@ -5,7 +5,8 @@
 
 namespace vesper::ctl {
 
-// The leader's reason comes first, because a follower knows only that it does not lead.
+// Returns why the replacement of `lost` has to wait, or "" if no member reports a reason. The
+// leader's reason is preferred, because a follower can only report that it is not the leader.
 std::string Examination::why_replacement_waits(const Patient& lost) const {
   std::string why;
   for (const Patient& each : patients_) {
@@ -41,7 +42,8 @@ bool Examination::report_replacement(const Patient& node) {
     add(fmt::format("{}, but {} is back with its data.", problem, other->name()),
         fmt::format("Wait: the leader removes {} by itself.", node.name()));
   } else if (node.now.is_reachable && node.member.standing == "voter" && can_commit()) {
-    // A leader of an earlier release only promotes the substitute.
+    // A leader that runs an earlier release promotes the substitute, but does not remove the lost
+    // member.
     add(fmt::format("{} and votes, but {} is still a member.", problem, other->name()),
         fmt::format("Remove the lost member: vesperctl member remove {} {}",
                     leader_->member.client_address(), other->member.id.value()));

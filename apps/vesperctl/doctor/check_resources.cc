@@ -10,7 +10,8 @@ namespace {
 
 constexpr double kSlowSyncMs = 20;
 constexpr std::uint64_t kFewInodes = 16;
-constexpr std::uint64_t kLeastVolumeMib = 128;  // as in apps/manual/DISK.md
+// The smallest volume that apps/manual/DISK.md advises.
+constexpr std::uint64_t kLeastVolumeMib = 128;
 constexpr std::uint64_t kEnoughSyncs = 5;
 
 std::string describe_memory(const Patient& node) {
@@ -53,7 +54,8 @@ void Examination::check_disk(const Patient& node) {
         fmt::format("Delete keys, or give it {} MiB.",
                     std::max(kLeastVolumeMib, (4 * now.disk->keys >> 20) + 1)));
   } else if (now.machine) {
-    // A second snapshot is the next one, or is about to be removed.
+    // A second snapshot on the disk counts as free space. Either it is the next snapshot, for which
+    // check_room() demands space, or it is an old snapshot that is about to be removed.
     const std::uint64_t second =
         now.disk ? std::max(now.disk->snapshots, now.snapshot_bytes) - now.snapshot_bytes : 0;
     check_room(node.name(), now.machine->disk_free + second, now.snapshot_bytes, findings_);
@@ -74,7 +76,7 @@ void Examination::check_memory() {
                                       : 1 + 1000 * node.now.memory.resident / node.now.memory.limit;
   };
   const std::uint64_t keys = leader_ && leader_->now.machine ? leader_->now.machine->store_size : 0;
-  // With room for just these keys, the store would be full.
+  // Advise room for 25 % more than the current keys, so that the store is not full at once.
   const std::uint64_t advised_mib = (MemoryPlan::limit_for(keys + keys / 4) >> 20) + 1;
   const std::size_t before = findings_.size();
   for (const Patient& each : patients_) {

@@ -8,7 +8,7 @@ namespace vesper::ctl {
 
 namespace {
 
-// Preparing a directory needs neither the time nor a peer.
+// Stubs for the clock, the peers and the log. DirectoryPreparer needs neither the time nor a peer.
 class Offline final : public node::Clock, public node::BootstrapPeers, public node::BootstrapLog {
  public:
   Instant now() const override { return Instant(); }

@@ -13,7 +13,8 @@ enum class FirstStep : std::uint8_t {
   kCompleteRestore,
 };
 
-// `disk` gives access to `path`. Errors: the error with which vesperd would end.
+// Returns what vesperd would do first with the data directory `path`, to which `disk` gives access.
+// Errors: the error with which vesperd would refuse to start.
 Result<FirstStep> dry_start(const std::string& path, const std::string& wal_directory,
                             net::PosixDisk& disk);
 

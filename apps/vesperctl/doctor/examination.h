@@ -20,9 +20,10 @@ struct Patient {
   net::MemberLine member;
   NodeStatus before;
   NodeStatus now;
-  bool is_foreign = false;  // a node of another cluster answers there, which counts as no answer
+  // A node of another cluster answers at the member's address. The member counts as unreachable.
+  bool is_foreign = false;
   std::optional<LastBackup> backup = {};
-  bool has_foreign_leader = false;  // the other cluster works, so a backup of it is possible
+  bool has_foreign_leader = false;  // that other cluster has a leader, so it can be backed up
 
   std::string name() const { return name_of(member.id); }
   bool is_voter() const { return member.standing != "learner"; }
@@ -64,13 +65,15 @@ class Examination {
   bool is_cut_off(const Patient& node) const {
     return leader_ && leader_->before.role == "leader" && !node.now.leader && !node.before.leader;
   }
-  // Whether a node follows the same leader in both statuses, which the doctor cannot reach.
+  // Whether the cluster has a leader that the doctor cannot reach: no member answers as the leader,
+  // but some member names the same leader in both of its statuses.
   bool has_hidden_leader() const {
     return !leader_ && count([](auto& each) {
                          return each.now.leader && each.now.leader == each.before.leader;
                        }) > 0;
   }
-  // Nodes in doubt do not vote, and only a leader repairs them.
+  // Whether too many voters are in doubt for the cluster ever to elect a leader. A node in doubt
+  // does not vote, and only a leader can repair it.
   bool is_beyond_repair() const {
     return !leader_ && !has_hidden_leader() &&
            2 * count([](auto& each) { return each.is_voter() && each.now.lost.empty(); }) <=

@@ -10,7 +10,7 @@ namespace vesper::ctl::importing {
 
 namespace {
 
-// Users with their roles, or roles with their permissions.
+// Maps each user to its roles, or each role to its permissions.
 using Grants = std::map<std::string, std::vector<std::string>>;
 
 struct GrantQuery {
@@ -31,7 +31,7 @@ struct RuleChange {
   net::GrpcCode harmless = net::GrpcCode::kOk;
 };
 
-// All requests about a user or a role begin with its name.
+// Begins a request about a user or a role. In all such requests, the name is the first field.
 Protobuf request_about(std::string_view name) {
   return Protobuf().with(kNameRequest["name"], name);
 }
@@ -69,8 +69,8 @@ std::vector<RuleChange> rule_changes(const Grants& roles, const Grants& users,
                                  quoted_key(bytes_at(permission, kPermission["key"])))});
     }
   }
-  // no_password alone would create a user who can never have a password. Together with the hash
-  // kLockedPassword, which matches no password, it lets root set a password later.
+  // With only the option no_password, the new user could never have a password. So the request also
+  // has the hash kLockedPassword, which matches no password, but lets root set a password later.
   const std::string options = Protobuf().with(kUserOptions["no_password"], 1).text;
   for (const auto& [user, granted] : users) {
     all.push_back(

@@ -78,8 +78,9 @@ kv::Event decode_event(std::string_view message) {
           previous.empty() ? kv::Record() : decode_record(previous)};
 }
 
-// Returns two requests: one creates a watcher, and one asks for its progress. The member answers
-// the second after the last stored event, so that answer marks the end of the history.
+// Returns two requests: one creates a watcher, and one asks for the watcher's progress. The member
+// answers the progress request only after it has sent all stored events, so that answer marks the
+// end of the history.
 std::vector<std::string> watch_requests(const kv::Interest& interest, kv::Revision from) {
   Protobuf create;
   create.with(kWatchCreate["key"], interest.keys.key)

@@ -27,7 +27,7 @@ struct Page {
   bool has_more = false;
 };
 
-// Both ends are included.
+// A range of revisions that includes both `first` and `last`.
 struct Revisions {
   kv::Revision first = 0;
   kv::Revision last = 0;
@@ -71,7 +71,8 @@ class LiveCluster final : public Past {
 
   // The cluster's id. Valid once revision() has succeeded.
   std::int64_t id() const { return id_; }
-  // Whether the cluster reports if a value is JSON or text (kv::Form). Release 0.3.0 does not.
+  // Whether the cluster's replies include each value's kv::Form (JSON or text). The replies of
+  // release 0.3.0 do not.
   bool tells_forms();
   GrpcClient& client() { return client_; }
 

@@ -25,7 +25,8 @@ bool may_be_json(const Repair* repair) {
 
 // Whether the repair could break a lock. There are two cases. An existing key with a live lease may
 // be a lock, and the holder would not notice if the undo took the key away. A missing key named
-// NAME/LEASE may be a released lock of etcd's lock recipe, which nobody would release again.
+// NAME/LEASE may be a released lock of etcd's lock recipe. If the undo restored that key, the lock
+// would be held again, and no client would release it.
 bool may_be_lock(const Repair& repair) {
   if (!repair.found)
     return repair.lease != 0 && repair.key.ends_with(fmt::format("/{:x}", repair.lease));
@@ -79,8 +80,8 @@ Status Plan::take_back(Past& source) {
   list();
   VESPER_TRY(read_current(order_));
   VESPER_TRY(judge(order_));
-  // Skip a key whose value is no longer what the revision left. With a backup as the source, this
-  // also detects changes that the cluster has compacted.
+  // Skip a key whose current value differs from its value right after the undone revision. With a
+  // backup as the source, this comparison also detects changes that the cluster has compacted.
   for (const auto& [repair, result] : results) {
     if (repair->is_pending() && !have_same_value(result, repair->found))
       repair->fate = Fate::kChanged;
@@ -110,7 +111,8 @@ Status Plan::resume(const SavedPlan& saved) {
   for (const auto& [wanted, fate, has_existed] : saved.keys) {
     Repair& repair = add(wanted.key(), wanted.is_tombstone() ? kv::Record() : wanted);
     repair.has_existed = has_existed;
-    if (fate == Fate::kChanged) repair.fate = fate;  // the change may be compacted by now
+    // Keep the saved kChanged, because compaction may have removed the evidence of the change.
+    if (fate == Fate::kChanged) repair.fate = fate;
   }
   list();
   VESPER_TRY(review(order_));
@@ -179,7 +181,8 @@ Status Plan::read_deletions(Past& past) {
     if (entry == by_key_.end() || entry->second.deleted_at != 0) return;
     Repair& repair = entry->second;
     repair.deleted_at = deletion.revision();
-    // Only a missing key needs this check. The write to an existing key compares its revision.
+    // Only a missing key needs this check. The write to an existing key compares the key's mod
+    // revision, and so detects a deletion by itself.
     if (repair.is_pending() && !repair.found) repair.fate = Fate::kChanged;
   };
   for (kv::Revision next = checked_ + 1; next <= newest.value();) {

@@ -19,7 +19,7 @@ enum class Fate : std::uint8_t {
   kLeaseEnded,
   kTooLarge,
   kMayBeLock,
-  kLeaseDenied,  // its lease also has keys that the user may not write
+  kLeaseDenied,  // the key's lease also has other keys, which the user may not write
   kAsText,       // the value is restored as text, because the cluster could not store its JSON type
 };
 
@@ -75,7 +75,7 @@ class Plan {
   // If false, the undo may restore a key that another client has deleted after `until`.
   bool knows_all_deletions() const { return !has_warned_; }
 
-  // The repairs of the keys that differ from their wanted state, or did when the plan was made.
+  // Returns a repair for each key that differed from its wanted state when the plan was made.
   Repairs repairs() const { return order_; }
   // Reads the keys again and updates their Fate. Call it after a write of these keys has failed.
   Status review(Repairs some);

@@ -76,7 +76,8 @@ PlanFile::PlanFile(std::int64_t cluster, kv::KeyRange keys, const std::string& g
   const std::filesystem::path home = folder_in("HOME", "");
   const std::filesystem::path state =
       folder_in("XDG_STATE_HOME", home.empty() ? home : home / ".local/state");
-  // Without a home folder, releases before 0.5.0 saved the plan below the working directory.
+  // If there is no home folder, look for a plan below the working directory, where releases before
+  // 0.5.0 save it. That place is used only if the plan exists.
   const std::filesystem::path place = (state.empty() ? ".local/state" : state) / "vesper" / name;
   if (std::error_code ignored; !state.empty() || std::filesystem::exists(place, ignored))
     places_.push_back(place);

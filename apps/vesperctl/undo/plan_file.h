@@ -1,7 +1,8 @@
-// Saves the plan of an unfinished undo, so that the next run can resume it. Only the file's owner
-// can read the file. The next run needs the saved values, because the undo's own writes may trigger
-// a compaction of the history that they came from. The next run also needs the revision `until`, or
-// it would take back what other clients have written since.
+// Saves the plan of an unfinished undo, so that the next run can resume the undo. Only the file's
+// owner can read the file. The next run needs the saved values, because the undo's own writes may
+// trigger a compaction that removes these values from the history. The next run also needs the
+// revision `until`. Otherwise it would take back what other clients have written since the first
+// run.
 //
 // The file begins with `until` as a line of text; a file of release 0.3.0 ends there. Then follow,
 // for each key: u8 Fate, u8 has_existed, u64 the record's hash, the record's length, and the
@@ -27,7 +28,7 @@ class PlanFile {
   // Errors: kIo.
   Status write(const Plan& plan);
   void remove() const;
-  // Where the plan was last read or written.
+  // The path that read() last opened, or that write() last tried. Empty if there is none.
   const std::string& path() const { return path_; }
 
  private:

@@ -13,8 +13,8 @@ namespace {
 
 constexpr const char* kTxnMethod = "/etcdserverpb.KV/Txn";
 constexpr std::size_t kRoundKeys = 1024;
-// Give up after this many writes in a row have failed although their keys and leases look
-// unchanged.
+// The writer gives up after this many transactions in a row have neither restored nor skipped a
+// key. That happens if a transaction fails, but its keys and leases look unchanged afterwards.
 constexpr int kFutileAttempts = 100;
 
 bool is_json_value(const Repair* repair) {
@@ -22,7 +22,7 @@ bool is_json_value(const Repair* repair) {
 }
 
 // Encodes a transaction that repairs one key if its mod revision is `expected`. Protobuf merges
-// concatenated messages, so several results can be appended to form one larger transaction.
+// concatenated messages, so the encodings for several keys can be joined into one transaction.
 std::string guarded_write(const Repair& repair, kv::Revision expected) {
   constexpr std::int64_t kByRevision = 2;
   static_assert(kTargets[kByRevision] == "MOD");
@@ -85,8 +85,8 @@ Status Writer::write(Repairs batch, const std::string& request) {
   constexpr auto kNoSuchLease = net::GrpcCode::kNotFound;
   const bool has_json = takes_json_ && std::ranges::any_of(batch, is_json_value);
   auto reply = cluster_.ask(has_json ? "/vesper.KV/Restore" : kTxnMethod, request, kNoSuchLease);
-  // The comparison can push a put of the maximum size over Txn's size limit. vesper's own methods,
-  // Import and Restore, allow for these extra bytes.
+  // A put of the maximum size can exceed Txn's size limit once the revision comparison is added.
+  // vesper's own RPCs, Import and Restore, allow for these extra bytes.
   if (!reply.ok() && reply.error().code == ErrorCode::kLimit && batch.size() == 1 && !has_json)
     reply = cluster_.ask("/vesper.KV/Import", request, kNoSuchLease);
   if (!reply.ok()) return on_refused(batch, request.size(), reply.error());

@@ -68,8 +68,8 @@ const net::ListenUrl& peer_listener(const VesperdOptions& options) {
       ->address;
 }
 
-// Whether a single member has a peer URL that is not meant to be dialled: port 0, or a Unix socket.
-// Test frameworks start etcd in this way.
+// Whether this node is its cluster's only member, and has a peer URL that is not meant to be
+// dialled: port 0, or a Unix socket. Test frameworks start etcd in this way.
 bool has_placeholder_url(const Values& values) {
   const std::string given = values.text("initial-advertise-peer-urls");
   const std::string alone = values.text("name", "default") + '=' + given;
@@ -90,8 +90,9 @@ std::string default_peer_urls(const Values& values) {
   return own == all.end() ? kUsualPeerUrl : raft::joined(own->peer_urls);
 }
 
-// The peer URLs to advertise. They get the scheme of the peer listener, because the flag may be
-// outdated if the member has switched TLS on or off since its first start.
+// The peer URLs to advertise. They get the scheme of the peer listener, because the scheme in
+// --initial-advertise-peer-urls may be outdated if the member has switched TLS on or off since its
+// first start.
 Result<raft::Urls> advertised_to_peers(const Values& values, VesperdOptions& options) {
   const std::string name = "initial-advertise-peer-urls";
   const bool is_replaced = has_placeholder_url(values);
@@ -219,8 +220,8 @@ Status adapt_history(const Values& values, VesperdOptions& options) {
   constexpr std::uint64_t kUsualQuota = std::uint64_t{2} << 30;
   store.history_memory_max = values.number("quota-backend-bytes") == 0 ? kUsualQuota : UINT64_MAX;
   store.history_time = Duration();
-  // In the mode "revision", etcd reads a duration as one revision per nanosecond, so in practice it
-  // never compacts. A negative duration compacts nothing either.
+  // In the mode "revision", etcd takes a duration's nanoseconds as the number of revisions to keep,
+  // so in practice it never compacts. A negative duration compacts nothing either.
   if (kept != "0" && is_signed_duration(kept) && (mode == "revision" || kept.starts_with('-'))) {
     options.warn(values.about(name,
                               "compacts nothing; give a positive duration in the mode periodic, or "

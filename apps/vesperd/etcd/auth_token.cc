@@ -19,7 +19,7 @@ namespace {
 
 struct SignMethod {
   std::string_view name;
-  const char* key_type = nullptr;  // nullptr: any bytes are a key
+  const char* key_type = nullptr;  // nullptr for HMAC, which accepts any bytes as a key
   int key_bytes_min = 0;           // for RSA, the key must be as long as the padded hash
   std::string_view curve = {};
 };
@@ -70,7 +70,8 @@ TokenKey first_key_in(const std::string& pem, KeyDecoder decode, const SignMetho
 
 bool can_sign(const std::string& pem, const SignMethod& method) {
   const TokenKey key = first_key_in(pem, ::d2i_AutoPrivateKey, method);
-  // The decoder also accepts public keys and parameters, which have no private encoding.
+  // The decoder also accepts public keys and parameters. Only a private key can be encoded again by
+  // i2d_PrivateKey().
   const bool is_private = key && ::i2d_PrivateKey(key.get(), nullptr) > 0;
   char curve[64] = {};
   if (is_private) ::EVP_PKEY_get_group_name(key.get(), curve, sizeof curve, nullptr);

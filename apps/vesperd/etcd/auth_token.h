@@ -1,6 +1,6 @@
-// Refuses an --auth-token with which etcd would not start, or could not issue a token. vesper signs
-// its tokens in its own way. Without this check, users could log in to vesper under a setting with
-// which nobody can log in to etcd.
+// Refuses an --auth-token with which etcd would not start, or could not issue a token. vesper does
+// not use the flag's keys, and signs its tokens in its own way. So without this check, users could
+// log in to vesper under a setting with which nobody can log in to etcd.
 #pragma once
 
 #include "apps/vesperd/etcd/values.h"

@@ -11,7 +11,9 @@ namespace {
 struct Group {
   Treatment treatment;
   const char* reason;
-  const char* flags;  // =B: a boolean, =N: a number, =D: a duration, =L: a list of names
+  // The flags' names, separated by spaces. A suffix gives a flag's type: =B is a boolean, =N a
+  // number, =D a duration, and =L a list of names. A flag without a suffix takes text.
+  const char* flags;
 };
 
 constexpr Group kGroups[] = {

@@ -14,7 +14,8 @@ namespace {
 constexpr std::string_view kVariablePrefix = "ETCD_";
 constexpr std::size_t kYamlBytesMax = std::size_t{256} * 1024;
 
-// The name of the flag in `word`, after one dash or two, as in Go. Empty: `word` is not a flag.
+// Returns the name of the flag in `word`, or "" if `word` is not a flag. Like Go's flag parser,
+// this accepts one or two leading dashes.
 std::string name_in(const std::string& word) {
   if (!word.starts_with('-')) return "";
   return word.substr(0, word.find('=')).substr(word.starts_with("--") ? 2 : 1);
@@ -63,7 +64,7 @@ Result<Input> read_words(const Invocation& invocation) {
     if (const std::size_t equals = word.find('='); equals != std::string::npos) {
       value = word.substr(equals + 1);
     } else if (!is_bool) {
-      // If the value was an unset shell variable, the next flag must not be taken as the value.
+      // `--flag $X` loses its value if X is unset. The next flag must not become the value then.
       if (++at == words.size() || words[at].starts_with("--"))
         return Error{ErrorCode::kInvalid, place + ": needs a value"};
       value = words[at];
@@ -79,7 +80,8 @@ Result<Input> read_words(const Invocation& invocation) {
   return input;
 }
 
-// Values of unknown variables are never shown, because Helm charts keep passwords in them.
+// Adds the ETCD_* variables to `values`. The warning about unknown variables omits their values,
+// because Helm charts keep passwords in such variables.
 Status add_variables(const std::vector<std::string>& environment, Values& values) {
   std::string unknown;
   Status valid;  // an invalid value is ignored if --config-file replaces the variables

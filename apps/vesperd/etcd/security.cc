@@ -69,8 +69,8 @@ Result<net::TlsRules> rules_of(const Values& values, const Side& side) {
   return rules;
 }
 
-// Returns the name of a given flag that asks to verify this side's certificates, or an empty
-// string.
+// Returns the name of a flag that is set and asks to verify the certificates of `side`. Returns an
+// empty string if no such flag is set.
 std::string verifying_flag(const Values& values, const Side& side) {
   if (values.is_on(side.prefix + "client-cert-auth")) return side.prefix + "client-cert-auth";
   for (const char* const name : {"cert-allowed-cn", "cert-allowed-hostname", "crl-file"}) {
@@ -79,8 +79,8 @@ std::string verifying_flag(const Values& values, const Side& side) {
   return values.has(side.prefix + "trusted-ca-file") ? side.prefix + "trusted-ca-file" : "";
 }
 
-// Sets the TLS files for outgoing peer connections, where they need other settings than incoming
-// connections.
+// Sets the TLS files for outgoing peer connections, if these connections need other settings than
+// incoming connections.
 Status adapt_calling_side(const Values& values, net::NodeTls::Options& tls) {
   const std::string certificate = "peer-client-cert-file";
   const std::string key = "peer-client-key-file";
@@ -113,8 +113,9 @@ Result<net::NodeTls::Options> tls_of(const Values& values, const Side& side) {
     if (side.is_peer() && !verifying.empty())
       return values.error(verifying, "cannot verify the certificates of --peer-auto-tls");
   }
-  // Without a CA file, etcd would trust the system's CAs, which issue certificates to anybody. That
-  // is refused for clients. Peers may rely on the peer secret instead (check_peer_protection).
+  // Without a CA file, etcd would trust the system's CAs, which issue certificates to anybody. So
+  // verifying clients requires a CA file. Peers may rely on the peer secret instead
+  // (check_peer_protection).
   if (!values.has(authority) && !verifying.empty() && !side.is_peer())
     return values.error(verifying, "requires --" + authority);
   Result<net::TlsRules> rules = rules_of(values, side);

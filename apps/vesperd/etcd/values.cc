@@ -79,7 +79,7 @@ Status Values::set(const Flag& flag, std::string_view text, const std::string& p
     return wrong(
         "is empty, with which etcd accepts no passwords. vesper cannot switch them off. To allow "
         "them, remove this setting");
-  // A list may have several lines, but a single value may not.
+  // A comma-separated list may span several lines, but one element may not.
   for (const std::string& element : split(value)) {
     if (has_control_character(element) && flag.treatment != Treatment::kIgnored)
       return wrong("has a line break or a control character");

@@ -32,7 +32,8 @@ class Values {
   // Sets the flag, replacing any earlier value. An empty `text` unsets a text flag, but is an error
   // for a list of names and for auth-token. Errors: kInvalid.
   Status set(const Flag& flag, std::string_view text, const std::string& place);
-  // Sets a flag of Type::kNames. Names must match exactly, so spaces are kept. Errors: kInvalid.
+  // Sets a flag of Type::kNames. Spaces are not trimmed, so they count when a name is compared with
+  // a certificate. Errors: kInvalid.
   Status set_names(const Flag& flag, const std::vector<std::string>& names,
                    const std::string& place);
   void warn(std::string line) { warnings_.push_back(std::move(line)); }

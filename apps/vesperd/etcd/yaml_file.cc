@@ -29,7 +29,8 @@ bool is_section(std::string_view key) {
          key == "discovery-config";
 }
 
-// The flag for a key in a section.
+// Returns the name of the command-line flag that corresponds to `key` in the YAML section
+// `section`.
 std::string flag_name(std::string_view section, const std::string& key) {
   if (section == "socket-options") return "socket-" + key;
   if (section == "discovery-config")
