@@ -1,5 +1,6 @@
 // Decides, before there is a Node, whether a starting process restarts a member, bootstraps a new
-// cluster, joins one, or takes over a restore. Bootstrap is a state machine without I/O of its own:
+// cluster, joins a running cluster, or starts from a restored backup. Bootstrap is a state machine
+// without I/O of its own:
 //
 //   kPreparing   completes a restore, converts a backup or forces a new cluster (directory.h)
 //   kAsking      asks one peer after another for its list of members (place.h)
@@ -26,8 +27,8 @@ class Bootstrap {
   Bootstrap(const Bootstrap&) = delete;
   Bootstrap& operator=(const Bootstrap&) = delete;
 
-  // Each of these may read the disk, which blocks. Bootstrap waits for at most one thing at a time:
-  // a batch of disk operations, or the answer of a peer.
+  // The next four functions may read the disk, which blocks. Bootstrap waits for at most one thing
+  // at a time: a batch of disk operations, or the answer of a peer.
   void start();
   void on_disk_done(const Status& status);
   void on_answer(Result<PeerAnswer> answer);
@@ -36,8 +37,8 @@ class Bootstrap {
   void on_time();
   Instant next_deadline() const { return step_ == Step::kPausing ? asks_at_ : Instant::never(); }
 
-  // Set at the end. Errors: kUnavailable (no answer in time), kRemoved, kMismatch (the operator
-  // must act), and those of the disk.
+  // Returns null until Bootstrap is done. Errors: kUnavailable (no answer in time), kRemoved,
+  // kMismatch (the operator must act), and any error of the disk.
   const Result<Place>* result() const { return step_ == Step::kDone ? &result_ : nullptr; }
 
   void verify() const;
@@ -69,15 +70,15 @@ class Bootstrap {
   DirectoryPreparer preparer_{options_, environment_};
   Step step_ = Step::kPreparing;
   std::optional<storage::Identity> stored_;
-  std::optional<PeerAnswer> kept_;  // the answer that an earlier start, or this one, has stored
+  std::optional<PeerAnswer> kept_;  // the peer's answer that is saved in the data directory
 
   raft::Urls peers_;
   bool is_called_ = false;  // a cluster is known to exist, so the node must not bootstrap one
   std::deque<std::string> to_ask_;
   std::string asked_;
   bool asks_leader_ = false;          // `asked_` is the leader that another peer has named
-  std::optional<PeerAnswer> answer_;  // the leader's if it has answered, or else the latest
-  bool has_leaders_answer_ = false;   // in this round
+  std::optional<PeerAnswer> answer_;  // the leader's answer if there is one, else the latest
+  bool has_leaders_answer_ = false;   // the leader has answered in this round of asking the peers
   std::string answered_by_;  // the source of `answer_`; empty until a peer answers this round
   std::string why_;          // why no peer has given a usable answer
   std::string said_;         // the last warning

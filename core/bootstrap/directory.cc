@@ -13,17 +13,19 @@ namespace {
 
 using DiskOps = std::vector<storage::DiskOp>;
 
-// This file exists from a start that forces a new cluster until a start without that flag. Only the
-// first start with the flag forces a new cluster.
+// A start with --force-new-cluster creates this file, and a start without the flag removes it. The
+// flag is ignored while the file exists, so repeated starts with the flag force only one cluster.
 constexpr const char* kForcedFile = "forced";
 
 bool is_part_of_restore(const storage::FileInfo& file) {
-  // Release 0.2.0 began with the last two.
+  // Release 0.2.0 did not use kRestoringSnapshot: its restore began by writing an ordinary
+  // snapshot.
   return file.name == kRestoringSnapshot || file.name == storage::kSnapshotTemporary ||
          storage::snapshot_of(file.name);
 }
 
-// The surviving member keeps its id, and no other member's id is used again.
+// Returns a configuration with the survivor as its only member. The survivor keeps its id, and the
+// ids of the other members are never used again.
 raft::Configuration alone_in(const Survivor& survivor, const BootstrapOptions& options) {
   const raft::Configuration& before = survivor.configuration;
   const NodeId id = survivor.identity.node;
@@ -41,7 +43,7 @@ bool DirectoryPreparer::has(std::string_view name) const {
   return std::ranges::count(files_, name, &storage::FileInfo::name) > 0;
 }
 
-// Never 0, which means "none".
+// Returns a random id for a cluster or a data directory. The id is never 0, which means "none".
 std::uint64_t DirectoryPreparer::draw() {
   return environment_.random.draw({Purpose::kIdentity, limits::kNodeIds}, 0) | 1;
 }
@@ -82,7 +84,9 @@ DirectoryPreparer::Batch DirectoryPreparer::next_batch() {
   return has(kForcedFile) ? storage::remove_file(kForcedFile) : DiskOps();
 }
 
-// An identity is harmless if the node has never run: an earlier conversion was interrupted.
+// Converts the backup that etcdutl has restored into this directory. Existing files of a node are
+// replaced only if kRestoredPlan shows that the node has never run. An interrupted conversion can
+// leave such files.
 DirectoryPreparer::Batch DirectoryPreparer::convert() {
   if (has(storage::kIdentityFile) && !has(kRestoredPlan)) {
     return Error{ErrorCode::kMismatch,
@@ -100,7 +104,9 @@ DirectoryPreparer::Batch DirectoryPreparer::convert() {
       restoration_of_member(*backup_, cluster, id, Incarnation(draw()), 0, options_.wal, files_));
 }
 
-// The directories of `restore --nodes N` differ only in their ids, and have no addresses.
+// Prepares a restored directory for its first run. The directories that `restore --nodes N` creates
+// differ only in their ids, and contain no addresses. So a node that is started with a name can use
+// any of them: this function gives the directory the node's id in the initial cluster.
 DirectoryPreparer::Batch DirectoryPreparer::adopt() {
   const auto read = RestorationPlan::read(environment_.disk, kRestoredPlan);
   if (!read.ok()) return read.error();

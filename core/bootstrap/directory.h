@@ -22,8 +22,9 @@ class DirectoryPreparer {
   DirectoryPreparer(const BootstrapOptions& options, BootstrapEnvironment& environment)
       : options_(options), environment_(environment) {}
 
-  // Blocking. Empty: the directory is ready. Requires: the last batch is done.
-  // Errors: kMismatch (says what the operator must do), and those of read_survivor.
+  // Returns the next disk operations, or none if the directory is ready. Blocks on the disk.
+  // Requires: the previous batch is done.
+  // Errors: kMismatch (the message says what the operator must do), and any error of read_survivor.
   Result<std::vector<storage::DiskOp>> next_batch();
 
  private:
@@ -38,7 +39,7 @@ class DirectoryPreparer {
   const BootstrapOptions& options_;
   BootstrapEnvironment& environment_;
   std::vector<storage::FileInfo> files_;
-  std::unique_ptr<Backup> backup_;  // of the restoration
+  std::unique_ptr<Backup> backup_;  // the state that `restoration_` writes
   std::optional<Restoration> restoration_;
   bool has_converted_ = false;
   bool has_judged_force_ = false;

@@ -12,22 +12,22 @@
 
 namespace vesper::node {
 
-// With neither `named` nor `join`, the node has an ip list.
+// If neither `named` nor `join` is set, the node was started with an ip list.
 struct BootstrapOptions {
   std::optional<MemberIdentity> named;
-  NodeId id;        // ignored if the node is named
+  NodeId id;        // ignored if `named` is set
   raft::Urls join;  // addresses of members
   // How long Bootstrap retries if it needs an answer from a peer. With `auto_replaces`, there is
   // no limit.
   Duration timeout = Duration::seconds(60);
   bool forces_new_cluster = false;
-  std::string caller;  // a peer URL, after Node::was_called
+  std::string caller;  // the URL of a peer that has contacted this empty node (Node::was_called)
   storage::WalOptions wal;
-  kv::SessionBounds sessions;  // those of the node
+  kv::SessionBounds sessions;  // must equal the node's own setting
   WaitScales waits = {};
-  raft::Urls ip_list = {};     // by id; if it is empty, a node with an ip list always keeps `id`
+  raft::Urls ip_list = {};     // the addresses by id; if empty, a node without a name keeps `id`
   bool auto_replaces = false;  // needs `named` or `ip_list`
-  bool had_data = false;       // a trace outside the empty directory shows that the cluster exists
+  bool had_data = false;       // a marker file in --wal-dir shows that the cluster exists
 
   // Whether an empty node finds its id by looking for its own peer URLs among the members.
   bool finds_id_by_url() const { return named || auto_replaces; }
@@ -38,12 +38,14 @@ struct BootstrapOptions {
 class BootstrapPeers {
  public:
   virtual ~BootstrapPeers() = default;
-  // Asks for the members. Bootstrap::on_answer gets the result within a bounded time.
+  // Asks the peer at `url` for its list of members. Bootstrap::on_answer gets the result within a
+  // bounded time.
   virtual void ask(const std::string& url) = 0;
-  // Sends ReplaceMember, with this node's credentials, to the peer at `url`, whose answer `members`
-  // is. Bootstrap::on_replacement_answer gets the result within a bounded time.
+  // Sends ReplaceMember, with this node's credentials, to the peer at `url`. `members` is that
+  // peer's answer to `ask`. Bootstrap::on_replacement_answer gets the result within a bounded time.
   virtual void ask_to_replace(const std::string& url, const PeerAnswer& members, NodeId lost) = 0;
-  // The inverse of PeerAnswer::record. Errors: any; the file is then ignored.
+  // Parses a PeerAnswer::record that was saved in a file. After any error, Bootstrap ignores the
+  // file.
   virtual Result<PeerAnswer> read_record(std::string_view record) const = 0;
 };
 
@@ -56,7 +58,7 @@ class ForeignRestore {
     NodeId id;
   };
   virtual ~ForeignRestore() = default;
-  // Both block.
+  // Both functions block on the disk.
   virtual Result<Contents> read() = 0;
   virtual Status remove() = 0;
 };
@@ -73,8 +75,8 @@ struct BootstrapEnvironment {
   storage::Disk& disk;
   BootstrapPeers& peers;
   BootstrapLog& log;
-  Random random;                      // as in Environment
-  ForeignRestore* foreign = nullptr;  // nullptr: there is none
+  Random random;                      // the source of new cluster ids and data directory ids
+  ForeignRestore* foreign = nullptr;  // null if etcdutl has restored nothing here
 };
 
 }  // namespace vesper::node

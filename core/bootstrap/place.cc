@@ -39,7 +39,8 @@ Place joining_as(NodeId id, const PeerAnswer& answer) {
 }
 
 Place place_as(const raft::Member& member, const MemberIdentity& own, const PeerAnswer& answer) {
-  // Only an initial member votes before its directory knows of the cluster.
+  // This node's directory belongs to no cluster yet. Only an initial member can be a voter at that
+  // stage, because a member that is added later begins as a learner.
   if (member.standing != raft::Standing::kLearner && has_initial_id(own, member.id))
     return {.id = member.id, .is_in_initial_cluster = true, .members = answer.members};
   return joining_as(member.id, answer);
@@ -49,8 +50,9 @@ bool has_directory(const raft::Member& member, const std::optional<storage::Iden
   return stored && member.incarnation == stored->incarnation;
 }
 
-// Returns the member that has the `stored` directory: this node stopped after the cluster had taken
-// it, and before it learned of that. Otherwise returns the newest member at `own_urls`, or nullptr.
+// Returns the member for which the cluster has recorded the `stored` directory. Such a member
+// exists if this node stopped after the cluster had accepted it, but before the reply arrived.
+// Otherwise returns the newest member at `own_urls`, or nullptr.
 const raft::Member* own_member(const PeerAnswer& answer, const raft::Urls& own_urls,
                                const std::optional<storage::Identity>& stored) {
   const raft::Member* newest = nullptr;
@@ -116,8 +118,10 @@ raft::Urls peers_in(const PeerAnswer& answer, const raft::Urls& own_urls) {
   return urls;
 }
 
-// The token is ignored if the answering cluster waits for this node, and this node lists exactly
-// that cluster's members: `member add` prints that list, but no token.
+// A different token is ignored if the answering cluster expects this node: either the cluster has
+// recorded this node's directory, or it has added a member at this node's URL that has not joined
+// yet. In the second case, --initial-cluster must list exactly the cluster's members. `member add`
+// prints that list, but no token.
 bool has_other_token(const PeerAnswer& answer, const MemberIdentity& own,
                      const std::optional<storage::Identity>& stored) {
   const std::vector<InitialMember>& listed = own.initial_cluster.members();
@@ -179,7 +183,9 @@ void take_place(const MemberIdentity& own, const Place& place, NodeConfig& confi
     config.addresses.push_back(each.peer_urls.front());
   config.cluster_size = config.addresses.size();
   if (!config.is_lone_founder() || config.listen_intervals == 0) return;
-  // Only a call can stop it, and the leader calls with its heartbeats.
+  // The only member of an initial cluster has no peer to ask whether its cluster already exists. It
+  // finds out only if a member contacts it, as a leader does with each heartbeat. So the node
+  // listens for about two heartbeat intervals or more before it bootstraps a cluster.
   const std::int64_t heartbeats = 2 * config.raft.heartbeat_interval.nanoseconds() /
                                   std::max<std::int64_t>(config.hello_interval.nanoseconds(), 1);
   config.listen_intervals = std::max({config.listen_intervals, kLoneListenIntervals, heartbeats});

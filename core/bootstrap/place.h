@@ -15,7 +15,7 @@ namespace vesper::node {
 
 struct NodeConfig;
 
-// The answer of a peer that is in a cluster.
+// The list of members that a peer in a running cluster has sent.
 struct PeerAnswer {
   std::vector<raft::Member> members;
   bool is_committed = false;
@@ -24,29 +24,31 @@ struct PeerAnswer {
   NodeId next_id = {};
   std::string leader_url = {};  // empty: not known
   std::uint64_t token = 0;      // InitialCluster::token_hash; 0: not known
-  std::string record = {};      // all this, as the content of a file
+  std::string record = {};      // the whole answer, encoded for saving in a file
 
   const raft::Member* find(NodeId id) const;
 };
 
 struct Place {
   NodeId id;
-  bool is_in_initial_cluster = false;  // then that list also has the ids of the other members
+  bool is_in_initial_cluster = false;  // if true, the initial cluster also gives the peers' ids
   std::vector<NodeId> join_by = {};
-  std::vector<raft::Member> members = {};  // their addresses count until the log has others
-  ClusterId other_cluster = {};            // see NodeConfig
-  bool is_member = false;                  // the directory knows its cluster
+  std::vector<raft::Member> members = {};  // their addresses are used until the log has newer ones
+  ClusterId other_cluster = {};            // see NodeConfig::other_cluster
+  bool is_member = false;                  // the data directory already belongs to the cluster
 };
 
 // The peer URLs of the other members in an answer.
 raft::Urls peers_in(const PeerAnswer& answer, const raft::Urls& own_urls);
-// The member at this node's address, if that member's data directory is not the `stored` one.
+// Returns the member at this node's address, if that member has joined the cluster with a data
+// directory other than the `stored` one.
 std::optional<NodeId> lost_member(const PeerAnswer& answer, const raft::Urls& own_urls,
                                   const std::optional<storage::Identity>& stored);
 
-// --- By name ---
+// --- For a node that is started with a name ---
 
-// Where to ask, unless the directory belongs to a cluster.
+// Returns the peer URLs of the other initial members. A node asks these peers for their list of
+// members if its directory belongs to no cluster yet.
 raft::Urls peers_to_ask(const MemberIdentity& own);
 // Whether the node must bootstrap its own cluster, because the answering cluster has another token.
 bool has_other_token(const PeerAnswer& answer, const MemberIdentity& own,
@@ -57,21 +59,25 @@ Result<Place> choose_place(const MemberIdentity& own,
                            const std::optional<storage::Identity>& stored,
                            const std::optional<PeerAnswer>& answer);
 
-// Sets all in `config` that says who the node is.
+// Sets the fields of `config` that identify the node and its initial peers.
 void take_place(const MemberIdentity& own, const Place& place, NodeConfig& config);
 
-// --- With an ip list. After an automatic replacement, the node's id is not its line's number ---
+// --- For a node that is started with an ip list ---
 
-// For a directory that belongs to no cluster yet. Errors: kUnavailable.
+// Finds the place of a node whose directory belongs to no cluster yet. `line` is the position of
+// the node's `url` in the ip list. The node's id equals `line`, unless the member at that address
+// was replaced. Errors: kUnavailable.
 Result<Place> place_at_line(NodeId line, const std::string& url,
                             const std::optional<storage::Identity>& stored,
                             const PeerAnswer& answer);
-// Makes `config`, which describes the node of a line, describe the node at `place`.
+// Updates `config`, which was derived from the ip list, if `place` gives the node another id or
+// makes it join a running cluster.
 void take_place_at_line(const Place& place, NodeConfig& config);
 
-// --- By id, with the addresses of some members ---
+// --- For a node that is started with its id and the addresses of some members ---
 
-// `asked` is for the advice in errors. Errors: kRemoved, kUnavailable (it is not added yet).
+// `asked` is a member's URL, and is used only in error messages.
+// Errors: kRemoved, kUnavailable (no member with this id has been added yet).
 Result<Place> place_of_id(NodeId id, const PeerAnswer& answer, const std::string& asked);
 
 }  // namespace vesper::node

@@ -92,7 +92,9 @@ Replication::Replication(Node& node, AppliedState& state, StoredState& stored)
       reported_snapshot_(state_.applied),
       counts_{.torn_tails = stored.log.torn_tails} {
   raft_.resume(doubt_ ? Index() : std::min(stored.log.commit.index, raft_.log().last_index()));
-  // Acknowledgements wait until the WAL has rewritten its end mark, which it reports as write 1.
+  // Recovery may have found that the WAL's last write lacks its end mark
+  // (RecoveredLog::unmarked_after). Acknowledgements then wait until the WAL has rewritten the
+  // mark, and has reported WriteId(1) as durable.
   if (is_end_unmarked_) held_.on_write(WriteId(1));
 }
 
@@ -125,7 +127,7 @@ bool Replication::admits(const Frame& frame) {
     members_.on_form(frame, *form);
   } else if (const auto* refusal = std::get_if<Refusal>(&frame.body)) {
     is_ours ? members_.on_refusal(frame, *refusal) : members_.on_other_cluster(frame);
-  } else if (!wal_.is_cutting()) {  // frames are dropped until a doubt is durable; senders retry
+  } else if (!wal_.is_cutting()) {  // drops frames until a loss of entries is recorded on disk
     if (is_ours) return !members_.is_foreign(frame);
     members_.on_other_cluster(frame);
   }
@@ -240,7 +242,8 @@ void Replication::decide(Instant now) {
   members_.begin_confirmed_change(now);
   if (waiters_.has(Pending::kTransfer)) follow_transfer();
   disk_health_.run_turn(now);
-  // Admission refuses writes while the WAL has a backlog, so the commit latency hides a slow disk.
+  // Admission refuses writes while the WAL has a backlog, so a slow disk does not show in the
+  // commit latency. The WAL's delay is therefore reported separately.
   if (raft_.is_leader() && wal_.pending_bytes() > node_.config().unwritten_bytes_max) {
     const Duration wait = disk_health_.log_wait(now);
     if (wait > policy::kNoticeableDelay) health_.commit_latency().on_complaint({wait}, now);
@@ -467,8 +470,9 @@ void Replication::take_chunk(const raft::ChunkReceived& chunk) {
 }
 
 // Frees the store, to make room for loading the leader's snapshot. After that, Raft must not reject
-// the snapshot. Raft will not: the log lacks the snapshot's last entry, and on_frame drops new
-// entries during the reload. So this node can neither commit up to the snapshot nor be elected.
+// the snapshot, as it would if this node committed up to the snapshot or were elected. Neither can
+// happen: the log lacks the snapshot's last entry, and on_frame drops new entries during the
+// reload.
 Replication::StoreChange Replication::reload(const raft::SnapshotId& id) {
   if (raft_.log().contains(id.last) || id.last.index <= raft_.commit() || raft_.is_leader()) {
     raft_.chunk_refused(id);
@@ -500,10 +504,11 @@ Replication::StoreChange Replication::restore() {
   return StoreChange::kReplaced;
 }
 
-// --- Doubt: the disk has lost a part of the log. Raft keeps the node from deciding anything ---
+// --- Doubt: the disk has lost a part of the log (core/raft/doubt.cc) ---
 
-// The leader's messages show that this node's disk lost entries. If the node stops before the doubt
-// is durable, they will show it again after the restart.
+// Records that this node is in doubt, after the leader's messages have shown that the disk lost
+// entries. If the node stops before this record is durable, the leader's messages will reveal the
+// loss again after the restart.
 void Replication::begin_doubt() {
   const Index last = raft_.log().last_index();
   storage::Doubt doubt{

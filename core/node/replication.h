@@ -1,6 +1,7 @@
 // The half of a running node that keeps the Raft log equal on all members: Raft, the WAL,
-// snapshots, membership and the cluster version. It knows nothing of the store's clients. The class
-// Running calls the phases of a turn, and its comments explain their order.
+// snapshots, membership and the cluster version. Replication knows nothing of the store's clients.
+// The class Running calls the phases of a turn, and the comments there explain the order of the
+// phases.
 #pragma once
 
 #include "core/node/flow/admission.h"

@@ -220,8 +220,8 @@ void StoreDriver::take(RequestId id, const Register& request) {
 
 // --- Proposing ---
 
-// The leader proposes its own commands, such as compactions, first, because they make room for the
-// clients' writes.
+// The leader's own commands, such as compactions, are proposed before the clients' writes, because
+// they make room for those writes.
 void StoreDriver::decide(Instant now) {
   budget_.run_turn(now);
   compactor_.run_turn(now);
@@ -275,9 +275,9 @@ void StoreDriver::apply_slice() {
     unapplied_.pop_front();
   }
   work_ += slice - work.left();
-  // Freeing history gets twice as much work as applying, so that it keeps up with the writes. It
-  // gets none if no entry was completed, so that it does not delay a large entry that others wait
-  // for.
+  // Freeing history gets twice the work allowance that applying has used, to keep up with the
+  // writes. If no entry was completed, nothing is freed, so as not to delay a large entry that
+  // later entries wait for.
   kv::Work freeing(entries == 0 ? 0 : 2 * std::max<std::uint64_t>(entries, slice - work.left()));
   free(freeing);
   // The store can outgrow a learner's memory, because the leader respects only the voters' limits.
@@ -419,7 +419,8 @@ Instant StoreDriver::next_deadline() const {
                    next_slice_});
 }
 
-// Entries that are also in the log's cache count twice.
+// An unapplied entry that is also in the Raft log's cache is counted twice: here, and in
+// Replication::add_memory.
 MemoryUse StoreDriver::memory() const {
   MemoryUse use = budget_.use();
   use.backups = backups_.kept_memory();

@@ -22,7 +22,7 @@ class StoreDriver final : private Proposer, private FrameSink {
   StoreDriver(const StoreDriver&) = delete;
   StoreDriver& operator=(const StoreDriver&) = delete;
 
-  // --- Inputs. The class Running has already admitted them ---
+  // --- Inputs. The class Running has already admitted the requests ---
 
   // Returns false, and does nothing, if the frame is not about the store.
   bool on_frame(NodeId from, FrameBody& body);
@@ -86,7 +86,8 @@ class StoreDriver final : private Proposer, private FrameSink {
   void apply_slice();
   bool apply(const raft::Entry& entry, kv::Work& work);
   void expire(Instant now);
-  // The slices of `serve`. Each returns how soon it needs another turn.
+  // The next four functions each do one slice of work for `serve`, and return how soon they need
+  // another turn.
   enum class Urgency : std::uint8_t { kNone, kLeisure, kAtOnce };
   Urgency sweep();
   Urgency serve_backups(Instant now);
@@ -103,7 +104,7 @@ class StoreDriver final : private Proposer, private FrameSink {
   raft::Raft& raft_ = replication_.raft();
   kv::StateMachine& machine_;
   Index& applied_;
-  std::deque<raft::Entry> unapplied_;  // committed; the first may be in progress
+  std::deque<raft::Entry> unapplied_;  // committed entries; the first may be partly applied
   std::size_t unapplied_memory_ = 0;
   std::uint64_t work_ = 0;                 // the total kv::Work spent on applying
   Instant next_slice_ = Instant::never();  // when the next slice of work is due

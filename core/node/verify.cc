@@ -1,5 +1,6 @@
 // The invariants of a node after a turn: each part verifies itself, and its owner checks that the
-// parts agree. Only the simulator and tests call this, so a wrong assertion cannot end a real node.
+// parts agree. Only the simulator and tests check them, so a wrong assertion cannot crash a real
+// node.
 #include "core/node/node.h"
 #include "core/node/running.h"
 
@@ -41,7 +42,7 @@ void Replication::verify() const {
   // The WAL can read back each durable entry, so its segments were not removed too early.
   const raft::Log& log = raft_.log();
   if (raft_.durable() >= log.first_index())
-    wal_.index().find(log.first_index());  // it asserts that some extent has the entry
+    wal_.index().find(log.first_index());  // asserts that the WAL has the entry
   // The doubt that is recorded for a restart matches Raft's doubt.
   VESPER_CHECK(raft_.doubt() == (doubt_ ? std::optional(doubt_->hard_state.term) : std::nullopt));
   // A node that has freed its store for a snapshot must not lead, because a leader would reject the

@@ -50,7 +50,7 @@ class PeerView {
     }
     VESPER_UNREACHABLE();
   }
-  // For a threshold that changes while the node runs.
+  // Like is_heard, for a timeout that changes while the node runs.
   bool is_heard_within(const Progress& member, Duration time) const {
     return now_ - member.heard_at <= time;
   }

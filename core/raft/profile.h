@@ -26,13 +26,15 @@ struct Profile {
 std::string joined(const Urls& urls);
 // Splits the text at commas. An empty text gives no URLs.
 Urls split_urls(std::string_view text);
-// The core checks only the number and size of the URLs. Errors: kInvalid, kLimit.
+// Checks the number and the size of the URLs, and that none is repeated. Does not check their
+// syntax. Errors: kInvalid, kLimit.
 Status check_urls(const Urls& urls);
 Status check_profile(const Profile& profile);
 
-// A u8 count, then each URL after its u16 length. Requires: the URLs pass check_urls.
+// Writes the number of URLs as a u8, and then each URL as a u16 length and its bytes.
+// Requires: the URLs pass check_urls.
 void encode_urls(const Urls& urls, ByteWriter& out);
-// The name after its u16 length, then the URLs.
+// Writes the name as a u16 length and its bytes, and then the URLs with encode_urls.
 void encode_profile(const Profile& profile, ByteWriter& out);
 // Both return false if the input is truncated, or the result fails check_urls or check_profile.
 bool decode_urls(ByteReader& in, Urls& urls);

@@ -46,8 +46,9 @@ bool SnapshotSender::begin_asking(Instant now, Duration patience) {
   return has_asked_;
 }
 
-// An idle member means a loss only if the leader has asked since the last progress. Otherwise the
-// answer belongs to an older question, and says nothing about the pieces sent after that question.
+// The member's answer shows a loss only if begin_asking has returned true since the last progress.
+// Otherwise the member answers an older request, which says nothing about the pieces that were sent
+// after that request.
 void SnapshotSender::on_idle(Instant now) {
   if (has_asked_) on_loss(now, stored_ < snapshot_.bytes ? stored_ : 0);
 }

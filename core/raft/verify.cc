@@ -212,7 +212,8 @@ void Raft::verify_log() const {
   VESPER_CHECK(handed_out_ <= commit_ && commit_ <= log_.last_index());
   VESPER_CHECK(log_.last().term <= term());
   // Only durable entries are evicted from memory. The exception is recovery, which also evicts
-  // entries that become durable with the first write; the barrier is up until that write is done.
+  // entries that become durable with the first write. barrier_is_up() is true until that write is
+  // done.
   VESPER_CHECK(log_.evicted() <= durable() || barrier_is_up());
 }
 
@@ -282,7 +283,7 @@ void Raft::verify_reads(const Leader& leader) const {
   Round round(1);
   for (const Leader::WaitingRead& read : leader.reads) {
     if (!read.asker) ++own;
-    // The reads that have a round come first, and have an index of this term.
+    // Reads that were assigned a heartbeat round come first, and their read index is in this term.
     VESPER_CHECK(read.round == Round(0) || (round != Round(0) && round <= read.round));
     round = read.round;
     VESPER_CHECK(round <= leader.last_round);

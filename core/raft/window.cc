@@ -9,7 +9,7 @@ namespace vesper::raft {
 namespace {
 
 constexpr std::uint64_t kLeastWindowBytes = std::uint64_t{64} * 1024;
-// Batching, syncs and busy processors cause such delays on any link.
+// Batching, fsyncs and busy processors cause this much delay even on a healthy link.
 constexpr Duration kUsualDelay = Duration::milliseconds(50);
 
 std::uint64_t microseconds_above(Duration time) {

@@ -22,7 +22,8 @@ class Window {
   std::size_t limit() const { return limit_; }
   std::size_t bytes() const { return bytes_; }
 
-  // `end` is an index or an offset, and rises with each request.
+  // `end` is the log index or the snapshot offset at which the request ends. It must rise with each
+  // request.
   void on_sent(Instant now, std::uint64_t end, std::size_t bytes);
   void on_acknowledged(Instant now, std::uint64_t end);
   // Forgets all requests in flight, after a loss. Keeps the limit.

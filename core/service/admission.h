@@ -1,5 +1,5 @@
-// Limits the number of calls that wait for the node, and the memory of streams. No client can use
-// up either budget (core/base/budget.h). Service owns this class.
+// Limits the number of calls that wait for the node, and the memory of streams. No single client
+// can use up either budget (core/base/budget.h). Service owns this class.
 #pragma once
 
 #include <cstdint>

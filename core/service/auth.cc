@@ -21,9 +21,10 @@ class AuthenticateHandler final : public HandlerOf<Authenticate> {
     });
   }
 
-  // Replies with the token. After the first login with a password from etcd, the completed verifier
-  // (core/store/verifier.h) is stored first. That write runs as the user, so it fails if the
-  // password has changed meanwhile.
+  // Replies with the token. A user imported from etcd has only a bcrypt hash, which cannot verify
+  // tokens. So at that user's first login, the completed verifier (core/store/verifier.h) is stored
+  // before the reply. That write runs as the user, so it fails if the password has changed
+  // meanwhile.
   void hand_out(const Token& token) {
     const std::optional<std::string> verifier = authenticator().completion_for(token);
     if (!verifier) return reply(revision(), token);

@@ -75,8 +75,9 @@ const Authenticator::KnownToken* Authenticator::use(const Token& token) {
   return &known;
 }
 
-// Evicts the least recently used quarter of the tokens. An evicted token loses its renewals, and
-// expires at the time that was set at its login.
+// Evicts the quarter of the tokens that expire first. If tokens are renewed, these are the least
+// recently used. An evicted token loses its renewals, and expires at the time that was set at its
+// login.
 void Authenticator::forget_unused_tokens() {
   std::vector<decltype(tokens_)::iterator> all;
   for (auto each = tokens_.begin(); each != tokens_.end(); ++each) all.push_back(each);
@@ -100,7 +101,7 @@ Authorization Authenticator::for_other_member(const Authorization& authorization
   return scheme_.make_token(token->user, new_expiry(), key, verifier, epoch);
 }
 
-// --- Without waiting ---
+// --- Authentication that needs no read barrier and no slow hash ---
 
 std::optional<kv::KeptCaller> Authenticator::identify(const Credentials& credentials) {
   const Authorization& said = credentials.authorization;
@@ -151,7 +152,7 @@ std::optional<kv::KeptCaller> Authenticator::admit_now(const Credentials& creden
   return caller;
 }
 
-// --- With waiting ---
+// --- Authentication that may wait for a slow hash ---
 
 void Authenticator::admit(const Credentials& credentials, Need need,
                           const Then<kv::KeptCaller>& then) {
@@ -172,8 +173,8 @@ void Authenticator::admit(const Credentials& credentials, Need need,
 void Authenticator::log_in(const Password& given, std::uint64_t client, const Then<Login>& then) {
   const Password used = significant_part(given, verifier_of(given.user));
   if (const Login* const login = known_login(used, client)) return then(*login);
-  // Both functions get the untruncated password, because they restart the login if the verifier
-  // changes meanwhile.
+  // The two functions below get the untruncated password, because they restart the login if the
+  // verifier changes while the password is being hashed.
   if (kv::is_usable_bcrypt(verifier_of(given.user))) return log_in_by_bcrypt(given, client, then);
   log_in_by_key(given, client, {}, then);
 }

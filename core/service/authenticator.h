@@ -2,7 +2,7 @@
 // with keys is decided by the store (core/store/rights.h), at the request's place in the log.
 //
 // This node's copy of the access rules may be out of date. So before the node refuses a client, it
-// brings that copy up to date with a read barrier.
+// brings that copy up to date with a read barrier (a dummy linearizable read).
 #pragma once
 
 #include "core/service/answers.h"
@@ -46,8 +46,9 @@ class Authenticator {
   void make_token(const Password& given, std::uint64_t client, const Then<Token>& then);
   void make_verifier(const std::string& password, std::uint64_t client,
                      const Then<std::string>& then);
-  // Returns the verifier that must be stored before the token is valid, if any. That happens at the
-  // first login with a password from etcd. Call it right after make_token has delivered the token.
+  // Returns the verifier that must be stored before the token is valid, if any. There is such a
+  // verifier at the first login of a user who has only a bcrypt hash, as after an import from etcd.
+  // Call this function right after make_token has delivered the token.
   std::optional<std::string> completion_for(const Token& token) const;
 
   // Records another use of an admitted call's token, which may renew the token. Returns false if
@@ -91,8 +92,8 @@ class Authenticator {
   const int bcrypt_cost_;
   PasswordScheme scheme_;
   HashQueue hashes_;
-  // The verified tokens. They are sorted by a hash first, so that a lookup's timing does not leak a
-  // proof.
+  // The verified tokens. The map's key begins with a hash of Token::proof, so that the timing of a
+  // lookup does not leak the proof's bytes.
   std::map<std::pair<std::uint64_t, Token>, KnownToken> tokens_;
   std::map<std::string, Login, std::less<>> logins_;  // each user's last successful login
   std::map<std::uint64_t, int> misses_;               // wrong passwords in one second, by client

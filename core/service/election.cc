@@ -90,9 +90,9 @@ class CampaignHandler final : public ElectionHandler<Campaign> {
 
   std::string own_key() const { return fmt::format("{}{:x}", prefix_, request_.lease); }
 
-  // As in etcd, a holder that asks for the lock again writes nothing. The exception is a key whose
-  // creating call may still be abandoned: that call would delete the key (on_abandoned), unless
-  // this call puts the key again.
+  // As in etcd, a holder that asks for the lock again writes nothing. The exception is if the call
+  // that created the key may still fail or be cancelled. That earlier call would then delete the
+  // key (on_abandoned), unless this call has put the key again.
   bool needs_no_put(const kv::Record& record) const {
     const kv::KeyValue held = record.fields();
     return held.key == key_ && held.lease == request_.lease &&
@@ -179,7 +179,7 @@ class CampaignHandler final : public ElectionHandler<Campaign> {
   kv::Record ahead_;              // the candidate ahead; set only if an earlier call created key_
 };
 
-// Unlock and Resign. They succeed even if the key is gone.
+// Handles Unlock and Resign. Both succeed even if the key is gone.
 class ReleaseHandler final : public HandlerOf<Execute> {
   using HandlerOf::HandlerOf;
 

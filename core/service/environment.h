@@ -20,12 +20,12 @@ using ChooseConverter = std::function<std::unique_ptr<SnapshotConverter>(const S
 
 struct Config {
   std::uint64_t token_seconds = std::uint64_t{24} * 3600;
-  bool renews_tokens = true;  // token_seconds counts from the last use, not from the login
+  bool renews_tokens = true;  // if true, token_seconds counts from the last use, not the login
   // The memory limit for all streams together: 4 KiB per stream, plus watchers and keep-alives.
   std::size_t stream_bytes = std::size_t{256} * 1024 * 1024;
   // The target size of a watch message. It is well below the 4 MiB that most clients accept.
   std::uint64_t watch_message_bytes = std::uint64_t{1536} * 1024;
-  // A stream with more unsent bytes reads no further events.
+  // A stream reads no further events while its unsent bytes exceed this limit.
   std::size_t unsent_bytes = std::size_t{16} * 1024;
   // At most this many keep-alives of one stream wait at the node.
   std::size_t keep_alive_window = 256;

@@ -10,8 +10,8 @@ bool Fitness::run() {
   const State before =
       std::exchange(state_, {view.leader.has_value(), view.is_current, view.is_lagging,
                              replica_.is_stranded(), view.ailment});
-  // Only the beginning of a lag cancels the proof. So a follower that keeps lagging needs just one
-  // read as its proof, and then serves slowly.
+  // A follower becomes unproven (fitness.h) when it begins to lag, but not again while the lag
+  // lasts. So a follower that keeps lagging needs just one successful read, and then serves slowly.
   const bool begins_to_lag = state_.is_lagging && !before.is_lagging;
   const bool has_proof = std::exchange(has_read_, false) || before.is_proven;
   state_.is_proven = view.leader == view.id || (has_proof && state_.has_leader && !begins_to_lag);
@@ -49,8 +49,8 @@ Duration Fitness::await_proof(Duration time_left) {
   const auto patience = state_.has_leader ? node::policy::kAwaitProof : node::policy::kAwaitLeader;
   if (!patience_ends_) patience_ends_ = now + patience.in(config_);
   // A call waits for only an eighth of its remaining time, to leave time for the next member and
-  // for further calls under the same deadline. Before a cluster's first election it waits for half,
-  // because no other member could serve it either.
+  // for further calls under the same deadline. Before a cluster's first election, the call waits
+  // for half of its time, because no other member could serve the call either.
   const bool is_first_election = !state_.has_leader && replica_.view().last == Index();
   const Duration share = time_left / (is_first_election ? 2 : 8);
   return std::max(std::min(*patience_ends_ - now, share), node::policy::kLeastWaitForProof);

@@ -33,8 +33,9 @@ class Fitness {
   bool is_stalled() const;
 
   bool is_unproven() const { return !state_.is_proven; }
-  // Returns how long a call may wait for the proof, and begins the read if there is a leader.
-  // `time_left`: until the call times out. Requires: is_unproven().
+  // Returns how long a call may wait for this member to complete a linearizable read, and begins
+  // that read if there is a leader. `time_left` is the time until the call times out.
+  // Requires: is_unproven().
   Duration await_proof(Duration time_left);
   // How long a renewal of a lease may take at a member that is sick or has no leader.
   Duration time_for_renewal() const;

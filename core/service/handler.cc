@@ -34,8 +34,9 @@ Handler::Handler(Opening&& opening, Need need, Wait wait)
 }
 
 void Handler::start() {
-  // Calls that need no login, such as status and member list, are charged to the memory budget if
-  // it has room. So they work even while writes use up the budget of requests.
+  // A call that needs no login, such as status or member list, is charged to the memory budget
+  // instead of the budget of requests, if the memory budget has room. So such calls work even while
+  // writes use up the budget of requests.
   if ((need_ == Need::kNothing && hold(0)) || count_request(true))
     await_node(options_.needs_leader);
 }
@@ -91,7 +92,7 @@ node::Requester Handler::requester() const {
   return {options_.credentials.client, deadline_.time_left()};
 }
 
-// --- Accounts ---
+// --- The call's budgets and state ---
 
 bool Handler::count_request(bool is_waiting) {
   if (!ticket_.requests.resize(is_waiting || !is_long_lived_ ? 1 : 0)) finish(too_many_requests());
@@ -142,9 +143,10 @@ void Handler::end_read() {
   if (--reads_ == 0 && deferred_.empty()) patience_.cancel();
 }
 
-// Whether to end a call that waits for events, because this member would deliver them late. A plain
-// watcher may know no other member, so it is ended only if no events come at all. A candidate for a
-// lock is ended sooner, because it blocks all other candidates if it learns late that it has won.
+// Whether to end a call that waits for events, because this member would deliver them late. The
+// client of a plain watch may know no other member, so its call is ended only if no events come at
+// all. The call of a candidate for a lock is ended sooner, because a candidate that learns late
+// that it has won blocks all other candidates.
 bool Handler::would_miss_events() const {
   if (!awaits_events_ || !is_long_lived_) return false;
   if (options_.rotates) return context_.fitness.is_sick();
@@ -164,8 +166,8 @@ void Handler::follow_fitness() {
     return fitness.is_sick_for(kv::Access::kRead) ? finish(no_leader()) : arm_patience();
   if (!deferred_.empty()) return;
   patience_.cancel();
-  // A member without a leader may be cut off, so its streams go to another member. They wait a
-  // while first, because the whole cluster may lack a leader.
+  // A member without a leader may be cut off, so it sends the clients of its streams to another
+  // member. It waits a while first, because the whole cluster may lack a leader.
   if (awaits_events_ && is_long_lived_ && options_.rotates && !options_.needs_leader &&
       effect_ == Effect::kNone && !view().leader)
     set_timer(patience_, context_.store_options.call_timeout / 2,

@@ -87,7 +87,8 @@ class Handler : public std::enable_shared_from_this<Handler> {
   void await_node(bool waits_for_start);
   // Checks the credentials, and then calls `run` or `on_refused`.
   void authenticate();
-  // Like `authenticate`, but by this node's copy of the access rules, however old that is.
+  // Like `authenticate`, but uses this node's copy of the access rules even if that copy is
+  // outdated.
   void authenticate_locally();
 
   const node::NodeView& view() const { return context_.replica.view(); }
@@ -127,7 +128,7 @@ class Handler : public std::enable_shared_from_this<Handler> {
       wanted != nullptr ? then(*wanted) : fail(answer);
     });
   }
-  // Ignores the answer.
+  // Sends the request to the node, and ignores the answer.
   void tell(const node::Request& request);
   // Executes an operation, and passes its outcome to `then`. Only one operation may be in progress.
   // A failure ends the call. If the call ends first, the operation is cancelled. But if `if_over`
@@ -147,7 +148,7 @@ class Handler : public std::enable_shared_from_this<Handler> {
   // The call's stream of watchers in the node; the first use opens it.
   RequestId stream();
 
-  // --- Accounts ---
+  // --- The call's budgets and state ---
   // Sets the memory that is charged to the call. Returns false if the budget has no room for
   // `bytes`.
   bool hold(std::size_t bytes) { return ticket_.bytes.resize(kOwnBytes + bytes); }

@@ -70,10 +70,10 @@ class HashQueue {
   }
 
   PasswordHasher& hasher_;
-  std::size_t bytes_ = 0;                            // of all jobs
+  std::size_t bytes_ = 0;                            // the total of Job::bytes
   std::map<Key, Job> jobs_;                          // by fingerprint
   std::map<std::uint64_t, std::deque<Key>> queues_;  // by client
-  std::deque<std::uint64_t> turns_;  // the first job of the first client is in progress
+  std::deque<std::uint64_t> turns_;  // the waiting clients; the first one's job is being hashed
 };
 
 }  // namespace vesper::service

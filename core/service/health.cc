@@ -70,8 +70,8 @@ class StatusHandler final : public ClusterHandler {
   }
 };
 
-// Lists the alarms even if the read barrier fails, because the cause may be one of this member's
-// own alarms.
+// Lists the alarms even if the read barrier fails, because one of this member's own alarms may
+// explain that failure.
 class ListAlarmsHandler final : public HandlerOf<kv::AlarmKind> {
   using HandlerOf::HandlerOf;
 

@@ -17,8 +17,9 @@ struct StoreSizes {
   std::uint64_t history = 0;
   std::uint64_t database = 0;  // etcd's dbSize: keys plus history; never 0 if there is a store
 
-  // History is compacted to make room for keys, so it adds to the maximum too. `database` therefore
-  // nears this maximum only when writes are about to fail.
+  // The limit that is reported for `database`. It includes the current history, because history is
+  // compacted to make room for keys. So `database` nears this limit only when writes are about to
+  // fail.
   std::uint64_t database_max() const { return keys_max + history; }
 };
 StoreSizes store_sizes(const Replica& replica);

@@ -62,7 +62,8 @@ SharedHandler handler_for(Opening&& opening, Execute request) {
 SharedHandler handler_for(Opening&& opening, AskNode request) {
   Need need = Need::kRoot;
   if (is_any_of<node::Get, node::Put, node::Register>(request.request)) need = Need::kUser;
-  // The sender of ReplaceMember is a member and not a user. The node checks its credentials.
+  // The sender of ReplaceMember is a node and not a user. Membership refuses the request if the
+  // sender lacks a member's credentials.
   if (is_any_of<node::ListMembers, node::ReplaceMember>(request.request)) need = Need::kNothing;
   return std::make_shared<AskNodeHandler>(std::move(opening), std::move(request.request), need,
                                           Wait::kBriefly);

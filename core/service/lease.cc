@@ -9,10 +9,10 @@ namespace vesper::service {
 
 namespace {
 
-// The memory that is charged for each keep-alive that waits at the node (a "question"). The charge
-// is inflated, so that the streams' budget, which is fair between clients, runs out before the
-// node's limit on keep-alives, which is not. A stream's first question is free, so every stream
-// makes progress.
+// The memory that is charged for each keep-alive that waits at the node (a "question"). The
+// streams' budget is shared fairly between clients, but the node's limit on keep-alives is not. So
+// the charge is inflated, to make the budget run out first. A stream's first question is free, so
+// every stream makes progress.
 std::size_t question_bytes(const Config& config) {
   constexpr std::size_t kRealBytes = 512;
   return std::max(kRealBytes, config.stream_bytes / limits::kWaitingKeepAlives);
@@ -43,7 +43,8 @@ class KeepAliveHandler final : public StreamHandler {
     go_on();
   }
 
-  // The node rejects the poll when it has lost its leader.
+  // Polls only to notice the loss of the leader: the node then rejects the poll, which ends the
+  // call.
   void follow_leader() override {
     ask<node::Polled>(node::Poll{stream()}, [this](const auto&) { follow_leader(); });
   }
@@ -53,8 +54,9 @@ class KeepAliveHandler final : public StreamHandler {
            waiting_.size() * sizeof(kv::LeaseId);
   }
 
-  // A further question can wait. So it must leave an eighth of the budget free for new streams and
-  // their messages, which would fail without room.
+  // Whether the stream may send another keep-alive to the node. If one is already there, the next
+  // can wait. So the next must leave an eighth of the budget free for new streams and their
+  // messages, which would fail without room.
   bool may_ask() {
     return asked_ == 0 || hold(bytes_with(asked_ + 1) + context_.config.stream_bytes / 8);
   }
@@ -99,8 +101,9 @@ class KeepAliveHandler final : public StreamHandler {
     });
   }
 
-  // Waits for a read barrier before the rights to the waiting leases are checked. This node may not
-  // know yet of a key that was attached to a lease, or of a change of the access rules.
+  // Waits for a read barrier before go_on checks whether the caller may renew the queued leases.
+  // Without the barrier, this node might not know of a key that was attached to a lease, or of a
+  // change of the access rules.
   void confirm() {
     if (std::exchange(is_confirming_, true)) return;
     after_rights_check([this, count = waiting_.size() - confirmed_] {

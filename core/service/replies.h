@@ -89,7 +89,8 @@ struct Permissions {
   kv::Users::Role role;
 };
 
-// Member ids begin at 1, because etcd's clients treat 0 as "no member".
+// Converts a node id to the member id in etcd's API. These ids begin at 1, because etcd's clients
+// treat 0 as "no member".
 inline std::uint64_t member_id(NodeId node) {
   return node.value() + 1;
 }
@@ -120,8 +121,8 @@ struct KeysHash {
 struct SnapshotPart {
   SharedBytes bytes;
   std::uint64_t total = 0;
-  std::uint64_t left = 0;     // after this part
-  bool is_converted = false;  // by a SnapshotConverter; then `total` is not set
+  std::uint64_t left = 0;     // the bytes that follow this part
+  bool is_converted = false;  // a SnapshotConverter made the bytes; then `total` is not set
 };
 
 using ReplyBody =

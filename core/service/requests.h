@@ -36,7 +36,7 @@ struct GetServing {
   bool watches = false;
 };
 
-// These two open streams. The streams' messages are at the end of this file.
+// Each of these two requests opens a stream. The streams' messages are at the end of this file.
 struct OpenWatchStream {};
 struct OpenKeepAliveStream {};
 

@@ -24,7 +24,7 @@ class Service {
   // Requires: the type of `message` matches the kind of stream.
   void on_message(CallId id, const Message& message);
   void on_half_close(CallId id);
-  // Responder::unsent has fallen to 0.
+  // Call it when the call's Responder::unsent has fallen to 0.
   void on_written(CallId id);
   // The client has cancelled the call, or is gone.
   void cancel(CallId id);
@@ -57,7 +57,7 @@ class Service {
   // Call it when the node has stopped answering. Ends all open calls; later calls end immediately.
   void stop();
 
-  // What the service holds for calls. All are 0 soon after the last call is over.
+  // What the service holds for calls. All counts fall to 0 soon after the last call is over.
   struct Usage {
     std::size_t calls = 0;
     std::size_t node_requests = 0;
@@ -73,7 +73,7 @@ class Service {
   std::uint64_t memory_of(CallId id) const { return find(id) ? find(id)->memory() : 0; }
   std::uint64_t result_memory() const { return results_.memory(freed()); }
 
-  // For the simulator and tests, right after run().
+  // Only the simulator and tests call this function, and only right after run().
   void verify() const;
 
  private:

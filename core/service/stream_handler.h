@@ -31,8 +31,8 @@ class StreamHandler : public Handler {
   void verify() const override;
 
  protected:
-  // Must begin to watch for the loss of the leader. Called only for a client that has asked to get
-  // an error on that loss.
+  // The subclass must begin to watch for the loss of the leader, and end the call on that loss.
+  // Called only if CallOptions::needs_leader is set.
   virtual void follow_leader() = 0;
   virtual void take(const Message& message) = 0;
   virtual void on_last_message() {}

@@ -9,7 +9,7 @@
 namespace vesper::service {
 
 class Timers {
-  using Place = std::pair<Instant, std::uint64_t>;  // when, and a serial number
+  using Place = std::pair<Instant, std::uint64_t>;  // the due time, and a serial number
 
  public:
   explicit Timers(const node::Clock& clock) : clock_(clock) {}

@@ -39,9 +39,9 @@ void UnreadEvents::leave_cache() {
 
 bool UnreadEvents::is_lost() const {
   if (!cached_.empty()) return false;
-  // The table has the changes of its oldest revision, but not the previous values. Events cannot be
-  // sent without previous values that they had, because the length of a partly sent message is
-  // fixed.
+  // The table has the changes of its oldest revision, but not the values that these changes
+  // replaced. An event that had a previous value cannot be sent without that value, because the
+  // length of a partly sent message is already fixed.
   const kv::Revision from = next_.reader.next();
   const bool needs_previous = from == first_ ? has_previous_ : interest_->wants_previous;
   const bool is_discarded = table_.changes().empty();  // the store was freed to load a snapshot

@@ -39,8 +39,9 @@ class UnreadEvents {
 
   // The position of the first unsent event. To look ahead, pass a copy of the position to `read`.
   Position& next() { return next_; }
-  // The transport counts the bytes that it has measured or written. That shows a client's progress
-  // within a long message.
+  // The transport reports the bytes that it has processed, both while it computes a message's
+  // length and while it writes the message. The count shows a client's progress within a long
+  // message.
   void count_progress(std::uint64_t bytes) { progress_ += bytes; }
   std::uint64_t take_progress() { return std::exchange(progress_, 0); }
   // Whether the unsent events can no longer be read, for example because they were compacted.

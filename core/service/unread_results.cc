@@ -9,8 +9,8 @@ namespace vesper::service {
 
 namespace {
 
-// Replaces node::kStallTime while reads wait for memory. It is shorter, because a read may have to
-// wait for several stalled clients in turn.
+// Replaces node::kStallTime while reads wait for memory. This timeout is shorter, because a read
+// may have to wait for several stalled clients in turn.
 constexpr FixedWait kStallTimeBeforeReads{WaitKind::kStall, Duration::seconds(1)};
 
 // Some of the returned records may be empty.
@@ -73,7 +73,7 @@ void UnreadResults::Result::leave() {
   VESPER_CHECK(!all_.empty() || all_.own_ == 0);
 }
 
-// --- The accounts ---
+// --- Memory accounting ---
 
 // Returns an upper bound on the pinned memory. One result pins at most what its last audit found,
 // plus what the store has freed since that audit. Several results together pin at most what the
@@ -144,8 +144,9 @@ void UnreadResults::drop_stalled(bool do_reads_wait) {
   }
 }
 
-// Drops results, even of steady clients, if memory would otherwise run out. This is necessary
-// because short reads and a snapshot from the leader take memory without waiting for it.
+// Drops results if memory would otherwise run out, even if their clients keep reading. This is
+// necessary because short reads and a snapshot from the leader allocate memory without waiting for
+// room.
 void UnreadResults::drop_surplus(const Freed& now, const node::MemoryUse& use) {
   const auto most_beside = [&](std::uint64_t used) {
     const std::uint64_t room = plan_.store(use.keys);

@@ -25,7 +25,7 @@ struct ReasonCounts {
 
 struct NodeCounts {
   WatchCounts watches;
-  std::uint64_t failed_writes = 0;  // since the start
+  std::uint64_t failed_writes = 0;  // since the node started
   std::uint64_t backlog = 0;        // writes that wait for room in the WriteWindow
   std::uint64_t work = 0;           // all kv::Work of applying, reading and watching
 };

@@ -17,7 +17,7 @@ struct StoreLimits {
 };
 
 struct DiskUse {
-  std::uint64_t capacity = 0;  // free space and the node's files; 0: no limit
+  std::uint64_t capacity = 0;  // the free space plus the size of the node's files; 0: no limit
   std::uint64_t log_max = UINT64_MAX;
   std::uint64_t snapshot_max = UINT64_MAX;
 

@@ -1,6 +1,6 @@
 // Frames to a peer travel in two lanes, each with its own queue and connection, so that heartbeats,
 // votes, acknowledgements, read confirmations and keep-alives never wait behind data. A frame may
-// overtake those of the other lane.
+// overtake frames in the other lane.
 #pragma once
 
 #include <cstdint>

@@ -18,7 +18,7 @@ struct SizeLimit {
 enum class Shortage : std::uint8_t {
   kNone,
   kBrief,
-  kLasting,  // so long that even readers that make progress must release memory
+  kLasting,  // writes have waited so long that even readers that make progress must release memory
 };
 
 struct MemoryUse {
@@ -33,7 +33,7 @@ struct MemoryUse {
 
   std::uint64_t keys = 0;
   std::uint64_t history = 0;
-  std::uint64_t compacted = 0;  // not freed yet: a snapshot, a read or a watcher may need it
+  std::uint64_t compacted = 0;  // compacted history that is not freed yet; readers may need it
   std::uint64_t log = 0;
   std::uint64_t snapshots = 0;
   std::uint64_t backups = 0;  // records that only open backups keep alive
@@ -50,11 +50,11 @@ struct MemoryPressure {
   bool has_unread_replies = false;
   // Free memory that the allocator can reuse only for objects of the same size class.
   std::uint64_t fragmentation = 0;
-  // The records that the store has freed but replies keep alive. Only the bytes beyond the replies'
-  // share count.
+  // The memory of records that the store has freed, but that replies keep alive. Only the bytes
+  // that exceed the replies' share of memory are counted.
   std::uint64_t pinned = 0;
-  // Replies refer to so many records that they would exceed their share if the store freed the
-  // records.
+  // The replies would exceed their share of memory if the store freed all the records that they
+  // refer to.
   bool has_long_replies = false;
   bool operator==(const MemoryPressure&) const = default;
 };

@@ -1,6 +1,6 @@
 // The numbers that decide when a node refuses a write, how it shares its disk and memory, and when
-// it considers a machine unhealthy. They affect how well a cluster serves, never whether it is
-// correct.
+// it considers a machine unhealthy. These numbers affect a cluster's performance and availability,
+// but never its correctness.
 //
 // The sizes of queues are in core/base/limits.h, and the thresholds of failure detection in
 // core/raft/peer_view.h. The durations of Pacing, WriteWindow, Backups and steady.h are public in
@@ -39,9 +39,9 @@ inline constexpr auto kLongElections = &raft::RaftConfig::election_timeout_max;
 
 // --- Admission (flow/admission.h) ---
 
-// Puts are refused once an entry has been uncommitted for this share of their timeout. A new
-// proposal would wait at least as long. With a longer queue, the leader would commit all proposals
-// and answer none in time, and the clients' retries would keep the queue full.
+// A put is refused if an earlier entry has been uncommitted for this share of the put's timeout,
+// because the put would wait at least as long. With a longer queue, the leader would commit all
+// proposals and answer none in time, and the clients' retries would keep the queue full.
 inline constexpr Share kCommitWaitOfTimeout{3, 4};
 // A write that has found no room at the leader is proposed again after this time.
 inline constexpr RelativeWait kWriteRetry{WaitKind::kWriteRetry, kHeartbeats, {1, 4}};
@@ -60,8 +60,10 @@ inline constexpr RelativeWait kLeaseRetry{WaitKind::kLeaseRetry, kHeartbeats};
 // The interval at which a member resends its profile, and a leader its poll for the members'
 // versions. Either message may be lost.
 inline constexpr RelativeWait kMemberRepeat{WaitKind::kMemberRepeat, kHeartbeats};
-// How long a new member is not replaced automatically (members/replacements.h). Each further member
-// at an address multiplies the backoff there, until one member lasts for twice the longest backoff.
+// A new member is not replaced automatically until a backoff has passed (members/replacements.h).
+// Each further member at the same address multiplies that address's backoff by
+// kReplacementBackoffFactor. The backoff is reset once a member lasts for twice the longest
+// backoff.
 inline constexpr FixedWait kFirstReplacementBackoff{WaitKind::kReplacement, Duration::seconds(10)};
 inline constexpr FixedWait kLongestReplacementBackoff{WaitKind::kReplacement,
                                                       Duration::seconds(3600)};
@@ -83,11 +85,11 @@ inline constexpr std::uint64_t kCrowdedDivisor = 16;
 // The next four constants are divisors of the room that the voters have for one snapshot, which is
 // about 44 % of a volume.
 //
-// Keys must leave this part of the room free, so they can fill the 40 % of the volume that
-// apps/manual/DISK.md promises.
+// Keys must leave this part of the room free. The remaining room is the 40 % of the volume that
+// apps/manual/DISK.md promises for keys.
 inline constexpr std::uint64_t kFreeOfKeysDivisor = 12;
-// The history of deleted keys must leave this part of the room free. A full store leaves the same
-// part free, because its history takes half of the room that its keys leave.
+// The history of deleted keys must leave this part of the room free. A full store leaves just as
+// much free, because its history takes half of the part that kFreeOfKeysDivisor reserves.
 inline constexpr std::uint64_t kFreeOfDeletedDivisor = 2 * kFreeOfKeysDivisor;
 // The largest put: about a tenth of the volume.
 inline constexpr std::uint64_t kLargestPutDivisor = 4;
@@ -114,7 +116,8 @@ inline constexpr RelativeWait kSlowWriteMemory{WaitKind::kSlowWrite, kLongElecti
 
 // --- A slow leader (health/commit_latency.h) ---
 
-// A leader is not slow if its work takes at most this time, or one heartbeat interval.
+// A leader is not slow if its commit latency is at most this time or one heartbeat interval,
+// whichever is longer.
 inline constexpr Duration kNoticeableDelay = Duration::milliseconds(100);
 // A leader's patience is the longer of these two times: mild slowness must last that long before
 // the leader looks for a successor. The manual promises a transfer "usually within ten seconds".
@@ -122,22 +125,23 @@ inline constexpr FixedWait kLeastPatience{WaitKind::kPatience, Duration::millise
 inline constexpr RelativeWait kPatience{WaitKind::kPatience, kElections, {7}};
 // The patience runs out this many times as fast while a commit takes an election timeout or more.
 inline constexpr std::int64_t kSevereWeight = 4;
-// A node that becomes leader within kHandoverTime of its offer has replaced a slow leader. If the
-// new leader is slow too, the transfer has not helped. So its patience is multiplied by
-// kProbationFactor until its commits have been fast for kProbation.
+// If a node becomes leader within kHandoverTime after offering to take over, it assumes that it has
+// replaced a slow leader. If the new leader is slow too, the transfer has not helped. So the new
+// leader's patience is multiplied by kProbationFactor until its commits have been fast for
+// kProbation.
 inline constexpr RelativeWait kHandoverTime{WaitKind::kProbation, kElections, {16}};
 inline constexpr std::int64_t kProbationFactor = 8;
 inline constexpr RelativeWait kProbation{WaitKind::kProbation, kElections, {4}};
 // How long a leader counts a follower's complaint about a slow link. This exceeds kTrialPause, so
 // the follower can repeat the complaint before it expires.
 inline constexpr RelativeWait kComplaintLifetime{WaitKind::kFollowerProbe, kElections, {3, 2}};
-// A leader whose turns are long because it serves many clients is not sick. So a successor's trial
-// must include an equal load. These constants convert the leader's answers and kv::Work to a number
-// of bytes that takes about as much processor time to send.
+// A leader whose turns are long because it serves many clients is not sick. So the trial (speed
+// test) of a possible successor must include an equal load. These constants convert the leader's
+// answers and kv::Work to a number of bytes that takes about as much processor time to send.
 inline constexpr std::uint64_t kBytesOfAnswer = 1024;
 inline constexpr std::uint64_t kBytesOfWork = 64;
 inline constexpr std::uint64_t kTurnsOfCommit = 4;
-// The leader's links count as idle if they carried fewer bytes during a latency sample.
+// The leader's links count as idle if they carried less than this during a latency sample.
 inline constexpr std::uint64_t kLightTrafficBytes = std::uint64_t{64} * 1024;
 
 // --- Replacing a sick leader (health/succession.h, health/trial.h) ---
@@ -151,16 +155,17 @@ inline constexpr unsigned kTrialPings = 5;
 inline constexpr unsigned kLostPings = 8;
 // A ping of this many bytes shows whether a link loses long packets.
 inline constexpr std::uint64_t kSeveralPackets = 4096;
-// A slow leader's question asks the voters to run a trial. The pause between questions begins at
-// kFirstRest, and doubles up to kLongestRest.
+// A slow leader sends the voters a **question**: a request to run a trial. The pause between
+// questions begins at kFirstRest, and doubles up to kLongestRest.
 inline constexpr RelativeWait kFirstRest{WaitKind::kQuestion, kElections, {3}};
 inline constexpr RelativeWait kLongestRest{WaitKind::kQuestion, kElections, {48}};
 // A voter that passes the trial offers to take over. Offers are valid until the question is this
 // old.
 inline constexpr RelativeWait kOfferLifetime{WaitKind::kQuestion, kElections, {16}};
-// An open question is repeated at this interval, because a sick link may lose it.
+// The leader resends its current question at this interval, because a sick link may lose frames.
 inline constexpr RelativeWait kQuestionRepeat{WaitKind::kQuestion, kElections, {1, 4}};
-// The time in which a voter must reach all others, to replace a leader that is cut off.
+// To replace a leader that is cut off, a voter must get an answer to each ping from all other
+// voting followers within this share of an election timeout.
 inline constexpr Share kReachAllOfElection{1, 2};
 // The pause between attempts to transfer leadership, which is long because each attempt delays
 // writes. A full WAL accepts no writes anyway, so the pause is shorter then.
@@ -175,8 +180,8 @@ inline constexpr RelativeWait kTolerableDelay{WaitKind::kSickFollower, kElection
 // A follower lags if it needs longer than this to apply a committed entry. It must then prove that
 // it still works, by completing a linearizable read.
 inline constexpr RelativeWait kLag{WaitKind::kSickFollower, kElections, {1, 4}};
-// How long calls wait for the follower's proof, or for an election, before they go to another
-// member.
+// How long a call waits for that read (kAwaitProof) or for an election (kAwaitLeader), before the
+// client is sent to another member.
 inline constexpr RelativeWait kAwaitProof{WaitKind::kSickFollower, kElections, {1, 4}};
 inline constexpr RelativeWait kAwaitLeader{WaitKind::kLeaderless, kLongElections, {2}};
 // A call waits at least this long before it is sent to another member. etcd's Go client tries 100
@@ -192,8 +197,8 @@ inline constexpr RelativeWait kPingInterval{WaitKind::kFollowerProbe, kElections
 // The pause between two trials of a follower's own links, and the longer pause after a failed one.
 inline constexpr RelativeWait kTrialPause{WaitKind::kFollowerProbe, kElections};
 inline constexpr RelativeWait kFailedTrialPause{WaitKind::kFollowerProbe, kElections, {8}};
-// For this time after its complaint, a follower assumes that the leader's end of the link is
-// faulty.
+// For this time after complaining to the leader about a slow link, a follower assumes that the
+// leader's end of the link is faulty.
 inline constexpr RelativeWait kBlameLeader{WaitKind::kFollowerProbe, kElections, {2}};
 // A follower allows this extra delay for each forwarded byte, which equals 1 Mbit/s. So a large
 // value on a low-bandwidth link does not count as a fault.

@@ -11,7 +11,7 @@ namespace vesper::node {
 // Collects answers until the end of the turn. Each request gets exactly one.
 struct Answers {
   std::vector<std::pair<RequestId, Answer>> list;
-  std::uint64_t total = 0;  // since the start
+  std::uint64_t total = 0;  // the number of answers since the node started
 
   void add(RequestId request, Answer answer);
 };
@@ -26,8 +26,8 @@ struct Proposal {
 class Proposer {
  public:
   virtual ~Proposer() = default;
-  // Appends the command to the log, or returns why not. Requires: the command is valid. Once
-  // committed, an invalid one would stop every member.
+  // Appends the command to the log, or returns why not. Requires: the command is valid. An invalid
+  // command would stop every member once it was committed.
   virtual std::optional<Answer> propose(Proposal proposal, Instant now) = 0;
   // Proposes an operation of the leader itself, not of a client. If the result is true, the
   // operation will be committed unless this node loses leadership first.

@@ -48,12 +48,13 @@ void AutoCompactor::compact(Instant now) {
     if (keys.revision() > kept) to = std::max(to, keys.revision() - kept);
   }
   const kv::Revision outdated = to;
-  // Compacts more than necessary, so that the next write does not need another compaction. But the
-  // history of a large delete stays if it fits.
+  // `left` is the history that remains after a compaction. It is below the limit, so that the next
+  // write does not need another compaction. But it is raised to nearly the limit if that keeps the
+  // history of a large delete.
   const std::uint64_t left = std::clamp(keys.deleted_memory(), most / 4 * 3, most - most / 64);
   if (keys.history_memory() > most) to = std::max(to, keys.compaction_for(left));
-  // A compaction at a later revision would wait for the range delete in progress, and would block
-  // all writes behind it.
+  // A compaction beyond keys.listed() would wait for the range delete in progress, and would block
+  // all later writes meanwhile.
   to = std::min(to, keys.listed());
   if (to <= std::max<kv::Revision>(keys.compacted(), 1) ||
       !in_.log.propose_own({kv::Compact{to}}, now))
@@ -81,8 +82,8 @@ kv::Revision AutoCompactor::horizon() const {
 
 void AutoCompactor::verify() const {
   VESPER_CHECK(std::ranges::is_sorted(revisions_, {}, [](const auto& each) { return each.first; }));
-  // A leader compacts again only after it has applied its last compaction, so that entry must
-  // exist.
+  // A leader compacts again only after it has applied its last compaction, so that compaction's
+  // entry must be in the log.
   if (leading_ && in_.raft.is_leader() && leading_->term == in_.raft.term())
     VESPER_CHECK(leading_->compaction <= in_.raft.log().last_index());
 }

@@ -27,8 +27,8 @@ std::optional<BackupOpened> Backups::offered() const {
 }
 
 // Returns whether another backup may open, and closes a finished or stalled backup if necessary.
-// Each backup needs memory for a reference to every record. Two backups are always allowed, because
-// the table's list of changes needed at least that much memory before it was compacted.
+// Each backup needs memory for a reference to every record. Two backups are always allowed: before
+// a compaction, the table's list of changes needed at least as much memory as two backups do.
 bool Backups::make_room() {
   constexpr std::uint64_t kBackupsMax = 16;
   const kv::Store& store = in_.machine.store();

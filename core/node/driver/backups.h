@@ -14,7 +14,8 @@
 
 namespace vesper::node {
 
-// A backup that nobody has read for this time may be closed, to admit a new one or to free memory.
+// A backup that nobody has read for this time may be closed, to admit a new backup or to free
+// memory.
 inline constexpr FixedWait kBackupStalled{WaitKind::kBackup, Duration::seconds(10)};
 // A backup that is read by offset ends after this time without a read, because its client does not
 // say when it leaves.
@@ -51,14 +52,14 @@ class Backups {
   bool is_awaiting_state() const;
   // Does one turn's share of preparing the backups. Returns whether work remains.
   bool serve();
-  // Advances the backups past the compacted changes. Call it before the store frees history, with
-  // the same allowance of work. Returns whether work remains.
+  // Advances the backups past the compacted changes. Call it before the store frees history, and
+  // pass the `work` that the store gets for freeing. Returns whether work remains.
   bool follow(const kv::Work& work);
   // The oldest revision that the store must keep for the backups. Nullopt: the store must free
   // nothing now.
   std::optional<kv::Revision> oldest_revision() const;
-  // Closes the backups that are being read, and restarts the others. Call it when a snapshot
-  // replaces the store, or the node stops.
+  // Closes the backups that can already be read. Backups that are still being prepared start again.
+  // Call it when a snapshot replaces the store, or the node stops.
   void release_store();
   // Rejects each OpenBackup whose capture has not begun within StoreOptions::call_timeout.
   void expire_requests(Instant now);
@@ -82,9 +83,9 @@ class Backups {
     OpenBackup::Form form = OpenBackup::Form::kByOffset;
     std::optional<BackupImage> backup;    // set from the capture until the last part is read
     std::optional<BackupOpened> opened;   // set once the backup can be read
-    Instant deadline = Instant::never();  // for the capture
+    Instant deadline = Instant::never();  // the request is rejected if no capture begins by then
     Instant read_at;
-    // For ReadSnapshot.
+    // The next two fields are used only for ReadSnapshot.
     std::uint64_t offset = 0;
     SharedBytes last_part;  // kept for a retry, because the reply may get lost
 

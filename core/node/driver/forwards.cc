@@ -25,7 +25,8 @@ void Forwards::on_forward(NodeId from, ByteView command) {
   if (lag_.is_long && kv::scan_cost(operation, in_.machine.store().keys()) > in_.options.slice_keys)
     return;
   const Instant now = in_.clock.now();
-  // A delete or a compaction overtakes the puts: it may make room for them.
+  // A write without a put, such as a delete or a compaction, overtakes the queued puts, because it
+  // may make room for them.
   if (!kv::has_put(operation)) return void(settle(*call, /*has_put=*/false, now));
   if (!held_.contains(from) && settle(*call, /*has_put=*/true, now)) return;
   Queue& queue = held_[from];
@@ -42,7 +43,8 @@ bool Forwards::settle(const kv::CallCommand& call, bool has_put, Instant now) {
   raft::Raft& raft = in_.raft;
   const kv::Origin& origin = *call.origin;
   Proposed& last = proposed_[origin.node];
-  // A repeated write would have no effect. A slow cluster must not fill its log with repetitions.
+  // Drops a write that was already appended. A duplicate entry would have no effect, but a slow
+  // cluster would fill its log with duplicates.
   if (last.term == raft.term() && last.life == origin.life && origin.number <= last.number)
     return true;
   command_.clear();

@@ -22,9 +22,9 @@ class LeaseClock {
   Duration reading(Instant at) const { return std::max(at, began_) - zero_; }
   Instant instant(Duration reading) const { return zero_ + reading; }
 
-  // Whether the leader should store a reading in the Raft log. The interval grows with the age of
-  // the term. So a long term writes few readings, and when a short term ends, at most a fifth of
-  // its time is missing from the stored clock.
+  // Whether the leader should store a reading in the Raft log. The interval between readings grows
+  // with the age of the term. So a long term writes few readings, and when a short term ends, the
+  // stored clock lacks at most a fifth of the term's duration.
   bool is_due(Instant at) const { return at >= due_; }
   void on_stored(Instant at) {
     due_ = at + std::max(least_pause_, std::min((at - began_) / 4, longest_pause_));

@@ -6,8 +6,9 @@ namespace vesper::node {
 
 namespace {
 
-// On a full disk, new leases and sessions are refused like puts. Clients request one for each retry
-// of a refused put, which would use up the space that is reserved for deletes.
+// On a full disk, new leases and sessions are refused like puts. Clients request a lease or a
+// session for each retry of a refused put, and these requests would use up the space that is
+// reserved for deletes.
 bool adds_lease_or_session(ByteView bytes) {
   const Result<kv::Command> command = kv::decode_command(bytes);
   if (const auto* call = std::get_if<kv::DecodedCall>(&command.value()))
@@ -17,10 +18,10 @@ bool adds_lease_or_session(ByteView bytes) {
 
 }  // namespace
 
-// The order matters, because some steps reserve room, and one appends an entry.
+// The order of the steps matters: the claims reserve room, and append_raise may append an entry.
 std::optional<Answer> Admission::admit(Proposal proposal, const Load& load, Instant now) {
   if (auto refusal = claim_memory(proposal, load)) return refusal;
-  if (in_.holds_back(proposal.command, now)) return Rejected();  // as during a handover
+  if (in_.holds_back(proposal.command, now)) return Rejected();  // the client retries
   if (auto refusal = in_.append_raise(now)) return refusal;
   if (auto refusal = claim_disk(proposal)) return refusal;
   return append(proposal, now);
@@ -88,7 +89,7 @@ std::optional<Answer> Admission::append(Proposal proposal, Instant now) {
   const auto position = in_.raft.propose(command);
   if (!position.ok()) {
     // A leader that is handing over answers as if there were no leader. The client retries at once
-    // and finds the next one.
+    // and finds the next leader.
     return position.error().code == ErrorCode::kLimit ? Answer(Overloaded{Overload::kCommit})
                                                       : Answer(Rejected());
   }

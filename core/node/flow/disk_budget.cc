@@ -93,8 +93,8 @@ DiskBudget::Relief DiskBudget::account() {
   // The current segment and the next one are allocated in advance.
   const std::uint64_t taken = std::max(log.allocated, log.filled + 2 * segment);
   const Relief relief = relief_for(log, fits);
-  // A lower snapshot_max causes compactions and refused writes. So the limit falls to the room that
-  // is free now only if no more space can be freed.
+  // A lower snapshot_max causes compactions and refused writes. So snapshot_max is lowered to the
+  // currently free room only when no more space can be freed.
   use_.snapshot_max = fits ? plan.snapshot() : std::min(use_.snapshot_max, plan.snapshot());
   if (!fits && relief == Relief::kNone) use_.snapshot_max = snapshot_room;
   if (fits) is_overdrawn_ = false;

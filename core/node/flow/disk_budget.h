@@ -7,9 +7,9 @@
 // arrive faster than space is freed, puts are delayed first, and then all other entries.
 //
 // Nothing can be freed if the next snapshot does not fit, for example because another program took
-// the space. Then only a delete or a compaction helps, and these need the WAL. So the WAL gets an
-// **overdraft**: half of the space that is left, of which puts may use half. The rest stays free
-// for votes, and for the snapshot of a smaller store.
+// the space. Then only a delete or a compaction helps, and both need room in the WAL. So the WAL
+// gets an **overdraft**: it may use half of the volume's free space. Puts may use half of the
+// overdraft. The remaining space stays free for votes, and for the snapshot of a smaller store.
 #pragma once
 
 #include <optional>
@@ -52,7 +52,8 @@ class DiskBudget {
   Room claim(Need need, std::size_t bytes);
 
   bool is_limited() const { return volume_.size != 0; }
-  // Whether even a snapshot without history does not fit, until keys are deleted or space is freed.
+  // Whether the next snapshot would not fit even without history. Only deleting keys or freeing
+  // disk space helps then.
   bool lacks_room_for_keys() const { return use_.least_snapshot > use_.snapshot_max; }
   bool is_full() const { return lacks_room_for_keys() || is_overdrawn_; }
   DiskLimit limit() const;

@@ -10,7 +10,8 @@ namespace vesper::node {
 
 namespace {
 
-// Whether the member takes no entries now. Only a leader can tell.
+// Whether the member accepts no entries now, because it is not answering or is receiving a
+// snapshot. Returns false if this node is not the leader.
 bool is_silent(const raft::Raft& raft, NodeId member) {
   const auto* leader = std::get_if<raft::Leader>(&raft.role());
   if (leader == nullptr || member == raft.id()) return false;
@@ -56,7 +57,7 @@ void DiskLimits::derive() {
   if (!in_.budget.is_limited() && peers_.heard().empty()) return;
   const DiskUse& use = in_.budget.use();
   const DiskLimit own = in_.budget.limit();
-  std::uint64_t least = SizeLimit::kNone;  // among the voters that have not failed
+  std::uint64_t least = SizeLimit::kNone;  // the smallest room of a voter that is not ignored
   std::size_t full = 0;
   std::size_t silent = 0;
   rooms_.clear();
@@ -76,8 +77,8 @@ void DiskLimits::derive() {
   VESPER_CHECK(!rooms_.empty());
   std::ranges::sort(rooms_);
   const std::uint64_t room = std::min(least, rooms_[(rooms_.size() - 1) / 2]);
-  // Puts are refused if the quorum needs a voter with a full disk. They would use up the space that
-  // this voter reserves for deletes.
+  // Puts are refused if the quorum needs a voter with a full disk. Otherwise the puts would use up
+  // the space that this voter reserves for deletes.
   const bool needs_full_disk =
       full > 0 && rooms_.size() - full - silent < raft::majority_of(rooms_.size());
   // History gets half of the room that the keys leave. The other half is for puts that are applied

@@ -27,7 +27,7 @@ class FairQueue {
   void erase(FlowId id, RequestId request, Exit exit);
   // The approximate weight that is served before a new request of this flow.
   std::uint64_t weight_before(FlowId id) const;
-  // `requests`: how many the owner has queued.
+  // `requests` is the number of requests that the owner expects in the queue.
   void verify(std::size_t requests) const;
 
  private:

@@ -13,7 +13,8 @@ namespace vesper::node {
 
 class IndexLag {
  public:
-  // `capacity` is the number of indexes that can be timed at once. A capacity of 1 gives sampling.
+  // `capacity` is the number of indexes that can be timed at once. With a capacity of 1, the class
+  // times one sample index after another.
   explicit IndexLag(std::size_t capacity = SIZE_MAX) : capacity_(capacity) {}
 
   // Does nothing while `capacity` indexes wait.

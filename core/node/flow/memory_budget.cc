@@ -10,7 +10,7 @@ void MemoryBudget::run_turn(Instant now) {
 }
 
 std::uint64_t MemoryBudget::usable() const {
-  constexpr std::uint64_t kLeaseTimerBytes = 160;  // on a leader, which any voter may become
+  constexpr std::uint64_t kLeaseTimerBytes = 160;  // only leaders need it, but any voter may lead
   const std::uint64_t limit = in_.options.memory_limit;
   const std::uint64_t planned = policy::kUncountedBytes + limit / policy::kUncountedDivisor;
   const std::uint64_t uncounted =

@@ -50,8 +50,9 @@ class MemoryBudget {
   // Whether the store exceeds its share of memory, and has history that can still be freed. While
   // this is true, a leader accepts no puts.
   bool is_tight() const;
-  // Whether applying this command must wait. A command with a put waits while the store exceeds
-  // even its margin for writes in flight, and a snapshot or a reader keeps compacted history alive.
+  // Whether applying this command must wait. A command with a put waits while two conditions hold:
+  // the store exceeds its share of memory by more than the margin for writes in flight, and a
+  // snapshot or a reader keeps compacted history alive.
   bool must_pause(ByteView command) const;
   // Call it in each turn, after the store has freed history.
   void note_shortage(Instant now, Index applied);
@@ -82,7 +83,7 @@ class MemoryBudget {
   Instant short_since_;
   PeerLimits<MemoryLimit> limits_{in_.raft, in_.peers};
   std::uint64_t copies_ = 0;  // the bytes that reserve_copies has reserved
-  Index copies_until_;        // the last entry that reserved such bytes
+  Index copies_until_;        // the last entry that has added to `copies_`
 };
 
 }  // namespace vesper::node

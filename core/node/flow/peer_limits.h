@@ -1,5 +1,5 @@
-// Exchanges one kind of limit, of memory or of disk space, between the members: tells this node's
-// limit to the others, and keeps the last limit that each has told.
+// Exchanges one kind of limit, of memory or of disk space, between the members: sends this node's
+// limit to the peers, and keeps the last limit that each peer has sent.
 #pragma once
 
 #include <map>
@@ -18,7 +18,7 @@ class PeerLimits {
   PeerLimits(const raft::Raft& raft, FrameSink& peers) : raft_(raft), peers_(peers) {}
 
   void on_limit(NodeId from, Limit limit) { heard_[from] = limit; }
-  // A member that is down keeps its last limit, and so does one that was removed.
+  // The last limit of each peer, including peers that are down or were removed.
   const std::map<NodeId, Limit>& heard() const { return heard_; }
 
   // Call it in each turn. Sends `own` to each member that has joined, if the term or the
@@ -43,7 +43,7 @@ class PeerLimits {
   const raft::Raft& raft_;
   FrameSink& peers_;
   std::map<NodeId, Limit> heard_;
-  std::pair<Term, Index> told_in_;  // the term, and the index of the configuration
+  std::pair<Term, Index> told_in_;  // the term and the configuration's index at the last send
   Instant tell_at_;
 };
 

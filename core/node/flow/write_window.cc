@@ -108,8 +108,8 @@ std::optional<Duration> WriteWindow::overload_latency() const {
 bool WriteWindow::takes_longer(std::uint64_t waiting, Duration time) const {
   const std::optional<Round> round = usual_round();
   if (!round) return false;
-  // With so little in flight, the latency is not caused by queueing, and refusals would not lower
-  // it.
+  // If no write is queued and less than the minimum window is in flight, the latency is not caused
+  // by queueing, so refusing writes would not help.
   if (waiting == 0 && used_.bytes < least_.bytes && used_.scans < least_.scans) return false;
   return used_.weight() + waiting > amount_in(time, round->applied, round->length);
 }

@@ -29,7 +29,8 @@ class WriteWindow {
   // The window holds the bytes that the cluster completes in this time, which exceeds the two round
   // trips of a write between regions.
   static constexpr Duration kBytesTime = Duration::milliseconds(300);
-  // The time for scans is shorter, because reads and keep-alives also wait for scans.
+  // The window holds the scans that the cluster completes in this time. The time is shorter than
+  // kBytesTime, because reads and keep-alives also wait for scans.
   static constexpr Duration kScansTime = Duration::milliseconds(100);
 
   explicit WriteWindow(const StoreOptions& options);
@@ -41,7 +42,7 @@ class WriteWindow {
   // Whether the write `next` may be admitted. The oldest write in flight is not counted, so that
   // another write can be pipelined behind a large one.
   bool has_room(WriteCost next, WriteCost oldest) const;
-  // A few light writes fit into a full window.
+  // Whether `next` may be admitted even if the window is full. A few light writes may.
   bool has_spare_room(WriteCost next) const {
     return next.is_light() && next.scans == 0 && light_ < least_.bytes / 16;
   }
@@ -52,7 +53,7 @@ class WriteWindow {
   // A cautious estimate of the time until all writes in the window are applied.
   Duration drain_time() const;
 
-  // --- Overload: writes have found no room for three rounds, and the window no longer grows ---
+  // --- Overload: the window was full for three rounds (see Round), and no longer grows ---
 
   void on_crowded();
   // Call it when no writes are queued any more, or the leader has changed.
@@ -84,7 +85,8 @@ class WriteWindow {
   const WriteCost most_;
   WriteCost used_;
   std::uint64_t light_ = 0;  // the weight of the light writes in the window
-  // The last applied write: its cost together with the writes ahead of it, and its latency.
+  // The next two fields describe the last applied write. `passed_` is its cost plus the cost of the
+  // writes that were ahead of it in the window.
   WriteCost passed_;
   Duration latency_;
   Round round_;

@@ -14,7 +14,8 @@ void CommitLatency::on_sent(const raft::Message& message, std::size_t bytes) {
   if (const auto* append = std::get_if<raft::AppendRequest>(&message.body)) {
     if (append->entries.empty()) return;
     auto& [after, last] = sent_to_[message.to];
-    // After a rejected probe, the leader goes back to entries that it has not sent.
+    // After a rejected probe, the leader goes back to earlier entries. It has not sent these yet,
+    // so they do not count as retransmitted.
     if (last == Index() || append->previous.index < after) after = last = append->previous.index;
     if (append->entries.back().index() <= last) return;
     const auto fresh = std::min<std::uint64_t>(
@@ -71,8 +72,8 @@ void CommitLatency::run_turn(Instant now) {
   }
 }
 
-// Below cluster version 5, a voter's trial carries no payload. To be comparable with such a trial,
-// a sample then times only a round of heartbeats, and does not wait for entries.
+// Below cluster version 5, a voter's trial (trial.h) carries no payload. To be comparable with such
+// a trial, a sample then times only a round of heartbeats, and does not wait for entries.
 void CommitLatency::begin_sample() {
   const auto& leader = std::get<raft::Leader>(in_.raft.role());
   sample_ = {
@@ -134,7 +135,8 @@ void CommitLatency::verify() const {
   for (const auto& [peer, sent] : sent_to_) VESPER_CHECK(sent.first <= sent.second);
   const raft::Raft& raft = in_.raft;
   if (!raft.is_leader() || sample_.term != raft.term()) return;
-  // A sample that waited for a later entry or round would make an idle leader look slow.
+  // A sample must not wait for an entry that does not exist yet, or for a heartbeat round after the
+  // next one. Otherwise an idle leader would look slow.
   VESPER_CHECK(sample_.last <= raft.log().last_index());
   VESPER_CHECK(sample_.round <= std::get<raft::Leader>(raft.role()).last_round.next());
 }

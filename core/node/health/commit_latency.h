@@ -67,7 +67,7 @@ class CommitLatency {
     Round round;
     Duration age;
     bool began_idle = false;
-    std::uint64_t bytes = 0;        // to all peers: in flight at the start, or sent since
+    std::uint64_t bytes = 0;        // sent to all peers in the sample, or in flight at its start
     std::uint64_t turn_effort = 0;  // the work for clients in the busiest turn, converted to bytes
     Index commit;
     std::uint32_t commits = 0;  // how often `commit` has risen

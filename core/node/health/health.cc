@@ -77,7 +77,7 @@ void Health::on_probe(NodeId from, const LinkProbe& probe, Instant now) {
   }
 }
 
-// --- A voter on trial ---
+// --- Running a trial (trial.h) at the leader's request ---
 
 void Health::on_question(const LinkProbe& question, Instant now) {
   std::optional<Trial>& trial = following_->trial;

@@ -62,11 +62,12 @@ class Health {
   CommitLatency commit_latency_;
   Succession succession_;
   std::optional<Following> following_;
-  // Pings are answered in the next turn, like entries, so that they also measure the processor.
+  // Pings are answered in the next turn, as entries are. So a ping's round trip also shows whether
+  // this node's processor is slow.
   std::vector<std::pair<NodeId, std::uint64_t>> pings_;
   std::optional<Instant> offered_at_;
   Instant next_telling_;
-  Index earlier_commit_;  // the commit index when lagging followers were last told
+  Index earlier_commit_;  // the commit index at the previous round of tell_laggards
 };
 
 }  // namespace vesper::node

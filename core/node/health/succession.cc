@@ -28,7 +28,8 @@ void Succession::run_turn(Instant now) {
   } else if (const auto symptom = in_.commit_latency.symptom()) {
     if (in_.features().has_trials && now >= rests_until_) ask(*symptom, now);
   }
-  // A voter runs only one trial at a time, so no challenge is sent while a question is open.
+  // A voter runs only one trial at a time. So the leader asks for no trial about its links
+  // (`challenge_`) while it accepts offers for a trial about its latency (`question_`).
   if (!is_cut_off(now) || is_open(now) || !carries_bytes()) return challenge_.reset();
   seek_successor(Ailment::kCutOff, now);
 }
@@ -136,7 +137,7 @@ bool Succession::is_outdone(Instant now) const {
 }
 
 // A lease checkpoint that only removes deadlines is never held back, because keep-alives wait for
-// it.
+// such a checkpoint.
 bool Succession::holds_back(ByteView command, Instant now) const {
   if (carries_bytes() || !is_outdone(now)) return false;
   const auto checkpoint = kv::decode_lease_checkpoint(command);
@@ -160,9 +161,11 @@ std::optional<NodeId> Succession::next_successor(Ailment ailment, bool resigns, 
   return best->member();
 }
 
-// Whether a transfer has failed, and every successor still lacks entries that this node's disk or
-// links do not deliver. At a cluster version without trials, the successors' own disks could be
-// full instead, so this node's background I/O must also hang.
+// Whether this node's disk has failed, a transfer was tried without success, and no possible
+// successor has the whole log yet. This node's disk or links then evidently cannot deliver the
+// missing entries. At a cluster version without trials, the cause could also be that the
+// successors' disks are full. There, the result is true only if this node's background I/O hangs
+// too.
 bool Succession::cannot_feed_successor(Instant now) const {
   const auto is_ready = [&](const raft::Progress& each) {
     return in_.raft.may_succeed(each, now) && each.match() == in_.raft.log().last_index();

@@ -78,8 +78,8 @@ class Succession {
   const Inputs in_;
   const Duration election_;
   std::optional<Question> question_;
-  std::optional<Question> challenge_;  // while the leader is cut off, or its disk fails
-  std::optional<Index> failed_after_;  // the last entry when the disk was found to fail
+  std::optional<Question> challenge_;  // the question of a leader that is cut off or has a bad disk
+  std::optional<Index> failed_after_;  // the log's last index when the disk's failure was noticed
   std::set<NodeId> tried_;
   Instant next_try_;
   Instant rests_until_;  // after writes were held back, no question is asked until this time

@@ -21,7 +21,8 @@ bool is_quorum(const raft::Raft& raft, const std::set<NodeId>& nodes);
 class Trial {
  public:
   enum class Needs : std::uint8_t { kQuorum, kAll };
-  // The id of all frames of a ping except the last. They only add load, and get no answer.
+  // A large ping is split into several frames. All frames except the last have this id: they only
+  // add load, and get no answer.
   static constexpr std::uint64_t kBallast = 0;
 
   // Sends the first ping.
@@ -45,7 +46,7 @@ class Trial {
   const Needs needs_;
   unsigned pings_left_ = policy::kTrialPings;
   unsigned repeats_left_ = policy::kLostPings;
-  const Index commit_ = raft_.commit();  // at the start
+  const Index commit_ = raft_.commit();  // the commit index when the trial began
   Instant pinged_at_;
   std::set<NodeId> answered_;
 };

@@ -32,8 +32,8 @@ class Uplink {
   const Duration election_;
   std::deque<Instant> pings_;  // when each unanswered ping was sent
   Instant next_ping_;
-  bool was_quick_ = false;   // the last answer was fast, so the link has room for longer pings
-  std::uint64_t bytes_ = 0;  // the most bytes of open writes while pings were unanswered
+  bool was_quick_ = false;   // the last answer was fast, so the link has room for larger pings
+  std::uint64_t bytes_ = 0;  // the peak bytes of forwarded writes while pings were unanswered
   std::optional<Trial> trial_;
   Instant tried_at_;
   Instant complains_until_;

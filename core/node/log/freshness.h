@@ -61,8 +61,8 @@ class Freshness {
   std::optional<RequestId> asked_;
   storage::LogRecord::Commit last_;  // the last commit record that was appended
   std::uint64_t last_number_ = 0;
-  // The lowest fence that a crash may leave as the last commit record, until the record with the
-  // number `lifted_by_` is durable.
+  // The index of a fence that a crash could still leave as the WAL's last commit record. The node
+  // applies no later entry until the commit record with the number `lifted_by_` is durable.
   std::optional<Index> fence_;
   std::optional<std::uint64_t> lifted_by_;
   Instant idle_at_;

@@ -47,7 +47,7 @@ class HeldMessages {
   }
   void verify() const {
     VESPER_CHECK(std::ranges::is_sorted(held_, {}, &Held::write));
-    // Otherwise a message would wait for a write that was never begun.
+    // No message may wait for a write that was never begun.
     VESPER_CHECK(held_.empty() || held_.back().write <= last_write_);
   }
 

@@ -11,7 +11,7 @@ namespace vesper::node {
 
 class Outbox {
  public:
-  // At most this much waits for one peer: a larger batch gains nothing.
+  // At most this many bytes wait for one peer, because a larger batch gains nothing.
   static constexpr std::size_t kBatchBytes = std::size_t{128} * 1024;
 
   explicit Outbox(Network& network) : network_(network) {}
@@ -26,7 +26,7 @@ class Outbox {
   struct Batch {
     Instant deadline = Instant::never();
     std::vector<std::byte> bytes;
-    std::vector<std::size_t> sizes;  // of its frames
+    std::vector<std::size_t> sizes;  // the size of each frame in `bytes`
   };
   bool is_open(NodeId to) const;
   void release(NodeId to, const Batch& batch);

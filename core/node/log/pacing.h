@@ -25,9 +25,9 @@ class Pacing {
   // of it. If a member of that quorum falls behind the spare follower, the two swap roles.
   static constexpr FixedWait kWhileSpare{WaitKind::kBatching, Duration::milliseconds(20)};
   // A linearizable read needs a round of heartbeats that only a quorum has to answer. So if at
-  // least kBusyReads reads were waiting within the last kBetweenRounds, heartbeats to the other
-  // followers are delayed by kBetweenRounds. With fewer reads no heartbeat is delayed, because
-  // latency is lowest if the fastest followers can answer.
+  // least kBusyReads reads were waiting within the last kBetweenRounds, heartbeats to the followers
+  // outside that quorum are delayed by kBetweenRounds. With fewer reads no heartbeat is delayed,
+  // because latency is lowest if the fastest followers can answer.
   static constexpr FixedWait kBetweenRounds{WaitKind::kBatching, Duration::milliseconds(10)};
   static constexpr std::size_t kBusyReads = 3;
 
@@ -44,13 +44,13 @@ class Pacing {
   // How long this message may wait in the outbox.
   Duration delay(const raft::Message& message, const raft::Raft& raft, Instant now);
   void end_turn(const raft::Raft& raft, Instant now);
-  // The work of `delay` and `end_turn` above, given a leader's state instead of Raft.
+  // These two functions implement `delay` and `end_turn` above, without needing a Raft object.
   Duration delay(const raft::Message& message, const Leadership& leader, Instant now);
   void watch(const raft::Progress& follower, Instant now);
   void verify() const;
 
  private:
-  // Entries that leave together.
+  // Entries that are sent to a follower together.
   struct Batch {
     Index after;
     Instant leaves_at;
@@ -68,7 +68,7 @@ class Pacing {
   WaitScales waits_;
   Instant busy_until_;
   Instant reading_until_;
-  std::uint64_t writers_ = 0;  // the most uncommitted entries, within kBusyTime
+  std::uint64_t writers_ = 0;  // estimated as the peak of uncommitted entries within kBusyTime
   Instant writers_until_;
   std::map<NodeId, Follower> followers_;
 };

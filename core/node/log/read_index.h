@@ -28,7 +28,8 @@ class ReadIndex {
     ++follower_reads_;
     return true;
   }
-  // Like `ask`, for the node's own use: it does not use the lease, and is not counted.
+  // Like `ask`, but for the node itself instead of a client. The request does not use the read
+  // lease, and is not counted in NodeView.
   bool ask_for_node(Instant now) {
     last_ = next_id();
     return (raft_.is_leader() ? raft_.read_index(last_) : raft_.ask_read_index(now, last_)).ok();

@@ -46,8 +46,8 @@ class LogSummary final : public storage::LogVisitor {
 
 // Whether this node is the only member, so that no other node can have a copy of the lost entries.
 // The cluster may have grown or shrunk, so the latest readable configuration decides, even if
-// recovery will drop its entry. If that entry was the last in the log, the result is false: the
-// leader that the entry removed may still have the whole log.
+// recovery will drop that configuration's entry. If that entry was the last in the log, the result
+// is false: the entry may have removed the leader, which may still have the whole log.
 bool is_alone(NodeId id, const Snapshots& snapshots, const raft::Configuration& of_snapshot,
               const storage::RecoveredLog& log) {
   const auto& damaged = snapshots.members_of_damaged();
@@ -108,8 +108,8 @@ Result<StoredState> read_files(storage::Disk& disk, const storage::Identity& ide
     const std::uint64_t least = snapshots.recovered_memory();
     return does_not_fit("the store", {least, least + summary.growth()}, options.memory_limit);
   }
-  // A doubt that an earlier run has recorded is not checked again. The cluster had other members
-  // then, but the entry that lists them may have been dropped since.
+  // If an earlier run has already recorded the loss, is_alone is not checked again. The cluster had
+  // other members then, but the entry that lists them may have been dropped since.
   if (if_damaged == IfDamaged::kGoOnWithOthers && log.value().doubt && !suspicion.known &&
       is_alone(identity.node, snapshots, members, log.value())) {
     return Error{ErrorCode::kCorruption,
@@ -131,7 +131,8 @@ Status try_log(storage::Disk& disk, StoredState stored, std::uint64_t memory_lim
   const auto fits = [&](const raft::Entry& entry) {
     if (!apply_at_once(entry, stored.machine).ok()) return false;  // the node will stop here
     stored.log_growth -= growth_by(entry);
-    // Excludes tombstones, as a running node does: a delete allocates none, and is never refused.
+    // Excludes tombstones, as a running node does, because a delete allocates no tombstone and is
+    // never refused.
     held = store.memory() + store.keys().history_memory() - store.keys().tombstone_memory();
     return held <= store_room(memory_limit);
   };

@@ -1,7 +1,7 @@
 // The members that a cluster begins with, for nodes that are started with a name instead of an id.
-// Every node derives the same member ids from this list without asking the others, both at
-// bootstrap and when it is restored from a backup. The order of the members and of their URLs does
-// not matter. No I/O.
+// Every node derives the same member ids from this list without asking its peers, both at bootstrap
+// and after a restore from a backup. The order of the members and of their URLs does not matter.
+// This class does no I/O.
 #pragma once
 
 #include <string>

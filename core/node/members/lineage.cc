@@ -9,8 +9,9 @@ namespace vesper::node {
 
 namespace {
 
-// How often a member announces itself before it trusts second-hand incarnations. That is long
-// enough for all running initial members to connect and announce themselves.
+// How many times a member announces itself before it accepts one member's incarnation from another
+// member. The announcements take long enough for all running initial members to connect and
+// announce themselves.
 constexpr std::int64_t kFirstHandAnnouncements = 10;
 
 bool is_known(Incarnation incarnation) {
@@ -62,9 +63,9 @@ Lineage::Kinship Lineage::on_form(const Frame& frame, const Form& form) {
   if (!trusts(frame.from, theirs)) return Kinship::kSame;
   for (std::size_t id = 0; id < theirs.size(); ++id)
     merged_[id] = std::max(merged_[id], theirs[id]);
-  // kBehind makes this node answer with its durable list. So it is not returned while a part of the
-  // sender's list is still being stored here: each node would find the other behind, and answer
-  // again.
+  // kBehind makes this node answer with its durable list. While a part of the sender's list is
+  // still being stored here, that answer would lack this part. Each node would then find the other
+  // behind, and the two would keep answering each other.
   return is_behind && !is_being_stored ? Kinship::kBehind : Kinship::kSame;
 }
 

@@ -30,7 +30,7 @@ class Lineage {
   Lineage(const storage::Identity& identity, storage::Founders stored);
 
   const storage::Founders& founders() const { return durable_; }
-  // The cluster id in all frames except Form.
+  // The cluster id in all frames except Form, the frame in which members exchange their lists.
   ClusterId frame_cluster() const { return frame_cluster_; }
   // Whether this node does not know a quorum of the initial members yet, and has to announce
   // itself.
@@ -38,7 +38,7 @@ class Lineage {
   void on_announced() { ++announcements_; }
 
   enum class Kinship : std::uint8_t {
-    kSame,     // the sender has the same list, or a longer one that this node adopts
+    kSame,     // the lists do not conflict, and the sender needs no answer now
     kBehind,   // the sender lacks some of this node's list
     kForeign,  // another cluster, or another restore
   };

@@ -1,7 +1,8 @@
 // Publishes each member's profile (its name and client URLs) in the Raft configuration, from
 // cluster version 3 on. A member keeps sending its profile to the leader until the configuration in
-// the member's own log has that profile. This repairs a lost entry, and a stale profile from a
-// delayed frame. An unchanged profile causes no write. Membership owns this class.
+// the member's own log has that profile. So the profile is published even if an entry is lost, or a
+// delayed frame brings back an old profile. An unchanged profile causes no write. Membership owns
+// this class.
 #pragma once
 
 #include <map>

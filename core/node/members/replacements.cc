@@ -10,13 +10,15 @@ namespace vesper::node {
 
 namespace {
 
-// An empty node that still waits asks again within this time.
+// How long a refusal is reported. An empty node that is still waiting repeats its request within
+// this time.
 constexpr Duration kRefusalLifetime = Duration::seconds(10);
 
 }  // namespace
 
 void Replacements::follow(Instant now, const raft::Configuration& committed) {
-  // A node that restarts or joins passes through old configurations, which are not news.
+  // A node that restarts or joins replays old configurations. They must not extend a backoff, or be
+  // reported as new replacements.
   if (raft_.commit() < index_at_start_ || committed.find(raft_.id()) == nullptr) return;
   for (const raft::Member& member : committed.members()) {
     if (member.id >= next_id_ && member.id > raft_.id()) extend_backoff(now, member.address);
@@ -77,7 +79,8 @@ std::optional<raft::Configuration::Change> Replacements::final_change(
     if (!raft_.configuration().is_voter(substitute)) change.promote = {substitute};
     return change;
   }
-  // A frame may be late, so only storing the latest configuration proves that the member is back.
+  // The leader has heard from the lost member, but that frame may have been delayed. The member
+  // counts as back only once it has stored the latest configuration.
   const bool is_back = progress_of(std::get<raft::Leader>(raft_.role()), lost)->match() >=
                        raft_.configurations().latest_index();
   if (!is_back || !raft_.is_silent(substitute)) return std::nullopt;

@@ -6,7 +6,8 @@
 //   3. The empty node joins as the substitute, and catches up.
 //   4. One joint change promotes the substitute and removes the lost member.
 //
-// The shared address is the only record of a replacement, so any later leader completes it.
+// That two members share an address is the only record of a replacement in progress. This record is
+// in the Raft configuration, so any later leader can complete the replacement.
 // Members accept frames only from the process that answers at an address (roster.h). So a node at
 // another address never passes step 3, and cannot displace a member that is merely down. If the
 // lost member returns with its data before step 4, the leader removes the substitute instead.
@@ -49,8 +50,9 @@ class Replacements {
   void verify() const;
 
  private:
-  // The newest member at an address is not replaced until `length` after `since`. Every node keeps
-  // the backoffs in memory, so they survive a change of leader, but not that node's restart.
+  // The newest member at an address is not replaced before the time `since + length`. Every node
+  // keeps the backoffs in memory. So a new leader knows them, but a node forgets them when it
+  // restarts.
   struct Backoff {
     Instant since;
     Duration length;
@@ -64,7 +66,7 @@ class Replacements {
 
   const raft::Raft& raft_;
   Reporter& reporter_;
-  const Index index_at_start_;  // of the latest configuration when this node started
+  const Index index_at_start_;  // the index of the latest configuration when this node started
   NodeId next_id_;              // members with lower ids have already extended their backoff
   std::optional<raft::Replacement> running_;
   std::uint64_t completed_ = 0;

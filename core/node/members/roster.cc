@@ -33,7 +33,8 @@ raft::Urls urls_in(const AddressRecord& record, NodeId id) {
 
 void Roster::meet(AddressRecord own) {
   own_ = std::move(own);
-  // Once the cluster has recorded a listed address, any other address that it records is newer.
+  // Once the cluster has recorded the listed address, any address that it records later is newer.
+  // So the listed address no longer overrides any other.
   for (auto& [id, listed] : list_) {
     if (has_place(recorded_urls(id), listed.url)) listed = {listed.url};
   }
@@ -171,7 +172,7 @@ bool Roster::has_ignored(NodeId id, const std::string& url, Instant now) const {
 }
 
 void Roster::verify() const {
-  // Anybody can call, so callers must not take more memory than members do.
+  // Anybody can connect, so the number of remembered callers is limited like the number of members.
   VESPER_CHECK(announced_.size() <= limits::kNodes && ignored_.size() <= limits::kNodes);
   for (const auto& [caller, calls] : ignored_) {
     VESPER_CHECK(calls.first <= calls.last);

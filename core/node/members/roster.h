@@ -4,9 +4,9 @@
 // simulator.
 //
 // Frames go only to an address that the cluster has recorded, or that this node's operator has
-// written. Frames are accepted only from the process that answers at that address. If a node has
-// missed a membership change, the peers that connect to the node tell it the addresses in their own
-// logs.
+// configured. Frames are accepted only from the process that answers at that address. A **caller**
+// is a process that connects to this node. Each caller reports the addresses in its own log, so a
+// node that has missed a membership change still learns the new addresses.
 #pragma once
 
 #include <map>

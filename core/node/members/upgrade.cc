@@ -68,7 +68,7 @@ std::optional<Answer> Upgrade::append_raise(Instant now) {
 
 void Upgrade::raise_format(ClusterVersion to) {
   format_ = to;
-  raise_term_ = {};  // a leader may raise twice in one term
+  raise_term_ = {};  // a leader may raise the version twice in one term
   in_.wal.raise_format(to);
 }
 

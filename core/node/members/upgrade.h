@@ -27,7 +27,7 @@ class Upgrade {
   };
   explicit Upgrade(const Inputs& inputs) : in_(inputs) {}
 
-  // Requires: this node is the leader, and no other raise is pending.
+  // Requires: this node is the leader, and no other RaiseVersion request is pending.
   void take(RequestId id, const RaiseVersion& request, Instant now);
   void on_request(NodeId from, VersionRequest request) { asked_[from] = request.poll; }
   void on_reply(NodeId from, const VersionReply& reply);
@@ -36,8 +36,8 @@ class Upgrade {
   std::optional<Answer> append_raise(Instant now);
   void answer_raise();
 
-  // The data directory's format, including a raise that is not durable yet. The WAL stores the
-  // raise before any later entry.
+  // The data directory's format, even if the change to this format is not durable yet. The WAL
+  // stores the change before any later entry.
   ClusterVersion format() const { return format_; }
   void raise_format(ClusterVersion to);
   void raise_format_for(const std::vector<raft::Entry>& entries);
@@ -60,7 +60,7 @@ class Upgrade {
   ClusterVersion raise_to_;  // the version that the last request asked for
   std::optional<Poll> poll_;
   std::map<NodeId, std::uint64_t> asked_;  // polls to answer in the next turn
-  Term raise_term_;                        // the last term in which this node appended a raise
+  Term raise_term_;                        // the last term in which append_raise added an entry
 };
 
 }  // namespace vesper::node
