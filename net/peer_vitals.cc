@@ -55,7 +55,8 @@ void PeerVitals::on_received(const SharedBytes& frame) {
     round.second = reply->round;
   if (round == *peer->timed)
     peer->round_trips.add(std::chrono::steady_clock::now() - peer->timed_at);
-  // A later round or term also ends the measurement: the awaited reply then counts as lost.
+  // A reply to a later heartbeat, or a message of a later term, also ends the measurement: the
+  // awaited reply then counts as lost.
   if (round >= *peer->timed) peer->timed.reset();
 }
 

@@ -1,4 +1,5 @@
-// Measures the traffic and the round-trip time to each other member, for /metrics. Vitals owns it.
+// Measures the traffic and the round-trip time to each other member, for /metrics. Vitals owns this
+// class.
 #pragma once
 
 #include <map>

@@ -1,8 +1,8 @@
 // Limits the memory of large results, such as those of range reads, that transports are still
 // sending. A result shares its records with the store, and **pins** (keeps alive) the records that
-// the store frees meanwhile. When memory is short, the results of stalled clients are dropped. For
-// clients that keep reading (core/node/api/steady.h), writes and long reads are delayed first, and
-// results are dropped only as a last resort. Service owns this class.
+// the store frees meanwhile. When memory is short, the results of stalled clients are dropped. The
+// results of clients that keep reading (core/node/api/steady.h) are dropped only as a last resort:
+// the node first delays new writes and long reads. Service owns this class.
 #pragma once
 
 #include <list>
@@ -19,33 +19,35 @@ class UnreadResults {
  public:
   // How much the node's store has freed so far.
   struct Freed {
-    std::uint64_t restored = 0;  // NodeView::restored
+    std::uint64_t restored = 0;  // how often a leader's snapshot has replaced the store
     bool is_all = false;         // the store is empty, as while it loads a leader's snapshot
-    std::uint64_t bytes = 0;     // Table::freed_memory
+    std::uint64_t bytes = 0;     // the total memory of the freed records (Table::freed_memory)
   };
 
   // One result that is being sent. A transport derives its own class from this one.
   class Result {
    public:
-    // `outcome` holds the result's records until they are sent. It is null if the records are held
-    // elsewhere.
+    // `outcome` holds the result's records until they are sent. `outcome` is null if the records
+    // are held elsewhere.
     Result(UnreadResults& all, const Freed& freed, std::shared_ptr<const kv::Outcome> outcome);
     virtual ~Result() { leave(); }
     Result(const Result&) = delete;
     Result& operator=(const Result&) = delete;
 
    protected:
-    // Call it after construction, and whenever the client has read more. `own`: the memory that
-    // only this result holds. `shared`: an upper bound on the memory of the result's records.
+    // Call on_progress() after construction, and whenever the client has read more. `own`: the
+    // memory that only this result holds. `shared`: an upper bound on the memory of the result's
+    // records.
     void on_progress(std::uint64_t own, std::uint64_t shared);
-    // Must release the result's own and shared memory. The result's call fails.
+    // Must release the result's own and shared memory. The request that produced the result then
+    // fails.
     virtual void drop() = 0;
 
    private:
     friend class UnreadResults;
     // An audit looks up each of the result's records in the store, to find those that are really
-    // pinned. Without it, all memory that the store frees would count as pinned, even for other
-    // keys.
+    // pinned. Without an audit, all memory that the store frees would count as pinned, even the
+    // memory of records that are not in the result.
     struct Audit {
       std::uint64_t freed = 0;  // Freed::bytes when the audit began
       std::uint64_t pinned = 0;

@@ -1,6 +1,6 @@
-// The invariants of the service and its parts after Service::run. Only the simulator and tests
-// check them.
-// The handlers of streams have further assertions in their own files.
+// Checks the invariants that hold for the service and its parts after Service::run. Only the
+// simulator and tests run these checks. The handlers of streams have further assertions in their
+// own files.
 #include <algorithm>
 
 #include "core/service/service.h"
@@ -21,7 +21,7 @@ void Service::verify() const {
   VESPER_CHECK(!node_.has_stopped() || calls_.empty());
   VESPER_CHECK(phase_ != Phase::kStarting || timers_.now() < phase_ends_);
   VESPER_CHECK(!is_prepared_ || is_draining());
-  // The node knows whether long reads have to wait.
+  // The memory pressure that was reported to the node says correctly whether long reads must wait.
   VESPER_CHECK(pressure_.has_unread_replies == results_.is_full());
   for (const auto& [id, handler] : calls_) handler->verify();
 }
@@ -31,7 +31,8 @@ void Service::verify() const {
 void Handler::verify() const {
   VESPER_CHECK(!is_over_);
   VESPER_CHECK(is_long_lived_ || !has_replied_);
-  // A deferred step cannot wait for ever: a timer will send the call to another member.
+  // A step that waits until this member is fit to serve cannot wait for ever: the timer patience_
+  // will end the call with an error that tells the client to try another member.
   VESPER_CHECK(deferred_.empty() || patience_.is_pending());
   // A call with a deadline always has a timer that will end it.
   VESPER_CHECK(deadline_.is_pending() == options_.timeout.has_value());
@@ -70,7 +71,8 @@ void Timers::verify() const {
 // --- Logins ---
 
 void HashQueue::verify() const {
-  // Each client with a job has one turn, and each job is in one client's queue.
+  // Each client with a job appears once in turns_ (the order in which clients are served), and each
+  // job is in one client's queue.
   VESPER_CHECK(turns_.size() == queues_.size());
   std::size_t queued = 0;
   for (const auto& [client, queue] : queues_) {
@@ -85,7 +87,8 @@ void HashQueue::verify() const {
 
 void Authenticator::verify() const {
   hashes_.verify();
-  constexpr std::size_t kLeastBound = 4;  // eviction removes a quarter, so it needs four tokens
+  // Eviction removes a quarter of the tokens, rounded down, so it does nothing below four tokens.
+  constexpr std::size_t kLeastBound = 4;
   VESPER_CHECK(tokens_.size() <= std::max(remembered_max_, kLeastBound));
   VESPER_CHECK(logins_.size() <= std::max<std::size_t>(remembered_max_, 1));
   for (const auto& [name, known] : tokens_) {
@@ -116,7 +119,8 @@ void UnreadEvents::verify() const {
   if (cached_.empty()) return;
   std::uint64_t bytes = 0;
   for (const kv::Event& event : cached_) {
-    // A cached delete must be a tombstone, or it would keep a value alive that is not counted.
+    // A cached deletion must hold a tombstone, not the deleted record. That record would keep its
+    // value in memory, and the cache would not count the value's size.
     VESPER_CHECK(event.change.deleted_at == 0);
     bytes += event.memory();
   }

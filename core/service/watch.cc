@@ -22,10 +22,12 @@ constexpr std::size_t kWatcherBytes = 512;
 constexpr FixedWait kNoticeTime{WaitKind::kNotice, Duration::seconds(5)};
 // The longest interval between two runs of check_history().
 constexpr FixedWait kHistoryCheckTime{WaitKind::kNotice, Duration::seconds(2)};
-// A stream lags if more messages than this wait for its client. etcd's queue has this length.
+// A stream lags if more messages than this wait for its client. The number is the length of a watch
+// stream's queue in etcd.
 constexpr std::size_t kLagMessages = 128;
 
-// How many messages the events up to `until` need, with one for each watcher and revision.
+// Counts the messages for the events up to the revision `until`, assuming one message for each pair
+// of watcher and revision.
 std::size_t count_messages(const node::News& news, kv::Revision until) {
   std::size_t count = 0;
   for (const node::Delivery& delivery : news.deliveries) {
@@ -39,8 +41,9 @@ std::size_t count_messages(const node::News& news, kv::Revision until) {
 }
 
 // Returns the leading events that may share a message: all events up to the revision `backlog_end`,
-// or, if there are none, the events of one revision. etcd batches only in these two cases, so many
-// clients read only the first event of a message.
+// or, if there are none, the events of one revision. etcd, too, puts several events into one
+// message only for a backlog or for a single revision. Batching more would break the many clients
+// that read only the first event of a message.
 std::span<const kv::Event> next_batch(std::span<const kv::Event> events, kv::Revision backlog_end) {
   const kv::Revision last = std::max(events.front().revision(), backlog_end);
   const auto is_later = [last](const kv::Event& each) { return each.revision() > last; };
@@ -53,8 +56,8 @@ struct MessageSize {
 };
 
 // Sizes the next message: as many whole revisions as fit into `bytes_max`. If even the first
-// revision does not fit, the message has a fragment of it, or all of it if `takes_fragments` is
-// false.
+// revision does not fit, the message has a fragment of that revision, or the whole revision if
+// `takes_fragments` is false.
 MessageSize next_message(std::span<const kv::Event> events, std::uint64_t bytes_max,
                          bool takes_fragments) {
   MessageSize size;
@@ -174,8 +177,8 @@ class WatchHandler final : public StreamHandler {
 
   // --- From the node ---
 
-  // A new poll lets the node free the history behind the previous poll's events. The messages in
-  // unread_ are encoded from that history, so the poll waits until they are sent.
+  // A new poll lets the node free the part of the history that holds the previous poll's events.
+  // The events in unread_ are encoded from that history, so the new poll waits until they are sent.
   void poll() {
     if (unsent() > (unread_.empty() ? context_.config.unsent_bytes : 0)) return await_client();
     unread_.clear();
@@ -237,7 +240,8 @@ class WatchHandler final : public StreamHandler {
             next_message(rest, context_.config.watch_message_bytes, watcher.takes_fragments);
         const auto part = rest.first(size.events);
         rest = rest.subspan(part.size());
-        const bool is_fragment = watcher.takes_fragments && !rest.empty();  // clients join them
+        // The client joins the fragments into one response.
+        const bool is_fragment = watcher.takes_fragments && !rest.empty();
         const kv::Revision reached = rest.empty() || is_fragment ? until : part.back().revision();
         send(reached, WatchEvents{delivery.id, news, part, size.bytes, is_fragment, unread});
       }
@@ -299,7 +303,7 @@ class WatchHandler final : public StreamHandler {
   // A notice is either for one watcher or for the whole stream. The choice depends on the client:
   // - python-etcd3 mistakes a watcher's notice for an event, so the default is a stream's notice.
   // - etcd3 for Node.js throws on a stream's notice. All its watchers ask for notices, so such
-  //   watchers get their own.
+  //   watchers each get their own notice.
   // - Older Go clients resume at a notice's revision, so a stream's notice could make a busy
   //   watcher get an event twice. Go clients (options_.rotates) get a notice for each watcher.
   void notify_at_risk(kv::Revision progress) {
@@ -331,7 +335,8 @@ class WatchHandler final : public StreamHandler {
   Timers::Timer history_check_{context_.timers};
   kv::Revision at_risk_ = 0;             // earlier revisions may soon be compacted
   kv::Revision least_told_ = INT64_MAX;  // every watcher was told at least this revision
-  // The next four members track the client's progress while the handler waits for it to read.
+  // The next four fields track the client's progress while the handler waits for the client to
+  // read.
   Timers::Timer client_check_{context_.timers};
   std::vector<std::shared_ptr<UnreadEvents>> unread_;
   std::size_t unsent_before_ = 0;  // unsent() at the last check of the client

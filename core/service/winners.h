@@ -1,7 +1,9 @@
-// Remembers which recent calls have won a lock or an election at this member, so that a holder that
-// asks again causes no write. A call that is still waiting may give up and delete its key, so a
-// second call with that key must put the key again. Once the first call has won, that put is not
-// needed. Each call is identified by the revision at which it put its key. Service owns this class.
+// Remembers which recent calls have won a lock or an election at this member, so that no write is
+// needed if the holder asks for the same lock again. Calls with the same name and lease share one
+// key. A call that is still waiting may give up and delete that key, and a second call prevents the
+// deletion by putting the key again. A call that has won no longer gives up, so the second call can
+// then skip its put. Each call is identified by the revision at which it put its key. Service owns
+// this class.
 #pragma once
 
 #include <set>

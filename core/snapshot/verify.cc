@@ -63,8 +63,8 @@ void SnapshotIntake::verify() const {
     VESPER_CHECK(unfinished_ == incoming_->id.last.index);
     VESPER_CHECK(incoming_->loader.fed() < incoming_->id.bytes);
     VESPER_CHECK(incoming_->unsynced < options_.sync_bytes);
-    // Removing the leftover file of a refused snapshot would remove the incoming file, because both
-    // have the same name.
+    // Removing the leftover file of a refused snapshot would remove the file of the incoming
+    // snapshot, because both files have the same name.
     VESPER_CHECK(!has_leftover_);
   }
   for (std::size_t i = 0; i < complete_.size(); ++i) {
@@ -79,7 +79,7 @@ void BackupImage::verify() const {
   keys_.verify();
   leases_.verify();
   VESPER_CHECK(taken_ + encoded_.size() <= header_.file_bytes());
-  // The last block follows the last record.
+  // The file's last block is encoded only after all records have been read.
   VESPER_CHECK(taken_ + encoded_.size() < header_.file_bytes() || is_read());
 }
 

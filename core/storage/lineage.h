@@ -1,7 +1,7 @@
-// Reads and writes the file `lineage`, which keeps two restores of the same backup from mixing
-// (core/node/members/lineage.h). A member has this file if it was restored separately from the
-// other members. The file lists the known incarnations (random ids of data directories) of the
-// cluster's initial members, and is replaced atomically.
+// Reads and writes the file `lineage`, which keeps members from two different restores of one
+// backup from forming a cluster together (core/node/members/lineage.h). A member has this file if
+// it was restored separately from the other members. The file lists the known incarnations (random
+// ids of data directories) of the cluster's initial members, and is replaced atomically.
 #pragma once
 
 #include <vector>

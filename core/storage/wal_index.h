@@ -1,6 +1,7 @@
 // Maps the index of a Raft entry to its place in the WAL's files. The WAL writes records in batches
-// ("groups"). WalIndex keeps one extent for many groups, so that it stays small however many
-// entries there are. Wal owns the WalIndex, and adds each group once the group is durable.
+// ("groups"). WalIndex keeps one extent (a range of a file) for many groups, so that the index
+// stays small however many entries there are. Wal owns the WalIndex, and adds each group once the
+// group is durable.
 #pragma once
 
 #include <deque>
@@ -60,7 +61,8 @@ class WalIndex {
     return Index(0);
   }
 
-  // The log has the segments from `oldest` to `current`, and `current` is written up to `end`.
+  // Checks the extents against a WAL that has the segments from `oldest` to `current`, where
+  // `current` is written up to the offset `end`.
   void verify(std::uint64_t oldest, std::uint64_t current, std::uint64_t end) const;
 
  private:
@@ -69,7 +71,7 @@ class WalIndex {
                                 [entry](const Extent& each) { return each.first <= entry; });
   }
 
-  std::deque<Extent> extents_;  // by `first`, and in the order of the log
+  std::deque<Extent> extents_;  // sorted by `first`, which is also their order in the WAL
 };
 
 }  // namespace vesper::storage

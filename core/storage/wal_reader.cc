@@ -15,8 +15,8 @@ bool add_entries(ByteView body, std::vector<raft::Entry>& run) {
     if (!record.ok()) return false;
     auto* const entry = std::get_if<raft::Entry>(&record.value());
     if (entry == nullptr) continue;
-    // After a record of kind kTruncation or kRestart, the indexes jump. Drops the earlier entries
-    // that the new entry does not continue.
+    // After a record of kind kTruncation or kRestart, the entries' indexes jump. To keep `run`
+    // consecutive, this loop drops entries from its end until the new entry directly follows.
     while (!run.empty() && run.back().index().next() != entry->index()) run.pop_back();
     run.push_back(std::move(*entry));
   }
@@ -103,7 +103,8 @@ Status WalReader::scan(const raft::Log& log, Index after, const Visit& visit) co
     if (!run.ok()) return run.error();
     for (const raft::Entry& entry : run.value()) {
       if (entry.index() != next || !log.contains(entry.position())) continue;
-      if (wal_.index().find(next).first != read.extent.first) break;  // rewritten further on
+      // If a later extent has a newer copy of this entry, the scan continues in that extent.
+      if (wal_.index().find(next).first != read.extent.first) break;
       if (!visit(entry)) return {};
       next = next.next();
     }

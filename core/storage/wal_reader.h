@@ -1,6 +1,6 @@
 // Reads entries back from the write-ahead log after they have been evicted from memory. The node
 // needs such entries for a lagging follower, and to apply a long log. WalReader verifies the
-// entries as recovery does, and never writes to the disk.
+// checksums of what it reads, and never writes to the disk.
 #pragma once
 
 #include <map>
@@ -27,7 +27,7 @@ class WalReader {
   std::uint64_t memory() const;
 
   // Visits the entries of `log` after `after`, evicted or not, until `visit` returns false.
-  // Blocking; start-up only. Errors: as on_disk_done.
+  // Blocking; start-up only. Errors: any error of a disk read; kCorruption.
   using Visit = std::function<bool(const raft::Entry&)>;
   Status scan(const raft::Log& log, Index after, const Visit& visit) const;
 

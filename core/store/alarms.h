@@ -27,7 +27,7 @@ class Alarms {
   // Loads the alarms at the start of `bytes`, and advances `bytes` past them. Does nothing if the
   // encoding is still incomplete. Errors: kInvalid.
   Status load(ByteView& bytes);
-  // 0 if none is raised.
+  // Returns 0 if no alarm is raised.
   std::uint64_t state_hash() const;
 
  private:

@@ -6,7 +6,8 @@ namespace vesper::kv {
 
 namespace {
 
-// A single key counts as 0, because the request size limit already bounds the number of such keys.
+// Counts the keys in `range`. A range without an end names a single key and counts as 0, because
+// the limit on a request's size already bounds how many single keys a request can name.
 std::uint64_t keys_in(const KeyRange& range, const Table& keys) {
   return range.end.empty() ? 0 : static_cast<std::uint64_t>(keys.count(range));
 }
@@ -16,9 +17,9 @@ std::uint64_t scan_cost(const Compare& compare, const Table& keys) {
   return keys_in(compare.keys, keys) * (1 + compared / Work::kBytesOfKey);
 }
 
-// This overestimates a read with a limit at an earlier revision or in descending order. But the
-// cost decides whether a log entry fails, and all members must agree on that. So only a new cluster
-// version may lower the estimate.
+// If a read has a limit, and is at an earlier revision or in descending order, this estimate is too
+// high. But the estimate decides whether a transaction in the Raft log is refused, and all members
+// must make the same decision. So only a new cluster version may lower the estimate.
 std::uint64_t scan_cost(const Range& range, const Table& keys) {
   const std::uint64_t all = keys_in(range.keys, keys);
   if (range.revision > 0 && range.revision != keys.revision()) return all;
@@ -72,7 +73,8 @@ std::uint64_t copy_cost(const Operation& operation, const Table& keys) {
 
 std::optional<Failure> copy_refusal(std::uint64_t copied, const Table& keys,
                                     std::uint64_t history_max) {
-  if (copied <= Work::kBytesOfKey) return std::nullopt;  // no more than any request costs
+  // Such a short copy is never refused, because it costs no more than handling one key.
+  if (copied <= Work::kBytesOfKey) return std::nullopt;
   const std::uint64_t most = history_max / 2 + limits::kCopiedBytes;
   if (copied > most) return Failure::kCopiesTooMuch;
   const std::uint64_t excess = std::max(keys.history_memory(), history_max) - history_max;

@@ -19,8 +19,9 @@ std::uint64_t scan_cost(const Transaction& transaction, const Table& keys);
 // without a scan.
 std::uint64_t scan_cost(const Operation& write, const Table& keys);
 
-// The bytes of old values that puts with `keeps_value` copy. For a transaction, the more expensive
-// branch counts.
+// The bytes that the operation copies from existing values. A put with `keeps_value` (etcd's
+// ignore_value) copies the key's current value. For a transaction, the more expensive branch
+// counts.
 std::uint64_t copy_cost(const Operation& operation, const Table& keys);
 // Decides whether to refuse a write whose copy_cost() is `copied`. Without this limit, short log
 // entries that copy long values could grow the history faster than the leader compacts it.

@@ -32,8 +32,8 @@ class CountHistory {
   bool rewrites_for(Delta delta) const {
     return delta.revision < end_.revision && late_.keys != 0 && late_.revision != delta.revision;
   }
-  // Inserts `deltas`, and rewrites the blocks from their earliest revision on. Requires: `deltas`
-  // is normalized.
+  // Inserts `deltas`, and rewrites the blocks from the earliest revision in `deltas` on. Requires:
+  // `deltas` is normalized.
   void merge(Deltas deltas);
   // May drop the deltas up to this revision. Takes amortized constant time.
   void forget_through(Revision revision);
@@ -41,8 +41,9 @@ class CountHistory {
   void verify() const;
 
  private:
-  // Has a varint for each created or deleted key: twice the distance from the previous revision,
-  // plus 1 for a deletion. A block is as large as a cache line.
+  // A block has a varint for each creation or deletion of a key. The varint is twice the number of
+  // revisions since the previous creation or deletion, plus 1 for a deletion. A block is as large
+  // as a cache line.
   struct Block {
     Delta start;  // the last revision before this block, and the sum of all deltas before it
     std::uint8_t size = 0;
@@ -56,7 +57,7 @@ class CountHistory {
   void append(Delta delta);
 
   std::vector<Block> blocks_;
-  Delta end_;  // the start of the next block
+  Delta end_;  // the value of Block::start for a block that would be appended now
   // A sweep (a large range delete that runs in steps, see table.h) deletes keys at a revision that
   // is no longer the newest. Such deletions are summed here, so that the later blocks are not
   // rewritten for each key.

@@ -120,9 +120,9 @@ void KeyTree::count(Node* leaf, CountHistory::Delta delta) const {
   }
 }
 
-// Drops a history that is too long to rewrite. For revisions before the restart, the node's
-// children are counted instead. A parent's history is computed from its children's, so it restarts
-// too.
+// Drops a history that is too long to rewrite. The node then has no count for revisions before
+// `history_from`, so queries add up its children instead. The histories of the node's ancestors are
+// dropped too, because a parent's history is computed from its children's histories.
 void KeyTree::restart_history(Node& node) {
   for (Node* each = &node; each != nullptr && each->history; each = each->parent) {
     each->history_from = std::max({each->history_from, each->changed_at, node.history_from});
@@ -181,8 +181,8 @@ void KeyTree::recount(Node& node) {
     earliest = std::min(earliest, child.node->empty_before);
     last = std::max(last, child.node->changed_at);
   }
-  // A leaf keeps its previous bounds if they are tighter. `earliest` and `last` cover all records,
-  // including those that neither create nor delete a key.
+  // A leaf keeps its previous `empty_before` and `changed_at` if they are tighter bounds. They can
+  // be tighter because `earliest` and `last` also cover puts that only update an existing key.
   node.empty_before = node.height > 0 ? earliest : std::max(node.empty_before, earliest);
   node.changed_at = node.height > 0 ? last : std::min(node.changed_at, last);
 }

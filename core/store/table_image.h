@@ -3,8 +3,9 @@
 // once it is read. So the image keeps only unread records alive, however much is written meanwhile.
 //
 // An image has two parts. The **base** is the records from before the compacted revision that were
-// still current at that revision; collect() gathers references to them. The **changes** since then
-// are read directly from the table; follow() saves those that the table is about to free.
+// still current at that revision; collect() gathers references to them. The **changes** are the
+// puts and deletions from the compacted revision on. They are read directly from the table, and
+// follow() saves the changes that the table is about to free.
 #pragma once
 
 #include <deque>
@@ -28,14 +29,15 @@ class TableImage {
   // Does one step of collecting. Call it repeatedly until is_collected().
   void collect(Work& work);
   bool is_collected() const { return has_base_ && counted_ == end_; }
-  // These four require is_collected().
+  // The next four functions require is_collected().
   std::uint64_t records() const { return records_; }
   std::uint64_t json_records() const { return json_records_; }
   bool is_read() const { return runs_.empty() && next_ == end_; }
   Record take();  // requires !is_read()
 
-  // Saves what the image still needs of the changes that the table has compacted, so that the table
-  // can free them. True: `work` ran out, so call it again.
+  // Goes through the changes that the table has compacted, and saves the records that the image
+  // still needs, so that the table can free those changes. True: `work` ran out, so call follow()
+  // again.
   bool follow(Work& work);
   // Whether follow() is blocked until the reader takes more records.
   bool awaits_reader() const;

@@ -13,7 +13,7 @@ void StateMachine::verify(Index applied) const {
   sessions_.verify(newest);
   origins_.verify(newest);
   // The lease clock and the token epoch stay 0 before cluster version 4, because members that run
-  // an older release could not load them.
+  // an older release could not load a snapshot with other values.
   VESPER_CHECK(version_ >= kVersion4 ||
                (store_.lease_clock() == Duration() && store_.users().token_epoch() == 0));
   // Once a log entry is fully applied, the table has no unfinished revision.

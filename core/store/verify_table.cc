@@ -229,7 +229,7 @@ void ChangeReader::verify() const {
 }
 
 void TableImage::verify() const {
-  // The table still has each unread change that the image has not taken over.
+  // The table still has each unread change that the image has not saved in own_changes_.
   const std::uint64_t in_table = next_ + own_changes_.size();
   VESPER_CHECK(in_table == end_ || (in_table < end_ && in_table >= table_.freed_changes()));
   VESPER_CHECK(next_ <= counted_ && counted_ <= end_);

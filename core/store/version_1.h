@@ -3,7 +3,8 @@
 // Version 1 had no revisions, and each member upgrades from a snapshot at a different index. If
 // every put of version 1 raised the revision, the members would reach different revisions. So until
 // the entry that raises the cluster version, a put replaces its key without history
-// (Table::overwrite). Loading a snapshot then gives the same state as applying its entries.
+// (Table::overwrite). Loading a snapshot then gives the same state as applying the log entries that
+// the snapshot covers.
 #pragma once
 
 #include <optional>
@@ -15,9 +16,10 @@
 
 namespace vesper::kv {
 
-// Set in a put's session id if the client names its session as in version 1: by the raw id. A raw
-// id can be guessed, so such a put may use only a session that has no owner. The put's value is the
-// client's unchanged JSON text, because the session recognises a retry by that text.
+// This bit is set in a put's session id if the client has named its session by the raw id, as
+// clients of version 1 do. A raw id can be guessed, so such a put may use only a session that has
+// no owner. The put's value is the client's unchanged JSON text, because the session recognises a
+// retry by that text.
 inline constexpr std::uint64_t kPlainSessionBit = std::uint64_t{1} << 63;
 
 // Removes the quotes and escapes with which version 1 stored a JSON string. Nullopt: `json` is not

@@ -37,7 +37,8 @@ Result<std::vector<ListenUrl>> parse_listen_urls(std::string_view text);
 // returns the first URL, or an empty string if there is none.
 std::string url_for_clients(const raft::Urls& urls);
 
-// "NAME=URL,NAME=URL". A name is repeated for each of its URLs. Errors: kInvalid, kLimit.
+// Parses "NAME=URL,NAME=URL". A member with several URLs appears once for each URL. Errors:
+// kInvalid, kLimit.
 Result<node::InitialCluster> parse_initial_cluster(std::string_view text, std::string_view token);
 
 // Returns the peer URLs that `cluster` lists for the member `own`, if they resolve to the same

@@ -12,7 +12,8 @@ class Backend {
  public:
   virtual ~Backend() = default;
 
-  // These five have the same contracts as in service::Service (core/service/service.h).
+  // The next five functions have the contracts of the functions of the same names in
+  // service::Service (core/service/service.h).
   virtual service::CallId open(service::Request&& request, service::CallOptions&& options,
                                std::unique_ptr<service::Responder> responder) = 0;
   virtual void on_message(service::CallId id, const service::Message& message) = 0;

@@ -49,7 +49,7 @@ class CallFields {
   std::string& field(std::string_view name) {
     return ((((out_ += ',') += '"') += name) += '"') += ':';
   }
-  // For text that needs no escapes.
+  // Appends a string field. Requires: `value` needs no JSON escapes.
   void word(std::string_view name, std::string_view value) {
     ((field(name) += '"') += value) += '"';
   }

@@ -11,7 +11,7 @@ namespace {
 constexpr std::size_t kEchoedBytes = 64 * 1024;
 // The maximum size of a request body, except for etcd's JSON methods.
 constexpr std::size_t kBodyBytes = 1024 * 1024;
-// In the order of api::Call.
+// The route's name for each alternative of the variant api::Call, in the variant's order.
 constexpr auto kRouteNames = std::to_array<std::string_view>(
     {"GET /request", "PUT /request", "POST /session", "POST /move-leader", "GET /members",
      "POST /members", "POST /snapshot", "GET /snapshot", "POST /raise-version",

@@ -34,7 +34,7 @@ struct FinishedCall {
   bool is_long_lived = false;     // a stream or a lock, which lasts as long as clients want
   CallResult result = CallResult::kOk;
   std::uint64_t request_bytes = 0;            // approximate size of the request's keys and values
-  std::uint64_t reply_bytes = 0;              // approximate too; a long reply is only sampled
+  std::uint64_t reply_bytes = 0;              // estimated; from a sample, if the reply is long
   std::uint64_t keys_read = 0;                // records or events returned
   std::uint64_t keys_in_range = 0;            // keys in the read ranges, before limits and filters
   const service::RpcError* error = nullptr;   // null if the result is kOk

@@ -11,7 +11,8 @@ namespace vesper::net::api {
 
 namespace {
 
-// Indexed by the enum Check. kNoSpace needs no name, because only /health runs that check.
+// Indexed by the enum Check. kNoSpace needs no name, because only /health runs that check, and the
+// reply of /health does not name its checks.
 constexpr std::string_view kCheckNames[] = {"", "data_corruption", "serializable_read",
                                             "linearizable_read", "non_learner"};
 
@@ -29,8 +30,9 @@ HttpReply text_reply(int status, std::string text) {
   return {.status = status, .body = std::move(text), .content_type = "text/plain; charset=utf-8"};
 }
 
-// A failed liveness probe (/livez, /health?serializable=true) gets the node restarted. So those
-// probes depend neither on other nodes nor on alarms.
+// A failed liveness probe (/livez, /health?serializable=true) gets the node restarted. A restart
+// cannot repair another node or clear an alarm, so liveness probes depend neither on other nodes
+// nor on alarms.
 std::optional<CheckHealth> CheckHealth::parse(std::string_view target) {
   const std::string_view path = path_of(target);
   CheckHealth probe{.is_json = path == "/health"};

@@ -1,6 +1,7 @@
 // Explains why a bootstrap does not finish, if the cause is an initial member whose data directory
-// belongs to an earlier, smaller cluster. That member serves its old cluster and never takes part.
-// While this node waits, it asks the initial members for their member lists, and logs a warning.
+// belongs to an earlier, smaller cluster. That member serves its old cluster and never takes part
+// in the bootstrap. While this node waits, it asks the initial members for their member lists, and
+// logs a warning.
 #pragma once
 
 #include "net/loop/event_loop.h"
@@ -15,7 +16,7 @@ std::string old_directory_warning(std::string_view member, std::size_t listed);
 
 class InitialClusterCheck : private Reactor::User {
  public:
-  // Adds itself to the runtime's loop. Both arguments must outlive it.
+  // Adds itself to the runtime's loop. Both arguments must outlive this object.
   InitialClusterCheck(Runtime& runtime, PeerClient& client);
 
  private:

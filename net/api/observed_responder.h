@@ -1,5 +1,6 @@
-// The base class of each protocol's Responder. It fills in a FinishedCall without allocating
-// memory, and passes the FinishedCall to the observers before the client gets its answer.
+// The base class of each protocol's Responder. It fills in a FinishedCall and passes it to the
+// observers before the client gets its answer. The class allocates memory only if an observer wants
+// a copy of the request.
 #pragma once
 
 #include <array>
@@ -28,7 +29,7 @@ class ObservedResponder : public service::Responder {
   ObservedResponder(const ObservedResponder&) = delete;
   ObservedResponder& operator=(const ObservedResponder&) = delete;
 
-  // Call it before the service gets the request.
+  // Call observe() before the service gets the request.
   void observe(const service::Request& request);
 
   void send(const service::Reply& reply) final;
@@ -40,7 +41,7 @@ class ObservedResponder : public service::Responder {
   void on_long_lived() override { call_.is_long_lived = true; }
 
  protected:
-  // The protocol's part of send and end.
+  // send() and end() call these functions to write to the client in the derived class's protocol.
   virtual void write_reply(const service::Reply& reply) = 0;
   virtual void write_end(const service::Ending& ending) = 0;
   // Requires: the call has ended, or is a unary call whose reply has been passed to send().

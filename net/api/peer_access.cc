@@ -9,7 +9,9 @@ namespace vesper::net::api {
 
 namespace {
 
-constexpr std::chrono::seconds kAskingTimeout{1};  // also the pause between two rounds
+// The timeout for connecting to a peer, and the minimum interval between two rounds of asking the
+// peers for their member lists.
+constexpr std::chrono::seconds kAskingTimeout{1};
 constexpr std::chrono::seconds kReportLifetime{60};
 constexpr std::string_view kStatusClaim = "status";
 
@@ -24,9 +26,11 @@ std::string change_claim(const Runtime& runtime, std::string_view body) {
   return claim.append("\n").append(body);
 }
 
-// A member that has moved knows neither the term nor the latest members. Its proof is valid until
-// it has another address, and only if it has judged its client by the present rules. Empty: this is
-// no move.
+// Returns the text that the proof for a move (a change of a member's address) covers, or an empty
+// string if `body` is not a move. A member that has moved may know neither the current term nor the
+// latest members, so it cannot use change_claim(). This text has the member's old address instead,
+// so the proof expires with the move. The text also has a hash of the RBAC rules, so the proof is
+// valid only if the sender has authorised its client by the same rules as the receiver has.
 std::string move_claim(const Runtime& runtime, std::string_view body) {
   const auto change = ChangeMembers::parse(body);
   const auto* const move =
@@ -37,23 +41,27 @@ std::string move_claim(const Runtime& runtime, std::string_view body) {
                      body);
 }
 
-// Than the addresses that this node started with: the log has removed the member, or has its URL.
+// Whether the Raft log overrides the address that this node was given for the member `id` at
+// start-up. That is so if the log has removed the member, or has a URL for the member.
 bool log_knows_better(const raft::Raft& raft, NodeId id) {
   const raft::Configuration& members = raft.configuration();
-  // A log that ends before this node was added is older than those addresses.
+  // A log that has not yet added both this node and `id` is older than the start-up addresses.
   if (std::max(id, raft.id()) >= members.next_id()) return false;
   const raft::Member* const member = members.find(id);
   return member == nullptr || !member->address.empty();
 }
 
-// The member was removed or moved after the report. A change that is not committed may be undone.
+// Whether the member in `line` was removed, or got another address, after a peer made `report`.
+// Only committed changes count, because an uncommitted change may be undone.
 bool is_outdated(const raft::Raft& raft, const MemberList& report, const MemberLine& line) {
   if (report.index > raft.commit().value()) return false;
   const raft::Member* const member = raft.configurations().at(raft.commit()).find(line.id);
   return member == nullptr || (!member->address.empty() && member->address != line.address);
 }
 
-// A member may call from a host that the log does not have yet, if it must also prove a secret.
+// Whether the request may come from a member at a new host, which the Raft log does not list yet.
+// Such a request skips the check of the certificate's host. That is allowed only if the cluster has
+// a secret, which the caller must still prove to know.
 bool may_have_moved(const Runtime& runtime, const HttpRequest& request) {
   const bool is_public = runtime.own().secret.is_proof(Secret().proof(kStatusClaim), kStatusClaim);
   if (is_public || runtime.raft() == nullptr) return false;
@@ -62,7 +70,8 @@ bool may_have_moved(const Runtime& runtime, const HttpRequest& request) {
   return call.ok() && runtime.raft()->configuration().find(call.value().from) != nullptr;
 }
 
-// The caller may only be ahead of this node, or behind it.
+// The refusal invites a retry, because the caller may be a real member whose view of the cluster is
+// merely newer or older than this node's view.
 HttpReply not_a_member(std::string_view why) {
   HttpReply reply = error_reply(403, why);
   reply.headers.emplace_back("Retry-After", "1");
@@ -88,7 +97,7 @@ std::optional<HttpReply> PeerAccess::admit(HttpRequest& request) {
     return not_a_member(
         "the caller's certificate is not for the host of any member's peer URL; if it has moved, "
         "run `etcdctl member update` at another member");
-  if (path == "/peer") return std::nullopt;  // its handshake proves the secret
+  if (path == "/peer") return std::nullopt;  // the peer handshake checks the secret
   const std::string claim =
       path == "/status" ? std::string(kStatusClaim) : change_claim(runtime_, request.body);
   const std::string move = path == "/members" ? move_claim(runtime_, request.body) : "";
@@ -104,7 +113,8 @@ std::vector<std::string> PeerAccess::known_urls() const {
   std::vector<std::string> urls;
   const raft::Raft* const raft = runtime_.raft();
   for (const auto& [id, address] : runtime_.first_addresses()) {
-    if (id == runtime_.own().id) continue;  // its flag may be old, or the default
+    // Skips this node's own start-up address, which may be outdated or just a flag's default.
+    if (id == runtime_.own().id) continue;
     if (raft == nullptr || !log_knows_better(*raft, id)) urls.push_back(address.line);
   }
   if (raft == nullptr) return urls;

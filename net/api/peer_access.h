@@ -1,6 +1,6 @@
 // Decides whether a request at a peer-only listener comes from a member. Such a listener does not
-// use the clients' TLS settings, and may have no TLS, so it gives other callers nothing but
-// /version and the list of members. Router owns this class.
+// use the clients' TLS settings, and may have no TLS, so it gives callers that are not members
+// nothing but /version and the list of members. Router owns this class.
 //
 // A caller must prove that it knows the cluster's secret, if there is one. If the listener verifies
 // certificates, the caller's certificate must also be for the host of a member's peer URL. A member
@@ -17,10 +17,10 @@ class Runtime;
 
 namespace api {
 
-// These compute the value of the header Vesper-Proof. The proof for a change of members is valid
-// only while the term and the members stay the same, so an eavesdropper cannot replay it later.
-// Without a known leader, the proof for a move is tied to the member's old address and to the state
-// of the users instead.
+// These two functions compute the value of the header Vesper-Proof. The proof for a change of
+// members is valid only while the term and the members stay the same, so an eavesdropper cannot
+// replay it later. If the sender knows no leader, the proof for a change of a member's address is
+// tied to the old address and to the RBAC rules instead.
 std::string proof_for_status(const Runtime& runtime);
 std::string proof_for_change(const Runtime& runtime, std::string_view body);
 
@@ -45,7 +45,7 @@ class PeerAccess {
   // its own log may not name the current leader yet.
   std::vector<MemberList> reports_;
   LoopTime asked_at_;
-  std::deque<std::string> unanswered_;  // the URLs of this round; the first is being asked
+  std::deque<std::string> unanswered_;  // peer URLs still to ask; the first is being asked now
 };
 
 }  // namespace api

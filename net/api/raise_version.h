@@ -1,4 +1,4 @@
-// POST /raise-version: raises the cluster version to the newest that this program has.
+// POST /raise-version: raises the cluster version to the newest that this release supports.
 #pragma once
 
 #include "net/api/replies.h"

@@ -1,5 +1,6 @@
 // Decides which finished requests get a line in the log and in the audit log
-// (apps/manual/AUDIT.md). Router owns it; only the loop's thread calls it.
+// (apps/manual/AUDIT.md). Router owns RequestLog, and only the event loop's thread calls
+// RequestLog.
 #pragma once
 
 #include <optional>

@@ -216,8 +216,9 @@ HttpReply Router::on_status(const HttpRequest& request) {
                             api::report_memory(runtime_.memory(), service_, server_->budgets())});
 }
 
-// /cluster must work without a leader, so it uses only credentials that can be checked at once. The
-// reply includes the node's recent log lines only if that check succeeds.
+// /cluster must work without a leader, so it checks the caller's credentials only as far as this
+// node can do so without waiting. The reply includes the node's recent log lines only if the
+// credentials pass that check.
 std::optional<HttpReply> Router::on_cluster(HttpTicket ticket, const HttpRequest& request) {
   if (!server_->may_wait(ticket)) return overloaded_reply("too many requests in progress");
   const auto user = service_.user_of(auth::parse_credentials(request.credentials));

@@ -26,11 +26,11 @@ class Router : public ClientApi, private service::WallClock, private CallObserve
   // `server` sends the replies that are not ready at once, and must outlive the loop's thread. Call
   // this before the runtime starts.
   void set_server(HttpServer& server);
-  // For the metrics. The threads must outlive the router.
+  // Lets /metrics report the load of the I/O threads. The threads must outlive the router.
   void set_io_threads(const io::Threads& threads) { io_threads_ = &threads; }
   // Call before the loop starts. Errors: kIo.
   Status open_audit_log() { return request_log_.start(); }
-  // Begins a graceful stop. The runtime ends when that is complete.
+  // Begins a graceful stop. The runtime ends when the stop is complete.
   void drain();
 
   bool is_from_peer(std::string_view path) const override;

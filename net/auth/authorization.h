@@ -1,6 +1,6 @@
 // Parses and formats the HTTP header Authorization. The header holds a bare token, "Bearer" and a
-// token, or "Basic" and a user's name and password. A token consists of its proof followed by its
-// claims, in base64url without padding.
+// token, or "Basic" and a user's name and password. A token consists of a 32-byte cryptographic
+// proof, the expiry time and the user's name, in base64url without padding.
 #pragma once
 
 #include "core/service/passwords.h"

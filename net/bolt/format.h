@@ -30,7 +30,7 @@ inline constexpr std::uint32_t kBucketFlag = 1;
 
 enum class NodeKind : std::uint16_t { kBranch = 1, kLeaf = 2, kMeta = 4 };
 
-// FNV-1a.
+// The checksum is the 64-bit FNV-1a hash of the meta page's other fields, without the node header.
 inline std::uint64_t meta_checksum(ByteView page) {
   std::uint64_t sum = 0xcbf29ce484222325ULL;
   for (const std::byte each : page.subspan(kNodeHeaderBytes, kMetaSummedBytes))

@@ -3,8 +3,9 @@
 //
 // The first page must give the root's page and the file's size, before any data is known. So the
 // caller gives upper bounds for each bucket. The writer reserves pages for those bounds, puts the
-// root after them, and leaves unneeded pages free. Each leaf spans many pages, which wastes little
-// space on padding and keeps the reservation tight. bbolt splits such a leaf at its first change.
+// root after the reserved pages, and leaves unneeded pages free. Each leaf spans many pages, which
+// wastes little space on padding and keeps the reservation tight. bbolt splits such a leaf when it
+// first modifies the leaf.
 #pragma once
 
 #include <map>
@@ -20,7 +21,7 @@ inline constexpr std::uint64_t kWriterTransaction = 1;
 
 struct Layout {
   std::uint32_t page_bytes = 4096;
-  std::size_t leaf_bytes = std::size_t{64} * 1024;  // the size that ends a leaf; below 1 MiB
+  std::size_t leaf_bytes = std::size_t{64} * 1024;  // a leaf is full at this size; below 1 MiB
   std::size_t fan_out = 64;                         // children per branch; at least 3
 };
 

@@ -76,8 +76,9 @@ inline Status read_at(int file, const std::string& name, std::span<std::byte> to
   return error == 0 ? Status() : io_error("read", name, error);
 }
 
-// Fails unless the file system has `bytes` free. Call it before allocating space: an allocation
-// that is too large would briefly take all free space from other writers, again at every retry.
+// Fails unless the file system has `bytes` free. Call this function before allocating space. An
+// allocation that is too large briefly takes all free space from other writers before it fails, and
+// every retry would do so again.
 inline Status look_for_room(int file, const std::string& name, std::uint64_t bytes) {
   const std::optional<Room> room = room_at(file);
   if (!room) return io_error("check the free space for", name);

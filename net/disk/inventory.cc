@@ -47,7 +47,7 @@ void Inventory::remove(const std::string& name) {
 }
 
 // Forgets the checksums and samples that this write may overwrite. WAL writes normally append, so
-// that happens only during a repair.
+// data is overwritten only during a repair.
 void Inventory::before_write(const storage::WriteFile& write) {
   const std::lock_guard lock(mutex_);
   if (const auto known = writes_.files.find(write.name); known != writes_.files.end())

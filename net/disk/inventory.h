@@ -22,7 +22,7 @@ class Inventory {
   // renaming the file.
   void add(const std::string& name);
   void remove(const std::string& name);
-  // Call them around each write.
+  // Call before_write() before each write to a file, and after_write() after the write.
   void before_write(const storage::WriteFile& write);
   void after_write(const storage::WriteFile& write, int file);
 

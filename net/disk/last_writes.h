@@ -16,7 +16,7 @@
 namespace vesper::net {
 
 struct LastWrites {
-  // Consecutive writes.
+  // A range of a file that consecutive writes have filled, with the checksum of the written bytes.
   struct Extent {
     storage::FileRange range;
     std::uint32_t checksum = 0;
@@ -47,7 +47,8 @@ std::optional<Incarnation> incarnation_in(const std::string& directory);
 // Fails if the directory has a note, and its files lack a write that the note lists. Ignores a note
 // about another incarnation. Changes nothing on disk. Errors: kMismatch, kIo.
 Status check_last_writes_note(const std::string& directory);
-// Call it before a node changes the files. Errors: kIo.
+// Deletes the note, if there is one. Call this function before a node changes the directory's
+// files. Errors: kIo.
 Status remove_last_writes_note(const std::string& directory);
 
 }  // namespace vesper::net

@@ -41,11 +41,12 @@ ReturnedFiles::Verdict ReturnedFiles::judge(const LastWrites& writes) const {
                 "the member or restore that backup" +
                 (noted.ok() ? "" : ". It cannot prevent such a restart: " + noted.error().message)};
   }
-  // If this process has written nothing, there are no checksums, and even a copy from before its
-  // start passes the check above. So the verdict stays kUnknown.
+  // If this process has written nothing, there are no checksums, and even a copy from before the
+  // process started passes the check above. So the verdict stays kUnknown.
   const auto is_written = [](const auto& each) { return !each.second.extents.empty(); };
   if (std::ranges::none_of(writes.files, is_written)) return {};
-  static_cast<void>(remove_last_writes_note(path_));  // if this fails, the next start removes it
+  // If the note cannot be removed now, the next start removes it.
+  static_cast<void>(remove_last_writes_note(path_));
   return {State::kComplete, "its files have returned, and have its last write: restart it"};
 }
 

@@ -1,7 +1,7 @@
 // Watches the path of a data directory whose files have vanished, and decides whether the node's
-// files that reappear there are complete or outdated. Beside outdated files, ReturnedFiles writes a
-// note (last_writes.h) that keeps a node from starting on them. All calls block, so PosixDisk makes
-// them in its background queue.
+// files that reappear there are complete or outdated. If the files are outdated, ReturnedFiles
+// writes a note (last_writes.h) into their directory, which keeps a node from starting on them. All
+// calls block, so PosixDisk makes them in its background queue.
 #pragma once
 
 #include <string>

@@ -26,7 +26,8 @@ Room room_in(const struct statvfs& info, const struct statfs& kind) {
   std::uint64_t blocks = info.f_bavail;
   if (kind.f_type == EXT4_SUPER_MAGIC && kIsRoot) {
     // Root may use all free blocks, except those that ext4 keeps for itself: 2 % of the raw size,
-    // but at most 4,096 blocks. f_blocks is less than the raw size, so 1/32 of it is a safe bound.
+    // but at most 4,096 blocks. f_blocks is somewhat less than the raw size, so the code allows for
+    // 1/32 (about 3 %) of f_blocks.
     const auto kept = std::min<std::uint64_t>({info.f_blocks / 32, 4096, info.f_bfree});
     blocks = std::max<std::uint64_t>(blocks, info.f_bfree - kept);
   }

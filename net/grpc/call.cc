@@ -85,8 +85,8 @@ void GrpcCall::on_header(std::string_view name, std::string_view value) {
   context_.wake_at(head_.deadline);
 }
 
-// The host name is not checked, because etcd's clients send the name of one endpoint to all
-// members. DNS rebinding is not a risk here, because browsers use HTTP/2 only with TLS.
+// The host name in :authority is not checked, because etcd's clients send the name of one endpoint
+// to all members. DNS rebinding is not a risk here, because browsers use HTTP/2 only with TLS.
 void GrpcCall::on_headers_end() {
   head_.credentials = context_.identify(head_.credentials.authorization);
   if (client_ != context_.client) {
@@ -275,8 +275,9 @@ void GrpcCall::set_timeout(std::chrono::milliseconds time) {
 }
 
 // Restarts the timeout for a client that does not read. The longer timeout (idle_time) applies to
-// an open stream, which a client may pause for minutes. It also applies to a write's stream or
-// short reply: a client can repeat a read, but cannot ask again for a write's result.
+// an open stream, which a client may pause for minutes. If the call may have changed the store, the
+// longer timeout also applies to a finished stream and to a short reply, because a client can
+// repeat a read, but cannot ask again for a write's result.
 void GrpcCall::await_reader() {
   read_at_ = context_.loop.now();
   const bool is_write = effect() == Effect::kPossible;
@@ -329,7 +330,7 @@ void GrpcCall::abort() {
   cancel();
   if (!has_response_) return send_error(deadline_exceeded());
   output_.clear();
-  // A stream is reset with INTERNAL_ERROR, because after CANCEL clients do not resume their
+  // A streaming call is reset with INTERNAL_ERROR, because after CANCEL clients do not resume their
   // watchers.
   was_stream ? context_.framer.fail(id_) : context_.framer.cancel(id_, effect());
 }

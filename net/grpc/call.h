@@ -28,7 +28,7 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
   std::string_view method() const { return head_.method; }
   // Valid until HttpHandler::on_call returns.
   std::string_view request() const { return input_.message(); }
-  // The client wants an error at once if the node knows no leader.
+  // Whether the client has asked that the call fail at once if the node knows no leader.
   bool needs_leader() const { return head_.needs_leader; }
   // Whether the call has the metadata that only etcd's Go client sends.
   bool is_of_go_client() const { return head_.is_of_go_client; }
@@ -45,7 +45,8 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
   void set_effect(Effect effect) { effect_ = effect; }
   Effect effect() const;
 
-  // The handler answers once, with one of these. They do nothing if the call is over.
+  // The handler answers once, with reply() or fail(). These functions do nothing if the call is
+  // over.
   void reply(std::string_view message);
   void reply(std::shared_ptr<LongReply> message);
   void fail(const GrpcError& error);
@@ -122,7 +123,7 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
   bool is_answered_ = false;   // the framer has sent those headers
   LoopTime stalls_at_;         // when the call times out if it makes no progress
   LoopTime read_at_;           // when the client last read output, or output became ready
-  std::shared_ptr<ServerStream> stream_;  // in kStreaming
+  std::shared_ptr<ServerStream> stream_;  // set only in State::kStreaming
 };
 
 }  // namespace vesper::net

@@ -37,7 +37,8 @@ class CallInput {
   void end(ServerStream& stream) const;
 
  private:
-  static constexpr std::size_t kPrefixBytes = 5;  // of a message: u8 compressed, u32 length
+  // Each gRPC message has a prefix: a u8 flag that says whether it is compressed, and a u32 length.
+  static constexpr std::size_t kPrefixBytes = 5;
 
   void pass_on(std::string_view framed, const Rules& rules, ServerStream& stream);
 

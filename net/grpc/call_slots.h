@@ -1,9 +1,10 @@
 // Limits how many gRPC calls of one connection run at once, so that a burst does not use up the
-// client's share of requests. Each running call takes a slot, and further calls wait in a queue. A
-// long-lived stream gives its slot back, because the stream may be waiting for a queued call.
+// client's share of the node's limit on requests in progress. Each running call takes a slot, and
+// further calls wait in a queue. A long-lived stream gives its slot back, because the stream may be
+// waiting for a queued call.
 //
-// HTTP/2's limit on streams cannot do this: it counts all streams alike, and gRPC's C library does
-// not begin its queued calls when that limit rises.
+// HTTP/2's limit on streams cannot replace the slots: that limit counts all streams alike, and
+// gRPC's C library does not begin its queued calls when that limit rises.
 #pragma once
 
 #include <cstdint>

@@ -1,11 +1,11 @@
 // Serves a gRPC connection. GrpcConnection moves bytes between a Transport and a GrpcSession, and
 // produces the next piece of output once the previous piece is sent. net/server/connection.h says
-// when its event handlers are called.
+// when GrpcConnection's event handlers are called.
 //
 // A gRPC client uses a connection only after the server's first frame. A sick member delays that
 // frame for a moment. As a result, a client with several endpoints mostly uses other members, and a
-// client with one endpoint does not reconnect in a busy loop. An operator's tools still get
-// through.
+// client with one endpoint does not reconnect in a busy loop. The frame is only delayed, so an
+// operator's tools can still reach the sick member.
 #pragma once
 
 #include "net/grpc/session.h"
@@ -27,8 +27,8 @@ class GrpcConnection {
   HttpStreams* http() const { return session_.http(); }
   void go_away() { session_.go_away(); }
   void shed(LoopTime stalled_since) { session_.shed(stalled_since); }
-  // Produces the final output before the server stops. The limit is lower if an I/O thread has the
-  // socket, because that thread gets a copy of the output of all its connections at once.
+  // Produces the final output before the server stops. Less output is produced if an I/O thread has
+  // the socket, because that thread gets a copy of the output of all its connections at once.
   void produce_last() {
     session_.produce(transport_.channel().is_lent() ? 2 * io::kSendWindow : Round::kBulkBytes,
                      transport_.output());

@@ -12,7 +12,8 @@ namespace {
 // The limit on concurrent HTTP/2 streams in one connection. The memory budget admits fewer
 // long-lived streams than this, so some streams always remain for unary calls.
 constexpr std::uint32_t kStreams = 64 * 1024;
-// Large enough that a long request never waits for the window. The budgets limit the memory.
+// The HTTP/2 flow-control window is so large that a long request never waits for it. The window
+// need not limit the memory of requests, because HttpBudgets does.
 constexpr std::int32_t kWindowBytes = 4 * 1024 * 1024;
 constexpr std::size_t kFrameHeaderBytes = 9;
 // A rate limit on calls that the client resets before they are answered: a burst of
@@ -164,9 +165,9 @@ GrpcFramer::GrpcFramer(const Reactor& loop, Listener& listener) : loop_(loop), l
   nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, Callbacks::on_close);
   nghttp2_session_callbacks_set_send_data_callback(callbacks, Callbacks::on_frame_header);
   nghttp2_option_set_no_closed_streams(options, 1);
-  // Disables nghttp2's rate limit on stream resets; count_abandoned() replaces it. Ordinary clients
-  // reach nghttp2's limit, and nghttp2 then silently queues a GOAWAY but still delivers later
-  // streams.
+  // Disables nghttp2's rate limit on stream resets; count_abandoned() replaces it. Even ordinary
+  // clients reach nghttp2's limit. nghttp2 then silently queues a GOAWAY, but still passes the
+  // streams that arrive later to the callbacks.
   nghttp2_option_set_stream_reset_rate_limit(options, UINT32_MAX, UINT32_MAX);
   // Disables nghttp2's HTTP checks, because etcd's client sends an :authority that is not a host.
   nghttp2_option_set_no_http_messaging(options, 1);

@@ -53,7 +53,7 @@ class GrpcFramer {
   // False: a GOAWAY excludes this new stream, so its call must not begin.
   bool admit(Id id) { return guard_.admit(id); }
   bool has_window(Id id) const;
-  // Sends the headers, and then asks the listener for parts.
+  // Sends the headers, and then asks the listener for the reply's bytes with take_part().
   void begin_reply(Id id);
   void resume(Id id);
   void send_trailers(Id id, const GrpcError& status);
@@ -61,7 +61,9 @@ class GrpcFramer {
   // `http_status` is not copied, so it must be a string constant.
   void send_only_status(Id id, const GrpcError& status, Effect effect,
                         std::string_view http_status);
-  // Three ways to reset a stream. After refuse(), clients send the call to another node.
+  // These functions reset a stream: refuse() with REFUSED_STREAM, fail() with INTERNAL_ERROR, and
+  // cancel() with CANCEL, or with INTERNAL_ERROR if the call may have taken effect. After refuse(),
+  // clients send the call to another node.
   void refuse(Id id);
   void cancel(Id id, Effect effect);
   void fail(Id id);

@@ -70,7 +70,7 @@ HttpStreams::HttpStreams(ServerContext& server, Transport& transport, nghttp2_se
     : server_(server), transport_(transport), session_(session) {}
 
 // exchanges_ is emptied before its elements are destroyed, because destroying one stream may answer
-// another request, which looks into exchanges_.
+// another request, and answering looks that request up in exchanges_.
 HttpStreams::~HttpStreams() {
   for (const auto& [id, exchange] : exchanges_) abandon(*exchange);
   std::exchange(exchanges_, {}).clear();
@@ -159,7 +159,7 @@ void HttpStreams::on_data(Id id, std::string_view bytes) {
 void HttpStreams::on_input_end(Id id) {
   Exchange* const exchange = find(id);
   if (exchange == nullptr || exchange->state != Exchange::State::kReceiving) return;
-  // RFC 9113 section 8.1.1.
+  // A request whose body does not match its Content-Length is malformed (RFC 9113 section 8.1.1).
   if (exchange->content_length != 0 && exchange->content_length != exchange->request.body.size())
     return respond(*exchange,
                    error_reply(400, "the body does not have the length in Content-Length"));
@@ -312,7 +312,8 @@ void HttpStreams::send_headers(Exchange& exchange) {
   std::vector<nghttp2_nv> fields;
   for (auto& [name, value] : headers) {
     name = ascii_lower_case(name);
-    if (name == "upgrade" || name == "connection") continue;  // RFC 9113 section 8.2.2
+    // HTTP/2 forbids connection-specific headers (RFC 9113 section 8.2.2).
+    if (name == "upgrade" || name == "connection") continue;
     fields.push_back({reinterpret_cast<std::uint8_t*>(name.data()),
                       reinterpret_cast<std::uint8_t*>(value.data()), name.size(), value.size(), 0});
   }

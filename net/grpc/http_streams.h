@@ -23,7 +23,8 @@ class HttpStreams {
   HttpStreams& operator=(const HttpStreams&) = delete;
 
   // --- From the session. Streams that were not opened here are ignored ---
-  // The headers of two streams never interleave.
+  // begin_headers() and on_header() need no stream id, because HTTP/2 never interleaves the headers
+  // of two streams.
   void begin_headers();
   void on_header(std::string_view name, std::string_view value);
   void open(Id id);

@@ -26,7 +26,7 @@ class RetryGuard {
 
   // False: a GOAWAY excludes this new stream, so its call must not begin.
   bool admit(std::int32_t stream);
-  // Admits no more streams. Returns the last stream for the GOAWAY.
+  // Admits no more streams. Returns the id of the last admitted stream, for the GOAWAY frame.
   std::int32_t close();
   bool is_closed() const { return is_closed_; }
   bool allows_goaway(std::int32_t last_stream) const { return last_stream >= last_admitted_; }

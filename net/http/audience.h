@@ -9,7 +9,7 @@ namespace vesper::net {
 enum class Audience : std::uint8_t {
   kAll,
   kClients,
-  kHttpClients,  // without gRPC
+  kHttpClients,  // clients, but without gRPC
   kPeers,
   kMonitors,  // metrics and probes
 };

@@ -11,11 +11,11 @@ namespace vesper::net {
 struct ClientAddress {
   enum class Family : std::uint8_t { kUnknown, kUnix, kIpv4, kIpv6 };
 
-  // The other end of a connected socket.
+  // Returns the address of the other end of a connected socket.
   static ClientAddress of_socket(int socket);
-  // "10.0.0.1", "::1", "unix" or "unknown".
+  // Returns the host without the port, such as "10.0.0.1", "::1", "unix" or "unknown".
   std::string host() const;
-  // With the port, if it has one: "10.0.0.1:4711", "[::1]:4711".
+  // Returns the host, with the port in the case of an IP address: "10.0.0.1:4711", "[::1]:4711".
   std::string text() const;
   auto operator<=>(const ClientAddress&) const = default;
 

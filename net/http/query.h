@@ -8,7 +8,7 @@
 
 namespace vesper::net {
 
-// Both are views into the target, and are not decoded.
+// `name` and `value` are views into the target, and are not decoded.
 struct Parameter {
   std::string_view name;
   std::string_view value;
@@ -19,7 +19,8 @@ std::vector<Parameter> parameters_of(std::string_view target);
 bool has_parameter(std::string_view target, std::string_view name,
                    std::optional<std::string_view> value = {});
 
-// %XX is a byte, and + is a space. Nullopt: a % lacks its two digits.
+// Decodes a name or a value: %XX becomes the byte with that hex code, and + becomes a space.
+// Nullopt: a % is not followed by two hex digits.
 std::optional<std::string> form_decoded(std::string_view text);
 
 }  // namespace vesper::net

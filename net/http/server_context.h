@@ -16,8 +16,9 @@ namespace vesper::net {
 // Counts the I/O of one round. I/O beyond a limit waits for a later round, so that clients cannot
 // delay the node's own work or its messages to peers.
 struct Round {
-  // The limit on request bodies read in a round, and separately on long replies sent. This many
-  // bytes are one or two milliseconds of work.
+  // The limit on the bytes of request bodies that a round reads. A separate limit of this size
+  // applies to the bytes of long replies that a round sends. This many bytes are one or two
+  // milliseconds of work.
   static constexpr std::size_t kBulkBytes = 1024 * 1024;
   static constexpr std::size_t kPieces = 256;
   // Once a round has lasted this long, further reads are postponed. Reads from other nodes are
@@ -26,8 +27,9 @@ struct Round {
 
   bool may_send_bulk() const { return bytes_sent < kBulkBytes; }
   // How much output a connection produces at a time. Pieces are small, because a short request
-  // takes several rounds, and waits behind a piece in each round. After kBulkBytes, pieces get
-  // smaller still, but stay large enough for a short reply.
+  // takes several rounds, and in each round it waits while pieces of long replies are produced.
+  // Once a round has sent kBulkBytes, pieces get smaller still, but stay large enough for a short
+  // reply.
   std::size_t piece_bytes() const { return may_send_bulk() ? 16 * 1024 : 4 * 1024; }
 
   std::size_t bytes_read = 0;

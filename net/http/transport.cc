@@ -47,7 +47,7 @@ Credentials Transport::identify(std::string_view authorization) {
   std::string name = server_.handler.user_of(found);
   if (name.empty() || client_->is(name)) return found;
   Client user = server_.clients.find(std::move(name));
-  // If the user has no room for another connection, this one stays charged to its previous client.
+  // If the user's share of connections is used up, the connection stays charged to client_.
   if (!server_.budgets.connections.admits(user->connections, 0)) return found;
   seat_.move_to(user->connections);
   unsent_.move_to(user->replies);
@@ -71,8 +71,8 @@ std::size_t Transport::receive(std::string& input, std::size_t most) {
   const std::size_t before = input.size();
   const bool goes_on = channel_.receive(std::span(server_.scratch).first(most), input);
   const std::size_t count = input.size() - before;
-  // Closing is safe even if the client has only shut down its sending side. Nothing is read while a
-  // reply is pending, so that client already has all its replies.
+  // Closing is safe even if the client has only shut down its sending side. HTTP/1 reads nothing
+  // while a reply is pending, so an HTTP/1 client already has all its replies.
   if (!goes_on && (count == 0 || !channel_.is_established())) {
     close();
     return 0;
@@ -101,8 +101,8 @@ bool Transport::may_send_large(std::size_t bytes) const {
   const Budget& budget = server_.budgets.replies;
   // Large pieces normally stop when a quarter of the budget is used. But with an I/O thread, small
   // pieces are slow, because each costs a round trip between the threads. So a client with little
-  // unsent output gets a limit of 5/8, which is above the half that stalled clients may hold before
-  // the server drops their replies.
+  // unsent output gets large pieces until 5/8 of the budget is used. That limit is above one half,
+  // because stalled clients may hold half of the budget before the server drops their replies.
   const bool is_favoured = channel_.is_lent() && client_->replies.used < budget.bound() / 64;
   const std::size_t limit = is_favoured ? budget.bound() / 8 * 5 : budget.bound() / 4;
   return server_.round.may_send_bulk() && !channel_.is_congested() && budget.used() + bytes < limit;

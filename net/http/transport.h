@@ -1,7 +1,7 @@
 // Holds the state of a connection that all its protocols (HTTP/1, gRPC, WebSocket and others)
 // share: the socket, the unsent output, one deadline, and the client whose budgets the connection
 // is charged to. The Transport stays when the connection switches protocols, and the current
-// protocol calls it.
+// protocol calls the Transport.
 #pragma once
 
 #include "net/http/server_context.h"
@@ -9,8 +9,8 @@
 
 namespace vesper::net {
 
-// The budget of connections that a connection is charged to. kReserved is kept for other nodes
-// (HttpLimits::peer_connections).
+// Says which limit on connections a connection counts against. The seats of kReserved are kept for
+// other nodes (HttpLimits::peer_connections).
 enum class Seat : std::uint8_t { kOrdinary, kReserved };
 
 // What replaces the current protocol.
@@ -18,8 +18,8 @@ enum class Successor : std::uint8_t {
   kGrpc,
   kUpgraded,
   kWebSocket,
-  kClosing,    // sends the output; lingers only if the client has sent more
-  kLingering,  // sends the output, and gives the client time to read it
+  kClosing,    // sends the output and closes; acts like kLingering if input is unread
+  kLingering,  // sends the output, and gives the client time to read it before closing
   kClosed,
 };
 
@@ -57,7 +57,8 @@ class Transport {
   // (TlsSession::pass_gate), and lends a client's socket to an I/O thread, if there is one. False:
   // the handshake must wait; the protocol's flush() will run when the wait is over.
   bool prepare_to_read();
-  // Appends what has arrived, and returns its size. Closes if the connection has ended.
+  // Appends the bytes that have arrived to `input`, and returns their number. Calls close() if the
+  // connection has ended.
   std::size_t receive(std::string& input, std::size_t most = kSocketReadBytes);
 
   std::string& output() { return output_; }
@@ -78,13 +79,13 @@ class Transport {
   // the connection has closed.
   bool send_piece(std::size_t held = 0);
   // Like send_piece(), but sends `piece`, and copies to output() only what the socket does not
-  // take. It may take the memory of `piece`. Requires: no output is pending, and the channel has
-  // room.
+  // take. The function may take over the buffer of `piece`. Requires: no output is pending, and the
+  // channel has room.
   bool send_from(std::string& piece);
-  // Before the server stops: sends what the socket takes at once.
+  // Sends as much output as the socket accepts without waiting. Called before the server stops.
   void send_last() { channel_.send_last(without_prefix(pieces(), sent_)); }
 
-  // `events`: EPOLLIN etc.
+  // Sets the epoll events, such as EPOLLIN, that the connection waits for.
   void watch(std::uint32_t events) { channel_.watch(events); }
   void pause_input() { watch(channel_.watched() & ~std::uint32_t{EPOLLIN}); }
   bool is_reading() const { return (channel_.watched() & EPOLLIN) != 0; }
@@ -97,7 +98,8 @@ class Transport {
   LoopTime deadline() const { return deadline_; }
   void set_deadline(LoopTime time);
   void set_timeout(std::chrono::milliseconds time) { set_deadline(server_.loop.now() + time); }
-  // Does not replace the timeout of blocked output.
+  // Calls mark_active() and set_timeout(), unless the connection is waiting to send output. In that
+  // case the timeout for sending stays in force.
   void set_read_timeout(std::chrono::milliseconds time);
   // When a request or a reply last made progress.
   LoopTime active_at() const { return active_at_; }

@@ -74,8 +74,8 @@ void Http1Connection::on_deadline() {
   if (state_ == State::kQueued) return refuse(overloaded_reply(kTooManyBodies));
   if (state_ != State::kBody) return transport_.close();
   if (!place_) return refuse(error_reply(408, "the body took too long"));
-  // A slow client loses its place (its reservation in LongBodies). It may go on sending the body
-  // without a place if no other request is queued, or if is_patient().
+  // A slow client loses its place: the room that LongBodies has reserved for the request's body.
+  // The client may go on sending without a place if no other request is queued, or if is_patient().
   if (!queues_.turns.empty() && !is_patient()) return refuse(overloaded_reply(kTooManyBodies));
   place_.reset();
   set_read_timeout();
@@ -128,7 +128,7 @@ void Http1Connection::read_pipelined() {
 
 // Parses what has arrived, and handles at most one request.
 void Http1Connection::read_request() {
-  // Replies to pipelined requests are collected, up to a limit.
+  // Replies to pipelined requests collect in the output. Once that is full, the next request waits.
   const bool is_full = transport_.output().size() >= kSocketReadBytes || transport_.has_value();
   if (is_full || transport_.is_blocked()) return;
   const bool is_new = state_ == State::kHead && requests_ == 0;
@@ -185,7 +185,8 @@ bool Http1Connection::admit_body() {
     state_ = State::kQueued;
     queued_at_ = server_.loop.now();
     queues_.turns.add(transport_, is_patient());
-    // A patient request may wait long, so watch for a hang-up, which removes it from the queue.
+    // If is_patient(), the request may wait for a long time. So the connection watches for the
+    // client's hang-up, which removes the request from the queue.
     is_patient() ? transport_.watch(EPOLLRDHUP) : transport_.pause_input();
   }
   set_read_timeout();
@@ -200,7 +201,8 @@ bool Http1Connection::take_turn() {
   return true;
 }
 
-// Reserves room in LongBodies for a body of `bytes`. True: reserved, or too short to need that.
+// Reserves room in LongBodies for a body of `bytes`. Returns true if the room is reserved, or if
+// the body is too short to need a reservation.
 bool Http1Connection::take_place(std::size_t bytes) {
   if (place_ || bytes < LongBodies::kLongBytes) return true;
   Budget::Account& account = transport_.client()->long_bodies;
@@ -234,12 +236,14 @@ void Http1Connection::handle() {
     const std::chrono::nanoseconds left = *request.timeout - (server_.loop.now() - *queued_at_);
     request.timeout = std::max(left, std::chrono::nanoseconds(1));
   }
-  // A patient request that gets no place is not refused. It waits in the node's backlog instead.
+  // If is_patient(), the request is passed on even without room in LongBodies, and waits in the
+  // node's backlog.
   if (!take_place(request.body.size()) && !is_patient())
     return respond(overloaded_reply(kTooManyBodies));
   if (place_) place_->asked(server_.loop.now());
   const HttpTicket ticket{transport_.id(), ++requests_};
-  // Exceptions are not caught: the node could not continue after one, so it must end the process.
+  // Exceptions are not caught: the node could not continue after an exception, so the exception
+  // must end the process.
   auto reply = server_.handler.refusal_at(head, transport_.arrival());
   if (!reply) reply = server_.handler.handle(ticket, std::move(request));
   if (reply) respond(*reply);

@@ -1,6 +1,6 @@
 // Serves an HTTP/1 connection. Every connection starts in this protocol. Http1Connection reads one
 // request, passes it to the handler, and replies before it handles the next request.
-// net/server/connection.h says when its event handlers are called.
+// net/server/connection.h says when Http1Connection's event handlers are called.
 #pragma once
 
 #include "net/http/server_stream.h"
@@ -85,7 +85,7 @@ class Http1Connection {
   bool has_begun_ = false;      // the head or body has begun, and its timeout is set
   std::uint64_t requests_ = 0;  // handled so far
   ReplyForm form_;
-  std::optional<LoopTime> queued_at_;  // if the current request had to wait for its turn
+  std::optional<LoopTime> queued_at_;  // when the current request entered kQueued, if it did
   // What the current request uses of the budgets.
   std::optional<Budget::Share> body_;
   std::optional<Budget::Share> waiting_;

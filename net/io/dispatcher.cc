@@ -4,8 +4,8 @@
 
 namespace vesper::net::io {
 
-// The I/O thread is congested when this much output waits for it. That is about a millisecond of
-// work, by which a short reply may be delayed.
+// The I/O thread is congested when this much output waits for it. Sending that output takes about a
+// millisecond, and a short reply may have to wait behind it.
 constexpr std::size_t kCongestedBytes = std::size_t{1024} * 1024;
 // During congestion, only this many connections get EPOLLOUT in a round, in rotation.
 constexpr std::size_t kCongestedWriters = 8;

@@ -38,7 +38,7 @@ struct Send {
   std::string bytes;
   bool is_awaited = false;  // the Sent report for this order must wake the event loop
 };
-// Acknowledges input.
+// Acknowledges Received reports of this total weight, which frees that much of the read window.
 struct Consumed {
   std::size_t weight = 0;
 };
@@ -75,7 +75,7 @@ struct HungUp {};
 struct InputEnded {};
 // The result of an attempt to send.
 struct Sent {
-  std::size_t weight = 0;    // of the Send that this report acknowledges, if any
+  std::size_t weight = 0;    // weight_of() the Send that this report acknowledges, or 0
   std::size_t accepted = 0;  // bytes that the socket has taken
   std::size_t held = 0;      // the memory of output that the socket has refused
 };

@@ -147,15 +147,17 @@ std::optional<std::size_t> ServedChannel::send(std::string& piece) {
 
 void ServedChannel::send_last(const Socket::Pieces& pieces) {
   std::size_t taken = 0;
-  // Bypasses the send window, unless the output has a shared value (pieces[1]). Such a value would
-  // be copied whole for every connection that sends it.
+  // Hands all output to the I/O thread regardless of the send window, unless the output includes a
+  // value that connections share (pieces[1]). Handing such a value over would copy it whole for
+  // every connection that sends it.
   if (loan_ && pieces[1].empty() && held() == 0)
     taken = hand_over(std::string(pieces[0]).append(pieces[2]));
   if (taken == 0) send(pieces, taken, kSendWindow);
 }
 
-// Passes `bytes` to the I/O thread, and returns the count for send(). Bytes that the socket refuses
-// at first are counted again when it accepts them, so that a slow reader still shows progress.
+// Passes `bytes` to the I/O thread, and returns the number of bytes that send() reports as sent.
+// Bytes that the socket refuses at first are counted again when it accepts them, so that a slow
+// reader still shows progress.
 std::size_t ServedChannel::hand_over(std::string bytes) {
   const std::size_t count = bytes.size() + std::exchange(loan_->drained, 0);
   if (bytes.empty()) return count;

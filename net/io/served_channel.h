@@ -1,7 +1,7 @@
 // An accepted connection's socket, as the event loop sees it. The Channel is either local, which
 // means that the event loop calls it, or lent to an I/O thread, which then makes the same calls.
 // Either way this class behaves like a non-blocking socket with level-triggered events, so the
-// protocols do not know where the Channel is. Transport owns it.
+// protocols do not know where the Channel is. Transport owns the ServedChannel.
 #pragma once
 
 #include "net/io/dispatcher.h"
@@ -20,7 +20,7 @@ class ServedChannel {
 
   // Begins to watch for input. Errors: kIo.
   Status start() { return loop_.watch(local_.socket(), watched_, source_); }
-  // `events`: EPOLLIN etc.
+  // Sets the epoll events, such as EPOLLIN, that `source` gets.
   void watch(std::uint32_t events);
   std::uint32_t watched() const { return watched_; }
 
@@ -40,8 +40,8 @@ class ServedChannel {
   bool has_input() const {
     return has_buffered_input() || (loan_ ? loan_->is_queued : local_.has_input());
   }
-  // Whether input that an I/O thread has read waits here. After a recall, that input causes no
-  // event.
+  // Whether an I/O thread has read input that receive() has not returned yet. Once recall() has
+  // been called, such input causes no EPOLLIN event.
   bool has_buffered_input() const { return !unread_.empty(); }
 
   // Sends the pieces from their byte `taken` on, and increases `taken`. An I/O thread gets a copy
@@ -49,10 +49,11 @@ class ServedChannel {
   // has ended.
   std::optional<std::size_t> send(const Socket::Pieces& pieces, std::size_t& taken,
                                   std::size_t copied_max);
-  // Sends `piece`, and leaves the unsent rest there. An I/O thread may take the buffer of `piece`.
-  // Requires: has_room().
+  // Sends `piece`, and leaves the unsent bytes in `piece`. An I/O thread may take the buffer of
+  // `piece`. Requires: has_room().
   std::optional<std::size_t> send(std::string& piece);
-  // Before a stop: like send(), but a full window does not hold back short replies.
+  // Sends the last output before the server stops. Unlike send(), this function passes short
+  // replies to the I/O thread even if the send window (messages.h) is full.
   void send_last(const Socket::Pieces& pieces);
   // False: the I/O thread takes no output until the event EPOLLOUT.
   bool has_room() const;
@@ -80,7 +81,7 @@ class ServedChannel {
   // What the event loop knows of a lent Channel.
   struct Loan {
     Dispatcher& thread;
-    bool is_established = false;  // receive() sets it, as it does for a local Channel
+    bool is_established = false;  // with TLS, set by the first receive() after the handshake
     SocketId id = {};
     std::shared_ptr<const TlsPeer> peer = {};
     std::size_t received = 0;        // weight_of() the input that is not acknowledged yet

@@ -15,8 +15,9 @@ class Threads {
  public:
   static constexpr std::size_t kDescriptorsEach = 2;
 
-  // `event_loop` must outlive this object, and this object must outlive the server. The constructor
-  // creates the Dispatchers, so dispatcher.h says when to call it.
+  // `event_loop` must outlive this object, and this object must outlive the server. Construct this
+  // object before any Reactor::User that processes requests, because the constructor creates the
+  // Dispatchers (see dispatcher.h).
   Threads(EventLoop& event_loop, std::size_t count) {
     for (std::size_t i = 0; i < count; ++i) threads_.emplace_back(event_loop);
   }

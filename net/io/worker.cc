@@ -45,9 +45,9 @@ void Worker::give_turns(ReadQueue<SocketId>& queue) {
   });
 }
 
-// Wakes the event loop only for an urgent report, or when the other reports add up to a send
-// window. Otherwise the acknowledgement of each short reply would cost the event loop an extra
-// round.
+// Wakes the event loop only for an urgent report, or when the weight of the other reports
+// (WorkerContext::quiet_weight) reaches kSendWindow. Otherwise the acknowledgement of each short
+// reply would cost the event loop an extra round.
 void Worker::send_reports() {
   if (context_.reports.empty()) return;
   mail_.reports.put(context_.reports);

@@ -1,6 +1,6 @@
 // Serves one connection on an I/O thread. A WorkerSocket carries out the event loop's orders on the
-// connection's Channel, and reports the results. Worker owns it. messages.h defines the orders, the
-// reports, and the weight of a message, which is its size for flow control.
+// connection's Channel, and reports the results. Worker owns the WorkerSocket. messages.h defines
+// the orders, the reports, and the weight of a message, which is its size for flow control.
 #pragma once
 
 #include "net/io/messages.h"

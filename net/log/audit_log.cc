@@ -103,7 +103,7 @@ struct AuditLog::Writer {
   std::uint64_t overflow = 0;  // lines dropped since the last line was queued
   std::uint64_t gap = 0;       // dropped lines that the file does not report yet
   std::uint64_t dropped = 0;
-  int error = 0;  // why the last line was dropped: an errno, or 0 for a full queue
+  int error = 0;  // the cause of the most recent drop: an errno, or 0 for a full queue
 };
 
 AuditLog::AuditLog(std::string path, std::size_t queue_bytes)

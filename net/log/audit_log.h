@@ -30,7 +30,7 @@ class AuditLog {
 
   std::uint64_t dropped() const;
   std::size_t queue_bytes() const { return queue_bytes_; }
-  // Why the last line was dropped, with the path.
+  // Returns the file's path, and the reason for the most recent drop of a line.
   std::string problem() const;
 
  private:

@@ -24,7 +24,8 @@ class LineFile {
   //
   // Opens the file that the path names now, unless that file is already open.
   int open();
-  // Writes some of the lines, and removes them from the front. Requires: each ends with a newline.
+  // Writes the first part of `lines`, and removes that part from `lines`. Requires: each line ends
+  // with a newline.
   int write(std::string_view& lines);
 
  private:

@@ -10,8 +10,8 @@ namespace vesper::net {
 
 namespace {
 
-// The ranges of code points to escape: controls, line separators, invisible characters, marks of
-// text direction, and surrogates.
+// The ranges of code points to escape: control characters, line separators, invisible characters,
+// marks of text direction, and surrogates.
 constexpr std::array<std::pair<char32_t, char32_t>, 10> kUnprintable{{{0x80, 0x9f},
                                                                       {0xad, 0xad},
                                                                       {0x61c, 0x61c},

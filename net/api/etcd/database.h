@@ -15,7 +15,7 @@
 //                    the sessions, and the u64 token epoch unless it is 0
 //   vesperJson       the change keys of the puts that stored a JSON value through /request
 //   vesperPasswords  user name -> vesper's password verifier; ignored if the user's password in
-//                    authUsers has changed since
+//                    authUsers has changed since vesper wrote the file
 #pragma once
 
 #include <string>

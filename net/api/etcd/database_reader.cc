@@ -92,9 +92,10 @@ class ContentsReader {
                      ", and this program reads 3.4 to 3.7. Use vesperctl import"};
   }
 
-  // Reads vesper's own bucket. If etcd has written to the file since, the sessions and the cluster
-  // id are out of date, and are ignored. The log position is still used, so that no session id is
-  // issued twice. The token epoch is still used, so that no revoked token becomes valid again.
+  // Reads vesper's own bucket. If etcd has changed the file since vesper wrote it, the sessions and
+  // the cluster id are out of date, and are ignored. The log position is still used, so that no
+  // session id is issued twice. The token epoch is still used, so that no revoked token becomes
+  // valid again.
   Status on_own(Text key, Text value) {
     const bool is_current = file_.meta().transaction <= bolt::kWriterTransaction;
     if (key == kSessions && is_current) ByteWriter(head().sessions).bytes(as_bytes(value));
@@ -140,7 +141,8 @@ class ContentsReader {
     if (!revision.ok()) return revision.error();
     const kv::Revision at = revision.value();
     head().revision = std::max(head().revision, at);
-    if (value.empty() && at <= head().compacted) return {};  // from etcdutl's --bump-revision
+    // etcdutl's --bump-revision writes an empty change, which only records a revision.
+    if (value.empty() && at <= head().compacted) return {};
     kv::KeyValue fields = read_key_value(value);
     const auto name = [&] {
       return fmt::format("the key {} of revision {}", quoted_name(fields.key), at);
@@ -188,7 +190,7 @@ class ContentsReader {
                                            quoted_name(role), quoted_name(keys.first));
       const auto flaw = kv::validate({permit});
       if (flaw == kv::Failure::kTooLarge) return too_long(name, limits::kKeyBytes);
-      // In etcd, a range from the empty key has no keys.
+      // In etcd, a permission whose range starts at the empty key matches no key.
       flaw || bits == 0 || keys.first.empty() ? warn(name + " allows nothing, and is left out")
                                               : rules_.push_back(permit);
     }

@@ -28,8 +28,8 @@ std::string encode_role(std::string_view name, const kv::Users::Role& role) {
   for (const auto& each : role) {
     to.message(kStoredRole["keyPermission"], [&] {
       to.number(kPermission["permType"], static_cast<int>(each.second) - 1);
-      // In etcd, a range that starts at the empty key matches nothing, so it starts at "\0"
-      // instead.
+      // In etcd, a range that starts at the empty key matches nothing, so the empty key is written
+      // as "\0".
       const std::string_view first = each.first.first;
       to.bytes(kPermission["key"], first.empty() ? std::string_view("\0", 1) : first);
       to.bytes(kPermission["range_end"], each.first.second);
@@ -66,8 +66,9 @@ SmallBuckets small_buckets(const node::StateHead& head) {
 bolt::Writer begin_file(const node::StateHead& head, const node::StateSize& size,
                         const bolt::Layout& layout) {
   // `growth` bounds how much larger a record gets in etcd's format. Both formats have the key,
-  // value, version and lease. vesper adds at least 19 bytes to those. etcd adds the bucket's key,
-  // six protobuf tags, two lengths of at most four bytes each, and two revisions.
+  // value, version and lease. vesper adds at least 19 bytes to those fields. etcd adds the change
+  // key (see database.h), six protobuf tags, two lengths of at most four bytes each, and two
+  // revisions.
   const auto revision_bytes = static_cast<std::uint64_t>(
       protozero::length_of_varint(static_cast<std::uint64_t>(head.revision)));
   constexpr std::size_t kKeyBytes = kChangeKeyBytes + 1;
@@ -127,8 +128,8 @@ void Writer::add(const kv::Lease& lease) {
 }
 
 // etcd's tools read the store's revision from the last change in the file. If a restore has raised
-// the revision beyond the last change, an empty change records that revision, as with etcdutl's
-// --bump-revision.
+// the revision beyond the last change, an empty change records that revision, like the empty change
+// that etcdutl's --bump-revision writes.
 void Writer::finish() {
   if (compacted_ > std::max<kv::Revision>(revision_, 1))
     file_.add(kKeys, change_key(compacted_, 0), "");

@@ -10,8 +10,8 @@ class Writer {
  public:
   Writer(const node::StateHead& head, const node::StateSize& size, const bolt::Layout& layout = {});
 
-  // Requires: records come by ascending revision, and leases by ascending unsigned id. They must be
-  // the records and leases that the constructor's `size` describes.
+  // Requires: records come by ascending revision, and leases by ascending unsigned id. In total,
+  // the added records and leases must match the constructor's `size`.
   void add(const kv::Record& record);
   void add(const kv::Lease& lease);
   void finish();
@@ -33,7 +33,8 @@ using WritePiece = std::function<Status(const SharedBytes& piece, std::uint64_t 
 Status write_all(const node::FlatState& state, const WritePiece& write,
                  const bolt::Layout& layout = {});
 
-// The users whose passwords etcd cannot check, because they have no bcrypt hash.
+// The users whose passwords etcd cannot check, because the store has no bcrypt hash of these
+// passwords.
 std::vector<std::string> locked_users(const kv::Users& users);
 // Whether RBAC is enabled and root is among the locked_users().
 bool locks_root_out(const kv::Users& users);

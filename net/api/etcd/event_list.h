@@ -28,8 +28,8 @@ class EventList final : public LongReply {
   // Requires: first.unread is not null.
   EventList(bool is_json, const Responder& responder, kv::Revision revision,
             const service::WatchEvents& first, std::shared_ptr<EventTexts> texts);
-  // Appends a message. Returns false and adds nothing if the message has another `unread` than the
-  // first message.
+  // Appends a message. Returns false and adds nothing if `message.unread` differs from the
+  // constructor's `first.unread`.
   bool add(kv::Revision revision, const service::WatchEvents& message);
 
   bool measure() override;
@@ -49,13 +49,13 @@ class EventList final : public LongReply {
   const std::shared_ptr<service::UnreadEvents> events_;
   std::vector<Envelope> envelopes_;
   std::size_t begun_ = 0;  // how many of envelopes_ have been started
-  // The remaining members describe the message that is being written.
+  // The remaining fields describe the message that is being written.
   std::string start_;  // the text before its events
   std::size_t count_ = 0;
   std::optional<service::UnreadEvents::Position> ahead_;  // at the first unmeasured event
   std::size_t measured_ = 0;
   std::size_t written_ = 0;
-  std::size_t offset_ = 0;  // in the text of the next event
+  std::size_t offset_ = 0;  // how many bytes of the current event's encoding are written
   std::size_t left_ = 0;
 };
 

@@ -47,7 +47,7 @@ class ListedRecord {
   static constexpr Field kValue = kKeyValue["value"];
   static constexpr Field kLease = kKeyValue["lease"];
 
-  // These two add up the lengths of what FieldOutput writes.
+  // ProtobufSize and JsonSize add up the lengths of what FieldOutput writes.
   struct ProtobufSize {
     static constexpr bool kIsJson = false;
     static std::size_t of_varint(std::uint64_t number) {
@@ -64,7 +64,7 @@ class ListedRecord {
   };
   struct JsonSize {
     static constexpr bool kIsJson = true;
-    // The first field has a brace in place of the comma.
+    // The punctuation of one field. For the first field, the comma stands for the opening brace.
     static constexpr std::string_view kPunctuation = R"(,"":"")";
     void number(const Field& field, auto value) {
       if (value != 0)

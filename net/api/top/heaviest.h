@@ -31,7 +31,7 @@ class Heaviest {
     return *set.rows[way];
   }
 
-  // In no order.
+  // Returns the rows of all items in the table, in no particular order.
   std::vector<Row> rows() const {
     std::vector<Row> all;
     for (const Set& set : sets_) {

@@ -17,7 +17,7 @@ struct Usage {
   std::uint64_t keys = 0;
   std::uint64_t bytes = 0;
 
-  // The measure of Rates::work, expressed in bytes: each request and key counts as a fixed size.
+  // One figure for the load, in bytes: `bytes`, plus 1 KiB for each request and each key.
   std::uint64_t weight() const;
   void add(const Usage& other);
   Rates per(double seconds) const;
@@ -30,7 +30,7 @@ class LoadMeter {
 
   explicit LoadMeter(LoopTime now) : started_(now), period_ends_(now + kPeriod) {}
 
-  // `key` is empty if the call names none.
+  // `key` is empty if the call names no key.
   void count(const FinishedCall& call, std::string_view key, Usage usage, LoopTime now);
   Report report(NodeId member, LoopTime now);
 

@@ -51,7 +51,8 @@ std::size_t bytes_before_id(std::string_view word, unsigned parts, bool ends_key
   return letters > 0 && word.size() <= kShortNameBytes && !ends_key ? word.size() : letters;
 }
 
-// /registry/KIND/, or /registry/GROUP/KIND/, where the group is a domain name.
+// Returns the start of a Kubernetes key: /registry/KIND/, or /registry/GROUP/KIND/ if the second
+// folder contains a dot, as the domain name of an API group does.
 std::string_view kubernetes_prefix(std::string_view key, std::size_t root) {
   const std::size_t first = key.find('/', root);
   if (first == std::string_view::npos) return key.substr(0, root);

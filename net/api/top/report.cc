@@ -13,8 +13,8 @@ namespace vesper::net::top {
 
 namespace {
 
-// The key by which rows are merged. A row without a port covers several connections, so its
-// operation, prefix and work per request are also part of the key.
+// The key by which rows are merged. A row without a port covers several connections, so its key
+// also includes the operation, the prefix, and whether the requests are heavy (kHeavyWork).
 auto row_name(const ClientLoad& row) {
   const bool is_heavy = !row.has_port && row.rates.work() >= kHeavyWork * row.rates.requests;
   return std::tuple(row.user, row.address, is_heavy,

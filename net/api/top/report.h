@@ -17,7 +17,7 @@ inline constexpr std::size_t kReportRows = 100;
 // connections, heavy and light requests get separate rows.
 inline constexpr std::uint64_t kHeavyWork = 100;
 
-// Per second.
+// Each field is an amount per second.
 struct Rates {
   double requests = 0;
   double keys = 0;

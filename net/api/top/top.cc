@@ -11,8 +11,8 @@ namespace vesper::net::top {
 namespace {
 
 // The request for another member's load. It is authenticated with proof_for_change().
-// proof_for_status() would be too weak: anybody can make a member send that proof, and it never
-// expires.
+// proof_for_status() would be too weak: anybody can make a member send that proof, and that proof
+// never expires.
 constexpr api::Survey::Question kLoadQuestion{
     .target = kMemberPath,
     .proof = [](const Runtime& runtime) { return api::proof_for_change(runtime, {}); },
