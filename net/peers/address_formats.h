@@ -1,5 +1,6 @@
 // Encodes the members' addresses, which a Roster (core/node/members/roster.h) keeps. There are two
-// formats: a record that a node sends to its peers, and a file that it keeps for its next start.
+// formats: a record that a node sends to its peers, and a file that the node reads at its next
+// start.
 #pragma once
 
 #include "core/node/members/roster.h"
@@ -7,8 +8,9 @@
 
 namespace vesper::net {
 
-// An address record travels in a sealed piece (seal.h) of its own, instead of frames. It is sent
-// only to a peer that gave a process id in the handshake. The layout is:
+// A peer connection carries authenticated pieces (seal.h), which normally hold frames. An address
+// record fills a piece by itself. A node sends the record only to a peer that gave a process id in
+// the handshake. The record's layout is:
 // "VSPA", u64 cluster, u64 term, u64 index, u8 is_committed, and the configuration.
 std::vector<std::byte> encode_address_record(const node::AddressRecord& record);
 bool is_address_record(ByteView piece);

@@ -23,7 +23,8 @@ struct PeerRequest {
 struct PeerReply {
   int status = 0;  // 0: there is no complete reply
   std::string body;
-  std::string problem;       // why there is no reply, worded to follow the URL in a message
+  // Why there is no reply, such as "does not answer". A message puts the URL before this text.
+  std::string problem;
   bool is_rejected = false;  // the request has had no effect
   bool asks_for_retry = false;
 };
@@ -45,9 +46,8 @@ class PeerClient {
  private:
   EventLoop& loop_;
   NodeTls* const tls_;
-  // Enough threads that no request waits for another. Among the users of this class, two Surveys
-  // have at most kNodes requests each in progress, and Relay, PeerAccess and InitialClusterCheck
-  // have one each.
+  // The pool has enough threads that no request waits for another. Two Survey objects each have up
+  // to kNodes requests in progress. Relay, PeerAccess and InitialClusterCheck each have up to one.
   ThreadPool threads_{2 * limits::kNodes + 3};
 };
 

@@ -27,7 +27,7 @@ class KnownHost {
   std::vector<HostAddress> found_;
 };
 
-// By URL.
+// Maps a peer's URL to the cached addresses of its host.
 using KnownHosts = std::map<std::string, KnownHost>;
 
 }  // namespace vesper::net

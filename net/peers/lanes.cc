@@ -23,8 +23,9 @@ PeerLanes::PeerLanes(const OwnIdentity& own, NodeId to, const std::vector<NodeAd
 
 void PeerLanes::send(ByteView frame) {
   const bool is_bulk = node::lane_of(frame) == node::Lane::kBulk;
-  // The link that does not carry this frame may get an empty send. That opens the link and keeps it
-  // open, also in a firewall's connection table, so a write after an idle time needs no handshake.
+  // Sending zero bytes on the link that does not carry this frame opens that link and keeps it
+  // open, also in a firewall's connection table. The first frame after an idle time then does not
+  // have to wait for a handshake.
   if (!is_bulk || !control_.is_open()) control_.send(is_bulk ? ByteView() : frame);
   if (!is_bulk && loop_.now() < touch_at_) return;
   bulk_.send(is_bulk ? frame : ByteView());

@@ -1,7 +1,7 @@
-// Keeps two connections to one peer: a control link and a bulk link, one for each lane
-// (core/node/api/lane.h). On a single connection, a heartbeat would wait behind all entries that
-// the kernel has already buffered. The peer treats both links alike, and need not know which is
-// which.
+// Keeps two connections to one peer: a control link and a bulk link, one for each class of frames
+// (Lane in core/node/api/lane.h). On a single connection, a heartbeat would wait behind all entries
+// that the kernel has already buffered. The peer treats both links alike, and need not know which
+// is which.
 //
 // A saturated network delays and loses packets. Reconnecting after a timeout would add to the load,
 // because long frames would be sent again from their start. So the bulk link has longer timeouts,
@@ -12,14 +12,14 @@
 
 namespace vesper::net {
 
-// The member functions mean the same as in PeerLink.
+// PeerLink (link.h) documents the member functions that have no comment here.
 class PeerLanes {
  public:
   PeerLanes(const OwnIdentity& own, NodeId to, const std::vector<NodeAddress>& addresses,
             EventLoop& loop, Logger& logger);
 
   void send(ByteView frame);
-  // Connects, or finds out that the connection has ended.
+  // Connects the control link. If the link is already open, tests whether its connection has ended.
   void probe() { control_.send({}); }
   void set_addresses(const std::vector<NodeAddress>& addresses);
   void set_record(SharedBytes record) { control_.set_record(std::move(record)); }

@@ -66,8 +66,8 @@ void Connection::read_postponed() {
   if (transport_.is_reading()) dispatch([](auto& to) { to.on_readable(); });
 }
 
-// Thousands of handshakes may wait in the queue for seconds. Their input is paused, so that epoll
-// does not report all these sockets in every round.
+// Thousands of TLS handshakes may wait in the queue for seconds. Input is paused on each waiting
+// connection, so that epoll does not report all their sockets in every round of the event loop.
 void Connection::queue_handshake() {
   transport_.pause_input();
   if (!std::exchange(is_postponed_, true))

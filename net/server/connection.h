@@ -20,7 +20,8 @@ class Connection : private Reactor::Source {
 
   void answer(HttpTicket ticket, const HttpReply& reply);
   void go_away();
-  // These functions may replace the protocol, so the protocol's own code must not call them.
+  // The next five functions may destroy the current protocol object, so that object must not call
+  // them.
   void read_postponed();
   void continue_handshake();
   void on_timer(LoopTime time);
@@ -31,7 +32,7 @@ class Connection : private Reactor::Source {
   // Call it before the server stops. Sends as much output as is possible without blocking.
   void send_last();
 
-  // Nullptr: the connection speaks another protocol.
+  // These two return nullptr if the connection speaks another protocol.
   Http1Connection* http1() { return std::get_if<Http1Connection>(&protocol_); }
   HttpStreams* http2() { return grpc() ? grpc()->http() : nullptr; }
   const HttpClients::Client& client() const { return *transport_.client(); }
@@ -40,8 +41,8 @@ class Connection : private Reactor::Source {
   bool has_socket() { return transport_.channel().is_open(); }
   // Whether another node has proved its identity on this connection.
   bool is_trusted() const;
-  // Whether the connection has waited at least `time` for its client. Always false in a reserved
-  // seat, which is a slot kept for other nodes.
+  // Whether the connection has waited at least `time` for its client. Always false if the
+  // connection has a reserved seat, which is a connection slot kept for other nodes.
   bool is_idle_for(std::chrono::milliseconds time);
   // Whether output is being sent, or a gRPC call, a WebSocket or a streamed reply is in progress.
   bool is_unfinished() const;

@@ -94,8 +94,8 @@ void HttpServer::accept(Listener& listener) {
     FileDescriptor socket(::accept4(listener.socket.get(), reinterpret_cast<sockaddr*>(&from),
                                     &size, SOCK_CLOEXEC | SOCK_NONBLOCK));
     if (socket.is_open()) {
-      // A client of a Unix socket chooses its own path. Clear it, so it cannot pass for an IP
-      // address.
+      // A client of a Unix socket chooses its own socket path. Clear the path, so that its bytes
+      // cannot be mistaken for an IP address.
       if (from.ss_family == AF_UNIX) from = {.ss_family = AF_UNIX};
       take_in(listener, std::move(socket), from);
       continue;
@@ -169,9 +169,10 @@ bool HttpServer::make_room(const HttpClients::Client& client) {
   return true;
 }
 
-// Frees a reserved seat (a slot kept for other nodes) by closing connections that have not
-// authenticated as a node; a real node does so almost at once. The client with the most reserved
-// seats loses its oldest such connection. Returns false if authenticated nodes hold all seats.
+// Frees a reserved seat (a connection slot kept for other nodes) by closing connections that have
+// not authenticated as a node. A real node authenticates almost at once. The client with the most
+// reserved seats loses its oldest unauthenticated connection. Returns false if authenticated nodes
+// hold all seats.
 bool HttpServer::make_peer_room(const HttpClients::Client& client) {
   const auto held = [this](ConnectionId id) { return find(id)->client().peer_connections.used; };
   std::erase_if(unproven_, [this](ConnectionId id) { return !find(id) || find(id)->is_trusted(); });
@@ -258,7 +259,7 @@ void HttpServer::end_round() {
     for (Listener& each : listeners_) context_.loop.change(each.socket.get(), EPOLLIN, each);
   }
   shed_replies();
-  // One request of each connection in turn.
+  // Serve pipelined requests round-robin, one request per connection at a time.
   for (int i = 0; i < kPipelinedARound && !http1_.pipelined.empty(); ++i) {
     if (auto* const http1 = find_http1(take_first(http1_.pipelined))) http1->read_pipelined();
   }
@@ -304,7 +305,8 @@ void HttpServer::on_stop() {
   for (Listener& each : listeners_) each.socket.close();
   go_away();
   for (auto& [id, connection] : connections_) connection.send_last();
-  // The end of a call may answer another request, which must not find a half-destroyed connection.
+  // Empty connections_ before any connection is destroyed. Destroying a connection ends its calls,
+  // which may answer other requests, and answer() must not find a half-destroyed connection.
   std::exchange(connections_, {}).clear();
   context_.closed.clear();
   for (io::Dispatcher* const thread : context_.io_threads) thread->send_orders();

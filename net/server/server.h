@@ -36,10 +36,10 @@ class HttpServer : private Reactor::User {
   void use(NodeTls& tls) { listeners_.back().tls = &tls; }
   // Lets the most recently added port accept plain text as well as TLS.
   void allow_plain_text() { listeners_.back().allows_plain_text = true; }
-  // From now on these I/O threads take the sockets of clients. They must outlive the server.
+  // From now on, `threads` do the socket I/O for clients. The threads must outlive the server.
   void use(std::vector<io::Dispatcher*> threads) { context_.io_threads = std::move(threads); }
-  // For each I/O thread, this many descriptors beyond HttpLimits::connections may wait to be
-  // closed.
+  // An I/O thread closes sockets asynchronously. So the open descriptors may exceed
+  // HttpLimits::connections by this number for each I/O thread.
   static constexpr std::size_t kClosingPerThread = 16;
   // Starts to listen. Clients are served while the loop runs. Call once.
   // Requires: a port is bound, and the loop's thread is not running. Errors: kIo.
@@ -66,7 +66,7 @@ class HttpServer : private Reactor::User {
   void begin_stream(HttpTicket ticket, std::shared_ptr<ServerStream> stream);
   // Call before a stop: tells gRPC clients to go to other nodes.
   void go_away();
-  // The connections with a gRPC call or a long reply in progress. Takes linear time.
+  // Counts the connections for which Connection::is_unfinished() is true. Takes linear time.
   std::size_t unfinished() const;
 
  private:

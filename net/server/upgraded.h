@@ -40,8 +40,9 @@ class UpgradedConnection {
   bool is_trusted() const { return stream_->is_trusted(); }
 
  private:
-  // A peer keeps an input buffer up to this size, because growing it for each batch would copy the
-  // data again. There are few peers, so the memory is small.
+  // The connection of an authenticated peer keeps an empty input buffer of up to this capacity,
+  // because growing the buffer for each batch would copy the data again. There are few peers, so
+  // these buffers take little memory.
   static constexpr std::size_t kPeerBufferBytes = std::size_t{512} * 1024;
 
   // The timeout closes the connection of a vanished node. A live node reconnects when it needs to.

@@ -25,7 +25,8 @@ std::string bytes_of_serial(const ASN1_INTEGER* serial) {
   return {bytes, bytes + ::ASN1_STRING_length(serial)};
 }
 
-// Takes ownership of `decoded`. False: OpenSSL could not decode it.
+// Adds `decoded` to `crls`, and frees `decoded`. Returns false if `decoded` is null, which means
+// that OpenSSL could not decode the CRL.
 bool add_crl(X509_CRL* decoded, Crls& crls) {
   const std::unique_ptr<X509_CRL, void (*)(X509_CRL*)> owned(decoded, ::X509_CRL_free);
   if (decoded == nullptr) {
@@ -56,7 +57,8 @@ Result<Crls> parse_der_crls(const std::string& path, std::string_view bytes) {
   return crls;
 }
 
-// Rejects any ending other than an END line or a comment, because it may be a truncated CRL.
+// Fails unless the file's last line is an END line or a comment. Any other text at the end may be
+// the beginning of a truncated CRL.
 Status check_pem_ending(const std::string& path, std::string_view bytes) {
   const Result<std::string> decoded = decode_text(path, bytes);
   if (!decoded.ok()) return decoded.error();

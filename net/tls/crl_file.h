@@ -40,7 +40,7 @@ class CrlFile {
   std::mutex check_mutex_;                   // held during check()
   std::optional<FileVersion> version_;       // none: the next check reads the file
   std::mutex crls_mutex_;                    // never held during I/O
-  Result<std::vector<Crl>> crls_ = Error();  // a change needs both mutexes
+  Result<std::vector<Crl>> crls_ = Error();  // written only under both mutexes
 };
 
 }  // namespace vesper::net

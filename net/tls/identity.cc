@@ -13,7 +13,7 @@ namespace vesper::net {
 
 namespace {
 
-// `type`: GEN_DNS or GEN_IPADD.
+// Returns the subject alternative names of one `type`: GEN_DNS or GEN_IPADD.
 std::vector<std::string> alternative_names(const X509& certificate, int type) {
   auto* const all = static_cast<GENERAL_NAMES*>(
       ::X509_get_ext_d2i(&certificate, NID_subject_alt_name, nullptr, nullptr));
@@ -41,7 +41,8 @@ std::string wildcard_for(const std::string& name) {
   return is_well_formed && dot != std::string::npos ? '*' + name.substr(dot) : name;
 }
 
-// Demands the CA flag, except in X.509 v1. OpenSSL would accept a root by its key usage alone.
+// Whether the certificate has the CA flag, or is of X.509 v1, which has no such flag. OpenSSL alone
+// would also accept a root without the flag, if the root's key usage allows signing certificates.
 bool is_marked_as_authority(X509& certificate) {
   return (::X509_get_extension_flags(&certificate) & (EXFLAG_CA | EXFLAG_V1)) != 0;
 }
@@ -126,7 +127,7 @@ int verify_chain(X509_STORE_CTX& check, TlsUsage usage, Trust trust) {
   const std::string host = name == nullptr ? "" : name;
   ::X509_VERIFY_PARAM_set1_host(wanted, nullptr, 0);
   ::X509_VERIFY_PARAM_set_purpose(wanted, X509_PURPOSE_ANY);
-  // Name constraints do not apply to a common name.
+  // Keep OpenSSL from applying a CA's name constraints to the subject's common name.
   if (trust != Trust::kUsers)
     ::X509_VERIFY_PARAM_set_hostflags(wanted, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
   if (::X509_verify_cert(&check) != 1)

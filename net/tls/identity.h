@@ -21,8 +21,8 @@ bool is_for_host(X509& certificate, const std::string& host, Trust trust);
 bool names_a_host(const X509& certificate);
 // A fully qualified host name may end with a dot, but a name in a certificate never does.
 std::string without_final_dot(const std::string& host);
-// The subject's last common name. Empty: there is none, the name is too long or contains a NUL, or
-// `trust` is kUsers and the subject has several.
+// Returns the subject's last common name. Returns an empty string if there is none, if the name is
+// too long or contains a NUL, or if `trust` is kUsers and the subject has several common names.
 std::string common_name_in(const X509& certificate, Trust trust);
 // The callback for X509_STORE_set_get_issuer. As in Go, a trusted CA is the issuer if it has the
 // right name and its key has made the signature. OpenSSL's own lookup compares key identifiers,

@@ -8,7 +8,8 @@ namespace vesper::net {
 
 class TlsPeer {
  public:
-  // `certificate`: verified, or null. `is_vesper`: the peer is one of vesper's own programs.
+  // `certificate` is the peer's verified certificate, or null. `is_vesper` says whether the peer is
+  // one of vesper's own programs.
   TlsPeer(std::shared_ptr<X509> certificate, Trust trust, bool is_vesper)
       : certificate_(std::move(certificate)),
         trust_(trust),
@@ -17,7 +18,7 @@ class TlsPeer {
 
   // If false, TLS only encrypts this connection, and authenticates nobody.
   bool are_certificates_checked() const { return trust_ != Trust::kNobody; }
-  // Errors: kInvalid, if the peer's certificate is not that of a node at `host`.
+  // Errors: kInvalid, if the peer's certificate does not belong to a node at `host`.
   Status check_is_node_at(const std::string& host) const {
     return check_is_node(certificate_.get(), host, trust_);
   }

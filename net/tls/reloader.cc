@@ -14,7 +14,8 @@ namespace {
 // certificate's validity may begin a little later.
 constexpr std::chrono::seconds kReloadPause{1};
 
-// Limits the CA names in a handshake. Nodes and vesperctl refuse a message of twice this size.
+// Limits the total size of the CA names in a handshake, because nodes and vesperctl refuse a
+// handshake message of twice this size.
 constexpr int kAuthorityNamesBytes = 4 * 1024;
 
 // Announces the trusted CAs in the handshake, so that a client with several certificates can choose
@@ -58,8 +59,8 @@ Status check_own_certificate(SSL_CTX& context, const std::string& host, TlsUsage
       ends.authority = std::min(ends.authority, end_of(sk_X509_value(path, i)));
     return {};
   }
-  // The failure does not matter if no node verifies this certificate. Clients may verify it with a
-  // CA other than the one that this node trusts for client certificates.
+  // The failure does not matter if no other node verifies this certificate. Nor does the failure
+  // show that clients will refuse the certificate, because they may trust other CAs than this node.
   if (host.empty() || trust_of(context) == Trust::kNobody) {
     ends = {end_of(own), end_of(own)};
     return {};

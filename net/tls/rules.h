@@ -41,7 +41,7 @@ struct TlsRules {
   std::shared_ptr<CrlFile> crl;  // nullptr: nothing is revoked
   TlsVersion version_min = TlsVersion::k12;
   TlsVersion version_max = TlsVersion::k13;
-  std::string ciphers = "ECDHE+AESGCM:ECDHE+CHACHA20";  // of TLS 1.2, in OpenSSL's notation
+  std::string ciphers = "ECDHE+AESGCM:ECDHE+CHACHA20";  // for TLS 1.2, in OpenSSL's notation
 };
 
 }  // namespace vesper::net

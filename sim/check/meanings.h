@@ -32,7 +32,8 @@ struct Meaning {
 std::span<const Meaning> all_meanings();
 // Nullptr: no violation has this name.
 const Meaning* meaning_of(std::string_view violation);
-// The first line of a failure's explanation, with its newline. Empty: no violation has this name.
+// Returns the first line of a failure's explanation, with its newline. Returns an empty text if no
+// violation has this name.
 std::string rule_line(std::string_view violation);
 
 }  // namespace vesper::sim

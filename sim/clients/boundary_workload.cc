@@ -27,8 +27,9 @@ class BoundaryWorkload final : public Workload {
     });
   }
 
-  // Updates state_ directly from the leader's store, because a reply would often be outdated.
-  // Returns false if a key or lease of the fixture is missing.
+  // Updates state_ directly from the leader's store, because the reply to a read would often be
+  // outdated. Returns false if the store lacks a part of the fixture, which consists of the keys
+  // and leases that the requests expect.
   bool look_at_leader() {
     const std::optional<NodeId> leader = cluster_.world.leader();
     if (!leader) return true;
@@ -51,7 +52,8 @@ class BoundaryWorkload final : public Workload {
     });
   }
 
-  // The near miss comes first, because the valid request may move the boundary.
+  // The near miss is sent first, because the valid request may change the store, and thereby change
+  // which requests are valid.
   void send_pair() {
     RandomStream same_draws = client_.draws();
     state_.value = '"' + unique_value(cluster_) + '"';
@@ -81,7 +83,7 @@ class BoundaryWorkload final : public Workload {
     then({});
   }
 
-  // `then` runs even if the scenario leaves the call out.
+  // Like call(), but runs `then` even if the scenario leaves the call out (turns.h).
   void call_then(const service::Request& request, const Client::Then& then) {
     if (call(request, then, {.timeout = up_to(3000)}) == 0) then({});
   }

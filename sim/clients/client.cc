@@ -7,8 +7,9 @@ namespace vesper::sim {
 
 constexpr int kGoAttempts = 100;
 constexpr Duration kGoBackoff = Duration::milliseconds(25);
-// The retries of clients without ClientOptions::rotates. They are fewer and slower than the retries
-// of etcd's Go client above, to keep the simulation fast.
+// The retry limit and backoff of clients without ClientOptions::rotates. To keep the simulation
+// fast, these clients retry less than etcd's Go client, whose values are kGoAttempts and
+// kGoBackoff.
 constexpr int kCallAttempts = 5;
 constexpr Duration kCallBackoff = Duration::milliseconds(100);
 
@@ -256,7 +257,7 @@ void Client::read(std::uint64_t id) {
   open->connection->acknowledge(open->attempt.id, std::exchange(open->unread_bytes, 0));
 }
 
-// The Go client pauses only after it has tried as many members as a quorum has.
+// etcd's Go client pauses only after every Nth attempt, where N is the size of a quorum.
 std::optional<Duration> Client::backoff(const Open& open) const {
   if (open.attempts == (options_.rotates ? kGoAttempts : kCallAttempts)) return std::nullopt;
   if (!options_.rotates) return kCallBackoff;

@@ -34,7 +34,7 @@ struct CallSettings {
   bool needs_leader = false;
   std::optional<NodeId> member;  // if set, the call goes only to this member
   std::function<void(const service::Reply&)> on_reply;
-  std::shared_ptr<const std::string> bytes;             // the bytes that the request views
+  std::shared_ptr<const std::string> bytes;             // backs the request's string views
   std::optional<service::Authorization> authorization;  // replaces the client's credentials
   bool repeats = true;                                  // allows the retries of retries.h
 };
@@ -66,7 +66,7 @@ class Client {
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
-  // --- For the client's program. These functions ignore the id of a call that has ended ---
+  // --- For the client's program. Given the id of an ended call, these functions do nothing ---
   using Then = std::function<void(const Response&)>;
   std::uint64_t call(service::Request request, CallSettings settings, Then then = {});
   void send(std::uint64_t id, const service::Message& message);

@@ -1,6 +1,6 @@
-// Finds the witnesses of a violation in the model of the store: the operations that help to explain
-// it, such as the last write to a key. These functions are slow, so a checker calls the ones that
-// return witnesses only after it has found a violation.
+// Searches the model of the store for the witnesses of a violation. Witnesses are the operations
+// that help to explain the violation, such as the last write to a key. The search is slow, so a
+// checker asks for witnesses only after it has found a violation.
 #pragma once
 
 #include <functional>

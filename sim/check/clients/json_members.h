@@ -21,7 +21,7 @@ class JsonMembers {
   std::uint64_t number(const char* name) { return number_of(find(name), name); }
   bool truth(const char* name);
   std::string text(const char* name) { return text_of(find(name), name); }
-  // Written as 16 hexadecimal digits.
+  // Reads a hash, which the JSON object holds as a string of 16 hexadecimal digits.
   std::uint64_t hash(const char* name) { return hash_of(find(name), name); }
   // `what` describes the expected list, for the error message. `length` is the required number of
   // elements; 0 allows any number.

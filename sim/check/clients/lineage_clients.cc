@@ -35,7 +35,7 @@ void LineageClients::on_applied(Instant at, const node::NodeView& view, const ra
 }
 
 // There is no model of a restored store. So this function finds granted and ended leases by
-// comparing the leases in the node's store with the set after the previous entry.
+// comparing the leases in the node's store with the leases that existed after the previous entry.
 void LineageClients::follow_leases(Instant at, NodeId node, const raft::Entry& entry,
                                    History& history) const {
   const auto records = lineages_.process_of(node).machine()->store().all_leases();

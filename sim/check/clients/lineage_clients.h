@@ -2,7 +2,7 @@
 // lineage, which is one history of the log (sim/check/safety/lineages.h), is checked by itself.
 //   linearizability  a read sees all that its lineage had applied when the read arrived, a get
 //                    returns the last put, and an acknowledged put is in the lineage's log
-//   lease-time, lease-answer, lease-late  as in leases.h
+//   lease-time, lease-answer, lease-late  are defined in leases.h
 #pragma once
 
 #include <map>
@@ -15,8 +15,8 @@ namespace vesper::sim {
 
 class LineageClients final : public Checker {
  public:
-  // `lineages` must outlive this checker, and must be told of each event first. `fastest` is the
-  // drift of the fastest clock, as for LeaseChecker.
+  // `lineages` must outlive this checker, and must get each event before this checker does.
+  // `fastest` is the drift of the fastest clock, which is passed on to LeaseChecker.
   LineageClients(const LineageChecker& lineages, Drift fastest, bool checks_reads)
       : lineages_(lineages), fastest_(fastest), checks_reads_(checks_reads) {}
 
@@ -35,7 +35,8 @@ class LineageClients final : public Checker {
     LeaseChecker leases;
     Index last;
     std::set<kv::LeaseId> living;
-    std::map<std::string, std::map<Index, std::uint64_t>> puts;  // by key: the hashes of values
+    // For each key, maps the log index of each put to the hash of the put's value.
+    std::map<std::string, std::map<Index, std::uint64_t>> puts;
   };
   struct Asked {
     const History* history;
@@ -44,7 +45,8 @@ class LineageClients final : public Checker {
     std::optional<std::uint64_t> value;  // for a put: the hash of its value
   };
 
-  // Nullptr: the node is in no lineage yet, or in one that has forked.
+  // Returns nullptr if the node is in no lineage yet, or if its lineage has forked (see
+  // sim/check/safety/lineages.h).
   History* history_of(NodeId node);
   void follow_leases(Instant at, NodeId node, const raft::Entry& entry, History& history) const;
   static bool is_right(const Asked& asked, const node::Answer& answer);

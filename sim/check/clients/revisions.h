@@ -2,8 +2,9 @@
 //   revision-goes-back  each revision shown after a restart is at least as high as all those shown
 //                       before the restart, from the same data directory and cluster. This covers
 //                       reads, new watchers, progress notices, statuses and saved snapshots
-// A data directory that a fault has damaged is exempt. Once a fault has altered the state of any
-// member, all members are exempt, because a snapshot can carry the altered state to each of them.
+// A data directory that a fault has damaged is exempt. Once a fault has altered the store in any
+// member's memory, all members are exempt, because a snapshot can carry the altered store to each
+// of them.
 #pragma once
 
 #include <map>

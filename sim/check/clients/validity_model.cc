@@ -118,7 +118,8 @@ class ValidityModel {
   Flaws flaws_;
   std::vector<KeyWrite> writes_;
   std::size_t parts_ = 0;
-  std::size_t path_length_ = 0;  // the sum of the longest lists of the enclosing transactions
+  // Each enclosing transaction adds the length of its longest list: compares, success or failure.
+  std::size_t path_length_ = 0;
 };
 
 }  // namespace
@@ -130,7 +131,7 @@ Flaws flaws_of(const kv::Operation& operation) {
 Flaws flaws_of(ByteView encoded, kv::Operation& decoded) {
   if (encoded.size() > limits::kOperationBytes) return {kv::Failure::kTooLarge};
   // The decoder may stop early in a transaction that exceeds even the widest limits. `decoded` is
-  // then incomplete, so that flaw is taken from the decoder's result.
+  // then incomplete, so the flaw kTooManyOperations is taken from the decoder's result.
   const bool is_huge = kv::decode_operation(encoded, decoded, RequestLimits::widest()) ==
                        kv::Failure::kTooManyOperations;
   Flaws flaws = flaws_of(decoded);

@@ -11,7 +11,8 @@ namespace vesper::sim {
 // The reasons why an operation is invalid; empty if it is valid. The store may report any of them.
 using Flaws = std::set<kv::Failure>;
 Flaws flaws_of(const kv::Operation& operation);
-// Also checks the size, and fills `decoded` with views into `encoded` as far as decoding gets.
+// Like the overload above, but also checks the size of `encoded`. Fills `decoded` with views into
+// `encoded`, as far as decoding succeeds.
 Flaws flaws_of(ByteView encoded, kv::Operation& decoded);
 
 }  // namespace vesper::sim

@@ -112,7 +112,8 @@ VESPER_INPUT_FIELDS(service::RenewLease, lease);
 
 #undef VESPER_INPUT_FIELDS
 
-// --- The names of types and enumerators. g++ and clang end a signature with "= ARGUMENT]" ---
+// --- The names of types and enumerators. With g++ and clang, a template's __PRETTY_FUNCTION__ ends
+// with "= ARGUMENT]", which names the template argument ---
 
 template <class Type>
 constexpr const char* type_signature() {
@@ -146,8 +147,9 @@ constexpr auto enumerator_names() {
   }
 }
 
-// --- Bits<Type> has kCount inputs. `mark` sets the bits that a value uses, from the bit `at` on,
-// and `list` appends the names of all these bits ---
+// --- Bits<Type> assigns one bit to each of the kCount inputs of Type. `mark` sets the bits that a
+// value uses, where `at` is the number of the type's first bit. `list` appends the names of all
+// kCount inputs ---
 
 using Names = std::vector<std::string>;
 
@@ -214,8 +216,8 @@ struct Bits<std::optional<Type>> {
   }
 };
 
-// A vector has one bit, for "not empty". The elements of a transaction cannot have nested bits,
-// because transactions are recursive, so mark_inputs visits them separately.
+// A vector has one bit, for "not empty". A transaction can contain transactions, so including the
+// bits of its elements would need infinitely many bits. mark_inputs visits the elements separately.
 template <class Element>
 struct Bits<std::vector<Element>> : Bits<std::size_t> {
   static_assert(!std::is_aggregate_v<Element> || std::is_same_v<Element, kv::Compare> ||

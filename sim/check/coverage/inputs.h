@@ -20,8 +20,8 @@ void mark_inputs(const service::Message& message, Marks& marks);
 void mark_inputs(const node::Request& request, Marks& marks);
 void mark_inputs(const kv::Operation& operation, Marks& marks);
 
-// Names such as "kv::Skip", "kv::Put.lease" and "kv::Range.sort_by=kLease". The fields of an unused
-// alternative are left out.
+// Returns the names of the inputs that are not set in `marks`, such as "kv::Skip", "kv::Put.lease"
+// and "kv::Range.sort_by=kLease". The fields of an unused alternative are left out.
 std::vector<std::string> unused_inputs(const Marks& marks);
 
 }  // namespace vesper::sim

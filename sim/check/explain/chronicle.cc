@@ -18,7 +18,7 @@ bool are_alike(const Fault& a, const Fault& b) {
   return a.index() == b.index() && std::visit(is_like_b, a);
 }
 
-// Keeps the time at which a state began, for as long as it lasts.
+// Updates `since`, the start time of a condition. `lasts` says whether the condition holds at `at`.
 void keep_since(std::optional<Instant>& since, bool lasts, Instant at) {
   since = lasts ? std::optional(since.value_or(at)) : std::nullopt;
 }

@@ -15,7 +15,8 @@ namespace vesper::sim {
 
 class Chronicle final : public WorldObserver {
  public:
-  // When each fault that is still active on a link began, and when its settings last changed.
+  // When each fault that is still active on a link began, and when the link's settings last
+  // changed.
   struct Link {
     std::optional<Instant> cut;
     std::optional<Instant> partitioned;
@@ -67,7 +68,7 @@ class Chronicle final : public WorldObserver {
   void on_fault(Instant at, const Fault& fault) override;
 
  private:
-  // By this time, some node had applied this entry.
+  // Records that some node had applied `entry` by the time `at`.
   struct Reached {
     Instant at;
     Index entry;
@@ -83,8 +84,7 @@ class Chronicle final : public WorldObserver {
   void note(Instant at, const ProcessFault& fault);
   void note(Instant at, const DiskFault& fault);
   void note(Instant at, const ClockFault& fault);
-  // Other kinds of faults are ignored here: the FaultLedger records what an explanation needs of
-  // them.
+  // Other kinds of faults are ignored here. An explanation gets their times from the FaultLedger.
   template <class Other>
   void note(Instant /*at*/, const Other& /*fault*/) {}
 

@@ -10,8 +10,8 @@ namespace {
 
 using Nodes = std::vector<NodeId>;
 
-// Returns nullptr if the node is down, has stopped, or is in no cluster yet, but not if it is
-// paused.
+// Returns nullptr if the node is down, has stopped, or is in no cluster yet. A paused node still
+// has its Raft state.
 const raft::Raft* raft_of(const World& world, NodeId id) {
   if (id.value() >= world.config().all_nodes() || !world.is_up(id) || world.has_stopped(id))
     return nullptr;
@@ -29,7 +29,8 @@ bool share_cluster(const World& world, NodeId a, NodeId b) {
   return world.view(a).cluster == world.view(b).cluster;
 }
 
-// The voters of the node's own configuration that can answer it, including itself.
+// Returns the voters in the configuration of node `id` that can answer that node. The result can
+// include `id` itself.
 Nodes voters_reached_by(const World& world, NodeId id) {
   return nodes_where(world, [&](NodeId other) {
     return raft_of(world, id)->configuration().is_voter(other) && can_vote(world, other) &&
@@ -67,7 +68,8 @@ std::string lag_of(const Scene& scene, NodeId id, NodeId best) {
   const World& world = scene.world;
   const raft::Log& log = raft_of(world, id)->log();
   const raft::Log& best_log = raft_of(world, best)->log();
-  // Clamp the commit index: the violation being explained may be that it is beyond the log's end.
+  // Clamp the commit index, because the violation that is being explained may be a commit index
+  // beyond the log's end.
   const Index committed = std::min(raft_of(world, best)->commit(), best_log.last_index());
   Index due = committed;
   if (!world.had_disaster()) due = std::min(due, scene.chronicle.long_applied(world.now()));
@@ -251,7 +253,8 @@ Clauses stale_logs(const Scene& scene) {
 // at its end.
 Clauses stuck(const Scene& scene) {
   const World& world = scene.world;
-  if (world.had_disaster()) return {};  // the analysis assumes a single history of the log
+  // The analysis assumes one history of the log, which a restore or a forced new cluster ends.
+  if (world.had_disaster()) return {};
   if (auto unformed = why_not_formed(world, scene.ledger)) return {std::move(*unformed)};
   const Group cluster = whole_cluster(world);
   const std::optional<NodeId> leader = world.leader();

@@ -9,7 +9,8 @@ namespace vesper::sim {
 namespace explain {
 namespace {
 
-// describe() gives only the subject of such a fault ("disk of n1"), so the caller adds "change".
+// Whether the fault changes settings. For such a fault, describe() names only what is changed
+// ("disk of n1"), so the caller puts the word "change" in front.
 bool changes_settings(const Fault& fault) {
   return std::visit(
       []<class Each>(const Each& each) {

@@ -25,7 +25,8 @@ class Explainer {
                       const LeaseChecker& leases) const;
 
  private:
-  FaultLedger ledger_;  // not shared with the checkers, whose ledger gets no events in a live run
+  // Explainer needs its own ledger: under `vesper-sim serve`, the checkers' ledger gets no events.
+  FaultLedger ledger_;
   Chronicle chronicle_;
   Refusals refusals_;
 };

@@ -10,7 +10,8 @@ namespace vesper::sim::explain {
 
 namespace {
 
-// A clock drift above this is always reported. With lease reads, a smaller drift may be too.
+// A clock drift above this is always reported. With lease reads, a drift above
+// RaftConfig::lease_drift_ppm is reported too.
 constexpr std::int64_t kLargeDriftPpm = 10'000;
 
 class MachineReport {

@@ -172,8 +172,8 @@ void Refusals::on_request_answered(Instant at, NodeId node, RequestId id,
     } else if (raft == nullptr || !raft->leader()) {
       unavailable_ = refused("it knows no leader");
     } else if (refused({}).asked.needs_quorum) {
-      // Other requests are left out: a watch or a backup is also rejected when its client closes
-      // it.
+      // Only requests that need a quorum are recorded. The rejection of a watch or a backup may
+      // merely mean that its client has closed it.
       unavailable_ = refused("its leader is changing, or did not complete the request in time");
     }
   } else if (const std::string_view why = std::visit(WhyDeclined(), answer); !why.empty()) {

@@ -68,7 +68,8 @@ class Refusals final : public WorldObserver {
     NodeId node;
     const char* kind = "a request";
     bool needs_quorum = false;
-    bool is_pointless = false;      // a transfer to the node itself, whose refusal explains nothing
+    // The request is a leadership transfer to the node itself, whose refusal explains nothing.
+    bool is_pointless = false;
     bool is_call = false;           // the subject is an encoded operation, instead of a key
     std::uint8_t subject_size = 0;  // 0: the subject is missing or exceeds kSubjectBytes
     std::array<char, kSubjectBytes> subject{};

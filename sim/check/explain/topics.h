@@ -38,7 +38,7 @@ Clauses stuck(const Scene& scene);
 Clauses election(const Scene& scene);
 Clauses commit(const Scene& scene);
 
-// " since 4.250 s", or empty.
+// Returns a text such as " since 4.250 s", or an empty text if `at` is not set.
 inline std::string since(std::optional<Instant> at) {
   return at ? " since " + time_text(*at) : "";
 }

@@ -68,8 +68,8 @@ Capacity::Capacity(const WorldConfig& config, const std::vector<NodeId>& nodes) 
       reorders_ |= !link.bandwidth.value().is_limited() &&
                    link.delay.distribution != Distribution::kConstant;
       bandwidth_ = slower_of(bandwidth_, link.bandwidth.value());
-      // A short queue limits the window: the link drops the excess, and the leader must probe
-      // again.
+      // A short queue in the link limits the bytes in flight: the link drops the excess, and the
+      // leader must then probe the follower's log again.
       if (const std::uint64_t queue = link.queue.value().bytes; queue > 0)
         window_bytes_ = std::min(window_bytes_, queue / 2 + 1);
     }
@@ -87,8 +87,8 @@ bool Capacity::is_limited() const {
          per_input_ + per_kib_ + per_key_ > Duration();
 }
 
-// The disk's time counts twice, because snapshots may take half of its throughput. The CPU's time
-// counts once for each node, because a leader handles the bytes for each of them.
+// The disk's time counts twice, because snapshots may take half of the disk's throughput. The CPU's
+// time counts once for each node, because a leader processes the bytes once for each member.
 Duration Capacity::time_to_pass(std::uint64_t bytes) const {
   return bandwidth_.time_for(bytes) + throughput_.time_for(bytes) * 2 +
          times(per_kib_ * config_.all_nodes() + per_key_, bytes / 1024);
@@ -109,8 +109,9 @@ Duration Capacity::time_for(LogAmount amount, Duration round_trip,
          times(turn_delay_, appends);
 }
 
-// Over a link that reorders, each entry may overtake another, and cost a rejection and a probe.
-// The leader may have to read the whole window from its disk again.
+// Over a link that reorders, each entry may overtake another, and so cost a rejected append and a
+// probe. If the entries exceed the WAL's cache, each rejection may also make the leader read all
+// appends that were in flight from its disk again.
 Duration Capacity::time_for(LogAmount amount) const {
   const bool is_cached = amount.framed_bytes() <= config_.node.wal.cache_bytes;
   const Duration reads = times(mean_spike_, is_cached ? 0 : config_.node.raft.inflight_appends_max);
@@ -124,8 +125,9 @@ std::uint64_t Capacity::admitted_bytes() const {
       {node.raft.uncommitted_bytes_max, node.unwritten_bytes_max, node.store.forwarded_bytes_max});
 }
 
-// The last summand limits the rate of writes to one disk's size in kTurnoverMs. Members report
-// their disk space only once a second, so they cannot reuse a whole disk much faster.
+// The last term of the sum allows kTurnoverMs for writing as many bytes as the smallest disk holds.
+// Members report their disk space only once a second, so they cannot free and refill a whole disk
+// much faster.
 Duration Capacity::time_to_commit(LogAmount amount) const {
   constexpr std::uint64_t kTurnoverMs = 16'000;
   const node::NodeConfig& node = config_.node;
@@ -145,8 +147,9 @@ Duration Capacity::time_for_snapshot(std::uint64_t bytes) const {
          times(turn_delay_, disk_steps) + times(mean_delay_ * 2, reorders_ ? pieces : 0);
 }
 
-// Assumes that each member's write window has shrunk to its minimum: scans of 32 slices of keys,
-// and 1/32 of forwarded_bytes_max.
+// Assumes that each member's limit on writes in flight (core/node/flow/write_window.h) has shrunk
+// to its minimum. The writes in flight then scan at most 32 times slice_keys keys, and take at most
+// 1/32 of forwarded_bytes_max.
 Duration Capacity::time_to_apply() const {
   constexpr std::uint64_t kShortWriteBytes = 32;
   const node::StoreOptions& store = config_.node.store;
@@ -159,8 +162,8 @@ Duration Capacity::time_to_apply() const {
 
 bool Capacity::carries_heartbeats() const {
   const raft::RaftConfig& raft = config_.node.raft;
-  // In the longest turn, a node handles a request of each client, and one slice of keys each for
-  // writes, reads and watchers.
+  // In its longest turn, a node handles one request of each client. The node also visits slice_keys
+  // keys three times: for writes, for reads and for watchers.
   std::uint64_t inputs = std::uint64_t{4} * config_.all_nodes();
   std::uint64_t bytes = 0;
   for (const ClientsSpec& each : config_.clients) {

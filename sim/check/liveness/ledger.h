@@ -30,8 +30,8 @@ class FaultLedger final : public WorldObserver {
     std::optional<Instant> full;       // since when its disk is full
     std::optional<Instant> led_until;  // Instant::never() while it leads
     bool was_full = false;             // the disk was full at some time since the last start
-    // The node was forced into a new cluster. That needs disk space for a snapshot beside the whole
-    // log.
+    // The node has forced a new cluster. That needs disk space for a snapshot beside the whole log,
+    // and so explains a stop for lack of space.
     bool was_forced = false;
     std::uint64_t life = 0;
   };

@@ -52,7 +52,7 @@ void LineageGroups::on_frame(Instant /*at*/, const FrameStep& step) {
   if (is_welcome && own->has_applied && !own->partners.contains(sender->node))
     with_outdated_peer_.insert(own);
   // The sender cannot draw the receiver into another restore if the sender has worked with a
-  // different directory of the receiver's node, because it then notices the mismatch.
+  // different directory of the receiver's node, because the sender then notices the mismatch.
   const auto known = sender->partners.find(own->node);
   if (!is_replayed && known != sender->partners.end() && known->second != own) return;
   exposed_.insert(own);

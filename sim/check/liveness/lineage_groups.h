@@ -2,8 +2,9 @@
 // that quorums can be counted within each group. There are two kinds of group:
 // - the nodes that have applied entries of one lineage, which is one history of the Raft log
 //   (sim/check/safety/lineages.h);
-// - the nodes that were restored together. A node leaves this group when it hears from another
-//   restore with the same cluster id, because it may have joined that restore.
+// - the nodes that were restored together, which this file calls one restore. A node leaves this
+//   group when it gets a frame from a node of another restore with the same cluster id, because the
+//   receiver may then have joined the other restore.
 //
 // This class also checks the nodes that stop themselves:
 //   quorum-stops    no member of a quorum stops itself; nor does a node that was restored with a
@@ -24,14 +25,15 @@ namespace vesper::sim {
 
 class LineageGroups final : public Checker {
  public:
-  // `lineages` must outlive this checker, and must be told of each event first.
+  // `lineages` must outlive this checker, and must get each event before this checker does.
   explicit LineageGroups(const LineageChecker& lineages) : lineages_(lineages) {}
 
   std::vector<Group> groups() const;
-  // Grows when a directory applies its first entry, or first hears from another restore. Both can
-  // change groups().
+  // A counter that grows when a node applies the first entry in its data directory, or first hears
+  // from another restore. Both events can change groups().
   std::uint64_t version() const { return exposed_.size() + have_applied_.size(); }
-  // Checks the stop of a node in the last event, and removes the node from its groups.
+  // Checks that `node`, which has stopped itself during the last event, was allowed to stop. Also
+  // removes the node from its groups.
   void judge_stop(NodeId node, const FaultLedger::Stop& stop, bool is_explained,
                   const Works& works);
   const Marks& marks() const { return marks_; }
@@ -55,9 +57,10 @@ class LineageGroups final : public Checker {
   std::set<const Directory*> exposed_;  // directories that have heard from another restore
   // For each removed node, the directories that have seen its removal.
   std::multimap<NodeId, const Directory*> removals_;
-  // Directories that count in no group, because their node may rightly refuse a peer. Such a node
-  // was told of a directory that the peer no longer has, and cannot know that. The outdated news
-  // came from an old frame, or from a member that has met another restore with the same cluster id.
+  // The data directories of nodes that may rightly refuse a peer, and so count in no group. Such a
+  // node was told the id of a data directory that the peer has since replaced, and cannot know that
+  // the id is outdated. The id came from an old frame, or from a member that has met another
+  // restore with the same cluster id.
   std::set<const Directory*> with_outdated_peer_;
   Marks marks_;
 };

@@ -138,8 +138,8 @@ void Liveness::survey(const World& world) {
   rate_.set_terms(terms);
   const bool has_new_fault =
       std::exchange(surveyed_faults_, world.counts().faults) != world.counts().faults;
-  // The after-effects as of the previous survey count too, because the new fault may be the end of
-  // a slow period.
+  // Also allow for the after-effects that the previous survey() estimated. The end of a slowdown
+  // counts as a new fault too, and an estimate made after that end would miss the slowdown.
   const Duration earlier = std::exchange(aftermath_, aftermath_of(world, capacity_));
   if (has_new_fault) settled_at_ = std::max(settled_at_, fault_at + std::max(earlier, aftermath_));
   if (has_new_fault || (terms.serving.none() && world.counts().successes > 0)) rate_.restart();
@@ -199,8 +199,8 @@ void Liveness::judge_stops(const World& world) {
     if (!stop) continue;  // the scenario has already restarted the node
     const bool is_explained = faults_.explains_stop(world, node);
     if (world.had_disaster()) {
-      // A peer that had only just started does not count: the stopped node may not have known of
-      // it.
+      // A peer that had only just started does not count towards a quorum, because the stopped node
+      // may not have heard from that peer yet.
       const Works is_known = [&](NodeId a, NodeId b) {
         return at_least(world, Reach::kPoor)(a, b) &&
                (a != b ||

@@ -23,8 +23,9 @@ class Liveness final : public Checker {
   // The observers that assume a single history of the log. They do not apply after a disaster (a
   // restore or a forced new cluster).
   Observers of_one_history() { return {&load_}; }
-  // Call it after each event. Without `has_deadlines`, only the stops of nodes and the waits of
-  // single requests are checked.
+  // Call this after each event. If `has_deadlines` is false, the cluster need not make progress.
+  // Only two things are then checked: why nodes stop, and how long each request waits for an
+  // answer.
   void observe(const World& world, bool has_deadlines);
   // The first violation among the checkers of liveness, or nullptr.
   const Violation* first_violation() const;
@@ -39,8 +40,9 @@ class Liveness final : public Checker {
   Instant calm_since() const { return calm_since_; }
   // Whether all members are healthy and connected, and the load is light.
   bool are_all_well() const { return are_all_healthy_ && !rate_.is_overloaded(); }
-  // How long a healthy quorum may take to elect a leader, and to serve again after a fault.
+  // How long a healthy quorum may take to elect a leader.
   Duration election_deadline() const;
+  // How long a healthy quorum may take to serve again after a fault at `fault_at`.
   Duration deadline(Instant fault_at) const;
 
   void on_stopped(Instant /*at*/, NodeId node, const Error& /*reason*/) override {
@@ -79,7 +81,7 @@ class Liveness final : public Checker {
   bool are_all_healthy_ = false;
   bool has_data_ = true;  // a quorum of nodes still has all data that it acknowledged
   Instant calm_since_;
-  Duration aftermath_;  // how long faults would have had after-effects, as of the last survey()
+  Duration aftermath_;  // how long after-effects would last if faults ended at the last survey()
   Instant settled_at_;  // when the after-effects of all faults so far are over
   Instant counted_to_;
   Marks marks_;

@@ -106,8 +106,8 @@ void LoadChecker::on_node_event(Instant at, const node::NodeEvent& event) {
   // If all machines are equal, load does not justify a handover: no other leader would do better.
   const bool are_equal = config_.links.empty() && config_.disks.empty() && config_.cpus.empty();
   const auto* handover = std::get_if<node::HandsOver>(&event.body);
-  // A fault can cause a handover this late, because a node needs four election timeouts to decide
-  // that a disk write hangs.
+  // A fault explains a handover for five election timeouts, because a node needs four election
+  // timeouts to decide that a disk write hangs.
   const bool follows_fault = at - excused_at_ <= config_.node.raft.election_timeout_max * 5;
   if ((handover != nullptr && (!handover->why || !are_equal || follows_fault)) ||
       (std::holds_alternative<node::MembersInForce>(event.body) &&
@@ -128,9 +128,10 @@ void LoadChecker::on_submitted(Instant at, NodeId node, RequestId id, const node
   if (found == kept_.end()) return;
   Kept& kept = found->second;
   if (at - kept.renewed_at > kept.gap_max) return;
-  // etcd's client gives a lease up after one TTL (2 * gap_max) without an answer. Slow machines get
-  // longer, because a renewal may wait three times for the log to be applied: for the previous
-  // batch of renewals, for the leadership check in progress, and for its own leadership check.
+  // etcd's client gives a lease up after one TTL (2 * gap_max) without an answer. Slow machines are
+  // allowed more time, because a renewal may wait three times for the log to be applied: once for
+  // the previous batch of renewals, once for the leadership check in progress, and once for the
+  // renewal's own leadership check.
   if (at - kept.answered_at >
       std::max(kept.gap_max * 2, kept.gap_max + Capacity(config_).time_to_apply() * 3)) {
     violations_.set_now(at);
@@ -216,8 +217,8 @@ void LoadChecker::watch_member(const World& world, NodeId member) {
                             capacity.time_for(between(race.from, last));
     if (now - race.began < needed * 2) return;
     race.goal = last;
-    // Allow time for the leader to notice what the member lacks. The first chunk may be lost, and
-    // the scenario may have lengthened the timeout that detects the loss.
+    // Allow time for the leader to notice what the member lacks. The first chunk of a snapshot may
+    // be lost, and the scenario may have lengthened the timeout that detects the loss.
     const raft::RaftConfig& times = config_.node.raft;
     const Duration loss_check = times.waits.of(WaitKind::kLossCheck, times.election_timeout_max);
     race.due = now + std::max(times.election_timeout_max, loss_check) + capacity.round_trip() * 4;
@@ -255,8 +256,9 @@ void LoadChecker::watch_member(const World& world, NodeId member) {
 }
 
 // Checks that a member needs only one snapshot. The leader must keep the entries between the
-// snapshot that it sends and its own newest snapshot. It is exempt if these entries exceed its
-// budget, or are far larger than a snapshot.
+// snapshot that it sends and its own newest snapshot. The leader is exempt if its disk has a
+// limited size, or if these entries exceed SnapshotOptions::bytes or twice the size of its
+// snapshot.
 void LoadChecker::on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) {
   // Right after a fault, the leader may still consider the member unreachable.
   if (ready.chunks_received.empty() || !races_.contains(view.id) ||

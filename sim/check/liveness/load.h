@@ -1,5 +1,5 @@
 // Checks that a cluster keeps working under any load, also on slow links, disks or processors:
-//   load-election  the leader stays
+//   load-election  load alone does not depose the leader
 //   load-lease     a lease whose renewals are at most half its time to live apart does not expire,
 //                  and a renewal is answered before the client has to give the lease up
 //   catch-up       a lagging member catches up at no less than half of the possible speed, and
@@ -64,9 +64,10 @@ class LoadChecker final : public Checker {
     kv::LeaseId lease = 0;
     Instant at;
   };
-  // The reference for `catch-up`: a hypothetical transfer of all that a member lacks, and of what
-  // is committed meanwhile. If writes come faster than the transfer, it never ends. If the transfer
-  // ends, the member must reach the same entry soon afterwards.
+  // The reference for `catch-up`: a hypothetical transfer, at half of the possible speed, of the
+  // entries that a member lacks and of the entries that are committed meanwhile. If clients write
+  // faster than that, the transfer never ends. If the transfer ends, the real member must reach the
+  // transfer's last entry soon afterwards.
   struct Race {
     Instant began;
     Index from;

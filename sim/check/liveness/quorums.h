@@ -21,7 +21,8 @@ struct Group {
 
 // Requires: there was no disaster.
 Group whole_cluster(const World& world);
-// The group's leader. A group of nodes that were restored together may have a leader outside it.
+// Returns the group's leader. For a group of nodes that were restored together, the leader may be a
+// node outside the group.
 std::optional<NodeId> leader_of(const World& world, const Group& group);
 
 // works(a, b) says whether the link between two nodes is good enough, and works(a, a) whether the

@@ -54,7 +54,8 @@ void RateChecker::on_request_answered(Instant at, NodeId /*node*/, RequestId id,
   const auto asked = open_.extract(id);
   const auto* redirect = std::get_if<node::Elsewhere>(&answer);
   if (!asked || (redirect != nullptr && terms_.leaders[redirect->leader.value()])) return;
-  // A refusal for a really full disk counts as a success here. The invariant `way-out` checks it.
+  // A refusal because of a really full disk counts as a success here. The invariant `way-out`
+  // checks that clients can recover from a full disk.
   const bool is_excused =
       is_any_of<node::DiskFull>(answer) && is_any_disk_filled(asked.mapped().bytes);
   if (is_excused) marks_.hit("excused: full disk");
@@ -103,8 +104,9 @@ void RateChecker::on_turn_end(Instant /*at*/, const node::Node& node, const SimD
   if (use.shortage != node::Shortage::kNone || do_reads_wait) ++load_.shortages;
 }
 
-// The longest allowed mean wait for a success. The baseline's mean wait may be short by chance, or
-// missing. So it is raised to at least two round trips, which is the time of a forwarded request.
+// Returns the longest allowed mean wait for a success, which is derived from the baseline's mean
+// wait. The baseline may be fast by chance, or missing. So its mean wait is taken to be at least
+// two round trips, which is the time of a forwarded request.
 Duration RateChecker::longest_wait(const Flow& flow) const {
   const Duration usual = flow.baseline.waited / std::max<std::int64_t>(flow.baseline.successes, 1);
   // A call may scan keys that did not exist during the baseline, with a pause after each slice.

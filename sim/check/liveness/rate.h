@@ -57,7 +57,9 @@ class RateChecker final : public Checker {
     std::int64_t requests = 0;
     std::int64_t successes = 0;
     Duration waited;
-    std::int64_t shed = 0;  // requests that timed out or hit a limit; they only lower the rate
+    // The requests that timed out or were refused for overload. is_good() tolerates a larger share
+    // of these than of other failures.
+    std::int64_t shed = 0;
   };
   // Totals since the start of the run.
   struct Load {

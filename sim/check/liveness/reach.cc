@@ -49,8 +49,9 @@ class OneWay {
     return are_long ? arriving(link_.burst.drop.value()) : arriving_on_average();
   }
   Duration time() const {
-    // Time in the queue counts only if a fault has changed the bandwidth. Otherwise the nodes have
-    // caused the queue themselves, and it must not excuse them.
+    // Time in the link's queue counts only if a fault has changed the bandwidth. Otherwise the
+    // nodes have filled the queue themselves, and that delay must not lower what is expected of
+    // them.
     const Duration queue =
         link_.bandwidth == configured().bandwidth ? Duration() : world_.backlog(from_, to_);
     return queue + mean_of(link_.delay) + link_.bandwidth.value().time_for(kExchangeBytes);
@@ -142,10 +143,11 @@ bool has_broken_disk(const World& world, NodeId node) {
     return true;
   const kv::StateMachine* const machine = world.node(node).machine();
   if (machine == nullptr || (!disk.has_limit() && !disk.size())) return false;
-  // A restored node must store its lineage before it follows a leader.
+  // A restored node must write its peers' directory ids (core/node/members/lineage.h) to disk
+  // before it follows a leader, and a disk with limited space may refuse that write.
   if (disk.has_limit() && is_in(world, node, Transient::kRestore)) return true;
-  // A node that needs a snapshot may lack room although `disk_full` is false: between two attempts
-  // to store the snapshot, the node does not know.
+  // A node that needs a snapshot may lack room although `disk_full` is false. Between two attempts
+  // to store the snapshot, the node does not know whether the snapshot fits.
   const NodeId followed = world.view(node).leader.value_or(node);
   const NodeId leader = takes_part(world, followed) ? followed : node;
   const raft::Raft* const source = world.node(leader).raft();

@@ -15,10 +15,10 @@ namespace vesper::sim {
 
 // How well a request and its reply pass a link or a machine, from worst to best.
 enum class Reach : std::uint8_t {
-  kCut,       // a cut, a partition or a clog; or a node that cannot vote
-  kDead,      // (almost) all is lost, which looks like a cut to the nodes
-  kPoor,      // too lossy or too slow for the timeouts: it may work, but need not
-  kImpaired,  // it must work in the end, but a fault makes it worse than configured
+  kCut,       // a cut, partitioned or clogged (stalled) link; or a node that cannot vote
+  kDead,      // (almost) all messages are lost, which looks like a cut to the nodes
+  kPoor,      // too lossy or too slow for the timeouts: requests may succeed, but need not
+  kImpaired,  // worse than configured because of a fault, but requests must succeed in the end
   kFair,      // healthy, although some messages are lost or replayed
   kClear,     // healthy, and every message arrives
 };

@@ -11,7 +11,7 @@ bool is_replacement_due(const World& world) {
   const std::optional<NodeId> leader = world.leader();
   if (!config.node.auto_replaces || !leader || world.had_disaster()) return false;
   const raft::Configuration& members = world.members();
-  // An operator has added or removed a member.
+  // No replacement is demanded if an operator has changed the number of members.
   if (members.members().size() - (members.replacement() ? 1 : 0) != config.nodes) return false;
   bool is_needed = members.replacement().has_value();
   for (NodeId initial; initial.value() < config.nodes; initial = initial.next()) {
@@ -20,7 +20,8 @@ bool is_replacement_due(const World& world) {
     if (!world.is_up(node) || world.is_paused(node) || reach_of(world, node) != Reach::kClear ||
         reach_between(world, node, *leader) != Reach::kClear)
       return false;
-    // An empty node has no reason to give up. Any other node may have stopped because of a fault.
+    // A stopped node excuses the replacement, because a fault may have stopped the node. The
+    // exception is a node with a wiped and undamaged disk, which has no reason to stop.
     if (world.has_stopped(node) && (!world.is_wiped(node) || world.is_struck(node))) return false;
     if (needs_id && members.next_id().value() >= config.all_nodes()) return false;
     is_needed |= needs_id;

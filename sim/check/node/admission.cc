@@ -1,7 +1,7 @@
 // Checks how a member admits the writes of its clients to the log.
 //   admission  the member limits the bytes of writes in flight, and admits no cancelled write
-//   fairness   while one client's write waits, no other client overtakes it by much more than one
-//              full window of writes
+//   fairness   while one client's write waits, the bytes that the member admits from any other
+//              client do not much exceed the limit on bytes in flight
 #include "core/node/flow/write_window.h"
 #include "core/store/cost.h"
 #include "sim/check/node/facts.h"
@@ -13,7 +13,9 @@ namespace {
 class AdmissionInvariants final : public NodeInvariants {
   using NodeInvariants::NodeInvariants;
 
-  using FlowId = std::pair<std::uint64_t, bool>;  // the client, and whether its writes are light
+  // A flow is a queue of writes. Each client has two flows: one for its light writes
+  // (WriteCost::is_light) and one for its heavy writes. The pair holds the client and is_light().
+  using FlowId = std::pair<std::uint64_t, bool>;
   struct Write {
     FlowId flow;
     node::WriteCost cost;
@@ -27,9 +29,9 @@ class AdmissionInvariants final : public NodeInvariants {
 
   void on_request(OpenRequest& asked) override {
     if (const auto* cancel = std::get_if<node::Cancel>(&asked.request)) {
-      // Ignore a cancellation while a put of the REST API is open. Such a put sends the calls
-      // before it at once, so the call may already be admitted although this checker has not seen
-      // that yet.
+      // Ignore a cancellation while a put of the REST API is open. Before the node proposes such a
+      // put, it immediately proposes the calls that it admitted earlier. So the cancelled call may
+      // already be in the log, although this checker has not seen that yet.
       const auto write = writes_.find(cancel->call);
       if (write != writes_.end() && !has_puts()) write->second.is_cancelled = true;
     }
@@ -46,7 +48,8 @@ class AdmissionInvariants final : public NodeInvariants {
   }
 
   bool has_puts() const { return facts_.has_open<node::Put, node::Register>(); }
-  // forwarded_bytes_max is only a target, which light writes and one heavy write may exceed.
+  // The most bytes that may be in flight. forwarded_bytes_max is only a target: the node may exceed
+  // the target with light writes, and with one heavy write.
   std::uint64_t window_max() const { return 2 * options_.forwarded_bytes_max + heaviest_; }
 
   void on_answer(const OpenRequest& asked, const node::Answer& /*answer*/) override {

@@ -29,8 +29,9 @@ class AnswerInvariants final : public NodeInvariants {
     if (is_any_of<node::RaiseVersion, node::PrepareStop>(asked.request))
       asked.meet(kInProgress, facts_.has_open<node::RaiseVersion, node::PrepareStop>());
     if (is_any_of<node::Get, node::MakeSnapshot>(asked.request)) {
-      // A follower does not expose its waiting reads, and they can outlive their requests. So the
-      // count of all its reads since the start serves as an upper bound.
+      // A follower does not expose how many reads are waiting, and a read can go on waiting after
+      // its request has ended. So the count of all reads since the node's start serves as an upper
+      // bound.
       const std::uint64_t reads =
           raft.is_leader() ? facts_.as_leader()->own_reads : facts_.node.view().follower_reads + 1;
       asked.meet(kReads, reads >= config.raft.waiting_reads_max);
@@ -166,8 +167,8 @@ class AnswerInvariants final : public NodeInvariants {
       // The timeout of a writing call restarts whenever another write completes.
       const Instant since =
           each.access == kv::Access::kWrite ? std::max(each.at, written_at_) : each.at;
-      // Two requests need no timer. A membership change that has not begun is looked at with each
-      // of the leader's heartbeats. A backup may take longer than the timeout to list its keys.
+      // Two kinds of request need no timer. The leader examines a waiting ChangeMembers at each
+      // heartbeat anyway. An OpenBackup may take longer than the timeout to list the backup's keys.
       if (next > since + timeout_of(each) &&
           !is_any_of<node::ChangeMembers, node::OpenBackup>(each.request))
         facts_.report("wakeup", "would sleep through the timeout of a request",

@@ -1,7 +1,7 @@
 // Checks the backups that a node serves from its memory (apps/manual/SNAPSHOTS.md).
 //   backup-possible  a node opens a backup whatever the state of its disk, and aborts it only for a
-//                    cause; if a promised snapshot does not fit on the disk, the node offers a
-//                    backup instead
+//                    cause; if an operator was promised a snapshot that does not fit on the disk,
+//                    the node offers a backup from memory instead
 //   backup-content   a backup has exactly the state at its entry, even if the store changes later
 //   backup-blocks    the memory that a backup holds does not block writes for long
 //   restart-memory   loading a saved state demands no more memory than its records take
@@ -58,7 +58,8 @@ class BackupInvariants final : public NodeInvariants {
 
   void on_answer(const OpenRequest& asked, const node::Answer& answer) override {
     if (const auto* promised = std::get_if<node::SnapshotPromised>(&answer)) {
-      // With other backups open, the node may be at its limit, so no substitute backup is demanded.
+      // While other backups are open, the node may be at its limit of backups. The node then need
+      // not offer a backup in place of a snapshot that does not fit on the disk.
       promised_ = downloads_.empty() && by_offset_.empty() ? promised->index : Index();
       if (facts_.directory.was_limited || facts_.disk.size()) by_offset_.push_back(facts_.now());
     }

@@ -120,7 +120,9 @@ class NodeDispatcher final : public NodeChecker {
 
   void on_log_submitted(Instant at, const node::NodeView& view, std::uint64_t /*ticket*/,
                         WriteId last) override {
-    constexpr int kIdleWritesMax = 8;  // allows for a fence record, a new segment or a new format
+    // An idle node may still write a fence (core/node/log/freshness.h), begin a segment, or change
+    // the WAL's format.
+    constexpr int kIdleWritesMax = 8;
     Life* const life = enter(at, view.id);
     if (life == nullptr) return;
     const std::pair state(view.commit, last);

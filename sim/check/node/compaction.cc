@@ -87,7 +87,8 @@ class CompactionInvariants final : public NodeInvariants {
   kv::Revision compacted_ = 0;
   std::deque<std::pair<Instant, kv::Revision>> reached_;
   LogPosition proposed_;
-  // The checkers do not see the node's first turn, which may have applied a client's compaction.
+  // Whether a client has compacted. Any compaction before the checks began counts as a client's,
+  // because the checkers do not see which entries the node applied in its first turn.
   bool has_other_compactor_ = facts_.table().compacted() > 0;
   Instant must_pause_until_;
   Overdue too_large_{facts_, "auto-compaction", "compact a history that is too large"};

@@ -43,8 +43,8 @@ struct OpenRequest {
 struct DirectoryFacts {
   bool was_limited = false;  // a fault has limited the disk's space at some time
   bool was_damaged = false;
-  // The highest index that the log has ever had. A segment may still hold truncated entries up to
-  // it.
+  // The highest index that the log has ever had. A WAL segment may still hold entries up to this
+  // index, even if Raft has truncated them.
   Index highest_entry;
   // After a restart, the node must serve the state at this index without a quorum.
   std::optional<Index> fence;
@@ -54,7 +54,7 @@ struct NodeFacts {
   const node::Node& node;
   const SimDisk& disk;
   DirectoryFacts& directory;
-  ClusterVersion& highest_format;  // the highest format that any node has had
+  ClusterVersion& highest_format;  // the highest format version of any data directory so far
   Index& highest_commit;           // the highest commit index that any node has had
   Violations& violations;
   Marks& marks;
@@ -64,7 +64,8 @@ struct NodeFacts {
   const ClusterId cluster = node.view().cluster;
   const Duration heartbeat = config.raft.heartbeat_interval;
   const Duration election = config.raft.election_timeout_max;
-  // The length in this run of a wait that lasts `real` in production. A scenario may scale waits.
+  // Converts `real`, a wait's length in production, to its length in this run. A scenario may scale
+  // waits.
   Duration wait(WaitKind kind, Duration real) const { return config.raft.waits.of(kind, real); }
 
   Instant last_turn = node.now();
@@ -108,14 +109,14 @@ struct NodeFacts {
               const Witnesses& witnesses = {}) const;
 };
 
-// Reports a violation if some work stays undone for longer than `patience`. Time is measured by
-// counting samples, each as one heartbeat interval, so that a pause or a clock jump makes nothing
-// late.
+// Reports a violation if some work stays undone for longer than `patience`. Each call of check() is
+// one sample, and counts as one heartbeat interval. No clock is read, so a pause of the node or a
+// jump of its clock cannot make work seem late.
 class Overdue {
  public:
   struct Sample {
     bool is_due = false;
-    bool is_possible = true;     // otherwise this sample does not count
+    bool is_possible = true;     // if false, this sample does not count
     std::uint64_t progress = 0;  // a change of this value restarts the count
   };
 

@@ -49,8 +49,8 @@ class ForwardingInvariants final : public NodeInvariants {
       const auto asked = std::ranges::find(facts_.open, origin.request, &OpenRequest::id);
       facts_.require(asked != facts_.open.end() && !asked->is_cancelled, "needless-message",
                      "forwards a write for which no client waits");
-      // Writes are sent in the order of their numbers, so a number that does not rise begins a
-      // resend.
+      // Writes are sent in the order of their sequence numbers. So if this number is not above the
+      // previous one, the node has begun to resend.
       on_passed(writes_, origin.number <= writes_.number);
       writes_.number = origin.number;
     } else if (const auto* request = std::get_if<node::LeaseRequest>(&frame.body)) {
@@ -106,8 +106,8 @@ class ForwardingInvariants final : public NodeInvariants {
 
   bool is_held(const Flow& flow) const {
     if (flow.waiting == 0 || flow.epoch == facts_.epoch) return false;
-    // Writes may rightly wait in the backlog, because puts of the REST API can fill the write
-    // window.
+    // Writes may rightly wait for admission in the node's backlog, because puts of the REST API can
+    // use up the limit on writes in flight.
     return &flow != &writes_ || facts_.node.counts().backlog < flow.waiting;
   }
 

@@ -87,8 +87,8 @@ class HealthInvariants final : public NodeInvariants {
 
   void on_turn_end() override {
     const Duration pause = std::max(facts_.config.store.slice_pause, freeing_pause_);
-    // Count the sleeps between samples. Otherwise a node would seem to spin if each sample happened
-    // to fall on the first of two quick turns.
+    // Count the node's sleeps after every turn, not only in on_sample(). Otherwise a node would
+    // seem to be in a busy loop if each sample happened to fall on the first of two quick turns.
     if (hurries_ && facts_.node.next_deadline() > facts_.last_turn + pause) ++sleeps_;
     if (std::exchange(restored_, facts_.restored) != facts_.restored) {
       appended_at_ = facts_.last_turn;
@@ -146,8 +146,8 @@ class HealthInvariants final : public NodeInvariants {
   bool hurries_ = false;  // at the last sample, the node wanted its next turn almost at once
   bool is_stopping_ = false;
   std::uint64_t restored_ = 0;
-  // On a disk of limited size, a node may report a full disk in its first turn, which no checker
-  // sees.
+  // Whether the node may have reported a full disk unnoticed. On a disk of limited size, that can
+  // happen in the node's first turn, whose events the checkers do not see.
   bool may_have_told_ = facts_.disk.size().has_value();
   bool is_told_full_ = may_have_told_ && facts_.node.view().disk_full;
   Overdue recovery_{facts_, "disk-full", "notice that its disk has space",

@@ -18,7 +18,7 @@ class LeaseInvariants final : public NodeInvariants {
     std::int64_t samples = 0;
     Round round;                                      // the heartbeat round at the last sample
     Index last;                                       // the log's last index at the last sample
-    std::map<kv::Revision, Instant> checkpointed_at;  // by the serial of the lease
+    std::map<kv::Revision, Instant> checkpointed_at;  // by kv::Lease::serial
   };
 
   const kv::Store& store() const { return facts_.machine.store(); }

@@ -1,4 +1,6 @@
 // Checks how leaders time the leases. (sim/check/clients/leases.h checks that no lease ends early.)
+// A leader can store a lease's deadline in the log, for later leaders. Such deadlines are measured
+// on the replicated lease clock (core/store/lease_checkpoint.h).
 //   lease-abandoned  a lease that nobody renews ends, however often the leader changes
 //   lease-clock      the lease clock runs only while a node leads
 //   needless-entry   a leader stores no deadline for a lease that is being renewed, and stores the

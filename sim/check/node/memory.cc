@@ -76,7 +76,10 @@ class MemoryInvariants final : public NodeInvariants {
       reading_[still->stream] = facts_.now();
   }
 
-  // The certificate only names a user: kNodeUnit does not make that user root.
+  // Whether the node may rightly keep compacted history for a client that is still reading
+  // (core/node/api/steady.h). The reader may be a watcher between two polls. It may also be a long
+  // reply or a backup that holds deleted records, whose keys would be copied into tombstones if the
+  // history were freed.
   bool may_have_steady_readers(const node::MemoryUse& use) {
     std::erase_if(reading_, [&](auto each) {
       return facts_.now() - each.second >= facts_.config.raft.waits.of(node::kStallTime);
@@ -126,7 +129,9 @@ class MemoryInvariants final : public NodeInvariants {
   bool was_short_ = false;
   std::optional<std::uint64_t> over_at_;  // freed_memory() when an entry exceeded the bound
   std::uint64_t puts_ = 0;
-  std::map<RequestId, Instant> reading_;  // for each stream between two polls: its last progress
+  // For each watch stream that is between two polls, the time at which its client last made
+  // progress.
+  std::map<RequestId, Instant> reading_;
   std::uint64_t entries_to_audit_ = 1;
   Overdue eviction_{facts_, "memory-account", "release the memory of applied entries"};
   Overdue freeing_{facts_, "memory-account", "free compacted history",

@@ -1,7 +1,9 @@
 // Compares the replicated state that the state's hash leaves out. (sim/check/safety/applied.h
-// compares that hash, which covers keys, history, leases, users, alarms, sessions and origins.)
+// compares that hash, which covers keys, history, leases, users, alarms, sessions, and the table
+// that deduplicates forwarded writes.)
 //   state-machine-safety  after the same entry, all nodes have the same cluster version, and the
-//                         same members with the same standings, addresses and profiles
+//                         same members with the same voter or learner status, addresses and
+//                         published profiles
 #pragma once
 
 #include <map>
@@ -16,7 +18,7 @@ class Replicas {
   void on_applied(const NodeFacts& facts);
 
  private:
-  // Consecutive entries that all leave the same version and members.
+  // A run of consecutive entries during which the cluster version and the members do not change.
   struct Stretch {
     Index last;
     NodeId witness;  // the first node that applied one of the entries

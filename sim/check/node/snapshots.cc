@@ -119,7 +119,8 @@ class SnapshotInvariants final : public NodeInvariants {
                        file.name != storage::snapshot_name(view.snapshot));
     }
     leftovers_.check({has_leftover});
-    // Up to three segments may be in use or prepared, so none of them is due for removal.
+    // Up to three segments may be in use or prepared for use, so a removal is demanded only if
+    // there are at least four.
     if (segments.size() < 4) return;
     if (segments.front() != oldest_segment_.first)
       oldest_segment_ = {segments.front(), facts_.directory.highest_entry};

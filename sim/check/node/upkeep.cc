@@ -3,7 +3,7 @@
 // entries at which members compare fingerprints (hashes) of their states.
 //   needless-message  a node sends a hello, a profile, a fingerprint or a reply only for a cause
 //   needless-entry    a leader appends no unchanged configuration, no early check point, and no
-//                     second end of a lease
+//                     second revocation of a lease
 //   upkeep            profiles are published, learners promoted and states compared in time
 //   status            the node's NodeView agrees with its Raft state and its state machine
 #include "sim/check/node/facts.h"
@@ -19,7 +19,7 @@ class UpkeepInvariants final : public NodeInvariants {
     std::uint64_t lease_requests = 0;  // the peer's requests that are not answered yet
     std::uint64_t fingerprints = 0;  // extra fingerprints allowed because the peer's state differs
     Index fingerprint;
-    bool is_astray = false;  // the peer has sent a frame with no cluster id, or with another one
+    bool is_astray = false;  // the peer has sent a frame with a missing or foreign cluster id
   };
 
   void on_received(const node::Frame& frame) override {

@@ -1,6 +1,7 @@
-// Calls Node::verify after turns, as often as its cost allows. A failed assertion ends the process,
-// and is reported as the violation `check`. The assertions concern only one node's own state, so
-// they also hold after a disaster, and in a node whose values a fault has altered.
+// Calls Node::verify after a node's turns, as often as the cost of verifying allows. A failed
+// assertion ends the process, and is reported as the violation `check`. The assertions concern only
+// one node's own state. So they also hold after a restore or a forced new cluster, and in a node
+// whose stored values a fault has altered.
 #pragma once
 
 #include <vector>

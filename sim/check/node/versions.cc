@@ -62,8 +62,8 @@ class VersionInvariants final : public NodeInvariants {
         members.members(), [&](const auto& each) { return raise_->confirmed.contains(each.id); });
   }
 
-  // A raise is demanded only under a committed configuration, because the members may change within
-  // a turn.
+  // Whether the leader must raise the version now. That is demanded only if the latest
+  // configuration is committed, because the members may change within a turn.
   bool must_raise() const {
     return is_confirmed(facts_.raft.configuration()) && !raise_->may_have_ignored &&
            facts_.raft.configurations().latest_index() <= facts_.raft.commit();

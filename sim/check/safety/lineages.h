@@ -9,9 +9,10 @@
 //                         cluster with at least the revision that its node had on its disk
 //   election-safety, leader-completeness, state-machine-safety
 //                         as in safety.h, within each lineage
-// A forked lineage is exempt from the three rules of safety.h. A node that is restored a second
-// time gets a new directory, without its votes and entries. A member that never met the old
-// directory cannot notice that loss. A lineage is forked if it has worked with both directories.
+// A forked lineage is exempt from the three rules of safety.h. A lineage is forked if its members
+// have exchanged votes or entries with two different directories of one node. That can happen when
+// a node is restored a second time: its new directory lacks the old directory's votes and entries,
+// and a member that never met the old directory cannot notice the loss.
 #pragma once
 
 #include <deque>
@@ -33,8 +34,9 @@ class LineageChecker final : public Checker {
     NodeId node;
     ClusterId cluster;
     Incarnation incarnation;
-    // Which restore with this cluster id has made the directory, counted from 1; 0 if it was not
-    // restored. The next restore begins when some node is restored a second time.
+    // The round of restores that made this directory, counted from 1 for each cluster id; 0 if the
+    // directory was not restored. A new round begins when a node of the current round is restored
+    // again.
     std::uint32_t restore = 0;
     std::optional<LineageId> lineage;
     bool has_applied = false;

@@ -105,8 +105,8 @@ void ReplacementChecker::on_configuration(Instant at, const node::NodeView& view
   if (process.node == nullptr) return;
   for (NodeId added = std::max(first_new, view.id.next()); added < end; added = added.next()) {
     process.added_at.try_emplace(added, process.node->now());
-    // The leader may step down in the turn in which it appends the entry, so the entry's term
-    // counts.
+    // Look up the objection by the entry's term, not by the node's current term, because the leader
+    // may step down in the turn in which it appends the entry.
     const raft::Log& log = process.node->raft()->log();
     if (index <= log.base().index) continue;
     if (const std::string& objection = process.objections[{log.term_at(index), added}];

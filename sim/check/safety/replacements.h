@@ -1,8 +1,8 @@
 // Checks the guards of automatic replacement (core/node/members/replacements.h). The checker judges
 // a leader by the frames and requests that really reached it, not by the leader's own records.
-//   replacement    a leader adds a substitute only for a sender with credentials, while it hears a
-//                  quorum but not the lost member, while no other replacement runs, and not soon
-//                  after the last one at that address
+//   replacement    a leader adds a substitute only if the request had credentials, the leader hears
+//                  from a quorum but not from the lost member, no other replacement is running, and
+//                  the backoff since the previous replacement at that address has passed
 //   one-directory  each member id is only ever used by one data directory, and no second cluster is
 //                  bootstrapped while a directory of the first exists
 #pragma once
@@ -41,19 +41,20 @@ class ReplacementChecker final : public Checker {
     const node::Node* node = nullptr;
     std::map<NodeId, Instant> any_frame_at;        // by sender
     std::map<NodeId, Instant> heartbeat_reply_at;  // by sender; only replies of the current term
-    std::map<NodeId, Instant> added_at;            // of members that were added during this life
-    // Why the last request had to be refused, by its term and the id that its substitute would get.
+    std::map<NodeId, Instant> added_at;            // when this process saw each new member added
+    // Why the leader had to refuse the last ReplaceMember request; empty if the leader could accept
+    // it. The key is the leader's term and the id that the substitute would get.
     std::map<std::pair<Term, NodeId>, std::string> objections;
     std::optional<NodeId> next_id;
   };
   struct Machine {
     Process process;
-    ClusterId cluster;  // of the first directory that has taken part under this id
+    ClusterId cluster;  // the cluster of the latest data directory that has used this member id
     Incarnation incarnation;
     bool has_data = false;
   };
 
-  // Returns an empty text if the leader may agree.
+  // Returns why the leader must refuse the request, or an empty text if the leader may accept it.
   std::string objection_to(const node::ReplaceMember& request, const Process& leader);
   void check_directory(const node::NodeView& view);
 

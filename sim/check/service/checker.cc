@@ -8,7 +8,7 @@
 //                  beyond the limit
 //   token          a member relays a call with a token that is valid at every member
 //   needless-work  a member remembers a correct password, instead of hashing it again and again
-//   memory-limit   the usable memory falls and rises with the fragmentation
+//   memory-limit   a node's usable memory shrinks as fragmentation grows, and recovers afterwards
 //   watch-resume   across all its streams, a program gets each change once and in order
 #include "sim/check/service/checker.h"
 
@@ -22,7 +22,8 @@ namespace vesper::sim {
 
 namespace {
 
-// The most that one turn adds to a member's uptime, and how often its open calls are looked at.
+// The most that one turn adds to MemberFacts::uptime. Also the interval between two checks of a
+// member's open calls.
 constexpr Duration kUptimeStep = Duration::milliseconds(100);
 constexpr FixedWait kDrainTime{WaitKind::kDrain, Duration::milliseconds(500)};
 
@@ -51,8 +52,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     Duration setback_uptime;               // when the member last had no leader, or began to lag
     bool was_lagging = false;
     std::uint64_t fragmentation = 0;
-    // How often the member has hashed each password, by the version of the access rules and the
-    // hash.
+    // How often the member has hashed each password. The key is the version of the access rules and
+    // the password's hash.
     std::map<std::pair<std::uint64_t, std::string>, int> hashed;
     // When the member last hashed a wrong password, by the wall clock.
     std::uint64_t guessed_at = 0;
@@ -159,9 +160,9 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     // Users can share a salt. One user's correct password may then be a wrong guess for another
     // user.
     if (users_with(own) == 0 || users_with(own) < users_with(salt)) life.guessed_at = now;
-    // Hashing again is allowed for a second after a wrong guess, because the guessing client is
-    // barred from the cache. It is also allowed if the scenario has resized the cache, which may
-    // then evict.
+    // Hashing again is allowed for a second after a wrong guess, because the member may bar the
+    // guessing client from its cache of logins. Hashing again is also allowed if the scenario has
+    // resized that cache, because the login may then have been evicted.
     if (now <= life.guessed_at + 1 || facts_.spec.tokens_max != ServiceSpec().tokens_max) return;
     if (++life.hashed[{state.rules, own}] > kHashesMax)
       facts_.report("needless-work", member, "a correct password is hashed again and again");
@@ -212,8 +213,9 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
   }
 
   // Called after a call has succeeded. Some calls are served only by a proven member, which has
-  // completed a linearizable read (core/service/fitness.h). If such a call began after the member's
-  // last setback, its success shows that the member is proven.
+  // completed a linearizable read (core/service/fitness.h). The success of such a call shows that
+  // the member is proven, unless the member has lacked a leader or begun to lag since the call
+  // began.
   static void note_proof(Life& life, const Judge& served) {
     const auto* execute = served.attempt().call->as<service::Execute>();
     if (served.attempt().options.rotates && execute && execute->access != kv::Access::kLocalRead &&
@@ -235,7 +237,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
         facts_.report("graceful-stop", member, "the node is idle, and does not prepare its stop");
       if (life.must_hand_over)
         facts_.report("graceful-stop", member, "the leader drains without handing over");
-      // The uptime may be off by one step at the beginning, and by another at the end.
+      // The uptime may be off by one kUptimeStep at the beginning of the graceful stop, and by
+      // another at the end.
       if (life.uptime - life.drained_uptime >
           facts_.config.raft.waits.of(kDrainTime) + kUptimeStep * 2)
         facts_.report("graceful-stop", member, "the process does not end");
@@ -399,8 +402,9 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
       return attempt.call->operation<kv::Put>() && call &&
              call->encoded == attempt.call->decoded->encoded;
     };
-    // The node's requests for identical puts cannot be told apart. So they must be cancelled only
-    // when the last call with that put has ended.
+    // If several calls make identical puts, the checker cannot tell which request to the node
+    // belongs to which call. So it demands that the requests be cancelled only after the last of
+    // these calls has ended.
     const bool is_last = std::none_of(life.judges.begin(), life.judges.end(), [&](auto& other) {
       return other.first != attempt.id && is_same_put(other.second->attempt().call->decoded);
     });
@@ -430,7 +434,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
       requests += judge->is_long_lived() && !may_wait ? 0U : 1U;
       memory += judge->memory();
     }
-    // One client may use only 8/9 of each limit, so a refusal is justified from there on.
+    // One client may use only 8/9 of each limit, so a refusal is justified once 8/9 are in use.
     if (requests * 9 >= facts_.spec.requests_max.value() * 8 ||
         memory * 9 >= facts_.spec.stream_bytes.value() * 8)
       return;

@@ -22,7 +22,7 @@ inline WitnessOperation witness_of(const Attempt& attempt, std::string role) {
 
 // A request that a member's service has sent to its node, with the node's answer.
 struct Exchange {
-  std::uint64_t serial = 0;  // counts the member's requests
+  std::uint64_t serial = 0;  // the request's sequence number at this member
   node::Request request;     // its string views dangle: do not read them
   SharedCall call;
   node::Answer answer;
@@ -49,8 +49,8 @@ struct MemberFacts {
   // A member is proven once it has led, or has served a client that rotates among the members. It
   // stays proven until it loses its leader or begins to lag.
   bool is_proven = false;
-  // Counts the turns that ended in a lasting memory shortage, in which the node does not keep data
-  // for slow readers.
+  // Counts the turns that ended with Shortage::kLasting. During such a shortage of memory, the node
+  // does not keep data for slow readers.
   std::uint64_t lasting_shortages = 0;
   // An entry that the member applied before its restart and still has in its log. The member must
   // not serve calls with access rules that are older than this entry.

@@ -51,7 +51,7 @@ bool Identity::may(const kv::Operation& operation, Moment at) const {
 }
 
 bool Identity::is_proved_since(Index entry) const {
-  // A token that no login has returned was made by a member, to relay a call.
+  // A token that came from no login is forged, or was made by a member to relay a call.
   if (life_ != nullptr && !verifier_) return false;
   const Moment first = facts_.calls.state_after(entry);
   for (Moment at = first; at.rules <= facts_.model.now().rules; ++at.rules) {

@@ -1,5 +1,6 @@
-// Decides which user the credentials of an attempt prove, and what that user may do. The decision
-// follows from the access rules in the model of the store, and from the lifetimes of tokens.
+// Decides which user the credentials of one attempt of a call authenticate, and what that user may
+// do. The decision follows from the access rules in the model of the store, and from the lifetimes
+// of tokens.
 #pragma once
 
 #include "sim/check/service/facts.h"
@@ -14,11 +15,12 @@ struct Tokens {
     std::uint64_t expired_at = 0;  // from then on the token is expired, unless a call is using it
     int open_calls = 0;
   };
-  // Bounds for how often authentication had been disabled when the token was made. A later
-  // disabling invalidates the token.
+  // Bounds for how many times authentication had been disabled before the token was made. Disabling
+  // authentication again invalidates the token.
   struct Epoch {
     std::uint64_t least = 0;
-    std::uint64_t most = UINT64_MAX;  // no bound before cluster version 4: tokens stay valid
+    // Stays UINT64_MAX before cluster version 4, where disabling does not invalidate tokens.
+    std::uint64_t most = UINT64_MAX;
   };
   std::map<service::Token, Epoch> epochs;
   std::map<service::Token, std::string> verifiers;  // the user's password verifier at the login
@@ -63,8 +65,8 @@ class Identity {
   // The user's password verifier at the login that returned the token, if there was such a login.
   std::optional<std::string> verifier_;
   Tokens::Life* life_ = nullptr;
-  // How many disablings of authentication both the login and the member had seen when the attempt
-  // began.
+  // How many times authentication had been disabled. This is the lower of two counts: the count at
+  // the token's login, and the member's count when the attempt began.
   std::uint64_t disablings_ = 0;
   bool is_invalid_ = false;  // the credentials are garbled, or the token is forged
   bool has_expired_ = false;

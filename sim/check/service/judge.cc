@@ -103,8 +103,9 @@ void Judge::check_time(Instant next_run) {
   if (!long_lived_at_) {
     if (call_.takes_messages() || replies_ > 0)
       report("call-slot", "is a stream, and keeps other calls of its connection waiting");
-    // Time with a backlog at the node does not count, because a write does not time out while the
-    // backlog makes progress. The invariant `wakeup` checks that progress.
+    // Time in which writes wait for admission at the node (the backlog) does not count, because a
+    // waiting write does not time out while other writes complete. The invariant `wakeup` checks
+    // that the node still wakes up for the write's timeout.
     if (facts_.world.node(member_.id).counts().backlog > 0) blocked_at_ = member_.uptime;
     // Requests of the REST API use request_timeout instead of call_timeout.
     const Duration longest = call_.as<service::AskNode>()
@@ -228,9 +229,10 @@ void Judge::judge_no_leader() const {
        call_.as<service::CheckHealth>()))
     return report("has-leader", "ends with \"no leader\", and does not wait for the bootstrap");
   if (has_node_failed() || (call_.as<service::GetStatus>() && is_forming)) return;
-  // Only a new call may be refused at once. But a call that needs events starts anew after it has
-  // waited for the member to prove that it keeps up (core/service/fitness.h). That wait is short;
-  // the extra 200 ms allow for the coarse steps in which uptime is measured.
+  // Only a call that has just arrived may be refused without waiting for a leader. But a watch, a
+  // campaign or a GetLeader counts as new again after it has waited for the member to prove that
+  // the member keeps up (core/service/fitness.h). `longest_wait` bounds that wait. Its extra 200 ms
+  // allow for the coarse steps in which uptime is measured.
   const Duration longest_wait =
       std::max(facts_.config.store.call_timeout / 8, Duration::milliseconds(70)) +
       Duration::milliseconds(200);
@@ -245,8 +247,9 @@ void Judge::judge_no_leader() const {
 }
 
 void Judge::judge_refusal(const service::RpcError& error) const {
-  // A call with a password is judged by the member's own, possibly stale, rules. The member may
-  // have verified the password by those rules, although it was since set again with another salt.
+  // A call with a password is judged by the member's own, possibly stale, access rules. The member
+  // may have verified the password against an old hash, although the same password has since been
+  // set again with another salt.
   const bool is_current = is_linearizable_ && !call_.is_stream() &&
                           !is_any_of<service::Password>(attempt_.options.credentials.authorization);
   const Index since = is_current ? opened_.newest : opened_.own;

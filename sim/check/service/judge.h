@@ -7,7 +7,8 @@
 //   has-leader     calls and streams that require a leader (hasleader) end if their member has
 //                  none, but not while the member is still starting
 //   graceful-stop  a node that is shutting down (draining) keeps no long-lived call open
-//   access         a call succeeds only if its user has the rights, and is denied only if not
+//   access         a call succeeds only if its user has the rights, and is denied only if the user
+//                  lacks them
 //   token          a token is accepted until it expires, and refused afterwards
 //   reply          a call that succeeds gets a complete and correct reply
 #pragma once
@@ -83,8 +84,8 @@ class Judge {
     return has_answer([](const Exchange& each) { return is_any_of<Kinds...>(each.answer); });
   }
   // How long the call has waited, in the member's uptime. The wait counts from the latest of
-  // `since`, the end of the member's time to start, and the last moment at which the call was
-  // blocked.
+  // `since`, Facts::start_time(), and the last moment at which the call was blocked by unsent
+  // replies or by the node's backlog of writes.
   Duration waited(Duration since) const;
 
   const Facts& facts_;
@@ -92,7 +93,8 @@ class Judge {
   const Attempt attempt_;
   const ClientCall& call_ = *attempt_.call;
   const Arrival opened_;
-  // Whether the member may hold the call until the member has proved that it keeps up.
+  // Whether the member may hold the call until the member has proved, with a linearizable read,
+  // that it keeps up with its leader (core/service/fitness.h).
   const bool may_await_proof_ = attempt_.options.rotates && !member_.is_proven;
   Identity identity_;
   // An operation that needs the same rights as the call. Empty if the call needs no login.

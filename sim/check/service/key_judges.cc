@@ -32,8 +32,9 @@ class ExecuteJudge final : public Judge {
       return false;
     const service::Authorization& said = attempt_.options.credentials.authorization;
     if (!machine->store().users().is_enabled()) return is_any_of<std::monostate>(said);
-    // A token can be checked only with a complete password verifier (core/store/verifier.h). The
-    // model does not track completion, so look at the member's real store.
+    // A member can check a token only if the user's password verifier has vesper's own hash, and
+    // not just a bcrypt hash (core/store/verifier.h). The model does not track that, so look at the
+    // member's real store.
     const kv::Users::User* const user = machine->store().users().user(identity_.user());
     if (user == nullptr || kv::own_part(user->verifier).empty()) return false;
     return is_any_of<service::Token>(said) && !identity_.may_have_expired() &&
@@ -62,8 +63,9 @@ class ExecuteJudge final : public Judge {
     if (error.message.starts_with("JSON values need")) return was_version_too_old_;
     if (error.code != service::Code::kInvalidArgument && error.code != service::Code::kOutOfRange)
       return false;
-    // A member checks the login before the operation, so a login error need not match a flaw of the
-    // operation. kNoUser is both: it means a missing login, or an empty name in SetUser.
+    // A member checks the login before it validates the operation, so a login error need not be
+    // among flaws_. kNoUser can be a login error (the login is missing) or a flaw (SetUser has an
+    // empty name).
     if (error == service::error_of(kv::Failure::kNoUser))
       return flaws_.contains(kv::Failure::kNoUser);
     if (error == service::wrong_password()) return false;

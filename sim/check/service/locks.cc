@@ -85,9 +85,9 @@ void LockChecker::check_queues(const MemberFacts& member) {
     const auto left = facts_.find(candidate_key(campaign), facts_.model.now().revision);
     if (!left) facts_.marks.hit("waiter left the queue");
     if (!left || left->value != campaign.value) continue;
-    // A key with version 1 was created by this call, and must be gone. A key with a higher version
-    // was created by an earlier call with the same lease, and may stay if that call may hold the
-    // lock.
+    // A key with version 1 was created by the abandoned call, so the member should have deleted it.
+    // A key with a higher version was created by an earlier call with the same lease, and may stay
+    // if that earlier call may hold the lock.
     const auto gone = facts_.model.events(
         {.keys = {campaign.name + '/', campaign.name + '0'}, .skips_puts = true}, left->revision,
         INT64_MAX);

@@ -95,8 +95,8 @@ class MembersJudge final : public Judge {
     if (why.ends_with("a learner member"))
       return named && named->standing != raft::Standing::kLearner;
     if (why.ends_with("in sync with leader")) return named && named->incarnation == Incarnation();
-    // "URLs already exists" is never valid for AddMember: each simulated AddMember has a unique
-    // address, so it could collide only with its own retry.
+    // "URLs already exists" is never valid for AddMember. Each simulated AddMember has a unique
+    // address, so the error could only mean that the call has collided with its own retry.
     return why.ends_with("URLs already exists") && id &&
            std::any_of(seen.members().begin(), seen.members().end(),
                        [&](auto& each) { return each.id != id && address_of(each) == address; });

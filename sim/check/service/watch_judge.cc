@@ -68,7 +68,8 @@ class WatchJudge final : public Judge {
            fmt::format("counts {} bytes, but needs {} to {}", bytes, sure, sure + unsure));
   }
 
-  // A client that reads two flow-control windows a second certainly counts as steady.
+  // Tracks whether the client is steady. A client that reads at least twice the size of its
+  // flow-control window in each second certainly is.
   void on_unsent(std::size_t bytes) override {
     note_lapse();
     taken_ += unsent_ - std::min(unsent_, bytes);
@@ -110,8 +111,9 @@ class WatchJudge final : public Judge {
     unsent_from_.reset();
   }
 
-  // Whether some revision from `from` up to the compacted revision has no change. Only kv::Skip
-  // leaves such a gap, and it is meant to end all watchers.
+  // Whether some revision from `from` up to the compacted revision has no change. Only kv::Skip,
+  // which makes the revision jump ahead, leaves such a gap. A kv::Skip is meant to end all
+  // watchers.
   bool has_gap(kv::Revision from) const {
     const kv::Revision to = table().compacted();
     from = std::max<kv::Revision>(from, 2);
@@ -272,7 +274,8 @@ class WatchJudge final : public Judge {
            (ended.reason.ends_with("user name is empty") && may_be_unknown(opened_.own));
   }
 
-  // Whether these events would overflow etcd's queue of 128 messages.
+  // Whether the stream counts as catching up: with one message for each watcher and revision, these
+  // events would overflow etcd's queue of 128 messages.
   static bool lags(const node::News& news) {
     std::set<std::pair<node::WatchId, kv::Revision>> messages;
     for (const node::Delivery& delivery : news.deliveries) {
@@ -399,7 +402,8 @@ class WatchJudge final : public Judge {
   // the notices of the whole stream.
   Duration ahead_at_;
   kv::Revision reached_ = 0;  // the member's revision before its current turn
-  // When the client last caught up or had read two more windows, by the member's clock.
+  // When the client last caught up, or finished reading another two flow-control windows of bytes.
+  // The time is by the member's clock.
   Instant progress_at_;
   std::size_t taken_ = 0;     // bytes that the client has read since progress_at_
   bool has_stalled_ = false;  // the client has stalled, and has not caught up since
