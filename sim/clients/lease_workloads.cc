@@ -76,8 +76,8 @@ class CandidateWorkload final : public Workload {
           call(service::GetLeader{name_, true}, {}, {.timeout = up_to(15'000)});
       if (one_in(3)) client_.stop_reading(id, up_to(6000));
     }
-    // With the lease 0, the service grants a lease of one minute. This lock is never released, so
-    // it gets a unique name, for which no other client waits.
+    // If a request names no lease (id 0), the service grants a lease of one minute. This lock is
+    // never released, so it gets a unique name, for which no other client waits.
     if (one_in(20))
       call(service::Campaign{"s/own" + unique_value(cluster_), 0, unique_value(cluster_), true});
     call(service::GrantLease{0, 2 + below(2)}, [this](const Response& response) {

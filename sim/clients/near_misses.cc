@@ -28,7 +28,8 @@ constexpr kv::Permit kPermits[] = {
     {kSecondRole, {"n/c", "n/f"}, Rights::kWrite}, {kSecondRole, {"n/f", {}}, Rights::kBoth},
     {kRole, {kAfterHole, "n/h"}, Rights::kBoth},   {kRole, kReadOnly, Rights::kRead},
     {kSecondRole, kWriteOnly, Rights::kWrite},     {kForeignRole, {"n/", "n0"}, Rights::kBoth}};
-// Each put within one request uses a different key from these lists.
+// A transaction may not write a key twice, so each put of one request takes a different key from
+// these lists.
 constexpr std::string_view kPutKeys[] = {"n/b", "n/d", "n/f", kAfterHole};
 constexpr std::string_view kWriteOnlyKeys[] = {"n/w", "n/w1", "n/w2", "n/w3"};
 
@@ -310,9 +311,10 @@ kv::Transaction fixture() {
   for (const std::string_view key : kPutKeys) put(key, 0);
   for (const std::string_view key : kWriteOnlyKeys) put(key, 0);
   for (const std::string_view key : {kHole, "n/g1"sv, "n/w4"sv}) put(key, 0);
-  // Each election that GetLeader asks for has a leader.
+  // These keys give a leader to each election that the generated GetLeader requests ask about.
   for (const std::string_view key : {"n/r/1"sv, "n/s/1"sv, "n/w/1"sv}) put(key, 0);
-  // In each lease, kUser may read and write the first key, but lacks a right for the second key.
+  // Each lease gets two keys. kUser may read and write the first key, but has only one of these
+  // rights for the second key.
   for (const std::string_view key : {"n/e"sv, kReadOnly.key}) put(key, kReadableLease);
   for (const std::string_view key : {kLeaderKey, "n/w0"sv}) put(key, kWritableLease);
   return all;

@@ -20,7 +20,8 @@ inline constexpr std::string_view kLeaderKey = "n/g";
 
 // The requests with which root creates kUser and its roles, in order.
 const std::vector<service::Request>& set_up_requests();
-// Puts the keys that the requests expect. Requires: both leases exist.
+// Returns a transaction that puts the keys which the generated requests expect.
+// Requires: kReadableLease and kWritableLease exist.
 kv::Transaction fixture();
 
 // The state of the store that decides where the boundaries are.
@@ -28,8 +29,9 @@ struct State {
   kv::Revision revision = 1;
   kv::Revision compacted = 0;
   kv::Revision leader_created = 1;  // the create revision of kLeaderKey
-  kv::Revision lease_serial = 1;    // the serial number of kWritableLease
-  std::string value;                // the value that requests write
+  // The serial number of kWritableLease, which tells it apart from earlier leases with the same id.
+  kv::Revision lease_serial = 1;
+  std::string value;  // the value that requests write
 };
 
 struct Drawn {
@@ -39,8 +41,8 @@ struct Drawn {
   std::size_t details = 0;  // how many details the request has; at least 1
 };
 
-// Generates a request. Two calls with equal `draws` and `state` return the same request, except for
-// the detail with the number `spoiled`.
+// Generates a request. If `spoiled` is set, the detail with that index is invalid. Two calls with
+// equal `draws` and `state` return requests that differ only in their spoiled details.
 Drawn draw(RandomStream& draws, const State& state, std::optional<std::size_t> spoiled = {});
 
 }  // namespace vesper::sim::near_miss

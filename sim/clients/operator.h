@@ -1,5 +1,6 @@
 // Simulates a human operator, for the steps of a scenario. The operator sends administrative
-// requests, starts the machines that join the cluster, and does rolling restarts. Stage owns it.
+// requests, starts the machines that join the cluster, and does rolling restarts. The Stage
+// (sim/faults/stage.h) owns the operator.
 #pragma once
 
 #include "sim/world/world.h"

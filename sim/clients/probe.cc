@@ -97,7 +97,7 @@ bool Probe::try_watches() {
   if (!has_replies(stream, 1) || !try_keys() || !has_replies(stream, 2)) return false;
   client_.send(stream->id, service::RequestProgress());
   client_.send(stream->id, service::CancelWatch{1});
-  // The node rejects each request for a stream that it does not have.
+  // Check that the node rejects a request that names a watch stream which does not exist.
   const RequestId none(UINT64_MAX);
   const node::Request strays[] = {node::Watch{none}, node::Unwatch{none}, node::Poll{none},
                                   node::WantProgress{none}, node::CloseStream{none}};
@@ -147,8 +147,9 @@ bool Probe::try_maintenance() {
          (!has_room || (call(HashKeys()) && call(SaveSnapshot())));
 }
 
-// At the leader, tries a leadership transfer. At a follower, tries to change the address of another
-// follower. Both are skipped unless there are at least three voters, and all are working.
+// If the probed member is the leader, tries a leadership transfer. Otherwise tries to change the
+// address of another follower. Either call is made only if there are at least three voters, and
+// each of the other voters is running and knows a leader.
 bool Probe::try_members() {
   const World& world = cluster_.world;
   if (!call(service::ListMembers{true})) return false;

@@ -14,7 +14,8 @@ class Probe {
   }
 
   // Probes the member. If a call still fails after a few tries, returns a description of the call
-  // and its error. If `is_full` is false, the probe makes only a write and a read.
+  // and its error. `is_full` selects all kinds of calls; if it is false, the probe makes only a
+  // write and a read.
   std::optional<std::string> try_member(NodeId member, bool is_full);
   // Like try_member, but tests the recovery from a full store: deletes all keys, compacts, and then
   // writes about `bytes` bytes.
@@ -35,7 +36,7 @@ class Probe {
   using SharedPending = std::shared_ptr<Pending>;
 
   SharedPending open(const service::Request& request);
-  // On a failure, these functions describe it in failure_ and return false.
+  // If a call fails, these functions describe the failure in failure_ and return false.
   bool has_replies(const SharedPending& pending, int count);
   bool succeeds(const SharedPending& pending);
   bool call(const service::Request& request) { return succeeds(open(request)); }

@@ -9,8 +9,8 @@ namespace vesper::sim {
 
 enum class Retry : std::uint8_t { kNo, kYes, kAfterLogin };
 
-// Whether this error message makes the client log in again. The text may also be the reason for
-// which a watcher was refused.
+// Whether `text` makes the client log in again. `text` is either a call's error message, or the
+// reason that a member gave for refusing a watcher.
 inline bool asks_for_login(std::string_view text) {
   return text.ends_with("etcdserver: invalid auth token") ||
          text.ends_with("etcdserver: user name is empty") ||
@@ -24,7 +24,8 @@ inline bool is_repeatable(const ClientCall& call) {
                    SaveSnapshot, MoveLeader, GetRules>(call.request);
 }
 
-// Requires: the client's own timer has not fired, and the call has had no reply.
+// Decides whether the client repeats `call` after `error`.
+// Requires: the call has not timed out at the client, and has had no reply.
 inline Retry retry_after(const service::RpcError& error, const ClientCall& call) {
   using service::Code;
   if (call.takes_messages() || call.as<service::AskNode>()) return Retry::kNo;

@@ -230,8 +230,9 @@ class WatchProgram final : public StoreProgram {
 
   Duration some_time() { return draws_.between(Duration(), spec_.timeout.value()); }
 
-  // Opens the stream, or breaks its connection so that it reopens. The old member notices the break
-  // only after a while.
+  // Opens the watch stream. If the stream exists, breaks its connection instead, which makes
+  // WatchStream open a new stream. The member that served the old stream notices the break only
+  // after a random delay.
   void reconnect() {
     if (world_.config().has_users) client_.act_as(draw_caller(draws_).user);
     if (stream_) return client_.break_connections(some_time());
@@ -242,7 +243,7 @@ class WatchProgram final : public StoreProgram {
     service::CreateWatch wanted{.key = any_key(),
                                 .interest = {{}, one_in(2), one_in(6), one_in(6)},
                                 .takes_fragments = true};
-    const std::uint64_t shape = draws_.below(8);  // above 4: one key
+    const std::uint64_t shape = draws_.below(8);  // shapes above 4 watch a single key
     if (shape == 0) wanted.key = kv::kNoEnd;
     if (shape <= 1) wanted.end = kv::kNoEnd;
     if (shape == 2) ++(wanted.end = wanted.key).back();  // a prefix
@@ -260,7 +261,8 @@ class WatchProgram final : public StoreProgram {
     if ((refused && refused->reason.ends_with("permission denied")) ||
         (ended && !ended->reason.empty()))
       ++counts_.denied;
-    // A watcher that resumes is not a new operation.
+    // Count only the replies to new watchers. A watcher that resumes on a new stream gets such a
+    // reply too, but is not a new operation.
     if (unanswered_ == 0 || !(refused || is_any_of<service::WatchCreated>(reply.body))) return;
     --unanswered_;
     ++counts_.answered;

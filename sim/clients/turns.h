@@ -1,6 +1,7 @@
-// Schedules the turns of one client's random program (workload.h). Usually the program chooses the
-// time of each turn. If ServiceSpec::only is set, the program gets only the turns and calls that
-// are listed there. The schedule outlives the client's crashes.
+// Schedules the turns of one client's random program. A turn is one call of Workload::step()
+// (workload.h). Usually the program chooses the time of each turn. If ServiceSpec::only is set, the
+// program gets only the turns and calls that are listed there. The schedule outlives the client's
+// crashes.
 #pragma once
 
 #include "sim/clients/client.h"
@@ -13,8 +14,8 @@ class Turns {
   Turns(Client& client, std::uint64_t id);
 
   bool has_none() const { return listed_ && listed_->empty(); }
-  // Schedule the program's next turn, for now or after `delay`. If the turns are listed, the listed
-  // time is used instead.
+  // These schedule the program's next turn, for now or after `delay`. If ServiceSpec::only lists
+  // the turns, the listed time is used instead.
   void take(const std::function<void()>& turn);
   void take_after(Duration delay, const std::function<void()>& turn);
   // Counts a call of the current turn. Returns false if ServiceSpec::only leaves this call out.

@@ -9,8 +9,8 @@ namespace vesper::sim {
 
 class WatchStream {
  public:
-  // A WatchStream must live until its client crashes. `tap` sees each reply after the WatchStream
-  // has handled it.
+  // A WatchStream must live until its client crashes, because the client holds callbacks into it.
+  // `tap` is called with each reply, after the WatchStream has handled that reply.
   using Tap = std::function<void(const service::Reply&)>;
   WatchStream(Client& client, bool needs_leader, Tap tap = {})
       : client_(client), needs_leader_(needs_leader), tap_(std::move(tap)) {
@@ -18,11 +18,13 @@ class WatchStream {
   }
 
   using OnEvents = std::function<void(const std::vector<kv::Event>&)>;
-  // The watcher lasts until it is removed, refused or compacted.
+  // Adds a watcher, and returns its number for remove() and has(). The watcher lasts until it is
+  // removed, the member refuses or ends it (for example after a compaction), or the stream fails
+  // with kResourceExhausted.
   std::uint64_t add(const service::CreateWatch& wanted, OnEvents on_events = {});
   void remove(std::uint64_t number);
   bool has(std::uint64_t number) const { return watchers_.contains(number); }
-  // The id of the call that is the current stream.
+  // The call id of the current watch stream.
   std::uint64_t call() const { return call_; }
 
  private:

@@ -9,7 +9,7 @@
 
 namespace vesper::sim {
 
-// What the programs of a world know of each other. The noticeboard outlives their crashes.
+// The state that all random programs of a run share. It outlives the crashes of their clients.
 struct Noticeboard {
   kv::Revision revision = 1;  // the highest revision in any reply
   kv::LeaseId lease = 1;      // the lease that was granted last
@@ -26,7 +26,8 @@ inline std::string unique_value(Cluster& cluster) {
   return '#' + std::to_string(++cluster.last_id);
 }
 
-// With bcrypt, some passwords are longer than the 72 bytes that bcrypt reads.
+// Returns a unique password. If the run uses bcrypt, the password has 71 to 74 bytes, so that some
+// passwords exceed the 72 bytes that bcrypt reads.
 inline std::string new_password(Cluster& cluster) {
   std::string password = unique_value(cluster);
   if (cluster.spec.bcrypt) password.resize(71 + cluster.last_id % 4, '.');

@@ -16,8 +16,8 @@ Workloads::Workloads(Cluster& cluster, std::uint32_t spares)
   add("slow reader", make_slow_reader, 900, spec.slow_readers.value(), 100);
   add("boundary tester", make_boundary_tester, 1100, spec.boundary_testers.value(), {});
   if (!spec.users) return;
-  // The administrator gets no faults. It uses a certificate, because no other client could repair
-  // its password.
+  // The administrator gets no faults. It authenticates with a certificate instead of a password,
+  // because it is the only client that restores users and their passwords.
   processes_.push_back(
       {std::make_unique<Client>(cluster, 700, ClientOptions{.spreads_calls = true}),
        make_administrator, cluster.draws(Cluster::Draws::kClientFaults, 700), 700});

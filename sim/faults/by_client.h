@@ -11,7 +11,7 @@ namespace vesper::sim {
 
 // What a step expects of its answer. Without `error` or `may_fail`, the call must succeed.
 struct AnswerSpec {
-  std::optional<std::string> error;  // a part of the message
+  std::optional<std::string> error;  // a substring of the expected error message
   bool may_fail = false;
   std::optional<bool> succeeded;
   std::optional<bool> alive;

@@ -1,4 +1,5 @@
-// The scenario actions that clone a whole machine, or move it to another address.
+// The scenario actions that affect a whole machine: they clone it, move it to another address, take
+// away its volume, or let an impostor ask to replace its member.
 #pragma once
 
 #include "sim/faults/action.h"

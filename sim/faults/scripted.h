@@ -31,9 +31,9 @@ class ScriptedClients {
   virtual bool is_done(std::size_t step) const = 0;
   virtual void resume(const std::string& client) = 0;
   virtual void resume_all() = 0;
-  // Returns the latest deadline among the calls that still lack a required answer or event. If a
-  // call has no deadline, the start of the run is used instead. Returns nullopt if nothing is
-  // missing.
+  // Returns the latest deadline among the calls that still lack a required answer or event. A call
+  // without a deadline contributes Instant(), the start of the run. Returns nullopt if no call
+  // lacks anything.
   virtual std::optional<Instant> missing_until() const = 0;
   // Stops all clients. An answer or an event that is still missing counts as a wrong answer.
   virtual void stop() = 0;

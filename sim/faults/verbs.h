@@ -1,7 +1,7 @@
 // The verbs of a scenario: what a named client can do in a step, such as `put` or `lock`. Like an
-// action (action.h), each verb is a struct with the members kWord, keys() and perhaps check(). Its
-// kExpects lists the keys of `expect` that fit its answer. The clients in sim/faults/scripted.h
-// carry the verbs out.
+// action (action.h), each verb is a struct with the members kWord, keys() and perhaps check(). A
+// verb's kExpects lists the parts of the answer that a step's `expect` may check. The clients in
+// sim/faults/scripted.h carry the verbs out.
 #pragma once
 
 #include <variant>

@@ -113,7 +113,8 @@ void OperationLog::on_call_step(Instant at, const CallStep& step) {
     if (asked.topic == Topic::kOther) return void(call->notes.emplace_back(stamp(at), asked.text));
     Logged& part = add(at, call->client, call->node, std::move(asked));
     call->newest_part = &part;
-    part.faults.swap(call->faults);  // the stream's faults so far have delayed this message
+    // Move the faults that have hit the stream to this message, because they have delayed it.
+    part.faults.swap(call->faults);
     part.caller = call->caller;
     unanswered_[step.call].push_back(&part);
     if (const auto* renew = std::get_if<service::RenewLease>(*message))

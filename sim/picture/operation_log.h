@@ -19,8 +19,8 @@ inline std::string shortened(std::string_view text, std::size_t most = 60) {
 
 // What an operation asks, and the lane of the picture that the operation belongs to.
 struct Summary {
-  // In the order of TOPICS in run.js. kMark is not an operation, but something that happens to a
-  // client, such as a fault.
+  // The order must match TOPICS in run.js. kMark is not an operation, but something that happens to
+  // a client, such as a fault.
   enum class Topic : std::uint8_t { kOther, kGet, kPut, kLease, kLock, kWatcher, kStream, kMark };
   std::string text;
   Topic topic = Topic::kOther;
@@ -48,8 +48,10 @@ class OperationLog : public WorldObserver {
     std::string answer;  // until `end` is set: the reply that is on its way to the client
     std::vector<std::pair<Stamp, std::string>> notes;   // replies of a stream, and further attempts
     std::vector<std::pair<Stamp, std::string>> faults;  // the faults that hit this item
-    const Logged* newest_part = nullptr;  // find() returns this part instead of its stream
-    Duration lasts;                       // only for Topic::kMark: how long the mark lasts
+    // For a stream, its latest watcher or keep-alive. find() returns that part instead of the
+    // stream.
+    const Logged* newest_part = nullptr;
+    Duration lasts;  // only for Topic::kMark: how long the mark lasts
   };
   struct Change {
     Stamp when;
@@ -70,7 +72,8 @@ class OperationLog : public WorldObserver {
     std::string role;
   };
 
-  // Leaves out the plain gets and puts up to the event `begin`, because a long run has millions.
+  // The log omits the REST API's gets and puts by clients that call a node directly, up to the
+  // simulator event with the number `begin`. A long run has millions of such operations.
   explicit OperationLog(std::uint64_t begin) : begin_(begin) {}
   OperationLog(const OperationLog&) = delete;
   OperationLog& operator=(const OperationLog&) = delete;
@@ -125,7 +128,9 @@ class OperationLog : public WorldObserver {
   std::map<OperationRef, Logged*> names_;
   std::map<OperationRef, Index> entries_;  // the entry that made each revision or RBAC change
   std::map<std::string, Logged*> puts_;    // the puts of the REST API, by Summary::text
-  Logged* service_put_ = nullptr;          // a service's put, about to get its OperationId
+  // A put that the service has just submitted to its node. The next on_invoke() tells the put's
+  // OperationId.
+  Logged* service_put_ = nullptr;
   CallRef replied_;  // the part of a stream that has got a reply in this event
   Index applied_;
   // By the id of each open call: the call itself or, for a stream, the watchers and keep-alives
@@ -137,9 +142,10 @@ class OperationLog : public WorldObserver {
   std::map<std::string, Lifetime*> leased_keys_;
 };
 
-// Like run_scenario, but also fills RunResult::witnesses. If the run has a violation that cites
-// operations, the scenario is run a second time with an OperationLog. So other runs do not pay for
-// the log. `again` are the observers of the second run.
+// Like run_scenario, but also fills RunResult::witnesses, which describes the operations that a
+// violation cites. If there are such operations, the scenario is run a second time with an
+// OperationLog, so runs without a violation do not pay for the log. `again` holds the observers of
+// the second run.
 RunResult run_with_witnesses(const Scenario& scenario, RunOptions options, const Observers& again);
 
 }  // namespace vesper::sim

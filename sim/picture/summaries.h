@@ -1,5 +1,6 @@
-// Summarises requests and answers in a few words, for the operation log. A client's call and the
-// request that the service makes of its node get equal summaries, by which the log matches the two.
+// Summarises requests and answers in a few words, for the operation log. To serve a client's call,
+// the service submits a request to its node. The call and that request get equal summaries, which
+// is how the log matches them.
 #pragma once
 
 #include "core/store/command.h"

@@ -35,7 +35,8 @@ class WatchGaps final : public WorldObserver {
 
   const Instant since_;
   std::map<std::uint64_t, OpenCall> calls_;
-  std::map<std::string, kv::Revision> known_;  // revision last seen, by a range's first key
+  // For the first key of each range: the revision at which the program has last seen that range.
+  std::map<std::string, kv::Revision> known_;
   std::vector<kv::Event> events_;
   Witnesses found_;
 };

@@ -64,7 +64,7 @@ Task<> write_given(Client& client, const std::map<std::string, std::string>& giv
       co_await client.commit(Txn().if_absent(next->first).put(next->first, next->second));
       ++next;
     } catch (const CallError&) {
-      // No fault has begun, so a later attempt succeeds.
+      // Retry the write. No fault has begun yet, so a later attempt will succeed.
     }
   }
 }
@@ -183,8 +183,8 @@ class PlanDriver final : public sim::Driver {
   }
 
   // Whether the result of the rule's last check is still valid. Keys change only with the revision,
-  // and the property's variables change only in tasks of the World. Most events are heartbeats,
-  // which change neither.
+  // and the property's variables change only when the World runs a task (a scheduled callback).
+  // Most events are heartbeats, which change neither keys nor variables.
   bool is_unchanged(const Rule& rule, Revision at) const {
     return rule.checked_at == std::pair(at, world_.finished_tasks());
   }
@@ -246,9 +246,9 @@ class PlanDriver final : public sim::Driver {
     return std::nullopt;
   }
 
-  // Reports an unfinished operation as stuck. The exception is a controller, which reacts to
-  // changes in an endless loop: it may run on if it has missed no change and an eventually() is
-  // pending.
+  // Reports an unfinished operation as stuck. The exception is a controller: an operation that
+  // reacts to changes in an endless loop. A controller may keep running if it has missed no change
+  // and some eventually() condition is still unmet.
   std::optional<sim::Violation> check_endless(const Process& process) const {
     const std::optional<KeyValue> missed = report_.history.missed_by(process.id(), model_);
     if (!missed && !settings_.eventually.empty() && process.acts_as_controller())
@@ -289,8 +289,9 @@ class PlanDriver final : public sim::Driver {
             last_calls([&](const History::Call& call) { return call.client == process.id(); })};
   }
 
-  // Collects the latest calls that satisfy `is_witness`. Before them come the changes that clients
-  // have missed, if `is_witness` accepts the client and the key of the change.
+  // Collects the evidence for a violation. First come the changes that clients have missed, if
+  // `is_witness` would accept a call by that client on the changed key. Then come the latest calls
+  // that satisfy `is_witness`.
   sim::Evidence last_calls(const std::function<bool(const History::Call&)>& is_witness) const {
     sim::Evidence evidence;
     for (const Process& process : processes_) {
@@ -319,7 +320,7 @@ class PlanDriver final : public sim::Driver {
       .what = [this](Client& client) { return write_given(client, settings_.given); }};
   Shared shared_;
   NodeFaults faults_;
-  std::list<Process> processes_;  // the first one writes the given keys
+  std::list<Process> processes_;  // the first one writes the keys of Simulation::given()
   Phase phase_ = Phase::kElection;
   std::pair<kv::Revision, std::uint64_t> activity_;
   Instant active_at_;

@@ -25,8 +25,8 @@ T one_of(rc::Random& random, std::initializer_list<T> all) {
 }
 
 // Draws the length of a fault: from less than an election timeout to more than any lease or
-// timeout. The rare 150 s exceeds timeouts that a program measures itself, which Fault::kLong
-// cannot know of.
+// timeout. The rare length of 150 s is for programs that measure their own timeouts with
+// Client::now(), because Fault::kLong does not take such timeouts into account.
 Time any_length(rc::Random& random, int long_percent) {
   if (below(random, 100) < long_percent) return below(random, 16) == 0 ? 150s : Fault::kLong;
   return one_of<Time>(random, {100ms, 1s, 3s, 4s, 6s, 8s, 15s});
@@ -338,7 +338,8 @@ rc::Gen<Plan<std::any>> detail::plans(const rc::Gen<std::any>& operations,
       return rc::shrinkable::map(shrinking(std::move(draft), simpler_drafts), &plan_of);
     }
     rc::Random random = source.split();
-    // Even the first cases have half of the full size: tiny plans find nothing.
+    // Scales a limit by RapidCheck's `size`, which grows from case to case. Even the first cases
+    // get half of the limit, because tiny plans find no bugs.
     const auto scaled = [size](int most) {
       return (most * (100 + std::min(size, 100)) + 199) / 200;
     };
@@ -351,8 +352,8 @@ rc::Gen<Plan<std::any>> detail::plans(const rc::Gen<std::any>& operations,
     }
     const int clients = rather_high(options.clients_max);
     const int slots = one_of(random, {1, 4, kSlots, kSlots});
-    // Long faults spread the operations over time, so that few overlap. A third of the plans
-    // therefore avoid long faults by drawing again.
+    // Long faults spread the operations over time, so that few operations overlap. In a third of
+    // the plans, a client fault that turns out long is therefore drawn again.
     const int redraws = one_of(random, {0, 0, 8});
     const auto client_fault = [&] {
       for (int left = redraws;; --left) {

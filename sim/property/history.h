@@ -22,7 +22,7 @@ struct History {
   };
   struct Call {
     enum class Kind : std::uint8_t { kRead, kWrite, kWatch };
-    std::uint64_t id;  // of the sim::ClientCall
+    std::uint64_t id;  // sim::ClientCall::id
     int client;
     std::vector<Keys> keys;
     Kind kind = Kind::kRead;
@@ -36,7 +36,7 @@ struct History {
     // Names the place in the program: this call and the previous call, without their values.
     std::string site;
     Kind kind = Kind::kRead;
-    bool has_stream = false;  // the process watches, or renews a lease
+    bool has_stream = false;  // the call waits on a watch, or the process renews a lease
     bool is_background = false;
     int client = 0;     // if is_background: the index of the background program
     int operation = 0;  // the index among the client's operations, from 0

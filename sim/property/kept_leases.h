@@ -11,8 +11,8 @@ namespace vesper::property {
 
 class KeptLeases {
  public:
-  // This object must live until its client crashes. `on_news` is called when is_lost() may have
-  // changed.
+  // This object must live until its client crashes, because `library` holds callbacks into it.
+  // `on_news` is called when is_lost() may have changed.
   KeptLeases(sim::Client& library, Timeline& timeline, std::function<void()> on_news)
       : library_(library), timeline_(timeline), on_news_(std::move(on_news)) {}
 

@@ -15,7 +15,7 @@ void NodeFaults::add(const Fault& fault) {
 
 void NodeFaults::after(Duration delay, std::function<void()> step) {
   planned_.emplace(world_.now() + delay, std::move(step));
-  world_.after(delay, [] {});  // so that there is an event at that time
+  world_.after(delay, [] {});  // ensures an event at that time, after which run_due() is called
 }
 
 void NodeFaults::run_due() {

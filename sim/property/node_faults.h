@@ -44,7 +44,8 @@ class NodeFaults {
   const Timeline& timeline_;
   History& history_;
   Instant compacts_until_;
-  std::map<std::string, int> batches_;  // each client's batches of events during Fault::kCompact
+  // For each client, the number of batches of watch events during faults of the kind kCompact.
+  std::map<std::string, int> batches_;
   bool is_compacting_ = false;
   const std::uint32_t nodes_ = world_.config().nodes;
   std::multimap<Instant, std::function<void()>> planned_;

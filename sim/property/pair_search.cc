@@ -12,7 +12,7 @@ namespace {
 
 using Visit = History::Visit;
 
-// --- The moves ---
+// --- The moves (ways to disturb a call) ---
 
 enum class Span : std::uint8_t {
   kShort,   // less than any lease
@@ -103,7 +103,7 @@ class Arrangement {
     for (const Operation<int>& each : operations())
       next_value_ = std::max(next_value_, each.what + 1);
     if (!strike({move.kind, visit_.call, in_plan(length), true})) return std::nullopt;
-    // Drop the operations that began after the visit, because they cannot have led to it.
+    // Drop the operations that start after the targeted call, because they cannot have led to it.
     std::erase_if(operations(), [&](const Operation<int>& each) { return each.at > visit_.at; });
     if (move.of_nodes) {
       const Time wanted = move.of_nodes == Fault::kCompact ? length + 2s : long_fault_;
@@ -188,8 +188,8 @@ class Arrangement {
     // One rival may start together with the victim.
     if (!visit_.is_background && percent(length == 0ms ? 40 : 10)) add(began_);
     if (length >= 1s && percent(35)) add_overlapping_rival(end);
-    // The last rivals meet the state that the fault has left behind. One of them waits until the
-    // victim's leases have expired.
+    // The last rivals start after the fault, and see the state that it has left behind. One of them
+    // may start late enough for the victim's leases to have expired.
     if (percent(70)) add(end + 100ms + up_to(1s));
     if (percent(40)) add(end + 1500ms, visit_.is_background ? 0 : visit_.client);
     if (percent(40)) add(end + long_fault_);

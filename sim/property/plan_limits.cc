@@ -17,8 +17,9 @@ constexpr std::string_view kClientFaultNames[] = {
 constexpr std::string_view kNodeFaultNames[] = {"crash", "stop",  "pause",  "partition",
                                                 "cut",   "clock", "compact"};
 
-// The default generator injects faults up to at least this call number. If no random plan does, the
-// user's generator must be limiting the call number, and the systematic search keeps that limit.
+// The default generator injects faults at this call of an operation, and at later calls too. If no
+// random plan has a fault that late, the user's generator must be limiting ClientFault::call, and
+// the systematic search keeps that limit.
 constexpr int kUsualLastCall = 12;
 
 PlanLimits* current_limits = nullptr;
@@ -99,7 +100,7 @@ std::optional<rc::Shrinkable<Fault>> FaultFilter::draw(const rc::Gen<Fault>& fau
 std::optional<rc::Shrinkable<ClientFault>> FaultFilter::draw(const rc::Gen<ClientFault>& faults,
                                                              rc::Random& source, int size) const {
   if (rare_.empty()) return draw_allowed(faults, source, size);
-  // A quarter of the faults keep their call and their length, and get a rare kind.
+  // Change a quarter of the drawn faults to one of the kinds in rare_. Their call and length stay.
   const rc::Gen<ClientFault> mixed = [faults, rare = rare_](rc::Random random, int of_size) {
     const std::uint64_t choice = random.split().next() % (4 * rare.size());
     return rc::shrinkable::map(faults(random, of_size), [=](ClientFault fault) {

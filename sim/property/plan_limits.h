@@ -55,15 +55,15 @@ struct PlanLimits {
   };
 
   void add(const Plan<int>& plan);
-  // The limits that both this and `other` allow. A user's code may edit plans between gen::plan()
-  // and run(), and will edit the cases of the systematic search too. So these cases must stay
-  // within the limits of the plans that were drawn, and of the plans that were run.
+  // Returns the intersection of these limits and `other`. The user's code may edit a plan between
+  // gen::plan() and run(), and will edit the plans of the systematic search too. So the search must
+  // stay within two sets of limits: one for the plans as drawn, and one for the plans as run.
   PlanLimits within(const PlanLimits& other) const;
   bool allows(ClientFault::Kind kind, int call) const;
 
   int clients = 0;
   std::size_t operations = 0;
-  std::size_t client_faults = 0;  // the most in one plan
+  std::size_t client_faults = 0;  // the highest number of client faults in one plan
   int last_struck_call = 0;
   std::map<ClientFault::Kind, Bounds> of_clients;
   std::map<Fault::Kind, Bounds> of_nodes;

@@ -1,8 +1,8 @@
 // Lets the systematic search (pair_search.h) get the plans that it wants from the user's own
-// generator. While a ShapeScope exists, gen::plan() draws the cluster and the values of operations
-// as usual, but takes clients, times and faults from the shape. So a case of the search is an
-// ordinary input of the property: the user's filters apply to it, and it can be shrunk, printed and
-// replayed.
+// generator. A *shape* fixes the clients, times and faults of a plan. While a ShapeScope exists,
+// gen::plan() takes these parts from the shape, and draws the cluster and the values of operations
+// as usual. So a case of the search is an ordinary input of the property: the user's filters apply
+// to the case, and it can be shrunk, printed and replayed.
 #pragma once
 
 #include <optional>

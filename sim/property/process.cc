@@ -15,8 +15,8 @@ constexpr std::size_t kVisitsMax = 4000;
 // This many calls after an error or a crash count as recovery code.
 constexpr std::int64_t kRecoveryCalls = 6;
 
-// Reduces the text of a call to a name for its call site, such as `put "job/"`. The name has the
-// function of Client and the start of the first key, up to the first slash or digit.
+// Reduces the text of a call to a name for its call site, such as `put "job/"`. The name consists
+// of the Client method that was called, and the call's first key up to the first slash or digit.
 std::string site_of(std::string_view call) {
   std::string site(call.substr(0, call.find(' ')));
   const std::size_t quote = call.find('"');
@@ -138,8 +138,8 @@ void Process::end_operation(std::optional<Duration> delay) {
   program_.reset();
   leases_->clear();
   watchers_->close_all();
-  // Tell the CallJudge that the program has left, which drops its suspicions. Skip that after an
-  // error, because the error's report needs the suspicions.
+  // Tell the CallJudge that the program has ended, so that the judge drops its suspicions (unproven
+  // remarks) about this client. Skip this after an error, because the error's report shows them.
   if (!error_)
     world_.audience().tell<&sim::WorldObserver::on_client_step>(
         world_.now(), sim::ClientStep{name_, sim::ClientStep::Left()});

@@ -41,11 +41,11 @@ class Process final : public Client {
   void stop() { library_.crash({}); }
   bool is_done() const { return is_background_ || operations_.empty(); }
   bool spins() const { return instant_calls_ > kInstantCallsMax; }
-  // Whether the client's last operation reacts to changes in a loop, and has no lease that others
-  // could wait for.
+  // Whether the client is in its final operation, reacts there to watched changes in a loop, and
+  // renews no lease whose end other clients could be waiting for.
   bool acts_as_controller() const;
-  // Returns the fault, if any, for one request or message of this client. sim::Injector asks for
-  // each.
+  // Returns the fault, if any, for one request or message of this client. sim::Injector calls this
+  // function for each request and message.
   std::optional<sim::FaultChoice> fault_for(const sim::Target& target);
   const std::string& name() const { return name_; }
   const std::string& last_call() const { return last_call_; }
@@ -77,7 +77,9 @@ class Process final : public Client {
   enum class Proof : std::uint8_t {
     kAnyError,  // the call only reads
     kRefusal,
-    kNone,  // the call has several steps, or the library retries it
+    // No error proves it, because the call has several steps or the client library retries the
+    // call.
+    kNone,
   };
   struct Request {
     std::string text;
@@ -96,7 +98,7 @@ class Process final : public Client {
 
   Suspend suspend() { return {{}, &suspended_}; }
   void wake();
-  // Wakes the program if what it waits for has come.
+  // Wakes the program if it is waiting and its condition, awaited_, has become true.
   void poll();
   void start_library();
   void plan_operation(Duration delay);
@@ -123,7 +125,7 @@ class Process final : public Client {
   // Wraps every call: records the call, and injects pauses and crashes. `work` is the call itself.
   template <class T>
   Task<T> call(std::string text, CallKind kind, Task<T> work);
-  // A call that is one request. `convert` makes its result from the response.
+  // Makes a call that consists of one request. `convert` turns the response into the call's result.
   template <class T>
   Task<T> ask(Request request, Convert<T> convert);
   template <class T>
@@ -148,7 +150,8 @@ class Process final : public Client {
   Instant started_;
   std::deque<const Operation<Program>*> operations_;  // the first one runs, or is next
   bool is_background_ = false;
-  std::size_t first_call_ = 0;  // the current operation's first index in History::calls
+  // The size of History::calls when the current operation began.
+  std::size_t first_call_ = 0;
   std::int64_t calls_ = 0;
   int begun_operations_ = 0;
   std::int64_t calls_before_operation_ = 0;

@@ -11,14 +11,15 @@ namespace vesper::property {
 
 class Watchers {
  public:
-  // The program is still to get the changes under `prefix` that follow the revision `after`.
+  // How far the program has consumed a watch of `prefix`: it still needs the changes with a
+  // revision above `after`.
   struct Position {
     std::string prefix;
     Revision after = 0;
   };
 
-  // This object must live until its client crashes. `on_news` is called when has_news() may have
-  // changed.
+  // This object must live until its client crashes, because `library` holds callbacks into it.
+  // `on_news` is called when has_news() may have changed.
   Watchers(sim::Client& library, std::function<void()> on_news)
       : library_(library), on_news_(std::move(on_news)) {}
 

@@ -50,8 +50,9 @@ class LatestChanges {
   void restart(kv::Revision revision);
   kv::Revision revision() const { return revision_; }
   bool is_deleted(std::string_view key) const;
-  // Describes a change before the revision `before` that the program needs, and that is still the
-  // latest change of its key. A program that lacks such a change has a wrong idea of the key now.
+  // Looks for a change that `need` asks for, has a revision below `before`, and is still the latest
+  // change of its key. Returns a description of that change, or nullopt. A program that lacks such
+  // a change has an outdated view of the key.
   std::optional<std::string> missed(const Need& need, kv::Revision before = INT64_MAX) const;
 
  private:
@@ -71,7 +72,8 @@ struct Facts {
   static constexpr std::size_t kRemarksMax = 20;
 
   bool is_overdue(Instant since) const { return now >= std::max(since, calm_since) + kFairTime; }
-  // Keeps a remark as final, up to kRemarksMax certain remarks and as many suspicions.
+  // Stores the remark as final. At most kRemarksMax certain remarks and kRemarksMax suspicions are
+  // stored; further ones are dropped.
   void keep(CallRemark remark);
   // Call this when the connection `repairer` has repaired the remark's mistake. If that is not the
   // connection that made the mistake, the remark is kept as a suspicion: the apparent repair may be

@@ -13,8 +13,8 @@ namespace {
 constexpr Duration kReviewInterval = Duration::milliseconds(250);
 // How long a program gets for its first reaction to a fault, such as opening a new connection.
 constexpr Duration kReactionTime = Duration::seconds(5);
-// An absent member counts as an ongoing fault, but only for this long after the last fault. After
-// that, the program must cope without the member.
+// A member in State::absent counts as an ongoing fault, but only for this long after the last
+// fault. After that, the program must cope without the member.
 constexpr Duration kLongestAbsence = Duration::seconds(60);
 
 }  // namespace
@@ -78,7 +78,7 @@ void CallJudge::on_client_step(Instant at, const ClientStep& step) {
       .first->second.take(step);
 }
 
-// Only notes matter here. A note reports a fault of a client or a call, or that one of the
+// Handles only CallStep::Noted, which reports a fault of a client or a call, or that one of the
 // program's tests begins or fails. When a test begins, the judge forgets the earlier calls.
 void CallJudge::on_call_step(Instant at, const CallStep& step) {
   const auto* const noted = std::get_if<CallStep::Noted>(&step.what);

@@ -21,8 +21,9 @@ void Leases::on_renewal(kv::LeaseId lease) {
   if (facts_.now - kept.confirmed_at <= kept.time_to_live) kept.is_being_renewed = true;
 }
 
-// Any use of another lease counts as registering the lost keys again. Key names cannot be compared,
-// because a name often contains the id of its lease.
+// If the program attaches any key to `lease`, assume that it has rewritten the keys that it lost
+// with its other leases. Comparing the old and new key names would not work, because a name often
+// contains the id of its lease.
 void Leases::on_use(kv::LeaseId lease) {
   last_used_ = lease;
   last_used_at_ = facts_.now;

@@ -35,7 +35,7 @@ void Program::take(const ClientStep& step) {
   }
   if (is_any_of<ClientStep::Left, ClientStep::Disconnected>(step.what)) {
     const bool has_left = is_any_of<ClientStep::Left>(step.what);
-    // A simulated client outlives its connections.
+    // A simulated client outlives its connections, so ignore Disconnected for such a client.
     if (!step.is_outside) return has_left ? forget() : void();
     has_left ? watches_.on_left(step.client) : watches_.on_disconnected(step.client);
     return leases_.on_disconnected(step.client);
@@ -103,9 +103,9 @@ void Program::on_message(const OpenCall& open, const service::Message& message) 
   }
 }
 
-// Detects that the program may have begun its next test. If a suite does not name its tests, the
-// only sign is a key with a new topic. The topic of a key is its directory, or the whole key if
-// there is no directory.
+// Detects that the program may have begun its next test. If a test suite does not announce its
+// tests, the only sign is a key with a new topic. The topic of a key is its directory (the part
+// before the last slash), or the whole key if there is no directory.
 void Program::note_topic(kv::KeyRange keys) {
   const std::size_t slash = keys.key.rfind('/');
   const std::string_view topic = slash == 0 ? keys.key : keys.key.substr(0, slash);

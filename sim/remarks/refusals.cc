@@ -9,8 +9,8 @@ namespace vesper::sim::remarks {
 namespace {
 
 constexpr std::size_t kSeriesMax = 256;
-// Fewer refusals prove no mistake: they may come from requests that were already in flight, or from
-// a client library's own retries.
+// A remark needs at least this many refusals of one request. Fewer prove no mistake: they may come
+// from requests that were already in flight, or from a client library's own retries.
 constexpr int kRefusalsForRemark = 5;
 // A single refusal is normal. It stops being a suspicion if no second refusal follows in this time.
 constexpr Duration kSecondRefusalTime = Duration::seconds(5);

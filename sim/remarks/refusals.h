@@ -40,7 +40,7 @@ class Refusals {
     std::int64_t detail = 0;
     Instant first;
     Instant last;
-    CallRemark::Source source;  // of the last refusal
+    CallRemark::Source source;  // the call that was refused last
     int count = 0;
     bool has_remark = false;
   };

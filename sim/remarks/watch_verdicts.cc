@@ -8,15 +8,17 @@
 
 namespace vesper::sim::remarks {
 
-// A new watcher counts as the continuation of a listing, or of a deliberately cancelled watcher,
-// only if it is created within this time.
+// A new watcher counts as the continuation of a listing (a read of the same keys), or of a
+// deliberately cancelled watcher, only if it is created within this time after the read or the
+// cancellation.
 constexpr Duration kSuccessionTime = Duration::seconds(2);
 
 std::optional<CallRemark> Watches::suspicion_of(const Orphan& orphan) const {
   if (orphan.end != End::kCompacted) return std::nullopt;
   const Need& need = orphan.watcher.need;
   const std::optional<std::string> missed = facts_.changes.missed(need);
-  // A program that keeps retrying the watch has not abandoned it. Refusals reports that loop.
+  // A program that keeps retrying the watch has not abandoned it. The class Refusals reports such a
+  // retry loop instead.
   if (!missed || refusals_.is_repeated(Refusal::Of::kWatch, need.keys.words())) return std::nullopt;
   return CallRemark{
       CallRemark::Kind::kAbandonedWatch, orphan.at - Instant(), orphan.watcher.source,

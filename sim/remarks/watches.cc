@@ -63,8 +63,9 @@ void Watches::on_create(std::uint64_t stream, const service::CreateWatch& wanted
 // Finds the orphan (ended watcher) that `next` replaces. Several orphans may have the same keys.
 // The criteria, in order of priority:
 // 1. `next` continues the orphan without a gap. Among such orphans, the furthest behind wins.
-// 2. The orphan used the same connection.
-// 3. No compaction ended the orphan. After a compaction, a correct program would read first.
+// 2. The orphan used the same connection as `next`.
+// 3. No compaction ended the orphan. After a compaction, a correct program would read the keys
+//    before it watches them again, and that read would have removed the orphan.
 std::list<Watches::Orphan>::iterator Watches::predecessor_of(const Watcher& next) {
   const auto rank = [&](const Orphan& each) {
     const kv::Revision after = each.watcher.need.after;
@@ -83,7 +84,8 @@ std::list<Watches::Orphan>::iterator Watches::predecessor_of(const Watcher& next
 void Watches::continue_orphan(Watcher& next) {
   const auto found = predecessor_of(next);
   if (found == orphans_.end()) {
-    // No orphan has exactly these keys, so assume that `next` replaces all that overlap with it.
+    // No orphan has exactly the keys of `next`, so assume that `next` replaces every orphan with
+    // overlapping keys.
     orphans_.remove_if([&](const Orphan& each) {
       const bool is_replaced = each.watcher.need.keys.overlaps(next.need.keys.view());
       if (is_replaced) facts_.withdraw(each.remark, next.source.client);

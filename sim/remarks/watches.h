@@ -14,7 +14,7 @@ namespace vesper::sim::remarks {
 
 class Watches {
  public:
-  // With more watchers at once, the judge gives up on all watchers of the program.
+  // If the program has more than this many watchers at once, the judge stops checking its watchers.
   static constexpr std::size_t kWatchersMax = 1024;
 
   struct Read {
@@ -22,8 +22,8 @@ class Watches {
       kListing,  // a read of the current keys, which a new watcher may continue from
       kOther,
       kCompare,
-      // Tells the client little about the keys. A client that competes for a lock may repeat such a
-      // compare for ever.
+      // A compare of a transaction whose conditions did not hold. It tells the client little about
+      // the keys. A client that competes for a lock may repeat such a compare for ever.
       kFailedCompare,
     };
     Kind kind = Kind::kOther;
@@ -67,8 +67,9 @@ class Watches {
     CallRemark::Source source;
     kv::Revision from = 0;  // the requested start revision; 0: the current revision
     Basis basis = Basis::kNothing;
-    bool has_listed = false;  // this watcher or a predecessor continues a listing
-    bool is_wanted = true;    // if false, any end of the watcher counts as End::kOnPurpose
+    // This watcher, or an earlier watcher that it replaces, followed a Read::Kind::kListing.
+    bool has_listed = false;
+    bool is_wanted = true;  // if false, any end of the watcher counts as End::kOnPurpose
   };
   struct Stream {
     std::deque<Watcher> unconfirmed;
@@ -117,7 +118,7 @@ class Watches {
   std::map<std::uint64_t, Stream> streams_;
   std::size_t watchers_ = 0;  // the total over all streams
   bool has_given_up_ = false;
-  std::list<Orphan> orphans_;  // the oldest is first, as in the other lists
+  std::list<Orphan> orphans_;  // oldest first, like gaps_ and listings_
   std::list<Gap> gaps_;
   std::list<Listing> listings_;
   kv::Revision compacted_ = 0;  // the highest revision that the program has asked to compact

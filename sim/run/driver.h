@@ -38,9 +38,9 @@ class Driver {
   virtual std::optional<Violation> after_event() = 0;
   // Once this returns true, the run goes to its final checks, whatever the scenario's duration is.
   virtual bool is_done() const = 0;
-  // Called before each event or step; `next` is the time at which that is due. The driver may first
-  // deliver an input from outside the simulation, and advance the time up to `next` to do so.
-  // Returns whether it has delivered an input.
+  // Called before each event or step, with the time `next` at which that event or step is due. The
+  // driver may first deliver an input from outside the simulation, and advance the time up to
+  // `next` to do so. Returns whether the driver has delivered an input.
   virtual bool take_input(Instant /*next*/) { return false; }
   virtual void on_step(std::size_t /*step*/) {}
 };

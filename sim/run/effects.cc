@@ -87,7 +87,7 @@ void StepEffects::after(const Stage& stage) {
       stage.clients != nullptr && stage.world.counts().faults != faults_before_)
     return;
   if (has_changed_ && !is_futile_ && !stage.is_idle) return;
-  // A step also has an effect if it changes when an earlier fault ends.
+  // A step also has an effect if it moves or cancels the scheduled end of an earlier fault.
   for (const auto& [fault, at] : endings_) {
     if (!stage.endings.contains(fault) || stage.endings.at(fault).at != at) return;
   }
@@ -113,7 +113,8 @@ bool StepEffects::acts_without_fault(const Stage& stage, const std::vector<NodeI
 
 bool StepEffects::keeps_capacities(const actions::DiskFull& full, const World& world,
                                    const std::vector<NodeId>& nodes) {
-  // With `in_place`, granting the same room again is an effect: writes may have used it up.
+  // With `in_place`, overwrites use up free space too. So a step that grants the same `room` again
+  // still has an effect: it gives that space back.
   bool keeps = !full.in_place || full.room.value() == 0;
   for (const NodeId node : nodes) {
     const SimDisk::Room wanted{world.disk(node).used() + full.room.value(), full.in_place};

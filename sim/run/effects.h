@@ -16,7 +16,7 @@ namespace vesper::sim {
 
 class StepEffects final : public WorldObserver {
  public:
-  // Requires: the scenario is a result of drawn(), and outlives this object.
+  // Requires: the scenario has no random choice left (see drawn()), and outlives this object.
   explicit StepEffects(const Scenario& scenario);
 
   // Call these before and after each action. Skip after() if the action cannot run yet.

@@ -17,8 +17,9 @@ inline bool has_finite_disk(const Scenario& scenario) {
          });
 }
 
-// Whether deleting keys can make this disk usable again. If a fault still limits the disk, each
-// `disk-full` step must have left room for a few segments.
+// Whether deleting keys can make this disk usable again. If a fault still limits the disk, that is
+// true only if each `disk-full` step has left room for at least eight minimal WAL segments and an
+// eighth of the disk, and has not set `in_place`.
 inline bool leaves_a_way_out(const Scenario& scenario, const SimDisk& disk) {
   const std::uint64_t least =
       std::max(8 * storage::kSegmentBytesMin, disk.size().value_or(UINT64_MAX) / 8);

@@ -25,8 +25,8 @@ class LiveChecks final : public Checks {
     return all;
   }
 
-  // While a member is down, the safety checker cannot discard any entry, so its memory would grow
-  // without bound. The checker is therefore switched off when it holds too much.
+  // While a member is down, the safety checker cannot discard any Raft log entry, so the checker's
+  // memory would grow without bound. The checker is therefore switched off above kKeptMost.
   const Violation* check(World& world) override {
     constexpr std::uint64_t kKeptMost = 500'000;
     if (safety_.kept() > kKeptMost && !std::exchange(has_given_up_, true))

@@ -36,7 +36,7 @@ class NamedClients final : public ScriptedClients {
     AnswerSpec expected;
     Instant timeout;                                 // Instant() if there is no timeout
     std::optional<std::vector<std::string>> events;  // what a stream has received so far
-    bool is_established = false;                     // true only for an open stream
+    bool is_established = false;                     // the call is a stream, and has been opened
     WatchStream* stream = nullptr;
     std::uint64_t watcher = 0;
     std::vector<std::byte> file;  // the snapshot bytes received so far
@@ -63,7 +63,7 @@ class NamedClients final : public ScriptedClients {
     return found == process_of(step).open.end() ? nullptr : &found->second;
   }
 
-  // --- For the script ---
+  // --- The interface ScriptedClients ---
 
   std::optional<std::string> obstacle(std::size_t step) const override {
     const actions::ByClient& action = action_of(step);

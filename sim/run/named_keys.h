@@ -1,6 +1,6 @@
 // Tracks the keys that a scenario's conditions name, as of the last entry that any member has
-// applied. A live run reads these keys here, and not in the model of the store, because the model
-// keeps the whole history.
+// applied. A live run (`vesper-sim serve`) reads these keys here instead of in the model of the
+// store. The model keeps the whole history, so its memory grows as long as the run lasts.
 #pragma once
 
 #include "sim/scenario/scenario.h"

@@ -84,8 +84,8 @@ void ServiceRun::stop_clients() {
 void ServiceRun::probe_way_out(const ProgressProbe& how) {
   if (!parts_ || !has_finite_disk(parts_->scenario)) return;
   World& world = parts_->cluster.world;
-  // Skip unequal disks before cluster version 4, where a leader does not know that another member's
-  // disk is smaller than its own.
+  // Skip the check if the nodes have individual disk settings and the cluster version is below 4.
+  // In those versions, a leader does not know that another member's disk is smaller than its own.
   if (world.config().version < kVersion4 && !world.config().disks.empty()) return;
   const std::vector<raft::Member> members = world.members().members();
   std::vector<NodeId> order;
@@ -117,7 +117,8 @@ void ServiceRun::probe_way_out(const ProgressProbe& how) {
 void ServiceRun::probe(const ProgressProbe& how) {
   if (!parts_) return;
   World& world = parts_->cluster.world;
-  // Healthy members must serve even if others are sick. Only some operator calls need every member.
+  // Healthy members must serve clients even if other members are sick. But some administrative
+  // calls need every member, so the probe makes only a write and a read unless all are healthy.
   const Works is_healthy = at_least(world, Reach::kFair);
   const std::optional<NodeId> leader = world.leader();
   if (!leader || !parts_->scenario.service || !has_quorum(whole_cluster(world), is_healthy, leader))

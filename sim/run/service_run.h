@@ -16,8 +16,8 @@ class StockClient;
 
 class ServiceRun {
  public:
-  // The arguments must outlive this object. Requires: the scenario is a result of drawn(), and the
-  // world has not started.
+  // The arguments must outlive this object. Requires: the scenario has no random choice left (see
+  // drawn()), and the world has not started.
   ServiceRun(const Scenario& scenario, World& world, CallChecker& calls);
   ~ServiceRun();
 

@@ -11,7 +11,7 @@ namespace {
 
 constexpr Duration kTimeToNotice = Duration::seconds(20);
 constexpr Duration kComparedTime = Duration::seconds(20);
-constexpr int kEarlyCounts = 4;                // kTimeToNotice is measured in this many intervals
+constexpr int kEarlyCounts = 4;                // kTimeToNotice is split into this many intervals
 constexpr std::uint64_t kCallsInProgress = 2;  // calls that may be unfinished when an interval ends
 constexpr std::uint64_t kShareOfControl = 4;
 
@@ -19,7 +19,8 @@ std::uint64_t stock_calls_in(Duration time) {
   return static_cast<std::uint64_t>(time.nanoseconds() / StockClient::kInterval.nanoseconds());
 }
 
-// The threshold of 90 % is above what a StockClient gets if one member of five fails all puts.
+// If one member of five fails all puts, 85 % of a StockClient's calls still succeed. The threshold
+// of 90 % is high enough to detect that case.
 bool is_nearly_all(std::uint64_t part, std::uint64_t whole) {
   return part * 10 >= whole * 9;
 }
@@ -100,7 +101,8 @@ std::optional<std::string> worse_than_dead(const World& world, const std::vector
         served.*successes, kComparedTime.nanoseconds() / 1'000'000'000, fmt::join(names, " and "),
         control.*successes, served.last_failure.empty() ? "" : "; ", served.last_failure);
   };
-  // With fewer successes in the control run, a difference could be chance.
+  // If the control run has fewer successes than this, a difference between the runs could be
+  // chance.
   constexpr std::uint64_t kLeastSuccesses = 40;
   if (control.of_all >= kLeastSuccesses && served.of_all * kShareOfControl < control.of_all)
     return text("the clients", &Served::of_all);

@@ -1,6 +1,6 @@
 // Checks that sick machines are not much worse for clients than dead ones. The check needs no
 // formula for what a cluster can serve, because it compares the run with a control run. The control
-// repeats the same steps, and then crashes the sick machines.
+// repeats the same steps, and then crashes the sick machines. The invariant is:
 //   worse-than-dead  the clients have at least a quarter as many successes as in the control. If
 //                    nearly all calls of the StockClient succeed in the control, nearly as many
 //                    succeed with the sick machines
@@ -26,11 +26,11 @@ struct Served {
 // over. Then counts the successful requests of all clients.
 class ServiceMeter {
  public:
-  // `step` takes the world's next event, and returns false if the run has failed.
+  // `step` runs one event of the simulation, and returns false if the run has failed.
   ServiceMeter(World& world, const Crowd& crowd, ServiceRun& service, std::function<bool()> step);
   ~ServiceMeter();
 
-  // Gives the cluster time to notice its faults, and then counts.
+  // Gives the cluster time to notice its faults, and then counts successes for a fixed time.
   Served measure();
   // Counts like measure(), but returns nothing as soon as the clients have been served well for a
   // few seconds. Most runs therefore need no control run.
@@ -46,7 +46,8 @@ class ServiceMeter {
   bool has_failed_ = false;
 };
 
-// Describes how the run with the `sick` machines breaks the invariant; nothing if it holds.
+// Describes how the run with the `sick` machines breaks the invariant `worse-than-dead`. Returns
+// nullopt if the invariant holds.
 std::optional<std::string> worse_than_dead(const World& world, const std::vector<NodeId>& sick,
                                            const Served& served, const Served& control,
                                            Marks& marks);

@@ -11,7 +11,7 @@
 
 namespace vesper::sim {
 
-// A part of [cluster]: see node::StoreOptions.
+// The keys of [cluster] that configure the store. Most of them set a field of node::StoreOptions.
 struct StoreSpec {
   Range<std::uint64_t> bytes_max = limits::kStoreMemory;
   Range<std::uint64_t> history_bytes_max = limits::kHistoryMemory;
@@ -95,7 +95,7 @@ void visit_node_keys(auto& cluster, WorldConfig& world, auto visit) {
   visit({"call_timeout", "the same for a call of etcd's API; 0s: as request_timeout",
          Durations{Duration(), bounds::kTimeout}},
         cluster.call_timeout, node.store.call_timeout);
-  // A receiver rejects messages above these two limits.
+  // A receiver rejects messages that exceed the upper bounds of the next two keys.
   visit({"append_entries_max", "entries in one append", Numbers{1, limits::kAppendEntries}},
         cluster.append_entries_max, node.raft.append_entries_max);
   visit({"append_bytes_max", "size of one append", Numbers{1, limits::kAppendBytes}},
@@ -174,8 +174,9 @@ void visit_store_keys(auto& store, WorldConfig& world, auto visit) {
         store.lease_checkpoint_interval, options.lease_checkpoint_interval);
 }
 
-// Calls visit(const ClusterKey&, value, setting) for each key except the knobs. Returns the
-// settings as the visitor left them.
+// Calls visit(const ClusterKey&, value, setting) for each key except the knobs. `value` is the
+// key's field in `cluster`, and `setting` is the matching field of a new WorldConfig. Returns that
+// WorldConfig, with any changes that the visitor has made.
 WorldConfig visit_cluster_keys(auto& cluster, auto visit) {
   WorldConfig world;
   visit({"nodes", "initial members", Numbers{1, limits::kNodes}}, cluster.nodes, world.nodes);
@@ -201,7 +202,8 @@ WorldConfig visit_cluster_keys(auto& cluster, auto visit) {
   return world;
 }
 
-// The bounds of a key of any table. Bounds that this file gives take precedence over `listed`.
+// Returns the allowed range of the key `name` in `table`, if it has one. The range comes from
+// `listed`, unless a visit() call above or a knob gives another.
 template <class T, std::size_t N>
 std::optional<Range<T>> bounds_of(const std::array<bounds::Bound<T>, N>& listed,
                                   std::string_view table, std::string_view name) {

@@ -8,7 +8,7 @@
 namespace vesper::sim {
 
 std::optional<RuleProblem> check_disasters(const Scenario& before, const Step& step);
-// `with`: the scenario up to and including a [[fault]].
+// Checks a [[fault]]. `with` is the scenario up to and including that table.
 std::optional<RuleProblem> check_disasters(const Scenario& with);
 // `key` is the TOML key whose value is the condition.
 std::optional<RuleProblem> check_disasters(const Scenario& before, std::string_view key,

@@ -23,7 +23,8 @@ class RepetitionReader {
 
   // Call for each step in the order of the file, after the step's trigger has been read.
   void read(TableReader& reader, Step& step);
-  // Call for each alternative action of the step that was read last. `choices` is their number.
+  // Call for each alternative action of the step that was read last. `choices` is the number of
+  // alternatives.
   std::optional<RuleProblem> check(const Step& step, std::size_t choices) const;
   void read(TableReader& reader, NemesisSpec& spec);
 
@@ -31,7 +32,8 @@ class RepetitionReader {
   void count_steps(TableReader& reader, std::uint64_t count);
 
   const Scenario& scenario_;
-  std::uint64_t rounds_ = 0;  // the most runs of the step that was read last; 0: no repeats
+  // The maximum number of times that the step which was read last runs; 0 if it is not repeated.
+  std::uint64_t rounds_ = 0;
   std::uint64_t unrolled_steps_ = 0;
 };
 

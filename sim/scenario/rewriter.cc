@@ -181,8 +181,9 @@ class Rewriter {
                                                             &TableText::pairs, &TableText::pairs);
   }
 
-  // The author's text for a table; nullptr if the table is new. Tables without a line number, such
-  // as [[clients]], are matched to the unused text with the most equal keys and values.
+  // Returns the author's text for `table`, or nullptr if the table is new. A table without a line
+  // number, such as [[clients]], is matched to the unused text with which it shares the most
+  // key-value pairs.
   WrittenTable* text_of(const TableText& table) {
     WrittenTable* best = nullptr;
     std::ptrdiff_t most = -1;
@@ -227,8 +228,8 @@ class Rewriter {
     return text == own.header.text() ? "" : text;
   }
 
-  // If the key `old` was a step's trigger, returns the step's new trigger, which replaces that
-  // line.
+  // If the key `old` was a step's trigger, returns the step's trigger in `table`, which takes the
+  // place of `old` in the text. Otherwise returns nullptr.
   static const TableText::Pair* new_trigger(const std::string& old, const TableText& table) {
     if (table.header != "[[step]]" || (old != "every" && !find_word(kNames<Trigger>, old)))
       return nullptr;
@@ -272,7 +273,8 @@ class Rewriter {
     return text + inner_tables;
   }
 
-  std::vector<WrittenTable> written_ = std::vector<WrittenTable>(1);  // the top level first
+  // The first element holds the top-level keys, which have no header.
+  std::vector<WrittenTable> written_ = std::vector<WrittenTable>(1);
   bool is_in_inner_table_ = false;
   std::string last_comments_;
 };

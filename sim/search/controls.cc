@@ -79,7 +79,8 @@ std::vector<Control> broad_controls() {
       })};
 }
 
-// All rounds of a repeated step, and all steps of [nemesis], share one line and one control.
+// Adds one control for each step of the file, which removes that step's effect. All rounds of a
+// repeated step have the same line number, and so share one control. So do all steps of [nemesis].
 void add_step_controls(const Scenario& scenario, std::uint32_t failed_line,
                        std::vector<Control>& all) {
   std::set<std::uint32_t> lines{0, failed_line};

@@ -1,9 +1,9 @@
 // Provides the controls (control experiments) that keep the shrinker from changing the cause of a
 // failure. The same violation does not prove the same cause: for example, an expected write also
 // fails to happen once the shrinker has removed the clients or a restart. A control is an edit that
-// might cure the scenario: one step has no effect, one setting has its default, a deadline is
-// longer. If such an edit cures the original, it must cure every smaller scenario too
-// (same_failure.h).
+// might cure the scenario, that is, make it pass. The edit may disable one step, reset one setting
+// to its default, or extend a deadline. If such an edit cures the original scenario, it must cure
+// every shrunk scenario too (same_failure.h).
 #pragma once
 
 #include <functional>

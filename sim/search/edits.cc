@@ -59,7 +59,8 @@ std::uint32_t line_of_nemesis(const Scenario& scenario) {
   return written.ok() && written.value().nemesis ? written.value().nemesis->line.value : 0;
 }
 
-// [nemesis] has already been expanded into steps, so apply the edit to each of those faults.
+// [nemesis] has already been expanded into steps, so this applies the edit to each fault among
+// those steps. `line` is the line of [nemesis].
 Status edit_nemesis(const KeyEdit& edit, std::uint32_t line, Scenario& scenario) {
   Result<Scenario> result = edited(scenario, [&](Tables& tables) {
     for (TableText& table : tables) {

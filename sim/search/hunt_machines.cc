@@ -20,7 +20,7 @@ constexpr Timeouts kEtcdDefaults{100, 1000, 2000, 2000, 7000};
 Timeouts any_timeouts(Dice& draws) {
   const std::uint64_t heartbeat = draws.between(40, 150);
   const std::uint64_t low = heartbeat * draws.between(3, 8);
-  // With a narrow range, several candidates often campaign at the same time.
+  // If the range of election timeouts is narrow, several candidates often campaign at once.
   const std::uint64_t width = draws.percent(30) ? draws.between(3, 10) : draws.between(40, 150);
   // A request may time out before an election ends, or outlast several elections.
   const auto of_request = [&] { return draws.between(low, low * draws.one_of({2, 3, 8})); };
@@ -126,7 +126,7 @@ void draw_lease_reads(Dice& draws, Scenario& scenario) {
   scenario.cluster.lease_drift_ppm = static_cast<std::uint64_t>(most) + draws.below(2'000);
 }
 
-// Half of the seeds shrink some of the internal sizes.
+// In half of the seeds, lowers some of the nodes' internal size limits.
 void draw_knobs(Dice& draws, ClusterSpec& cluster) {
   if (draws.percent(50)) return;
   for (std::size_t i = 0; i < cluster.knobs.size(); ++i) {

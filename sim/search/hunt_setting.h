@@ -7,7 +7,8 @@ namespace vesper::sim::hunt {
 
 // Draws the cluster's size and options, and its network, disks and clocks (hunt_machines.cc).
 void draw_machines(Dice& draws, Scenario& scenario);
-// In half of the seeds, changes some of the nodes' internal waiting times, mostly to much less.
+// In half of the seeds, changes some of the nodes' internal waits. Most of the changed waits become
+// much shorter.
 void draw_waits(Dice draws, ClusterSpec& cluster);
 
 // Draws the clients (hunt_workloads.cc). Sets Scenario::duration to the time that they need, and
@@ -15,7 +16,8 @@ void draw_waits(Dice draws, ClusterSpec& cluster);
 Duration draw_workload(Dice& draws, Scenario& scenario);
 
 // Workloads that each exhaust one resource (hunt_pressure.cc). Each scales its resource down,
-// because a run is too short to reach a production limit. The result is as for draw_workload().
+// because a run is too short to reach a production limit. Each returns the time from which faults
+// may begin.
 Duration fill_links(Dice& draws, Scenario& scenario);
 Duration feed_far_member(Dice& draws, Scenario& scenario);
 Duration fill_cpus(Dice& draws, Scenario& scenario);

@@ -24,15 +24,15 @@
 namespace vesper::property {
 
 using namespace std::chrono_literals;
-using Time = std::chrono::milliseconds;  // simulated
+using Time = std::chrono::milliseconds;  // simulated time, not real time
 using Revision = std::int64_t;
 
 // --- A plan: all that happens in one case. Times count from when the cluster is ready ---
 
 struct Cluster {
   int nodes = 3;
-  Time latency = 1ms;        // between nodes, on average
-  int loss_percent = 0;      // of the messages between nodes
+  Time latency = 1ms;        // the mean delay of a message between nodes
+  int loss_percent = 0;      // the share of messages between nodes that are lost
   int snapshot_entries = 0;  // log entries between two snapshots; 0: as in production
   std::uint32_t seed = 1;    // determines all delays, losses and election timeouts
 };
@@ -55,7 +55,7 @@ struct Fault {
   static constexpr Time kLong = 8001ms;
 
   Kind kind = kCrash;
-  int node = kLeader;  // from 0, modulo the number of nodes
+  int node = kLeader;  // kLeader, kAll, or a node's number from 0, modulo the number of nodes
   Time at = 0ms;
   Time length = 1s;
 };
@@ -66,7 +66,7 @@ struct ClientFault {
   enum Kind {
     // The client is suspended for `length`, and renews no lease.
     kPauseBefore,
-    kPauseAfter,  // the answer is there, but your code has not seen it
+    kPauseAfter,  // the pause begins after the answer arrives, before your code sees it
     // The operation is abandoned. The client restarts after `length`.
     kCrashBefore,
     kCrashAfter,
@@ -279,8 +279,9 @@ class Client {
   // Discards the history before this revision.
   Task<> compact(Revision oldest);
 
-  // Waits for the first changes after a revision. A deletion has only `key` and `modified`. An
-  // empty result means that no change has arrived in time; the keys may have changed all the same.
+  // Waits for the first changes under `prefix` after the revision `after`. For a deletion, only
+  // `key` and `modified` are set. An empty result means that no change has arrived in time; it does
+  // not prove that the keys are unchanged.
   virtual Task<std::vector<KeyValue>> watch(std::string_view prefix, Revision after,
                                             Time timeout) = 0;
   // Opens a watch that collects changes until close_watch() or the end of this operation. The watch
@@ -316,7 +317,7 @@ class Client {
 // --- Properties ---
 
 struct Node {
-  bool is_up = false;      // if false, the other members are 0
+  bool is_up = false;      // if false, the other fields are 0 or false
   bool is_leader = false;  // the node believes that it is the leader
   std::uint64_t term = 0;
   Revision revision = 0;  // the revision of the node's own copy of the store
@@ -325,7 +326,7 @@ struct Node {
 // What is true at one moment: the committed keys, and the nodes.
 class State {
  public:
-  virtual Time now() const = 0;  // as Client::now()
+  virtual Time now() const = 0;  // the same clock as Client::now()
   virtual Revision revision() const = 0;
   virtual KeyValue get(std::string_view key) const = 0;
   virtual std::vector<KeyValue> list(std::string_view prefix) const = 0;
@@ -346,9 +347,9 @@ class Simulation {
   virtual void always(std::string name, Condition condition) = 0;
   // Must hold at some moment after all operations and faults have ended.
   virtual void eventually(std::string name, Condition condition) = 0;
-  // Sets how long to wait for the eventually() conditions, and for operations to end. The wait
-  // begins once the faults are over and the leases that no client renews have expired. Default: 60
-  // s.
+  // Sets how long to wait for the eventually() conditions, and for operations to end. The default
+  // is 60 s. The wait begins once the faults are over and all leases that no client renews have
+  // expired.
   virtual void set_timeout(Time timeout) = 0;
   // Must hold at some moment of at least one case. Use it to confirm that the test reaches the
   // situation that it is meant to test.
@@ -375,11 +376,11 @@ class Simulation {
 
 // Calls `property(Simulation&, const Input&)` for 100 random inputs, usually plans. The environment
 // variable RC_PARAMS sets their number and seed. If the plans come from gen::plan(), a systematic
-// search follows: it injects each kind of fault that the random plans had at each call of your
-// program, while other clients act. VESPER_MAX_TIME, such as "2m", limits the search by time
-// instead of by the number of cases. If a case fails, check() shrinks it, prints it with a command
-// that replays it, and writes its picture to the working directory. Returns whether all cases have
-// passed.
+// search follows. It takes the kinds of fault that occurred in the random plans, and injects each
+// kind at each call of your program, while other clients act. VESPER_MAX_TIME, such as "2m", limits
+// the search by time instead of by the number of cases. If a case fails, check() shrinks it, prints
+// it with a command that replays it, and writes its picture to the working directory. Returns
+// whether all cases have passed.
 template <class Input, class Property>
 [[nodiscard]] bool check(const std::string& name, const rc::Gen<Input>& inputs, Property property);
 

@@ -19,12 +19,13 @@ struct Aim {
 
 // The states that the scenario can reach.
 std::vector<Aim> aims_in(const Scenario& scenario);
-// Adds a fault that leads to the state. Returns a node in the state, or one that is about to be.
+// Adds steps that provoke `state`. Returns a node that is in that state, or is likely to enter it.
 Selector aim_at(StepChain& chain, Transient state);
-// Adds a random fault of `kinds`. Returns false if it finds none that both fits the scenario and is
-// permitted by the chain.
+// Adds a random fault of `kinds`. Returns false if repeated draws find no fault that fits the
+// scenario and that StepChain::permits allows.
 bool strike(StepChain& chain, std::span<const FaultKind> kinds, const Selector& who);
-// With `ends_load`, the clients stop before the second fault, so that no request heals the damage.
+// Adds one episode. With `ends_load`, the clients stop before the episode's second fault, so that
+// no later request can heal the damage.
 void draw_episode(StepChain& chain, std::span<const FaultKind> kinds, bool ends_load);
 
 }  // namespace vesper::sim::hunt

@@ -37,7 +37,8 @@ void raise_version(StepChain& chain, const Selector& who) {
 void copy_or_move(StepChain& chain, const Selector& who) {
   if (chain.nodes < 3 || has_disaster(chain.scenario)) return;
   chain.await_bootstrap();
-  // An empty node would look for its member at the address from before the move.
+  // Never move a machine under `auto_replace`. If the node later lost its data, it would look for
+  // its own entry in the member list under the address that it had before the move.
   if (chain.percent(50) && !chain.scenario.cluster.auto_replace) {
     chain.on<actions::MoveMachine>(who);
   } else {
@@ -52,8 +53,8 @@ std::vector<Selector> machines_from(std::uint64_t first, std::uint64_t end) {
   return all;
 }
 
-// Restores the cluster from a backup, often without a minority of the nodes. Those nodes may keep
-// their data from the original cluster or from an earlier restore.
+// Restores the cluster from a backup. Often a minority of the nodes is left out. A node that is
+// left out may keep its data from the original cluster or from an earlier restore.
 void restore(StepChain& chain, actions::Restore how, bool is_first) {
   std::vector<Selector> nodes = chain.shuffled_nodes();
   const std::uint64_t minority = (chain.nodes - 1) / 2;
@@ -117,7 +118,8 @@ void hand_over(StepChain& chain, const Selector& /*who*/) {
   if (chain.percent(60)) step.to = chain.any_follower();
 }
 
-// Without such requested snapshots, all nodes would take their snapshots at the same indexes.
+// Asks a node to take a snapshot now. Without such requests, all nodes would take their snapshots
+// at the same indexes.
 void save_snapshot(StepChain& chain, const Selector& who) {
   chain.on<actions::Snapshot>(who);
   chain.scenario.steps.back().name = "saved" + chain.fresh_name();
@@ -136,7 +138,8 @@ void change_members(StepChain& chain, const Selector& /*who*/) {
   }
   for (std::uint64_t gone = chain.below(3); gone > 0 && voters.size() > 1; --gone) {
     const auto leaving = voters.begin() + static_cast<std::ptrdiff_t>(chain.below(voters.size()));
-    // Never wipe the only initial member: if it is cut off, it would bootstrap a second cluster.
+    // Never wipe a node if the cluster began with one member. If that member were wiped and cut
+    // off, it would bootstrap a second cluster.
     if (chain.nodes > 1 && voters.size() > 2 && !has_step<actions::Wipe>(scenario) &&
         !has_disaster(scenario) && chain.percent(20)) {
       chain.when<actions::Wipe>("successes > 0 or leader exists") = {{{*leaving}},

@@ -12,7 +12,9 @@ void lose_volume(StepChain& chain, const Selector& who) {
   if (chain.percent(35)) chain.lasts(chain.percent_of(chain.election, 50, 400));
 }
 
-// The member is alive, or only away for a while. A leader that was paused hears no quorum.
+// An impostor asks to replace a member that still has its data. Often that member or the leader is
+// first crashed, isolated or paused for a while. To a leader that was paused, the member seems
+// silent, but the leader has not heard from a quorum either.
 void impersonate(StepChain& chain, const Selector& who) {
   if (chain.percent(70)) {
     const auto fault =
@@ -42,7 +44,7 @@ Selector await_replacement_step(StepChain& chain) {
   if (chain.percent(25))
     return chain.choose(chain.when<actions::Note>("leader.joint == 1"), the_leader());
   chain.then<actions::Note>(chain.percent_of(chain.election, 0, chain.percent(50) ? 10 : 150));
-  // The follower with the highest id is the substitute, once that runs.
+  // Once the substitute is running, it is the follower with the highest id.
   return chain.percent(50) ? who : chain.pin(follower(chain.nodes - 2));
 }
 
@@ -54,7 +56,8 @@ void replace_lost_members(StepChain& chain, Duration from) {
   ClusterSpec& cluster = chain.scenario.cluster;
   cluster.auto_replace = true;
   cluster.spares = 5;
-  // The real backoff would outlast the run.
+  // Shorten the time for which a new member may not be replaced. With the production value, that
+  // backoff would outlast the run.
   const auto is_backoff = [](const Knob& knob) {
     return std::string_view(knob.key) == "wait_replacement";
   };

@@ -100,8 +100,9 @@ void replay_messages(StepChain& chain, const Selector& who) {
   }
 }
 
-// Sends frames from another cluster. A node gives up if most of its peers seem to be in another
-// cluster. So all these frames use one sender id, and runs with membership changes get none.
+// Sends frames from another cluster. A node may stop if most of its peers seem to be in another
+// cluster. To avoid that, all these frames use one sender id, and none are sent in runs whose
+// membership can change.
 void send_strays(StepChain& chain, const Selector& /*who*/) {
   const Scenario& scenario = chain.scenario;
   if (chain.nodes < 3 || scenario.cluster.spares.value() > 0 || has_disaster(scenario)) return;
@@ -193,7 +194,7 @@ void acknowledge_truncated_entries(StepChain& chain, const Selector& /*who*/) {
 }
 
 // The leader transfers leadership, but a partition hides the election from the old leader and one
-// follower. Both then get reads.
+// follower. Read requests are then sent to these two nodes.
 void read_beside_successor(StepChain& chain, const Selector& /*who*/) {
   if (chain.nodes < 3) return;
   const Selector old = chain.pin(the_leader());

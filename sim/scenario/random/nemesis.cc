@@ -33,7 +33,8 @@ std::vector<hunt::FaultKind> faults_of_kind(std::string_view word) {
   return faults;
 }
 
-// Some sequences put and get the key k0. They may do so only if [[clients]] use that key anyway.
+// Some fault sequences (hunt_sequences.cc) put and get the key k0. Under [nemesis], such a step is
+// allowed only if the scenario's [[clients]] use that key anyway.
 bool shares_key_with_clients(const Scenario& scenario, const Action& action) {
   const auto* put = std::get_if<actions::Put>(&action);
   const auto* get = std::get_if<actions::Get>(&action);

@@ -93,7 +93,8 @@ void choose_action(Dice& dice, Step& step) {
   if (!can_end(step.action)) step.lasts.reset();
 }
 
-// Writes the rounds of one repeated step. `body` is that step and the steps that follow it.
+// Expands one repeated step into its rounds (repetitions). `body` is that step and the following
+// steps that repeat with it.
 class Unroller {
  public:
   Unroller(const Scenario& scenario, std::size_t place, std::span<const Step> body)

@@ -1,6 +1,7 @@
 // Turns the repeated and random steps of a scenario into fixed ones. A step that repeats becomes
-// one step for each round, and the seed then chooses the action, the nodes and the shape of each.
-// `drawn` (scenario.h) calls these functions, so the runner sees only fixed steps.
+// one step for each round (repetition). The seed then chooses each step's action, its nodes and,
+// for a partition, its shape. `drawn` (scenario.h) calls these functions, so the runner sees only
+// fixed steps.
 #pragma once
 
 #include <set>
@@ -26,9 +27,10 @@ std::uint64_t rounds_at_most(const Step& step, Duration duration);
 // The highest Step::round; 0 if no step has one.
 std::uint64_t last_round(std::span<const Step> steps);
 
-// Replaces each repeated step, together with the steps that follow it, by all its rounds.
+// Replaces each repeated step by all its rounds. A round also includes the following steps, up to
+// the next step that has the trigger `at` or is itself repeated.
 void unroll_steps(Scenario& scenario);
-// Makes the seed's choices in each step. Requires: the size of the cluster is drawn.
+// Makes the random choices in each step. Requires: the size of the cluster is already fixed.
 void choose_in_steps(Scenario& scenario);
 
 // The random numbers for one part of a scenario. They do not depend on the other parts.
