@@ -32,7 +32,8 @@ class Planner {
   };
   struct Limits {
     std::size_t places = 8;  // the most places that are kept for one pair
-    // A pair is tried once at each place, and again until it has had this many attempts.
+    // The minimum number of attempts for a pair. A pair that has more places than this is tried
+    // once at each place. For pairs in recovery code, the minimum is `recovery_attempts`.
     std::size_t attempts = 1;
     std::size_t recovery_attempts = 1;
   };
@@ -68,7 +69,8 @@ class Planner {
   std::vector<Pick> next(const std::function<bool(const Pick&)>& joins = {});
   // Marks the pair as tried: its fault has really struck its site.
   void confirm(std::size_t pair);
-  // Makes all attempts due again, for a program that may behave differently each time.
+  // Resets the counts of attempts, so that next() picks every pair again. This is useful for a
+  // program that may behave differently in each run.
   void begin_again();
 
   Coverage coverage() const;

@@ -9,7 +9,8 @@ namespace {
 
 // This many other seeds are tried. If none of them fails, the failure counts as timing-dependent.
 constexpr std::uint64_t kSeedsToConfirm = 5;
-// If at least this many other seeds fail, a smaller scenario must still fail with this many.
+// If the original scenario fails with at least this many other seeds, a smaller scenario must also
+// fail with the first kFailingSeedsKept of those seeds.
 constexpr std::size_t kFailingSeedsKept = 4;
 
 }  // namespace
@@ -33,8 +34,9 @@ void SameFailure::require_cure(std::function<bool(const Scenario&)> is_cured) {
 }
 
 // Any edit changes the timing, so a run may pass by chance. A control that is not `is_broad`
-// therefore counts only if it cures two failing seeds. The second seed also rejects smaller
-// scenarios that barely pass with the control, where the user's real fix might miss the deadline.
+// therefore counts as a cure only if the scenario then passes with two seeds that otherwise fail.
+// Checking the second seed also rejects smaller scenarios that only just pass with the control.
+// Such a scenario might still miss its deadline after the user's real fix.
 void SameFailure::learn_controls(const Scenario& failing) {
   const std::vector<std::uint64_t> other_seeds = other_failing_seeds(failing);
   const bool has_other_seed = !other_seeds.empty();
@@ -136,7 +138,8 @@ bool SameFailure::passes_checks(const Scenario& candidate) const {
   std::vector<Scenario> runs;
   for (const Check& check : checks_) {
     std::optional<Scenario> changed = prepare(check, candidate);
-    // A control that cannot change the candidate cannot cure it: the candidate has just failed.
+    // The candidate has just failed, so a control that leaves the candidate unchanged, or cannot be
+    // applied, is no cure.
     if (!changed && check.passes) return false;
     if (!changed || std::ranges::count(runs, *changed) != 0) continue;
     checks.push_back(&check);

@@ -25,7 +25,8 @@ struct FailedCandidate {
   Instant at;  // of the violation
 };
 
-// Whether a line of the scenario failed, such as an expectation, and not an invariant.
+// Whether the run broke a rule that the scenario file itself states, such as an expectation, as
+// opposed to one of the simulator's invariants.
 bool is_own_rule(const RunResult& result);
 // Violations of invariants are compared by name only: nodes and numbers differ in a smaller run.
 bool is_same_violation(const RunResult& a, const RunResult& b);
@@ -34,7 +35,7 @@ class SameFailure {
  public:
   SameFailure(RunResult original, RunScenarios run);
 
-  // From now on, only a scenario for which `is_cured` is true has the same failure.
+  // Makes find() reject each candidate for which `is_cured` returns false.
   void require_cure(std::function<bool(const Scenario&)> is_cured);
   // Tries all controls on the failing scenario, and records the outcomes that smaller scenarios
   // must reproduce.

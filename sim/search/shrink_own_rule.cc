@@ -40,7 +40,8 @@ std::optional<std::size_t> ending_of(const std::vector<Step>& steps, std::size_t
   return std::nullopt;
 }
 
-// Whether an expectation may need this step in order to come true, as it may need a put.
+// Whether an expectation may depend on this step. For example, a key gets its expected value only
+// if the put remains in the scenario.
 bool may_help(const Step& step) {
   const auto* named = std::get_if<actions::ByClient>(&step.action);
   if (named != nullptr) return !named->is<verbs::Get>();
@@ -72,8 +73,8 @@ class OwnRuleShrinker {
       : same_(same), is_time_over_(is_time_over), shrunk_{.scenario = std::move(scenario)} {}
 
   Shrunk run() {
-    // Remove the other rules first. If one of them failed too, it would hide that an edit cures the
-    // original failure.
+    // Remove the other rules first. Otherwise a run could still fail on another rule after an edit
+    // has cured the original failure, and the cure would go unnoticed.
     remove_other_rules();
     same_.learn_controls(shrunk_.scenario);
     has_cure_ = same_.has_cure();
@@ -199,7 +200,8 @@ class OwnRuleShrinker {
       // One [[link]] in the file may expand to several tables. Removing the first removes them all.
       if (table.line != 0 && tables[i - 1].line == table.line) continue;
       if (table.header != "[cluster]" && remove_table(i, table)) continue;
-      // In an array of tables, a key's default is no simpler than the author's value.
+      // Keep the keys in an array of tables, such as [[clients]]. There, a key's default would make
+      // the scenario no simpler than the author's value does.
       if (table.header.starts_with("[[")) continue;
       for (const TableText::Pair& pair : table.pairs) {
         if (pair.key == "nodes" || pair.key == "spares") continue;

@@ -1,7 +1,7 @@
 // Records the calls of one run of a program under `vesper-sim serve`, and groups them into sites
 // for the planner (plan.h). A site stands for one location in the program's code: the calls of one
 // test with the same method, key prefix and options. CallLog runs in the process that simulates the
-// cluster, which sends the findings as plain structs to the process that plans.
+// cluster. That process sends the resulting Sightings to the process that plans the runs.
 #pragma once
 
 #include <map>
@@ -13,9 +13,9 @@ namespace vesper::sim {
 // Identifies a call, so that another run of the program can find the same call.
 struct CallPlace {
   std::uint64_t site = 0;
-  std::uint64_t nth = 0;  // at that site, from 0
+  std::uint64_t nth = 0;  // the call's position among the site's calls, from 0
   Duration at;
-  std::uint64_t order = 0;          // among all calls of the run, from 0
+  std::uint64_t order = 0;          // the call's position among all calls of the run, from 0
   std::uint64_t nth_of_method = 0;  // finds the call if its keys differ from run to run
 };
 
@@ -35,7 +35,7 @@ struct Sighting {
 class CallLog {
  public:
   CallPlace add(const Target& call);
-  // Marks the latest call as part of the recovery from a fault; `strike` is its index in
+  // Marks the latest call as part of the recovery from a fault; `strike` is the fault's index in
   // PlannedRun.
   void mark_recovery(std::size_t strike);
 
@@ -58,7 +58,7 @@ class CallLog {
   std::uint64_t added_ = 0;
   std::vector<SeenCall> calls_;  // the first 50,000
   std::vector<CallPlace> places_;
-  std::map<std::size_t, std::size_t> recovery_;  // from the index of a marked call to its strike
+  std::map<std::size_t, std::size_t> recovery_;  // from an index in calls_ to one in PlannedRun
 };
 
 }  // namespace vesper::sim

@@ -9,8 +9,8 @@ namespace moves {
 using Kind = CallFault::Kind;
 using Choice = std::optional<FaultChoice>;
 
-// The longest call timeout or lease TTL that a fault waits out. A longer timeout probably covers
-// the client's retries too. A lease with a longer TTL is revoked instead.
+// The longest call timeout or lease TTL that a fault waits out. A longer timeout is probably the
+// deadline for a call together with all its retries. A lease with a longer TTL is revoked instead.
 const Duration longest_wait = ms(5000);
 const Duration long_fault = ms(20'000);
 
@@ -62,7 +62,7 @@ Choice expired_token(const SeenCall& call) {
 }
 
 // Skips most plain puts and deletes. Nearly every test sets up its keys with such writes, and no
-// program can prevent one from arriving after its own retry.
+// program can prevent a delayed write from arriving after the retry of that write.
 Choice late_request(const SeenCall& call) {
   const bool is_plain = call.method == "Put" || call.method == "DeleteRange";
   return only_if(call.writes && (!is_plain || (has_lease(call) && call.lease == 0)),
@@ -134,7 +134,8 @@ Choice long_delay(const SeenCall& call) {
 
 // --- Members ---
 
-// The cut is short if the program uses only one member, because the program can then only wait.
+// Cuts the call's member off from its peers. The cut is short if the program uses only one member,
+// because such a program cannot switch to another member and can only wait.
 Choice cut_member(const SeenCall& call) {
   return only_if(call.is_early, {Kind::kCutMember, call.has_other_member ? long_fault : ms(3000)});
 }
@@ -204,7 +205,8 @@ std::optional<FaultChoice> AllowedFaults::choice(const Move& move, const SeenCal
                    move.harm == Move::Harm::kRare, is_error ? kCallErrorWords[error] : ""))
     return std::nullopt;
   if (!both.longest) return fault;
-  // In an outage one member stays down 25 % longer than the others, and must also meet the limit.
+  // In an outage, the last member stays down for 1.25 times the fault's length. That time must not
+  // exceed the model's `longest` either.
   const Duration longest = fault->kind == kOutage ? *both.longest * 4 / 5 : *both.longest;
   if (fault->length.value_or(usual_length(fault->kind, call.lease_time)) > longest)
     fault->length = longest;

@@ -14,8 +14,8 @@ namespace vesper::sim {
 struct SeenCall : Target {
   bool has_keys = false;
   Duration time_left;  // from the call to the end of its test
-  // The call comes early in its test, which still has work to do. Later the test may only be
-  // waiting for a result, with a short timeout.
+  // The call comes early in its test, which still has work to do. Long faults hit only such calls,
+  // because later the test may just be waiting for a result with a short timeout.
   bool is_early = false;
   bool has_other_member = false;  // the program uses several members
 
@@ -31,7 +31,7 @@ struct Move {
     kCall,     // one call fails
     kSession,  // a watch, a lease or a token is lost, so the program has to recover
     kLong,     // like kSession, and the fault lasts many seconds
-    kRare,     // few programs must survive it, so the user has to ask for it
+    kRare,     // few programs need to survive the fault, so the user has to ask for it
   };
   Harm harm;
   // The fault for this call; nothing if the move does not fit the call.

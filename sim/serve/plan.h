@@ -18,8 +18,9 @@ struct PlannedFault {
   CallFault fault;
 };
 
-// One pair of a site and a fault. If the site is in recovery code, the fault `first` only makes the
-// program recover, and the fault `second` hits the first call of the recovery at that site.
+// A strike is one attempt at a planner's pair (a site and a fault). Usually `first` is the pair's
+// fault. If the site is in recovery code, `first` only makes the program start its recovery, and
+// the pair's fault is `second`, which hits the recovery's first call at that site.
 struct PlannedStrike {
   std::size_t pair = 0;
   PlannedFault first;
@@ -65,7 +66,7 @@ class PlannedChooser {
   PlannedChooser(const std::vector<CallPlace>& rehearsed, PlannedRun run, AllowedFaults allowed);
 
   std::optional<FaultChoice> operator()(const Target& call);
-  // `effective`: the calls that a fault has hit with an effect.
+  // `effective`: the calls at which an injected fault has had an effect.
   RunFindings findings(Instant end, const std::vector<CallAim>& effective);
 
  private:
@@ -91,8 +92,9 @@ class PlannedChooser {
   std::optional<Recovery> recovery_;     // the recovery from the latest strike
 };
 
-// Chooses faults at random, for clients that cannot first be run without faults. The nth call of a
-// kind is considered for a fault with a probability of 1/n, but at least 1/20.
+// Chooses faults at random, for clients that cannot first be run without faults. The nth call with
+// a given method and key prefix is considered for a fault with a probability of 1/n, but at least
+// 1/20.
 FaultChooser random_chooser(std::uint64_t seed, AllowedFaults allowed);
 
 }  // namespace vesper::sim

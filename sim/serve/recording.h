@@ -17,7 +17,7 @@ struct Head {
   std::string program;   // the version of vesper that made the recording
   std::string scenario;  // the text of a scenario file
   std::uint64_t seed = 0;
-  std::string urls;  // of all machines, with commas between them
+  std::string urls;  // the URLs of all machines, separated by commas
 };
 // An input from outside. `turn` counts the times that the run has polled for an input.
 struct Arrival {
@@ -25,8 +25,8 @@ struct Arrival {
   Duration at;
   std::string input;  // encoded
 };
-// The fault that the FaultChooser returned when it was called for the nth time. Calls that returned
-// no fault are not recorded.
+// The fault that the FaultChooser returned at its `nth` invocation. Invocations that returned no
+// fault are not recorded.
 struct Choice {
   std::uint64_t nth = 0;
   FaultChoice fault;

@@ -24,7 +24,7 @@ inline constexpr std::string_view kCallMethods[] = {
 struct CallAim {
   std::string method;     // one of kCallMethods; empty: any method that the fault fits
   std::string key;        // a prefix of one of the call's keys
-  std::uint64_t nth = 1;  // among the attempts that match, from the start of the run
+  std::uint64_t nth = 1;  // the fault hits the nth matching attempt of the run
   std::string client;     // empty: any
   std::string test;       // a test name that was sent to the control URL; empty: any
 
@@ -85,7 +85,7 @@ struct CallFault {
   CallAim aim;
   std::optional<Duration> length;
   std::uint32_t line = 0;          // in the scenario file; operator== ignores it
-  std::optional<CallError> error;  // of kError and kErrorReply; none: a timeout
+  std::optional<CallError> error;  // for kError and kErrorReply; the default is a timeout
 
   bool operator==(const CallFault& other) const {
     return kind == other.kind && aim == other.aim && length == other.length && error == other.error;

@@ -11,7 +11,8 @@ namespace vesper::sim {
 
 class Server;
 
-// A member's Unix time. The members differ by less than a second, and clock faults have no effect.
+// A member's Unix time. The times of the members differ by less than a second, and ignore injected
+// clock faults.
 inline std::uint64_t wall_seconds(const World& world, NodeId member) {
   const Instant shown = world.now() + Duration::milliseconds(member.value() * 370 % 1000);
   return 1'800'000'000 + static_cast<std::uint64_t>(shown.nanoseconds() / 1'000'000'000);
@@ -33,7 +34,8 @@ struct Cluster {
   Injector faults{*this};
   bool has_rules = true;  // false with real clients, because `rules` can check only simulated ones
 
-  // `rules` assumes one history of the store, so it is off after a restore or a forced new cluster.
+  // The checker `rules` assumes that the store never loses a committed write. So `rules` gets no
+  // more events after a restore or a forced new cluster.
   ServiceObserver& observer() { return !has_rules || world.had_disaster() ? nobody : rules; }
   Server& server(NodeId member) const { return *servers[member.value()]; }
   std::string client_name(std::uint64_t id) const {

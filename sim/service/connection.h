@@ -21,7 +21,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   };
   struct Listener {
     std::function<void(const service::Reply&)> on_reply;
-    // Ending::effect is for the checks: a real client does not learn it.
+    // Ending::effect is meant for the simulator's checkers. A real client does not get this field.
     std::function<void(const service::Ending&, Cause)> on_end;
   };
   // Replaces the default delay in both directions.
@@ -41,7 +41,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void open(const Attempt& attempt, Listener listener);
   void send(std::uint64_t id, const service::Message& message);
   void half_close(std::uint64_t id);
-  // The client has read this many bytes of replies, which frees them in the call's window.
+  // Reports that the client has read `bytes` of replies, which makes room in the call's window.
   void acknowledge(std::uint64_t id, std::size_t bytes);
   void cancel(std::uint64_t id);
   // Breaks the connection at the client. The server notices only after the time `silence`.

@@ -112,7 +112,7 @@ void Connection::send_late(const Injector::Hit& hit, const Input& input) {
   carry_to_client([this] { break_at_client(); });
   const auto arrive = [self = shared_from_this(), input] {
     self->carry_to_server(input);
-    // Give the member time to execute the request before it learns that the client is gone.
+    // Give the member time to execute the request before the member learns that the client is gone.
     self->cluster_.world.after(Duration::seconds(1), [self] { self->sever(); });
   };
   // By default, the request arrives two revisions later: after the client's retry and next write.
@@ -156,7 +156,8 @@ void Connection::reply_aimed(const Attempt& attempt, const service::Reply* reply
   }
   if (!hit) return to_client(id, output);
   if (granted) hit->target.lease = granted->lease;
-  // Let WatchCreated through before the fault: it tells the client the revision to resume from.
+  // Let WatchCreated through before the fault, because that reply tells the client the revision to
+  // resume from.
   const bool passes = is_created && hit->fault.kind == CallFault::Kind::kCompact;
   if (reply && hit->target.revision == 0) hit->target.revision = reply->revision + 1;
   if (passes) to_client(id, output);

@@ -14,7 +14,9 @@ namespace vesper::sim {
 struct FaultModel {
   std::optional<std::vector<std::string>> kinds;  // the allowed kinds; unset: all except rare ones
   std::vector<std::string> without;
-  std::vector<std::string> with;  // rare kinds to allow too; few programs must survive those
+  // Further kinds to allow. A "rare" kind, which few programs need to survive, is allowed only if
+  // `kinds` or `with` names it.
+  std::vector<std::string> with;
   std::optional<Duration> longest;
   std::vector<FaultModel> others;  // from combined_with(); each must allow a fault too
 

@@ -142,7 +142,8 @@ std::optional<Duration> Injector::fire(const Hit& hit, bool has_committed) {
   if (fault.kind == kWithholdKeepAlives) {
     withhold(leases, fault.length);
     // The fault has an effect only if the lease expires. Clients renew after a third of the TTL, so
-    // an expiry takes at least two thirds. A lease that is released sooner has not expired.
+    // an expiry takes at least two thirds of the TTL. So count the fault as effective if the lease
+    // still exists shortly before then. A lease that is gone sooner was revoked.
     if (!fault.length) {
       cluster_.world.after(lasts * 3 / 5, [this, lease = leases.ids[0], confirm = await_effect()] {
         if (is_withheld(lease)) confirm();

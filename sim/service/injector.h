@@ -36,7 +36,7 @@ struct FaultChoice {
         kind, {std::string(call.method), call.prefix, call.nth, {}, call.test}, length, 0, error};
   }
 };
-// The length of a fault that does not state one. `lease_time` is as in Target.
+// The default for CallFault::length. Pass the call's Target::lease_time as `lease_time`.
 Duration usual_length(CallFault::Kind kind, Duration lease_time);
 // Called for each target that no fault from Injector::add() hits. If the returned kind does not fit
 // the target's method, it is ignored.

@@ -39,8 +39,8 @@ void Injector::strike_members(CallFault::Kind kind, NodeId member, Duration leng
   }
 }
 
-// The checkers can handle a restore only if the scenario lists it. Runs without them can always
-// restore.
+// The checkers can handle a restore only if the scenario lists a `restore` fault. A run with real
+// clients does not use these checkers (`has_rules` is false), so it can always restore.
 bool Injector::may_restore() const {
   return !cluster_.has_rules || std::ranges::any_of(listed_, [](const Listed& each) {
     return each.fault.kind == CallFault::Kind::kRestore;

@@ -1,6 +1,6 @@
 // Lists operations that are invalid whatever the store contains, each with its expected failure.
-// Simulated clients send them, and a unit test compares the failures with
-// sim/check/clients/validity_model.h.
+// Simulated clients send these operations, and a unit test compares the expected failures with the
+// verdicts of sim/check/clients/validity_model.h.
 #pragma once
 
 #include "core/service/requests.h"

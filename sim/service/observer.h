@@ -43,8 +43,8 @@ class ServiceObserver {
   // --- A client library ---
   // The library repeats the call by itself, because the attempt has had this ending.
   virtual void on_retry(const Attempt& /*attempt*/, const service::Ending& /*ending*/) {}
-  // The library gives a program these events of a watcher, which already had all events up to the
-  // revision `after`.
+  // The library passes a watcher's `events` to the program. Before this call, the watcher had
+  // received all its events up to the revision `after`.
   virtual void on_watched(const kv::Interest& /*interest*/, kv::Revision /*after*/,
                           const std::vector<kv::Event>& /*events*/, std::uint64_t /*call*/,
                           node::WatchId /*watcher*/) {}

@@ -6,7 +6,8 @@ namespace vesper::sim {
 
 namespace {
 
-// The fragmentation that every memory limit allows for.
+// A node reserves at least this many bytes for heap fragmentation (policy::kUncountedBytes), so
+// this much fragmentation does not reduce the node's usable memory.
 constexpr std::uint64_t kAllowedGaps = std::uint64_t{16} << 20;
 
 bool is_fragmented(const WorldConfig& config) {
@@ -117,7 +118,8 @@ void Server::send_slowly(RequestId id, const std::shared_ptr<const kv::Outcome>&
 }
 
 // Checks the service's invariants now and then. The check takes longer with more open calls, so it
-// then runs less often. It is skipped with real clients (facade_), which it would slow down.
+// then runs less often. With real clients (facade_ is set), the check is skipped so as not to slow
+// them down.
 void Server::verify_if_due() {
   constexpr std::size_t kLeastRuns = 16;
   const service::Service::Usage held = service_->usage();

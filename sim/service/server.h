@@ -13,7 +13,7 @@ namespace vesper::sim {
 // What real clients must see instead of the simulator's stand-ins.
 struct Facade {
   std::vector<std::string> urls;                                   // by the member's id
-  std::function<Result<std::string>(std::string_view)> normalize;  // as in service::Peers
+  std::function<Result<std::string>(std::string_view)> normalize;  // for Peers::normalize()
   service::ChooseConverter choose_converter;
 };
 

@@ -33,8 +33,8 @@ struct ServiceSpec {
   Range<std::uint64_t> stream_bytes = 256 * 1024 * 1024;
   Range<std::uint64_t> message_bytes = 1536 * 1024;
   Range<std::uint64_t> keep_alive_window = 256;
-  // The flow-control window of a stream. The service queues up to the same amount behind the
-  // window.
+  // The flow-control window of a stream. When the window is full, the service queues up to
+  // `window_bytes` of further replies.
   Range<std::uint64_t> window_bytes = 16 * 1024;
   // Calls that run at a time on one connection, besides the long-lived ones.
   Range<std::uint64_t> call_slots = 4;

@@ -1,7 +1,7 @@
 // Models the memory of results (lists of keys) that a real transport would still be sending to slow
-// clients. This memory counts among the service's unread results. When too much is held, long reads
-// and writes wait, and the service drops results. Only the memory is modelled: a client still gets
-// a reply whose result was dropped. Server owns the UnsentLists.
+// clients. This memory counts among the service's unread results. When unread results take too much
+// memory, the node delays long reads and writes, and the service drops results. Only the memory is
+// modelled: a client still gets a reply whose result was dropped. Server owns the UnsentLists.
 #pragma once
 
 #include <map>
@@ -30,7 +30,7 @@ class UnsentLists {
     lists_.try_emplace(id, *this, outcome, sizes);
     on_change();
   }
-  // The client of this list has read more of it.
+  // Records that the client has read another part of the result of the request `id`.
   void read(RequestId id) {
     if (List& list = lists_.at(id); list.outcome) list.read();
     on_change();

@@ -30,7 +30,8 @@ struct Disasters {
   // The cluster that the latest disaster created. World::leader() and members() refer to it.
   std::optional<ClusterId> newest;
   std::optional<Forcing> forcing;
-  // Observers that assume a single history of the store. The first disaster detaches them.
+  // Observers that assume that the store never loses a committed write. The first disaster detaches
+  // them.
   Observers of_one_history;
 };
 

@@ -15,7 +15,8 @@ node::MemberIdentity identity_of(const NamedStart& start) {
                            .peer_urls = start.peer_urls,
                            .state = node::ClusterState::kExisting};
   std::vector<node::InitialMember> members;
-  // Each machine lists them in another order, and names do not sort as URLs do.
+  // Each machine lists the initial members in a different order. The members' names also sort
+  // differently from their URLs.
   for (std::uint32_t i = 0; i < start.initial_size; ++i) {
     const NodeId id((machine + i) % start.initial_size);
     members.push_back({fmt::format("pod{}", start.initial_size - id.value()), founder_urls(id)});

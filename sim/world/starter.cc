@@ -45,7 +45,8 @@ Starter::Starter(WorldImpl& world, Member& member, node::NodeConfig config, Rand
   if (world.config.named) {
     options_.named =
         identity_of({member.origin, world.config.nodes, member.life, history_.peer_urls});
-    // The old command of an initial member is useless when the other initial members are gone.
+    // A spare that takes over an initial member's URLs may reuse that member's command line. But
+    // that command line lists only initial members as peers, so one of them must still be a member.
     const bool has_initial_member =
         is_initial_member(world, world.members_now.members().front().id);
     const bool is_old = options_.named->state == node::ClusterState::kNew && has_initial_member;
@@ -59,7 +60,8 @@ Starter::Starter(WorldImpl& world, Member& member, node::NodeConfig config, Rand
     for (NodeId id; id.value() < world.config.nodes; id = id.next())
       options_.ip_list.push_back(name_of(id));
   }
-  // A node that hears nobody is the harder case: then the cluster must keep it out.
+  // In some starts, the first questions to peers get no answer. This is the harder case: the node
+  // may then choose a wrong id, and the cluster must refuse the node.
   if (draws_.chance_ppm(300'000))
     unanswered_ = options_.finds_id_by_url() ? 2 * world.config.nodes : 1;
   if (!history_.place) begin();
@@ -73,7 +75,8 @@ void Starter::begin() {
   bootstrap_->start();
 }
 
-// What `member add` prints.
+// Switches to the flags that `etcdctl member add` prints: the initial cluster lists the current
+// members, and the cluster state is "existing".
 void Starter::use_printed_command() {
   if (!options_.named) return;
   std::vector<node::InitialMember> listed;
@@ -121,13 +124,13 @@ std::optional<Result<node::NodeConfig>> Starter::run_turn() {
   if (member_.detached_volume) return Error{ErrorCode::kMismatch, "its volume is empty"};
   if (!place->ok() || place->value().id == member_.id) return outcome(*place);
 
-  // A machine has one id here. A wiped initial member whose URLs have passed to a spare is that
-  // spare.
+  // The bootstrap has chosen another id, but a simulated machine can run only under its own id. For
+  // example, a wiped initial member gets the id of the spare that has taken over its URLs.
   if (is_initial_member(world_, member_.id) || !options_.named)
     return Error{ErrorCode::kMismatch, "another machine has taken its place"};
   if (has_heard_ && place->value().members.empty() && place->value().other_cluster == ClusterId())
     return invalid("takes an initial member's id, although a member has answered");
-  // A spare has heard nobody, or an old answer.
+  // This spare has chosen a wrong id, because it got no answer or an outdated one. Try again.
   use_printed_command();
   begin();
   return std::nullopt;
@@ -135,7 +138,7 @@ std::optional<Result<node::NodeConfig>> Starter::run_turn() {
 
 Result<node::NodeConfig> Starter::outcome(const Result<node::Place>& place) const {
   if (!place.ok()) {
-    // It was removed, or got another URL, before it joined.
+    // A spare is late if its member was removed, or got another URL, before the spare joined.
     const bool is_late = place.error().code == ErrorCode::kMismatch && !member_.is_wiped &&
                          !is_initial_member(world_, member_.id);
     return is_late ? Error{ErrorCode::kUnavailable, place.error().message} : place.error();

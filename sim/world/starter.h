@@ -1,7 +1,7 @@
-// Runs node::Bootstrap for one start of a simulated machine, and answers its questions to peers. An
-// initial member is given an ip list or a name (named.h). A machine that joins later (a spare) is
-// given --join or a name. An answer has the peer's state at the time of the question, and may come
-// late or not at all.
+// Runs node::Bootstrap for one start of a simulated machine, and answers the bootstrap's questions
+// on behalf of the peers. An initial member is given an ip list or a name (named.h). A machine that
+// joins later (a spare) is given --join or a name. An answer has the peer's state at the time of
+// the question, and may come late or not at all.
 #pragma once
 
 #include <optional>
@@ -16,24 +16,26 @@ namespace vesper::sim {
 class Member;
 class WorldImpl;
 
-// What a machine's next start needs to know of its earlier ones.
+// The state that the simulator keeps from one start of a machine to the next.
 struct StartHistory {
   raft::Urls peer_urls;
-  std::optional<NodeId> caller;           // see Node::was_called
-  std::vector<node::PeerAnswer> answers;  // the record of each is its position
-  std::optional<node::Place> place;  // found on another machine, so the next start skips Bootstrap
+  std::optional<NodeId> caller;           // the peer that contacted the empty node (was_called())
+  std::vector<node::PeerAnswer> answers;  // PeerAnswer::record holds an index into this vector
+  // The result of a bootstrap that ran before the process moved to another simulated machine
+  // (world_replacements.cc). If this is set, the next start skips Bootstrap.
+  std::optional<node::Place> place;
 };
 
 class Starter final : private node::BootstrapPeers, private node::BootstrapLog {
  public:
-  // `config`: of the node, as far as it does not depend on its place.
+  // `config` has the node's settings. run_turn() adds those that depend on the bootstrap's result.
   Starter(WorldImpl& world, Member& member, node::NodeConfig config, Random random);
   Starter(const Starter&) = delete;
   Starter& operator=(const Starter&) = delete;
 
   void on_disk_done(const Status& status) { bootstrap_->on_disk_done(status); }
-  // Nullopt: the bootstrap is not over, and continues after the disk's next completion or at
-  // next_deadline().
+  // Returns the node's complete configuration, or the error that ends this start. Returns nullopt
+  // while the bootstrap is running; then call again after on_disk_done() or at next_deadline().
   std::optional<Result<node::NodeConfig>> run_turn();
   Instant next_deadline() const;
   // Set if run_turn has failed because the node must continue under an id that this machine cannot
@@ -66,7 +68,7 @@ class Starter final : private node::BootstrapPeers, private node::BootstrapLog {
   node::BootstrapOptions options_;
   std::unique_ptr<node::Bootstrap> bootstrap_;
   bool has_heard_ = false;
-  std::int64_t unanswered_ = 0;  // so many more questions are lost
+  std::int64_t unanswered_ = 0;  // how many of the next questions to peers get no answer
   std::optional<Result<node::PeerAnswer>> answer_;
   // Set while a replacement is requested. The peer's answer may outlive this object.
   std::shared_ptr<std::optional<Status>> replacement_answer_;

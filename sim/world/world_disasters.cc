@@ -115,8 +115,8 @@ bool World::force_new_cluster(NodeId node) {
 
 // --- The cluster that the world follows ---
 
-// Once the forced node has started, the world follows that node's cluster. This may still be the
-// old cluster: for example, forcing changes nothing for a sole member.
+// Once the forced node has started, World::leader() and members() refer to that node's cluster,
+// which may still be the old cluster: for example, forcing changes nothing for a sole member.
 void WorldImpl::note_forced_cluster(const Member& seen) {
   if (seen.id != disasters.forcing->node || seen.node->raft() == nullptr) return;
   follow_cluster(seen.node->view().cluster, seen.node->raft()->configuration());

@@ -1,4 +1,4 @@
-// Lost volumes, and nodes that run with --auto-replace.
+// The part of World that simulates lost volumes, and nodes that run with --auto-replace.
 //
 // A real machine gets a new id when it replaces its member, but a simulated machine has one id for
 // the whole run. So the process moves with its files to the spare machine that has the new id. All
@@ -23,7 +23,8 @@ void WorldImpl::restart_bootstrap(Member& stopped, const std::optional<node::Pla
   after(kSupervisorDelay, [this, &stopped, place, life = stopped.life] {
     if (stopped.life != life) return;
     crash(stopped, CrashLoss::kKeep, ProcessFault::Kind::kExited);
-    // The checkers still know the log of a detached volume, so no empty node may run under its id.
+    // No empty node may run under the id of a member whose volume is only detached, because the
+    // checkers still remember that member's log.
     const bool can_move = place && place->id.value() < members.size() && !member(place->id).node &&
                           !member(place->id).detached_volume;
     Member& next = can_move ? member(place->id) : stopped;

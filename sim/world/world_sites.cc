@@ -1,8 +1,9 @@
 // The part of World that simulates cloned and moved machines. Every address of a member leads to
-// the member's machine, except the addresses that it has moved away from and the address of its
-// clone. So the simulator consults a peer's Roster, which decides what process counts as a member,
-// only for frames from or to a cloned or moved member. A handshake takes no time. A process keeps
-// its ProcessId across restarts, so that delayed frames from before a restart still arrive.
+// the member's machine, except the addresses that the member has moved away from and the address of
+// the member's clone. A node's Roster decides which process counts as a member. The simulator
+// consults the Roster only for frames from or to a cloned or moved member, because for other
+// members there is no choice. A handshake takes no time. A process keeps its ProcessId across
+// restarts, so that delayed frames from before a restart still arrive.
 #include <fmt/format.h>
 
 #include "sim/world/clone.h"

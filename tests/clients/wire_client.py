@@ -12,7 +12,7 @@ from etcd3 import etcdrpc
 def connect(user=None):
     host, port = sys.argv[1].split(":")
     made = etcd3.client(host, port, user=user, password=user, grpc_options=[("grpc.use_local_subchannel_pool", 1)])
-    made.call_credentials = None  # gRPC allows them only with TLS; the metadata has the token too
+    made.call_credentials = None  # gRPC allows call credentials only with TLS; the metadata has the token too
     return made
 
 

@@ -1,4 +1,5 @@
-"""Whom a node with etcd's flags admits: CRLs, allowed names, the OU, and files that change or cannot be used."""
+"""Tests which certificates a node with etcd's flags accepts. Covers revocation lists (CRLs), allowed names, the
+organizational unit (OU), and TLS files that change or cannot be used."""
 
 import base64
 import concurrent.futures
@@ -25,7 +26,8 @@ def serial_of(cluster, name):
 
 
 def crl(cluster, *names, issuer="clients", padding=0):
-    """In DER, and out of date. Its signature is not the issuer's."""
+    """Returns a CRL in DER format that revokes the named certificates. The CRL has expired, and is signed with a random
+    key instead of the issuer's key."""
     past = datetime.datetime(2020, 1, 1)
     serials = [*range(2**150, 2**150 + padding), *(serial_of(cluster, name) for name in names)]
     entries = [x509.RevokedCertificateBuilder(serial, past).build() for serial in serials]
@@ -190,7 +192,8 @@ def each_file_is_reloaded_while_another_is_unusable(programs):
 
 
 def hang(cluster, name):
-    """Replaces the file with a pipe, whose reader waits until the result is closed."""
+    """Replaces the file with a named pipe, and returns the pipe's writing end. The node's read of the file blocks until
+    the caller closes that end."""
     pipe = Path(cluster.dir, "pipe")
     os.mkfifo(pipe)
     writer = pipe.open("r+b", buffering=0)

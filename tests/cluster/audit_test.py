@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What the log and the audit log say about requests, also while the file is rotated, full or blocked."""
+"""Tests what the log and the audit log say about requests, also while the audit file is rotated, full or blocked."""
 
 import concurrent.futures
 import contextlib
@@ -25,7 +25,7 @@ def parse(data):
 
 
 def expect(path, **fields):
-    """Waits for a line with these fields; None stands for a missing one too."""
+    """Waits for a line with these fields; the value None also matches a missing field."""
     def found():
         lines = parse(path.read_bytes()) if path.exists() else []
         return [line for line in lines if all(line.get(name) == value for name, value in fields.items())]

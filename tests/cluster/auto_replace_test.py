@@ -15,7 +15,8 @@ from named_members_test import Pods
 
 
 class Replacing:
-    """A node keeps its number in these tests, although its id changes."""
+    """A mixin that starts the initial members with --auto-replace. The tests refer to a node by its index in
+    `addresses`, which stays the same when the node gets a new member id."""
 
     def start(self, node, *options, **more):
         return super().start(node, *options, *["--auto-replace"] * (node < self.founders), **more)
@@ -89,7 +90,7 @@ def five_nodes_with_an_ip_list_lose_their_volumes_under_load(programs):
         cluster.kill(1)
         cluster.kill(2)
         check_equal(cluster.start(1, data_dir=cluster.data_dir(2)).wait(PATIENCE), 1, "the status on another's volume")
-        RecordingCluster.start(cluster, 1)  # without the flag
+        RecordingCluster.start(cluster, 1)  # without --auto-replace
         cluster.await_vote(1, 6)
 
 
@@ -146,7 +147,7 @@ def a_second_loss_is_replaced_later_and_an_old_volume_is_kept(programs):
 def an_empty_node_that_reaches_nobody_at_first_finds_the_cluster_later(programs):
     with Listed(programs, 3) as cluster:
         cluster.start_with_a_key()
-        for new_id in (3, 4):  # the second time, its line's id is no longer a member
+        for new_id in (3, 4):  # in the second round, the id 2 from the ip list is no longer a member
             cluster.kill(0)
             cluster.kill(1)
             cluster.lose_volume(2)
@@ -174,7 +175,7 @@ def with_tls_a_clients_certificate_replaces_no_member(programs):
         cluster.start_with_a_key()
         cluster.kill(2)
         leader = cluster.wait_settled()
-        # A cluster with certificates alone has the empty secret, which anybody can prove.
+        # A cluster that relies only on certificates has an empty peer secret, so anybody can compute the proof.
         claim = f"vesper request\nreplace\n{int(cluster.status(leader)['cluster'], 16)} 3 2"
         proof = {"Vesper-Proof": hmac.new(b"", claim.encode(), "sha256").hexdigest()}
 

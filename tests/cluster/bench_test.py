@@ -65,7 +65,8 @@ def stay_silent(_):
 
 @contextlib.contextmanager
 def fake_node(*script):
-    """Each request gets the next step of the script. The last one repeats."""
+    """Yields a server that handles each request, except /status, with the next function of `script`. The last function
+    handles all further requests."""
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Scripted) as server:
         server.address = f"http://127.0.0.1:{server.server_port}"
         server.script, server.requests, server.keys = list(script), [], []
@@ -85,7 +86,8 @@ def bench(command, address, *options, clients=1):
 
 
 def fill(programs, node, *options):
-    """Puts keys until the node refuses one, however long that takes. Returns the outcomes, and the messages."""
+    """Lets bench preload its keys, which has no time limit, until the node refuses a put. Returns the outcome of each
+    put, and the stderr of bench."""
     with tempfile.NamedTemporaryFile("r") as history:
         done = run([programs.vesperctl, "bench", node.address, "--op", "get", "--clients", 1,
                     "--history", history.name, *options])

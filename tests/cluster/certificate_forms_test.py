@@ -1,4 +1,5 @@
-"""Certificates as etcd's deployments have them: what Go accepts and refuses, a member's two sides, and refusals."""
+"""Tests the kinds of certificates that deployments of etcd use. A node must accept and refuse them as Go's TLS library
+does. Also covers a member with separate server and client certificates, and the logging of refused handshakes."""
 
 import re
 import time
@@ -14,7 +15,7 @@ USAGE = "extendedKeyUsage="
 
 
 def issue(cluster, name, issuer, *extensions, subject=None):
-    """With no other extensions than these and the key identifiers."""
+    """Creates NAME.crt and NAME.key. The certificate's only extensions are `extensions` and the key identifiers."""
     must(["openssl", "req", "-config", "/dev/null", "-x509", "-nodes", "-newkey", "ec", "-pkeyopt",
           "ec_paramgen_curve:P-256", "-keyout", name + ".key", "-out", name + ".crt", "-subj", subject or "/CN=" + name,
           *(word for each in extensions for word in ("-addext", each)),

@@ -1,4 +1,4 @@
-"""Copies of a member's machine, which have its id, its data and its secret."""
+"""Tests copies of a member's machine. A copy has the same id, data and peer secret as the original member."""
 
 import pathlib
 import shutil
@@ -55,7 +55,7 @@ def a_copy_cannot_take_the_address_of_a_member_that_answers(programs):
 def a_copy_of_a_cluster_with_a_new_list_leaves_the_original_alone(programs):
     with Cluster(programs, 2, spare=1) as original, Cluster(programs, 3) as copy:
         original.start_all()
-        members.promote(original, members.add(original))  # now the log has the addresses
+        members.promote(original, members.add(original))  # this records all addresses in the Raft log
         for node in range(3):
             members.caught_up(original, node)
             copy_directory(original, node, copy.data_dir(node))

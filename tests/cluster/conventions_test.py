@@ -15,7 +15,7 @@ from command_line_test import expect
 from harness import PATIENCE, Cluster, ask, check, check_equal, free_ports, get, main, run, wait_until
 from help_texts import help_texts, listed_flags
 
-# put always prints JSON. cluster runs nodes, on which status reports.
+# `put` always prints JSON. `cluster` only runs nodes; a script gets their state from `status --json`.
 WITHOUT_JSON = {"put", "cluster"}
 
 
@@ -38,7 +38,7 @@ def objects(cluster, line, status=0):
 
 @contextlib.contextmanager
 def fake_member(status):
-    """Yields the address of a server that answers every GET with `status` and that address."""
+    """Yields the address of a server that answers every GET with the fields of `status`, plus its own address."""
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             self.rfile.read(int(self.headers.get("Content-Length", 0)))

@@ -65,11 +65,11 @@ def the_only_node_is_damaged(programs):
         log = pathlib.Path(cluster.files(0, ".log")[0])
         flip(log, log.read_bytes().index(b"is damaged"))
         obey_rebuild(cluster, advises(cluster, "no other node has a copy", place=cluster.data_dir(0)), "recover")
-        is_healthy(cluster)  # has only the key before the damage
+        is_healthy(cluster)  # expects only the key "kept", which precedes the damaged entry
 
 
 def keep_only_a_backup(cluster):
-    """Returns the emptied data directory of the only node. The file `saved` has the node's keys."""
+    """Saves a backup as the file `saved`, stops the only node, and empties and returns its data directory."""
     must([cluster.programs.vesperctl, "backup", cluster.addresses[0], "saved"], cwd=cluster.dir)
     cluster.terminate(0)
     shutil.rmtree(cluster.data_dir(0))
@@ -108,7 +108,8 @@ def a_restore_is_incomplete_or_damaged(programs):
 
 @contextlib.contextmanager
 def with_snapshot_of_etcd(programs, *options):
-    """A member without data, and the file etcd.db. The block restores that file, and then the member starts."""
+    """Yields a stopped cluster of one member, and the path of its deleted data directory. The `with` block must restore
+    the snapshot etcd.db to that path. Afterwards the member starts, and must be healthy."""
     with Deployment(programs) as cluster:
         cluster.serve()
         cluster.put_until_done("kept", "1")
@@ -153,7 +154,8 @@ def crc32c(data):
 
 
 def a_later_release_wrote_the_directory(programs):
-    """No later release exists, so the test changes the file's version back instead of changing the program."""
+    """The test fakes a later format version in the identity file. The remedy is to run the later release, which does
+    not exist, so the test restores the original file instead."""
     with single(programs) as cluster:
         cluster.terminate(0)
         identity = pathlib.Path(cluster.data_dir(0), "identity")

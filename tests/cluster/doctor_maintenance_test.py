@@ -56,7 +56,7 @@ def the_authority_expires_soon(programs):
 @contextlib.contextmanager
 def reporting(cluster, node, **fields):
     """The address of a proxy that changes these fields in the node's /status. The proxy stands in for another release,
-    or for a moment that a test cannot hold."""
+    or for a state that is too brief for a test to catch."""
     class Handler(http.server.BaseHTTPRequestHandler):
         def forward(self):
             sent = self.rfile.read(int(self.headers.get("Content-Length", 0)))
@@ -87,7 +87,7 @@ def a_node_runs_an_earlier_release(programs):
 
 
 def a_raise_was_interrupted(programs):
-    """The cluster really has version 4, and the remedy really raises that version."""
+    """The proxy fakes only the interruption. The cluster really has version 4, and the remedy really raises it."""
     with RecordingCluster(programs, 3) as cluster:
         with tarfile.open(pathlib.Path(__file__).with_name("release_data") / "format-4-of-3.tar.xz") as archive:
             archive.extractall(cluster.dir)

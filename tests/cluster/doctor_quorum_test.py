@@ -16,7 +16,7 @@ from harness import Cluster, check, check_equal, free_ports, main, run, wait_unt
 
 
 def own_secret(cluster, node):
-    """Options with which the node answers clients, but has no link to a peer."""
+    """Returns options that give the node a different peer secret, so that it answers clients but reaches no peer."""
     secret = pathlib.Path(cluster.dir, f"{node}.secret")
     secret.touch(0o600)
     secret.write_text(os.urandom(32).hex())
@@ -103,7 +103,7 @@ def three_of_five_directories_are_lost(programs):
         advises(cluster, "does not exist", "without a quorum needs recovery", cluster.data_dir(2))
         advises_recovery()
 
-        for node in lost:  # with a link to a member, an empty node would exit
+        for node in lost:  # they get other secrets, because an empty node would exit once it reached a member
             cluster.start(node, *own_secret(cluster, node))
         wait_until(lambda: all(map(cluster.status, lost)), "the empty nodes listen")
         obey_rebuild(cluster, advises_recovery(), "recover", DIR=map(cluster.data_dir, (0, 1)))

@@ -16,7 +16,7 @@ REAL_FAULT = re.compile(r"The disk of n\d is slow|There were \d+ leaders")
 
 
 def examine(cluster, place):
-    """The problems and their remedies."""
+    """Runs the doctor on `place`, an address or a data directory. Maps each reported problem to its remedy."""
     done = run([cluster.programs.vesperctl, *getattr(cluster, "client", []), "doctor", place])
     if done.returncode == 3:  # the node is starting, or the machine has stalled
         return {done.stderr: ""}
@@ -29,7 +29,8 @@ def examine(cluster, place):
 
 
 def await_findings(cluster, place, condition, what):
-    """A fault, and its end, may need a moment to show."""
+    """Repeats examine() until its result meets `condition`. The doctor may need a moment to see that a fault has begun
+    or ended."""
     reports = []
 
     def holds():
@@ -42,7 +43,8 @@ def await_findings(cluster, place, condition, what):
 
 
 def advises(cluster, problem, remedy="", place=None, without=None):
-    """Waits for a finding with these words, and returns its whole remedy. That report must not contain `without`."""
+    """Waits for a finding whose problem contains `problem` and whose remedy contains `remedy`. Returns the whole
+    remedy. No finding in that report of the doctor may contain `without`."""
     def matching(found):
         remedies = [said for each, said in found.items() if problem in each and remedy in said]
         check(not (remedies and without and without in str(found)), f"the doctor says {without!r}")
@@ -51,8 +53,8 @@ def advises(cluster, problem, remedy="", place=None, without=None):
 
 
 def command_in(cluster, remedy, name="", **values):
-    """The last command in a remedy that begins with `vesperctl NAME`. `values` has a word for each placeholder, or a
-    list for a placeholder such as DIR..."""
+    """Returns the remedy's last `vesperctl NAME` command as a list of arguments. `values` has a word for each
+    placeholder, or a list for a placeholder such as DIR..."""
     text = re.split(r"(?<!\.)\.(?: |$)|, ", remedy[remedy.rindex(f"vesperctl {name}"):])[0]
     command = [cluster.programs.vesperctl]
     for word in shlex.split(text)[1:]:
@@ -118,11 +120,13 @@ def is_healthy(cluster, expected=None):
 
 @contextlib.contextmanager
 def patient(programs, *options, kind=RecordingCluster):
-    """Three nodes, and a follower for the test to break. The block must leave them healthy."""
+    """Yields a cluster of three nodes, and a follower for the test to break. The `with` block must leave the cluster
+    healthy."""
     with kind(programs, 3, spare=1) as cluster:
         cluster.start_all(*options)
         cluster.put_until_done("kept", 1)
-        # Not n0: a new n0 at its address would be taken for the wiped founder, and would form no cluster.
+        # Never choose n0. An empty node at n0's address would be taken for the wiped initial member, and would not
+        # bootstrap a cluster.
         node = 1 if cluster.wait_settled() == 2 else 2
         members.caught_up(cluster, node)
         yield cluster, node
@@ -131,7 +135,7 @@ def patient(programs, *options, kind=RecordingCluster):
 
 @contextlib.contextmanager
 def single(programs, *options):
-    """One node, for a fault that needs no peer. The block must leave the node healthy."""
+    """Yields a cluster of one node, for a fault that needs no peer. The `with` block must leave the node healthy."""
     with RecordingCluster(programs, 1) as cluster:
         cluster.start_all(*options)
         cluster.put_until_done("kept", 1)
@@ -140,7 +144,8 @@ def single(programs, *options):
 
 
 def faulty(cluster):
-    """The environment of a node that has each fault with a file in the cluster's folder (faulty_machine.cc)."""
+    """Returns environment variables that load faulty_machine.cc into a node. The node then has a fault while a file
+    with the fault's name exists in cluster.dir."""
     library = pathlib.Path(cluster.programs.vesperd).parents[1] / "tests/cluster/libfaulty_machine.so"
     return {"LD_PRELOAD": str(library), "FAULTS": cluster.dir}
 

@@ -73,7 +73,8 @@ def the_volume_is_small_for_the_keys(programs):
             cluster.put_until_done(f"large/{number}", "x" * 200_000)
         size, = re.findall(r"give it (\d+) MiB", advises(cluster, "is small for its keys"))
         remount(volume, f"size={size}m")
-        restart(cluster, 0)  # only for a tmpfs, whose share of the memory is set at the start
+        # Only a tmpfs needs this restart: a node decides at startup how much memory its files on a tmpfs may take.
+        restart(cluster, 0)
 
 
 def the_volume_is_read_only(programs):

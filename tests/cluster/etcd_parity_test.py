@@ -106,7 +106,7 @@ def a_quiet_watcher_is_pinged_and_a_silent_one_is_closed(programs, seconds):
 
 
 def large_json_puts_wait_for_their_turn(programs):
-    """The node reads four such bodies at a time. The clients hold theirs back, so the later ones must queue."""
+    """The node reads four bodies of 1 MiB at a time. The clients delay their bodies, so later requests must queue."""
     with Deployment(programs) as cluster:
         cluster.serve("--unsafe-no-fsync", "--request-timeout=500", "--call-timeout", PATIENCE_MS)
         body = json.dumps(KEY).encode().ljust(1 << 20)
@@ -121,7 +121,7 @@ def large_json_puts_wait_for_their_turn(programs):
 
 
 def clients_that_half_close_get_their_replies(programs):
-    """So many requests at once make the node postpone some reads."""
+    """Fifty requests arrive at once, so that the node postpones reading from some of the sockets."""
     with Deployment(programs) as cluster:
         cluster.serve("--unsafe-no-fsync", "--call-timeout", PATIENCE_MS)
         body = json.dumps(KEY | {"value": "eHh4" * 2000})
@@ -177,7 +177,8 @@ def only_a_backlog_has_several_revisions_in_a_message(programs):
 
 @with_lifetime(2)
 def only_vespers_own_compaction_causes_unasked_notifications(programs, seconds):
-    """Each stream has a quiet and a busy watcher. The id -1 stands for the whole stream."""
+    """Each stream has a quiet and a busy watcher. A progress notification with the watch id -1 applies to the whole
+    stream."""
     for flag, expected in ((f"--auto-compaction-retention={seconds}s", [set(), set()]),
                            (f"--history-time={seconds}", [{-1}, {0}])):
         with Deployment(programs) as cluster:

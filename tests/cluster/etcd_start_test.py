@@ -39,7 +39,7 @@ def yaml(values, indent=""):
 
 
 def status_at(url, path, tls=None, method="GET", body=None, headers=None):
-    """None: the connection is refused or closed."""
+    """Sends a request and returns the HTTP status, or None if the connection is refused or closed."""
     usual = harness.TLS_CONTEXTS.get(url)
     harness.TLS_CONTEXTS[url] = tls or usual
     try:
@@ -51,8 +51,9 @@ def status_at(url, path, tls=None, method="GET", body=None, headers=None):
 
 
 class Deployment(Cluster):
-    """Member N has the peer host 127.0.0.(N+1), so its id is N. With https, clients and peers each have an
-    intermediate of one root. No certificate has vesper's unit."""
+    """A cluster whose nodes start with etcd's flags. Ids follow the order of the peer URLs, and member N has the peer
+    host 127.0.0.(N+1), so its id is N. With https, clients and peers have separate intermediate CAs under one root CA.
+    No certificate has the organizational unit "vesper node"."""
 
     def __init__(self, programs, nodes=1, founders=None, clients="http", peers="http"):
         super().__init__(programs, nodes)
@@ -333,7 +334,7 @@ def plain_ports_are_no_way_around_the_tls_of_clients(programs):
         wait_until(lambda: all(each["status"] for each in ask(cluster.addresses[0], "GET", "/cluster").json["members"]),
                    "members get each other's status")
         cluster.ctl(follower, "member", "add", "m2", "--peer-urls", cluster.peers[2])
-        # As in k3s, only the initial cluster has its peer URL.
+        # Like k3s, give the new member's peer URL only in --initial-cluster, without --initial-advertise-peer-urls.
         cluster.launch(2, [word for word in cluster.words(2) if "initial-advertise" not in word], SECRET)
         cluster.wait_ready(2)
 
@@ -384,7 +385,7 @@ def a_removed_founder_is_a_stranger(programs):
         check_equal(status_at(cluster.peers[0], "/status", stranger), 403, "a call that makes it ask for the members")
         cluster.ctl(0, "member", "remove", "2")
         cluster.processes[1].wait(PATIENCE)
-        cluster.wait_ready(0)  # so it knows that the removal is committed
+        cluster.wait_ready(0)  # once n0 is ready, it knows that the removal is committed
         check_equal(status_at(cluster.peers[0], CALL + cluster.peers[1], cluster.context("m1"), headers=UPGRADE), 403,
                     "after its removal")
 
@@ -420,7 +421,9 @@ def a_single_founder_that_lost_its_disk_rejoins_with_its_old_command(programs):
     def wipe():
         cluster.kill(0)
         shutil.rmtree(cluster.data_dir(0))
-    patient = ["--heartbeat-interval=5000", "--election-timeout=25000"]  # so it listens for longer
+    # With a longer heartbeat interval, the empty node waits longer for a call from an existing cluster before it
+    # bootstraps a new one.
+    patient = ["--heartbeat-interval=5000", "--election-timeout=25000"]
     with Deployment(programs, 3, founders=1, peers="https") as cluster:
         cluster.serve()
         cluster.ctl(0, "put", "a", "1")

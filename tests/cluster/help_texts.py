@@ -22,5 +22,5 @@ def help_as_etcd(programs):
 
 
 def listed_flags(text):
-    """Without the flags that a description only mentions."""
+    """Returns the flags that have their own entry in a help text, and not those that a description only mentions."""
     return set(re.findall(r"^  (--[\w-]+)", text, re.MULTILINE))

@@ -1,5 +1,6 @@
-"""Names, addresses, signals and file systems as machines have them. The tests with their own /etc/hosts and network
-run in namespaces; where the system allows none, they are left out and the report says so."""
+"""Tests nodes with the host names, addresses, signals and file systems of real machines. Tests that need their own
+/etc/hosts and network run in Linux namespaces. If the system allows no namespaces, those tests are skipped, and the
+output says so."""
 
 import contextlib
 import os

@@ -1,5 +1,5 @@
-"""Each input file gives the result of the clean file, or a message with the file, the line and the cause. A folder
-with other data does not become an empty store."""
+"""An input file with an unusual encoding or layout must either work like its plain form, or be refused with a message
+that names the file, the line and the cause. A folder with other data does not become an empty store."""
 
 import os
 import pathlib
@@ -45,7 +45,7 @@ def a_configuration_is_read_however_it_is_saved(programs):
                        for name in "abcdef"]
             check_equal(replies, [200] * 5 + [421], "the names")
             cluster.kill(0)
-            shutil.rmtree(f"{cluster.dir}/{folder}")  # fails if the node has used another one
+            shutil.rmtree(f"{cluster.dir}/{folder}")  # fails if the node has used another directory
 
 
 def a_doubtful_setting_is_refused_with_its_line(programs):

@@ -1,4 +1,4 @@
-"""A script that was written for a release keeps working: interfaces/ lists what each one offers."""
+"""A script that was written for a release keeps working: interfaces/ lists what each release offers."""
 
 import json
 import pathlib
@@ -16,7 +16,8 @@ SCENARIO_KEYS = pathlib.Path(__file__).resolve().parents[2] / "scenarios/KEYS.md
 
 
 def released(*kinds):
-    """For each command or method that begins with one of these words, its flags or paths in all releases."""
+    """Reads the lines "SUBJECT: ITEMS" of all releases in interfaces/. Returns each subject whose first word is in
+    `kinds` with all its items, such as a command with its flags."""
     found = {}
     for file in pathlib.Path(__file__).with_name("interfaces").iterdir():
         for subject, items in re.findall(r"^([\w /-]+):(.*)$", file.read_text(), re.MULTILINE):
@@ -59,7 +60,8 @@ def every_action_of_scenarios_exists(programs):
 
 
 def scenario_words():
-    """The keys, choices and quantities in each section of the reference. sim_scenario_keys ties that to the parser."""
+    """Returns the keys, choices and quantities in each section of scenarios/KEYS.md. The test sim_scenario_keys checks
+    that this page matches the parser."""
     found = {}
     for section in SCENARIO_KEYS.read_text().split("\n## ")[1:]:
         title = re.search(r"[\w ]+", section)[0].lower()

@@ -39,7 +39,8 @@ def watch_all(client):
 
 
 def come_and_go(cluster, node):
-    """Connections end in each state, while the node reloads its certificates."""
+    """Opens connections that end in three ways: refused for lack of TLS, closed after the reply, or reset after the
+    request. Now and then, makes the node reload its certificates."""
     place = "127.0.0.1", int(cluster.addresses[node].rsplit(":", 1)[1])
     context = cluster.authority.context(cluster.authority.pair("client"))
     request = b"GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"

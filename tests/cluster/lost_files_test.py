@@ -1,4 +1,5 @@
-"""What people do to the files of a running node, and to etcd's folder `member`."""
+"""Tests how a node reacts when someone deletes, moves or overwrites its files while it runs, or moves only the folder
+`member`, in which etcd would keep its data."""
 
 import os
 import pathlib
@@ -85,7 +86,8 @@ def the_doctors_advice_keeps_a_write_that_moved_files_lack(programs):
 
 
 def a_copy_with_a_gap_is_refused_until_it_is_complete(programs):
-    """The node's writes can overtake a program that copies its WAL, so the last write alone proves nothing."""
+    """A program that copies the WAL of a running node can miss one write and still get a later one. So a copy that has
+    the last write may be incomplete."""
     with Cluster(programs, 3) as cluster:
         node = cluster.start_all("--segment-size", "1")
         for value in "earlier", "last":

@@ -161,7 +161,7 @@ def a_stalled_list_does_not_keep_compacted_values(programs):
 
 
 def read_beside_overwrites(client, reader):
-    """The writes replace all 8 MB of the store three times."""
+    """Returns the next message of `reader`, read slowly while `client` overwrites the store's 8 MB three times."""
     with concurrent.futures.ThreadPoolExecutor() as pool:
         message = pool.submit(reader.read, 1, pause=0.05)
         for _ in range(3):
@@ -233,7 +233,7 @@ def fragmentation_lowers_the_limit(programs):
 
 @contextlib.contextmanager
 def under_ulimit(programs, resource, mib):
-    """A single node that is not started yet."""
+    """Yields a cluster of one node, not yet started, that will run with the ulimit `resource` set to `mib` MiB."""
     with Cluster(copy.copy(programs), 1) as cluster:
         cluster.programs.vesperd = script = pathlib.Path(cluster.dir, "vesperd")
         limited = ["prlimit", "--core=0", f"--{resource}={mib * MIB}", programs.vesperd]
@@ -243,7 +243,8 @@ def under_ulimit(programs, resource, mib):
 
 
 def a_node_restarts_after_a_snapshot_under_a_ulimit(programs):
-    """Then the loop's thread frees log entries before it has allocated anything."""
+    """In such a restart, the event loop's thread frees log entries before it has allocated anything. That order must
+    not deadlock jemalloc (see apps/vesperd/allocator.cc)."""
     if not has_jemalloc(programs):
         return print("left out: a sanitizer needs more addresses")
     for resource, source in ("data", "ulimit -d"), ("as", "ulimit -v"):
@@ -281,7 +282,8 @@ def fill_until_refused(client, size, keys):
 
 
 def fill_to_limit(cluster, client, size):
-    """Returns the new keys. The limit follows the fragmentation, so it may rise just after a refusal."""
+    """Returns the new keys. The store's size limit depends on the heap's fragmentation, so the limit may rise just
+    after a refusal."""
     keys = []
 
     def is_full():
@@ -300,7 +302,8 @@ def gaps_that_longer_values_cannot_use_do_not_exhaust_a_ulimit(programs):
             client = Client(cluster, cluster.start_all())
             for size in (15_000, 60_000, 250_000, 1_000_000):
                 keys = fill_to_limit(cluster, client, size)
-                # Later, the gaps may lower the limit by as much as the deletes free. That depends on the heap's layout.
+                # The two largest sizes may find no room. Depending on the heap's layout, fragmentation may by then have
+                # lowered the store's limit by as much as the deletes have freed.
                 check(keys or size > 60_000, f"the deletes have made no room for values of {size} bytes")
                 for first in range(0, len(keys), 4):
                     client.kv.DeleteRange(pb.DeleteRangeRequest(key=keys[first] + b"\0",

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""Real nodes without ids, whose client and peer URLs differ: founding, kubeadm's join and reset, a lost volume."""
+"""Tests nodes that start with a name instead of an id, and have separate client and peer URLs. Covers the bootstrap,
+kubeadm's join and reset, and a lost volume."""
 
 import json
 import os
@@ -13,7 +14,7 @@ def new_url():
 
 
 class Pods(Cluster):
-    """`addresses` are the client URLs. The peer URLs are sorted, so a founder's id is its number."""
+    """`addresses` are the client URLs. The peer URLs are sorted, so an initial member's id equals its pod number."""
 
     def __init__(self, programs, pods):
         super().__init__(programs, pods)
@@ -26,7 +27,7 @@ class Pods(Cluster):
                 "--initial-advertise-peer-urls=" + ",".join(self.peers[pod])]
 
     def start(self, pod, *options, initial=None, has_identity=True):
-        """It listens only at its last peer URL."""
+        """Starts the pod's node. If the pod has several peer URLs, the node listens only at the last one."""
         identity = self.identity(pod, initial)[:None if has_identity else 2]
         with open(self.log_file(pod), "a") as log:
             self.processes[pod] = self.spawn(
@@ -48,7 +49,7 @@ class Pods(Cluster):
         return json.loads(done.stdout)
 
     def id_at(self, pod, asked):
-        """As kubeadm finds it."""
+        """Returns the member id of `pod` in hex. Like kubeadm, looks up its peer URLs in the member list of `asked`."""
         members = self.member(asked, "list")["members"]
         return next(f"{each['ID']:x}" for each in members if each["peerURLs"] == self.peers[pod])
 

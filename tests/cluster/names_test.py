@@ -1,7 +1,8 @@
-"""Each command and flag that a page or a message of the programs names exists.
+"""Checks that the documentation and the programs' messages mention only commands and flags that exist.
 
 A flag after one of our commands must belong to that command. A flag after one of OTHER_PROGRAMS is not checked. Any
-other flag must belong to one of our programs, or to a script or a key of OTHER_FLAGS that the same file names."""
+other flag must belong to one of our programs, or to another program that the same file mentions: either a script of
+this repository, or a program in OTHER_FLAGS."""
 
 import difflib
 import os
@@ -72,7 +73,8 @@ class Names:
         self.all_flags = set().union(*self.flags.values())
 
     def resolve(self, command, rest, is_prose):
-        """Follows the words after a program's name. The result is not in self.flags if one of them is wrong."""
+        """Extends the program name `command` with the subcommands at the start of `rest`. If a subcommand does not
+        exist, the result is not a key of self.flags."""
         for word in rest.split():
             inner = [name.split()[-1] for name in self.flags if name.rpartition(" ")[0] == command]
             word = word.rstrip(".,:'\"")

@@ -29,7 +29,7 @@ def statuses(client, *paths):
 def a_streamed_range_is_the_range_in_parts(programs):
     with started(programs, 1) as (cluster, node):
         client = Client(cluster, node)
-        # ResponseOp has a RangeResponse as its first field too.
+        # Decode the replies as ResponseOp: like RangeStream's reply, it has a RangeResponse as its first field.
         call = client.channel.unary_stream("/etcdserverpb.KV/RangeStream", pb.RangeRequest.SerializeToString,
                                            pb.ResponseOp.FromString)
 
@@ -257,7 +257,7 @@ def unusual_requests_get_etcds_answers(programs):
         check_equal((seats, client.range(b"e/", range_end=b"e0").kvs[0].version), (seats[:1] * 3, 2),
                     "further campaigns")
         post(client, "auth/role/add", name="r")
-        for key in ("\0", ""):  # etcd refuses the second, but release 85eb1ab took it
+        for key in ("\0", ""):  # etcd refuses the empty key; vesper accepts it, to stay compatible with release 85eb1ab
             granted = post(client, "auth/role/grant", name="r", perm={"key": b64(key), "range_end": b64("c")})
             check_equal(granted.get("code"), None, f"a permission from {key!r}")
         raw = Connection(client.address)

@@ -59,7 +59,7 @@ def as_markdown(text):
 
 
 def options_are_current(programs):
-    # A variable of etcd would select the help for etcd's flags.
+    # An ETCD_* environment variable would make vesperd print the help for etcd's flags instead.
     environment = {name: value for name, value in os.environ.items() if not name.startswith("ETCD_")}
     text = must([programs.vesperd, "--help"], env=environment)
     generated = ""
@@ -76,7 +76,8 @@ def options_are_current(programs):
 
 
 def metrics_are_current(programs):
-    """Uses no samples, which depend on the machine. Some metrics appear only with TLS, or on a measured volume."""
+    """Ignores the metrics' values, which depend on the machine. Some metrics appear only with TLS, or after the node
+    has measured the size of its volume."""
     with SecureCluster(programs, 1) as cluster:
         def scrape():
             return ask(cluster.addresses[0], "GET", "/metrics").body

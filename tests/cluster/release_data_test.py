@@ -1,6 +1,7 @@
-"""Data directories and backups of earlier releases open whole, and their clusters can be raised to the newest version.
+"""Data directories and backups of earlier releases open without loss, and their clusters can be raised to the newest
+version.
 
-The archives in release_data/ come from the releases' own programs. For one more release:
+The archives in release_data/ come from the releases' own programs. To record the archives of another release:
     release_data_test.py --record FORMAT FOLDER_OF_ITS_PROGRAMS"""
 
 import base64
@@ -22,11 +23,11 @@ from harness import CALM, ETCDCTL, Cluster, ask, binds, check, check_equal, get,
 from named_members_test import Pods
 
 ARCHIVES = pathlib.Path(__file__).resolve().parent / "release_data"
-# Without a secret, the numbers of sessions are the same on every machine.
+# With --insecure there is no peer secret, so the ids of REST sessions are the same on every machine.
 OPTIONS = ("--insecure", "--segment-size", "1", "--check-interval", "100", *CALM)
 VALUES = ["plain", "", "caf\u00e9 \U0001f600 \"quoted\"\n", 17, None, {"a": [1, "b"]}]
 PAIRS = {f"key {number}": VALUES[number % len(VALUES)] for number in range(12)}
-# These are in the logs of members that were started with etcd's flags, so they cannot be chosen for each run.
+# The archived Raft logs of members with etcd's flags contain these URLs, so the tests cannot choose free ports.
 PEER_URLS = [[f"http://127.0.3.{pod + 1}:9380"] for pod in range(3)]
 BACKUPS = ("vesper.backup", "etcd.db")
 FORMATS_WITH_NAMES = (3, 4, 5)
@@ -89,7 +90,8 @@ def enable_authentication(address):
 
 
 def end_all_tokens(address):
-    """Disabling authentication begins a new epoch of tokens, which snapshots store."""
+    """Enables and disables authentication. That invalidates all tokens by raising their epoch, a number that snapshots
+    store."""
     enable_authentication(address)
     token = v3(address, "auth/authenticate", name="root", password="root")["token"]
     check_equal(ask(address, "POST", "/v3/auth/disable", {}, {"Authorization": token}).status, 200, "auth/disable")
@@ -111,7 +113,7 @@ def make_snapshot(cluster, node):
 
 
 def write_in_steps(cluster, version, after_step):
-    """Returns what check_whole expects."""
+    """Writes the test data in three steps. Returns the value to pass to check_whole() as `expected`."""
     address, clients = cluster.addresses[cluster.wait_leader()], []
     for step in (1, 2, 3):
         for key, value in PAIRS.items():
@@ -131,7 +133,7 @@ def write_in_steps(cluster, version, after_step):
 
 
 def pack(cluster, version, kind, expected, files=None):
-    """Kills the nodes first. The default for `files` is their directories."""
+    """Kills the nodes, and writes an archive with `expected` and `files` (by default, the nodes' data directories)."""
     for node in cluster.up():
         cluster.kill(node)
     pathlib.Path(cluster.dir, "expected.json").write_text(json.dumps(expected))
@@ -147,7 +149,8 @@ def unpack(cluster, version, kind):
 
 
 def record(programs, version, nodes):
-    """Of three nodes, one lacks the last entries and has no snapshot. The others have different snapshots."""
+    """Archives a cluster that uses an ip list. If there are three nodes, one lacks the last entries and has no
+    snapshot, and the other two have snapshots at different indexes."""
     with Cluster(programs, nodes, spare=1) as cluster:
         leader = cluster.start_all(*(OPTIONS[1:] if version == 1 else OPTIONS), "--trailing-entries", "2")
         others = [node for node in range(nodes) if node != leader]
@@ -181,7 +184,8 @@ def restore_members(pods, file):
 
 
 def record_joined(programs, version):
-    """With etcd's flags. The third member joins by a snapshot. The backups have the last state."""
+    """Archives a cluster with etcd's flags, whose third member has joined later and received a snapshot. A second
+    archive gets backups of the cluster's final state."""
     with named_members(programs) as pods:
         start_two_founders_and_a_later_member(pods, (0, 1), "--trailing-entries", "2")
         leader = pods.wait_leader()
@@ -203,7 +207,8 @@ def record_joined(programs, version):
 
 
 def record_restored(programs, version):
-    """First no member has run. Then two have taken a write, and the third has still not run."""
+    """Archives three restored members twice: before any of them has started, and after two have committed a write while
+    the third has still not started."""
     with named_members(programs) as pods:
         expected = unpack(pods, version, "backups")
         restore_members(pods, BACKUPS[0])
@@ -215,7 +220,8 @@ def record_restored(programs, version):
 
 
 def record_forced(programs, version):
-    """The only member after --force-new-cluster. As a new leader, it checkpoints leases in its snapshot and WAL."""
+    """Archives the only member that is left after --force-new-cluster. A new leader writes lease checkpoints, so both
+    the snapshot and the WAL contain some."""
     with named_members(programs, running=1) as pods:
         expected = unpack(pods, version, "joined")
         pods.start(0, *OPTIONS, "--force-new-cluster")
@@ -240,7 +246,8 @@ def opened(programs, version, nodes):
 
 
 def check_whole(cluster, expected, version=None):
-    """Without a version, the members must only agree on one."""
+    """Checks that the cluster has all recorded data, and that every member has the cluster version `version`. If
+    `version` is None, the members only need to have equal versions."""
     address = cluster.addresses[cluster.wait_settled()]
     for key, value in PAIRS.items():
         check_equal(cluster.get_until_answered(key, 30).json["payload"]["value"], value, key)
@@ -260,7 +267,7 @@ def check_whole(cluster, expected, version=None):
 
 
 def check_password(cluster):
-    """It enables authentication, so it comes last."""
+    """Checks that a recorded user can log in. Call this last in a test, because it leaves authentication enabled."""
     address = cluster.addresses[cluster.wait_settled()]
     enable_authentication(address)
     check(v3(address, "auth/authenticate", name="user 1", password="secret")["token"], "a login")

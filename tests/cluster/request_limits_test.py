@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""Members with different limits on a request: each checks what it takes, and all apply what any has taken."""
+"""Tests members with different request limits. A member enforces its limits on the requests of its own clients, but
+applies every write that another member has accepted."""
 
 import base64
 import os
@@ -37,7 +38,7 @@ def each_member_checks_its_own_limits_and_applies_all(programs):
         check_equal(ask(cluster.addresses[0], "POST", "/v3/kv/put", as_json).status, 200, "a long put in JSON")
 
         run([programs.vesperctl, "backup", cluster.addresses[1], os.path.join(cluster.dir, "backup")], check=True)
-        for node in (1, 2):  # from a snapshot, and from the log
+        for node in (1, 2):  # the members with lower limits must also load the large writes at a restart
             cluster.kill(node)
             cluster.start(node, *OPTIONS[node])
             wait_until(lambda: cluster.status(node), "the restart")

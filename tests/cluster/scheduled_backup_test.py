@@ -1,4 +1,5 @@
-"""Backups that nobody watches: the shipped jobs, --keep, pipes, and the report when backups stop."""
+"""Tests unattended backups: the packaged systemd timer and CronJob, --keep, pipes, and the doctor's report when backups
+stop."""
 
 import contextlib
 import json

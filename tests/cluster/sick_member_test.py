@@ -1,4 +1,4 @@
-"""Machines that half work: what their clients get, and what the log says."""
+"""Tests members on sick machines: what their clients get, and what the log says."""
 
 import concurrent.futures
 import pathlib

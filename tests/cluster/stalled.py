@@ -1,4 +1,5 @@
-"""gRPC calls of a client that is alive, but takes no more of their replies than their first window."""
+"""A gRPC client that stays connected, but stalls its calls: until read() is called, the node can send no more of each
+reply than the initial HTTP/2 flow-control window allows."""
 
 import collections
 import contextlib
@@ -49,7 +50,8 @@ class Stalled:
                 self.receive()
 
     def read(self, stream: int, pause: float = 0) -> bytes | None:
-        """Reads on, with a pause for each 100 KB. Returns the next message, or None if the call ends first."""
+        """Resumes reading the stream, and sleeps for `pause` seconds before each 100 KB. Returns the next message, or
+        None if the call ends first."""
         check(stream in self.streams, "there is no such call")
         data = self.data[stream]
         while len(data) < (end := 5 + int.from_bytes(data[1:5], "big")):

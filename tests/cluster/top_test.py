@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""vesperctl top: whom it names, and who may ask."""
+"""Tests which clients and key prefixes vesperctl top reports, and which users may run it."""
 
 import contextlib
 import http.client
@@ -30,7 +30,8 @@ def under(folder, **more):
 
 
 class Crowd(contextlib.AbstractContextManager):
-    """50 clients on one host. The last one scans, with half as many requests as each other."""
+    """50 clients on one host. The last client scans a whole prefix, and sends half as many requests as any other
+    client."""
 
     def __init__(self, addresses, headers=None):
         self.headers = headers or {}

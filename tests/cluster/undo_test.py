@@ -16,7 +16,7 @@ from etcd_client import ALL, Client, error_of, pb, started
 from harness import ETCDCTL, PATIENCE, PATIENCE_MS, check, check_equal, free_ports, get, main, run, wait_until
 
 INCOMPLETE = 4
-# A relay acts when it sees this value in a request.
+# relay() runs its callbacks at the first request that contains this value.
 MARK = b"the marked value"
 
 
@@ -27,7 +27,7 @@ class Store(Client):
         self.place = {"cwd": cluster.dir, "env": os.environ | {"XDG_STATE_HOME": cluster.dir}}
 
     def write(self, changes):
-        """In one revision. None deletes."""
+        """Writes all `changes` in one transaction, and returns its revision. The value None deletes the key."""
         ops = [{"request_delete_range": {"key": key}} if value is None else
                {"request_put": {"key": key, "value": value}} for key, value in changes.items()]
         return self.kv.Txn(pb.TxnRequest(success=ops), timeout=PATIENCE).header.revision
@@ -78,7 +78,9 @@ def one_node(programs, *options):
 
 @contextlib.contextmanager
 def relay(store, before=None, instead_of_reply=None):
-    """Yields an address that leads to the store's node, and calls these for the first request with MARK."""
+    """Yields the address of a TCP proxy for the store's node. At the first request that contains MARK, the proxy calls
+    `before` and then forwards the request. If `instead_of_reply` is given, the proxy then calls it, and closes the
+    connection without a reply."""
     seen = threading.Event()
 
     def carry(client, node):
@@ -263,7 +265,7 @@ def writes_fit_the_limits_of_the_cluster(programs):
             before = {b"k%d" % i: b"x" * (size - 8 if i < 3 else 10) for i in range(20)}
             for key, value in before.items():
                 store.put(key, value)
-            store.put(b"a" * 1000, b"x" * (size - 1010))  # leaves no room for its guard
+            store.put(b"a" * 1000, b"x" * (size - 1010))  # too large once undo adds its comparison of the key
             store.ctl(f"undo --rev {store.clear()} --yes", INCOMPLETE, 'aaa": too large')
             check(store.state() == before, "the keys differ")
 
@@ -352,7 +354,7 @@ def a_large_delete_stays_in_the_history_until_new_writes_need_its_room(programs)
         for number in range(40):
             store.put(b"%d" % number, bytes(100_000))
         mistake = store.clear()
-        for _ in range(2):  # the second time, from a snapshot
+        for _ in range(2):  # in the second round, the node has restarted from a snapshot
             store.put(b"small")
             store.ctl(f"undo --rev {mistake} --dry-run", says="40 to create")
             store.etcdctl("defrag")
@@ -459,7 +461,7 @@ def a_plan_that_an_earlier_release_saved_without_a_home_is_resumed(programs):
     with one_node(programs) as store:
         words = f"undo --to-rev {store.put(b'a', MARK)} --prefix '' --yes"
         store.clear()
-        # Release 24eb08c took the working directory for the missing home.
+        # HOME="." imitates release 24eb08c, which saves its plan under the working directory if HOME is not set.
         store.place["env"] |= {"HOME": ".", "XDG_STATE_HOME": "", "TMPDIR": store.cluster.dir}
         with relay(store, before=lambda: undo.kill()) as address:
             undo = store.cluster.spawn(store.command(words, address), stdout=subprocess.DEVNULL, **store.place)

@@ -15,7 +15,7 @@ def a_deadlocked_node_ends_and_a_paused_one_goes_on(programs):
         process = stuck.start(0, "--log-format", "json", environment={"LD_PRELOAD": str(library), "FAULTS": stuck.dir})
         stuck.put_done("key", "value")
         pathlib.Path(stuck.dir, "deadlock").touch()
-        stuck.pause(0)  # afterwards the waits of its threads are other system calls
+        stuck.pause(0)  # after SIGCONT, some threads wait in restart_syscall, which the watchdog must count as idle
         stuck.resume(0)
         check_equal(process.wait(PATIENCE), 4, "the exit status")
         last = json.loads(stuck.log(0).splitlines()[-1])

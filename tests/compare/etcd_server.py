@@ -1,4 +1,4 @@
-"""Finds the etcd server that a tool measures, and asks the server what it is."""
+"""Finds the etcd server that a tool measures, and asks that program for its version and flags."""
 
 import functools
 import os
