@@ -1,4 +1,4 @@
-// Checks how a node reports its health and schedules its turns (apps/manual/FAILURES.md).
+// Checks how a node reports its health and schedules its turns.
 //   disk-full  a node reports a full disk only until there is space again
 //   handover   if a leader hands over or a follower refuses calls because of an ailment, such as a
 //              hung disk, the node really has that ailment
