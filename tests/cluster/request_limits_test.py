@@ -38,7 +38,9 @@ def each_member_checks_its_own_limits_and_applies_all(programs):
         check_equal(ask(cluster.addresses[0], "POST", "/v3/kv/put", as_json).status, 200, "a long put in JSON")
 
         run([programs.vesperctl, "backup", cluster.addresses[1], os.path.join(cluster.dir, "backup")], check=True)
-        for node in (1, 2):  # the members with lower limits must also load the large writes at a restart
+        index = ask(cluster.addresses[1], "POST", "/snapshot", b"").json["index"]
+        wait_until(lambda: cluster.status(1)["snapshot"] >= index, "the snapshot of n1")
+        for node in (1, 2):  # n1 loads the large writes from its snapshot, and n2 from its WAL
             cluster.kill(node)
             cluster.start(node, *OPTIONS[node])
             wait_until(lambda: cluster.status(node), "the restart")

@@ -28,7 +28,7 @@ class PlanFile {
   // Errors: kIo.
   Status write(const Plan& plan);
   void remove() const;
-  // The path that read() last opened, or that write() last tried. Empty if there is none.
+  // The path that read() last opened, or that write() last wrote. Empty if there is none.
   const std::string& path() const { return path_; }
 
  private:
