@@ -58,7 +58,7 @@ class ForeignRestore {
     NodeId id;
   };
   virtual ~ForeignRestore() = default;
-  // Both functions block on the disk.
+  // read() and remove() block on the disk.
   virtual Result<Contents> read() = 0;
   virtual Status remove() = 0;
 };

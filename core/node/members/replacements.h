@@ -6,8 +6,8 @@
 //   3. The empty node joins as the substitute, and catches up.
 //   4. One joint change promotes the substitute and removes the lost member.
 //
-// That two members share an address is the only record of a replacement in progress. This record is
-// in the Raft configuration, so any later leader can complete the replacement.
+// A replacement in progress is recorded only in the Raft configuration, where the lost member and
+// its substitute share an address. So any later leader can complete the replacement.
 // Members accept frames only from the process that answers at an address (roster.h). So a node at
 // another address never passes step 3, and cannot displace a member that is merely down. If the
 // lost member returns with its data before step 4, the leader removes the substitute instead.
