@@ -132,13 +132,6 @@ class CheckedRun final : public Run {
     if (world_.now() - since <=
         full_.liveness().deadline(since) + longest_replacement_backoff(world_))
       return true;
-    // A learner must not be promoted while it lags. The invariant `catch-up` judges that lag.
-    if (const auto running = world_.members().replacement();
-        running && world_.is_up(running->substitute)) {
-      const node::NodeView& learner = world_.view(running->substitute);
-      if (learner.leader && learner.last < world_.view(world_.leader().value_or(learner.id)).commit)
-        return false;
-    }
     fail("progress",
          "nothing hinders the automatic replacement of a member, but it does not complete");
     return false;
