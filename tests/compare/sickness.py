@@ -34,12 +34,19 @@ BULK_BYTES, BULK_PUTS_A_SECOND = 500_000, 4
 CATCH_UP_MB, CATCH_UP_KBIT, CATCH_UP_SECONDS, RESTART_PAUSE_SECONDS = 6, 4000, 15, 2
 
 
-def isolate() -> None:
+@contextlib.contextmanager
+def isolate() -> Iterator[None]:
     """Moves this process into new network and mount namespaces for one SickCluster. The namespaces vanish when the
-    process exits, and the kernel kills the process when its parent exits."""
+    process exits. Inside the context, the kernel kills the process when its parent exits."""
     libc = ctypes.CDLL(None)
     libc.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
-    check(libc.unshare(CLONE_NEWNS | CLONE_NEWNET) == 0, "cannot make network and mount namespaces")
+    try:
+        check(libc.unshare(CLONE_NEWNS | CLONE_NEWNET) == 0, "cannot make network and mount namespaces")
+        yield
+    finally:
+        # The parent of a pool's worker is a thread that exits when the pool closes. If that exit killed a worker
+        # that still holds the lock of the result queue, the pool would hang.
+        libc.prctl(PR_SET_PDEATHSIG, 0)
 
 
 class SickCluster(wan.WanCluster):
