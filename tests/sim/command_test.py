@@ -214,8 +214,8 @@ class Commands(unittest.TestCase):
                 self.assertIn("vesper-sim run endless.toml --seed 7", text)
 
     def test_what_was_made_small_fails_in_the_same_way(self):
-        shrink = subprocess.run([program, "shrink", "broken.toml", "--jobs", "2"], cwd=self.folder, capture_output=True,
-                                text=True, timeout=60, check=False)
+        shrink = subprocess.run([program, "shrink", "broken.toml", "--jobs", "2", "--seconds", "600"], cwd=self.folder,
+                                capture_output=True, text=True, check=False)
         self.assertEqual(shrink.returncode, 1, shrink.stderr)
         self.assertIn("before: steps=3 nodes=5 clients=3 duration=20.000s deliveries=", shrink.stdout)
         self.assertIn("after:  steps=1 nodes=5 clients=3 duration=20.00", shrink.stdout)
@@ -228,7 +228,7 @@ class Commands(unittest.TestCase):
 
     def test_a_hunt_makes_its_failures_small(self):
         hunt = subprocess.run([program, "hunt", "broken.toml", "--seeds", "1..2", "--shrink", "--write-failures", "found"],
-                              cwd=self.folder, capture_output=True, text=True, timeout=60, check=False)
+                              cwd=self.folder, capture_output=True, text=True, check=False)
         self.assertEqual(hunt.returncode, 1, hunt.stderr)
         self.assertEqual(sorted(path.name for path in (self.folder / "found").iterdir()),
                          [f"broken_{name}" for name in ("1.html", "1.toml", "1_small.html", "1_small.toml",

@@ -171,8 +171,9 @@ class Interrupts(Case):
 class Memory(Case):
     def limited(self, *words, status=3):
         # ASan cannot start under the limit. That failure is expected, so ASan must not write a file of findings.
-        probe = subprocess.run([PROGRAM, "--version"], env={**os.environ, "ASAN_OPTIONS": "log_path=stderr"},
-                               capture_output=True, preexec_fn=little_memory, check=False)
+        to_stderr = {name: "log_path=stderr" for name in ("ASAN_OPTIONS", "UBSAN_OPTIONS")}
+        probe = subprocess.run([PROGRAM, "--version"], env={**os.environ, **to_stderr}, capture_output=True,
+                               preexec_fn=little_memory, check=False)
         if probe.returncode != 0:
             self.skipTest("a sanitizer needs more address space")
         return self.sim(*words, status=status, preexec_fn=little_memory)
