@@ -44,8 +44,8 @@ def isolate() -> Iterator[None]:
         check(libc.unshare(CLONE_NEWNS | CLONE_NEWNET) == 0, "cannot make network and mount namespaces")
         yield
     finally:
-        # The parent of a pool's worker is a thread that exits when the pool closes. If that exit killed a worker
-        # that still holds the lock of the result queue, the pool would hang.
+        # The kernel sends the signal when the parent thread exits, and a pool's thread that replaces workers exits when
+        # the pool closes. If the signal killed a worker that holds the lock of the result queue, the pool would hang.
         libc.prctl(PR_SET_PDEATHSIG, 0)
 
 
