@@ -23,6 +23,8 @@ from documents_test import Shell, commands_of  # noqa: E402
 NAME = "uncommitted_tail_returns"
 NAMES = sorted(file.stem for file in ROOT.glob("scenarios/*.toml"))
 FALSE = '[[expect]]\nalways = "1 == 2"\n'
+# The example property runs for many minutes under a sanitizer. In other builds, meson's timeout ends the test sooner.
+EXAMPLE_SECONDS = 1800
 
 
 def write_scenario(file, seed, more=""):
@@ -80,7 +82,7 @@ class Installed(unittest.TestCase):
                     self.assertLessEqual(set(packages), set(suggested))
                     continue
                 command.text = re.sub(r"^c\+\+", shlex.join(ARGUMENTS.compiler), command.text)
-                shell.run(command)
+                shell.run(command, EXAMPLE_SECONDS)
         self.assertLessEqual({"lock", "lock.html"}, set(os.listdir()))
         if ARGUMENTS.package:
             self.assertTrue(browser.PROGRAM, "run apps/install-packages browser")
