@@ -47,7 +47,9 @@ bool WorldImpl::admits(Member& receiver, const node::PeerClaim& caller,
   receiver.roster.on_call(caller);
   receiver.roster.learn(record);
   dial(receiver, member(caller.id));
-  return receiver.roster.admits(caller, now);
+  const bool is_admitted = receiver.roster.admits(caller, now);
+  receiver.roster.verify();
+  return is_admitted;
 }
 
 void World::clone(NodeId node, NodeId beside) {
