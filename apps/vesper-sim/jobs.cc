@@ -55,7 +55,7 @@ class Pool {
   }
 
  private:
-  bool is_over() const { return stopped_ || (is_interrupted() && !options_.outlasts_interrupt); }
+  bool is_over() const { return stopped_ || is_interrupted(); }
 
   // Starts a process that runs `first` and every processes-th item after it.
   void start(std::size_t first) {

@@ -15,8 +15,6 @@ namespace vesper::app {
 struct JobsOptions {
   std::size_t items = 0;
   std::size_t processes = 1;
-  // Ignores is_interrupted(): for the last runs that an interrupted command needs for its result.
-  bool outlasts_interrupt = false;
   // Optional. Called in the parent several times a second, also while no result arrives.
   std::function<void()> on_wait;
 };

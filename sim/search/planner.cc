@@ -60,7 +60,7 @@ std::vector<Planner::Pick> Planner::next(const std::function<bool(const Pick&)>&
   for (const std::size_t number : chosen->pairs) {
     Pair& pair = pairs_[number];
     if (pair.attempts != fewest || !is_due(*chosen, pair)) continue;
-    const Pick pick{number, pair.places[pair.all_attempts % pair.places.size()], pair.all_attempts};
+    const Pick pick{number, pair.places[pair.all_attempts % pair.places.size()]};
     if (joins ? !joins(pick) : !picks.empty()) continue;
     picks.push_back(pick);
     ++pair.attempts;

@@ -39,8 +39,7 @@ class Planner {
   };
   struct Pick {
     std::size_t pair = 0;
-    std::size_t place = 0;    // a value that was passed to offer()
-    std::size_t attempt = 0;  // the number of earlier attempts of this pair
+    std::size_t place = 0;  // a value that was passed to offer()
   };
   struct Coverage {
     std::size_t pairs = 0;
