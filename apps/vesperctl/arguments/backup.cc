@@ -130,7 +130,7 @@ void add_import(CLI::App& app, Work& work) {
       std::istringstream in(list + ',');
       for (std::string each; std::getline(in, each, ',');) {
         each = tidied(each);
-        to.push_back(each.find("://") == std::string::npos ? tidied("http://" + each) : each);
+        to.push_back(net::with_scheme(each, "http"));
         if (!Api::is_address(to.back())) throw CLI::ValidationError(check_address(each));
       }
     };
