@@ -7,17 +7,11 @@
 #include "core/base/text.h"
 #include "sim/check/meanings.h"
 #include "sim/run/runner.h"
-#include "sim/scenario/parser.h"
 #include "sim/search/hunt.h"
+#include "tests/sim/written_scenario.h"
 
 namespace vesper::sim::explanation_test {
 namespace {
-
-Scenario scenario_of(const std::string& text) {
-  const Result<Scenario> parsed = parse_scenario("version = 1\nname = \"case\"\n" + text, "case");
-  REQUIRE_MESSAGE(parsed.ok(), (parsed.ok() ? "" : parsed.error().message));
-  return parsed.value();
-}
 
 std::string fails_at(const std::string& time) {
   return "expect = [{ within = \"" + time + "\", that = \"leader.term >= 1000000\" }]\n";
@@ -29,12 +23,13 @@ class Failure {
   explicit Failure(const std::string& steps, const std::string& cluster = "nodes = 3",
                    const std::string& expectation = fails_at("8s"))
       : result_(run_scenario(
-            scenario_of("duration = \"20s\"\ncluster = { preformed = true, " + cluster + " }\n" +
-                        "clients = [{ count = 3, rate = \"100/s\", value_bytes = 500 }]\n" +
-                        expectation + R"(step = [
+            written::scenario("duration = \"20s\"\ncluster = { preformed = true, " + cluster +
+                              " }\n" +
+                              "clients = [{ count = 3, rate = \"100/s\", value_bytes = 500 }]\n" +
+                              expectation + R"(step = [
                           { at = "10ms", do = "timeout", node = "n0" },
                           { at = "3s", do = "note" },)" +
-                        steps + "]"),
+                              steps + "]"),
             {})) {
     REQUIRE_FALSE(result_.passed);
   }
@@ -58,7 +53,7 @@ class Failure {
 };
 
 TEST_CASE("a passing run has no explanation") {
-  const RunResult result = run_scenario(scenario_of("duration = \"2s\""), {});
+  const RunResult result = run_scenario(written::scenario("duration = \"2s\""), {});
 
   REQUIRE(result.passed);
   CHECK(result.explanation.empty());
@@ -241,7 +236,7 @@ TEST_CASE("any moment of a hunt can be explained, in lines that no script mistak
     Scenario scenario = hunt_scenario(seed);
     const std::int64_t ms = scenario.duration.nanoseconds() / 1'000'000;
     const std::int64_t when = 1 + ms * static_cast<std::int64_t>(seed % 10) / 10;
-    scenario.expectations = scenario_of(fails_at(std::to_string(when) + "ms")).expectations;
+    scenario.expectations = written::scenario(fails_at(std::to_string(when) + "ms")).expectations;
 
     const RunResult result = run_scenario(scenario, {.seed = seed});
 
