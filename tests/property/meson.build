@@ -32,4 +32,4 @@ test('property_examples', find_program('python3'),
     '--transfers',
     executable('transfers_example', 'examples/transfers.cc', dependencies: property, override_options: cold),
     '--', compiler],
-  depends: property_lib, suite: 'sim', timeout: 300)
+  depends: property_lib, suite: 'sim', timeout: 300, priority: 2)
