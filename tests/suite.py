@@ -11,6 +11,7 @@ have counted; a count that is missing or zero is a failure too."""
 
 import argparse
 import json
+import multiprocessing.pool
 import os
 import pathlib
 import re
@@ -20,6 +21,7 @@ import sys
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
+WHEN_IDLE = ROOT / "tests" / "when-idle"
 LONG_HUNT_SEEDS = "101..1000"
 # The hunt's hash over these seeds is compared between all builds.
 COMPARED_SEEDS = "1..100"
@@ -97,6 +99,9 @@ class Build:
         return self.configure() and run(self.command(jobs), f"{self.name}: build", self.environment,
                                         progress=r" *(\[\d+/\d+\] |still )[Cc]ompil")
 
+    def make_when_idle(self, jobs):
+        return self.configure() and run([WHEN_IDLE, *self.command(jobs)], f"{self.name}: build", self.environment)
+
     def program(self, name):
         return self.folder / "apps" / name
 
@@ -153,6 +158,67 @@ class SharedBuild(Build):
 
     def command(self, jobs):
         return [ROOT / "apps" / "build", *self.options, f"-j{jobs}"]
+
+
+class SanitizedBuild(Build):
+    """A node that is killed has no exit status to check. So sanitizers write to files, and any such file fails."""
+
+    def __init__(self, name, sanitizers, suites):
+        self.sanitizers = sanitizers
+        self.checked_suites = suites
+        self.findings = ROOT / f"build-{name}" / "findings"
+        options = f"halt_on_error=1:log_path={self.findings}/report"
+        environment = {**SAMPLED, "VESPER_IO_THREADS": "2", "ASAN_OPTIONS": options,
+                       "UBSAN_OPTIONS": f"{options}:print_stacktrace=1:suppressions={ROOT}/tests/ubsan.supp",
+                       "TSAN_OPTIONS": f"{options}:suppressions={ROOT}/tests/tsan.supp"}
+        super().__init__(name, [f"-Db_sanitize={sanitizers}", *SANITIZED], ["vesperd", "vesperctl"],
+                         [suite for suite in suites if suite in UNIT_SUITES], environment=environment, patience=8)
+
+    def configure(self):
+        if self.program("vesper-sim").is_symlink():
+            self.program("vesper-sim").unlink()
+        return super().configure()
+
+    def is_clean(self, usual_build, jobs, report):
+        """Runs the suites. Returns whether they passed without a finding."""
+        if "sim" not in self.suites:  # the cluster tests use vesper-sim only to check their histories
+            self.program("vesper-sim").unlink(missing_ok=True)
+            self.program("vesper-sim").symlink_to(usual_build.program("vesper-sim"))
+        shutil.rmtree(self.findings, ignore_errors=True)
+        self.findings.mkdir()
+        good = self.test(self.checked_suites, jobs, report)
+        for path in sorted(self.findings.iterdir()):
+            report.failures.append(f"{path}:\n{path.read_text(errors='replace')[:3000]}")
+            good = step(report, False)
+        return good
+
+
+class Background:
+    """Compiles builds, and then runs the linters, in the CPU time that the tests leave unused.
+
+    Tests of real clusters mostly wait, and several other tests use only one core. No test runs in the background,
+    because a test that gets no CPU time would exceed its timeout."""
+
+    def __init__(self, builds, usual_build, jobs):
+        # This pool has a daemon thread, so Ctrl-C ends the program without waiting for a build.
+        self.worker = multiprocessing.pool.ThreadPool(1)
+        self.builds = {build: self.worker.apply_async(build.make_when_idle, [jobs]) for build in builds}
+        self.linters = self.worker.apply_async(run, [[WHEN_IDLE, ROOT / "tests/lint", usual_build.folder], "linters"])
+        self.worker.close()
+
+    def has_built(self, build):
+        return result_of(self.builds[build], f"the build {build.name}")
+
+    def linters_pass(self):
+        return result_of(self.linters, "the linters")
+
+
+def result_of(task, what):
+    while True:
+        try:
+            return task.get(timeout=60)
+        except multiprocessing.TimeoutError:
+            print(f"       waiting for {what}", flush=True)
 
 
 def say(is_good, text, began):
@@ -274,53 +340,38 @@ def usual(build, arguments, report):
     hunt(build, COMPARED_SEEDS, arguments.jobs, report)
 
 
-def compare(build, others, jobs, report):
-    if all([step(report, other.make(jobs)) for other in others]):
+def compare(build, others, background, jobs, report):
+    if all([step(report, background.has_built(other)) for other in others]):
         verify([build, *others], report)
         compare_hunts([build, *others], jobs, report)
 
 
-def sanitize(name, sanitizers, suites, usual_build, jobs, report):
-    """A node that is killed has no exit status to check. So sanitizers write to files, and any such file fails."""
-    findings = ROOT / f"build-{name}" / "findings"
-    options = f"halt_on_error=1:log_path={findings}/report"
-    unit_suites = [suite for suite in suites if suite in UNIT_SUITES]
-    build = Build(name, [f"-Db_sanitize={sanitizers}", *SANITIZED], ["vesperd", "vesperctl"], unit_suites, patience=8,
-                  environment={**SAMPLED, "VESPER_IO_THREADS": "2", "ASAN_OPTIONS": options,
-                               "UBSAN_OPTIONS": f"{options}:print_stacktrace=1:suppressions={ROOT}/tests/ubsan.supp",
-                               "TSAN_OPTIONS": f"{options}:suppressions={ROOT}/tests/tsan.supp"})
-    if build.program("vesper-sim").is_symlink():
-        build.program("vesper-sim").unlink()
-    good = step(report, build.make(jobs))
-    if good:
-        if "sim" not in suites:  # the cluster tests use it only to check their histories
-            build.program("vesper-sim").unlink(missing_ok=True)
-            build.program("vesper-sim").symlink_to(usual_build.program("vesper-sim"))
-        shutil.rmtree(findings, ignore_errors=True)
-        findings.mkdir()
-        good = build.test(suites, jobs, report)
-        for path in sorted(findings.iterdir()):
-            report.failures.append(f"{path}:\n{path.read_text(errors='replace')[:3000]}")
-            good = step(report, False)
-    report.add(f"sanitizers {sanitizers}: {'clean' if good else 'FAILED'} over {', '.join(suites)}")
+def sanitize(build, usual_build, background, jobs, report):
+    good = step(report, background.has_built(build)) and build.is_clean(usual_build, jobs, report)
+    report.add(f"sanitizers {build.sanitizers}: {'clean' if good else 'FAILED'} over {', '.join(build.checked_suites)}")
 
 
-def beyond_usual(build, arguments, report):
+def usual_and_beyond(build, arguments, report):
+    """The levels --ci and --full. The tests that leave most CPU time unused come first, while there is most to build."""
     jobs, is_full = arguments.jobs, arguments.full
-    step(report, run([ROOT / "tests" / "lint", build.folder], "linters"))
+    gcc = Build("gcc", UNITY, PROGRAMS, compiler="g++")  # as the Debian package is built
+    tsan = SanitizedBuild("tsan", "thread", ["net", "threads"])
+    asan = SanitizedBuild("asan", "address,undefined", ["api", *UNIT_SUITES] if is_full else ["api"])
+    other_levels = [Build("o0", ["-Doptimization=0", *UNITY], compiler="g++"),
+                    Build("o3", ["-Doptimization=3", *UNITY], ["vesper-sim"], compiler="g++"),
+                    Build("clang-o3", ["-Doptimization=3", *UNITY], ["vesper-sim"])] if is_full else []
+    background = Background([gcc, *[tsan] * is_full, asan, *other_levels], build, jobs)
+    usual(build, arguments, report)
     hunt(build, LONG_HUNT_SEEDS, jobs, report)
     plant(report, "--build", build.folder, "--minutes", "6")
-    others = [Build("gcc", UNITY, PROGRAMS, compiler="g++")]  # as the Debian package is built
     if is_full:
-        others += [Build("o0", ["-Doptimization=0", *UNITY], compiler="g++"),
-                   Build("o3", ["-Doptimization=3", *UNITY], ["vesper-sim"], compiler="g++"),
-                   Build("clang-o3", ["-Doptimization=3", *UNITY], ["vesper-sim"])]
-    compare(build, others, jobs, report)
-    sanitize("asan", "address,undefined", ["api", *UNIT_SUITES] if is_full else ["api"], build, jobs, report)
-    if is_full:
-        sanitize("tsan", "thread", ["net", "threads"], build, jobs, report)
         planted(build, report)
-        deployment(others[0], report)
+        if background.has_built(gcc):  # compare() counts a failure of this build
+            deployment(gcc, report)
+        sanitize(tsan, build, background, jobs, report)
+    sanitize(asan, build, background, jobs, report)
+    compare(build, [gcc, *other_levels], background, jobs, report)
+    step(report, background.linters_pass())
 
 
 def left_out(arguments):
@@ -366,9 +417,10 @@ def main():
     if not step(report, build.make(arguments.jobs)):
         report.add("no test has run, because the usual build failed")
     else:
-        usual(build, arguments, report)
         if arguments.ci:
-            beyond_usual(build, arguments, report)
+            usual_and_beyond(build, arguments, report)
+        else:
+            usual(build, arguments, report)
         if arguments.portability:
             step(report, run([ROOT / "tests" / "packaging" / "portability"], "portability", progress="ok "))
         if arguments.each_file:
