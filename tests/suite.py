@@ -168,7 +168,7 @@ class SanitizedBuild(Build):
         self.checked_suites = suites
         self.findings = ROOT / f"build-{name}" / "findings"
         options = f"halt_on_error=1:log_path={self.findings}/report"
-        environment = {**SAMPLED, "VESPER_IO_THREADS": "2", "ASAN_OPTIONS": options,
+        environment = {**SAMPLED, "VESPER_PASSING_CASES": "25", "VESPER_IO_THREADS": "2", "ASAN_OPTIONS": options,
                        "UBSAN_OPTIONS": f"{options}:print_stacktrace=1:suppressions={ROOT}/tests/ubsan.supp",
                        "TSAN_OPTIONS": f"{options}:suppressions={ROOT}/tests/tsan.supp"}
         super().__init__(name, [f"-Db_sanitize={sanitizers}", *SANITIZED], ["vesperd", "vesperctl"],

@@ -14,11 +14,12 @@ import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.dont_write_bytecode = True
-sys.path += [str(ROOT / "tests" / folder) for folder in ("cluster", "house", "sim")]
+sys.path += [str(ROOT / "tests" / folder) for folder in ("cluster", "house", "property", "sim")]
 
 import browser  # noqa: E402
 import house_rules  # noqa: E402
 from documents_test import Shell, commands_of  # noqa: E402
+from examples_test import PASSING_PARAMS  # noqa: E402
 
 NAME = "uncommitted_tail_returns"
 NAMES = sorted(file.stem for file in ROOT.glob("scenarios/*.toml"))
@@ -46,7 +47,7 @@ class Installed(unittest.TestCase):
         [cls.scenarios] = cls.tree.rglob("scenarios")
         [description] = cls.tree.rglob("vesper-property.pc")
         os.environ.update(PATH=f"{cls.program.parent}:{os.environ['PATH']}", PKG_CONFIG_PATH=str(description.parent),
-                          RC_PARAMS="seed=1")
+                          RC_PARAMS=PASSING_PARAMS)
 
     def setUp(self):
         os.chdir(self.enterContext(tempfile.TemporaryDirectory()))

@@ -10,6 +10,10 @@ import subprocess
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+# A property that passes runs all of its cases, which takes many minutes with a sanitizer. So tests/run sets this
+# variable for such builds. Without it, a property runs its default of 100 cases.
+PASSING_CASES = os.environ.get("VESPER_PASSING_CASES")
+PASSING_PARAMS = f"seed=1 max_success={PASSING_CASES}" if PASSING_CASES else "seed=1"
 
 
 def run(command, status=0, **environment):
@@ -23,6 +27,10 @@ def line_of(output, start):
     found = re.search(f"^{start} (.*)$", output, re.MULTILINE)
     assert found, f"no line begins with {start}:\n{output}"
     return found[1]
+
+
+def check_pass(output):
+    assert f" cases={PASSING_CASES or 100} " in line_of(output, "PASS"), output
 
 
 def build_lock(arguments):
@@ -62,10 +70,10 @@ def follow_tutorial(arguments):
     if any(word.startswith(("-fsanitize", "--coverage")) for word in arguments.compiler):
         block = block.replace("\nc++ ", f"\n{shlex.join(arguments.compiler)} ")
     pathlib.Path("build-quickstart").symlink_to(arguments.build)
-    output = run(block, RC_PARAMS="seed=1")
+    output = run(block, RC_PARAMS=PASSING_PARAMS)
     for line in shown.splitlines():
         assert line.removesuffix("...") in output, f"the tutorial shows {line}, but the output is:\n{output}"
-    assert "cases=100" in line_of(output, "PASS"), output
+    check_pass(output)
 
 
 def check_example(program, fix, violation, seeds=(1,)):
@@ -74,8 +82,9 @@ def check_example(program, fix, violation, seeds=(1,)):
         fields = dict(re.findall(r"(\w+)=(\w+)", line_of(output, "FAIL")))
         assert fields["violation"] == violation, output
         assert int(fields["clients"]) <= 3 and int(fields["calls"]) <= 12, output
-    fixed = run([program, fix], RC_PARAMS="seed=1")
-    assert "cases=100" in line_of(fixed, "PASS") and "remark: " not in fixed, fixed
+    fixed = run([program, fix], RC_PARAMS=PASSING_PARAMS)
+    check_pass(fixed)
+    assert "remark: " not in fixed, fixed
     assert "pairs of a call and a fault" in line_of(fixed, "tried:"), fixed
     return output
 
