@@ -100,7 +100,8 @@ class Build:
                                         progress=r" *(\[\d+/\d+\] |still )[Cc]ompil")
 
     def make_when_idle(self, jobs):
-        return self.configure() and run([WHEN_IDLE, *self.command(jobs)], f"{self.name}: build", self.environment)
+        """Requires: configure() has succeeded."""
+        return run([WHEN_IDLE, *self.command(jobs)], f"{self.name}: build", self.environment)
 
     def program(self, name):
         return self.folder / "apps" / name
@@ -161,18 +162,21 @@ class SharedBuild(Build):
 
 
 class SanitizedBuild(Build):
-    """A node that is killed has no exit status to check. So sanitizers write to files, and any such file fails."""
+    """A build with sanitizers, and the suites that run in it.
+
+    A node that is killed has no exit status to check. So sanitizers write to files, and any such file is a failure."""
 
     def __init__(self, name, sanitizers, suites):
         self.sanitizers = sanitizers
-        self.checked_suites = suites
+        self.suites_to_run = suites
+        suites_to_compile = [suite for suite in suites if suite in UNIT_SUITES]
         self.findings = ROOT / f"build-{name}" / "findings"
         options = f"halt_on_error=1:log_path={self.findings}/report"
         environment = {**SAMPLED, "VESPER_PASSING_CASES": "25", "VESPER_IO_THREADS": "2", "ASAN_OPTIONS": options,
                        "UBSAN_OPTIONS": f"{options}:print_stacktrace=1:suppressions={ROOT}/tests/ubsan.supp",
                        "TSAN_OPTIONS": f"{options}:suppressions={ROOT}/tests/tsan.supp"}
         super().__init__(name, [f"-Db_sanitize={sanitizers}", *SANITIZED], ["vesperd", "vesperctl"],
-                         [suite for suite in suites if suite in UNIT_SUITES], environment=environment, patience=8)
+                         suites_to_compile, environment=environment, patience=8)
 
     def configure(self):
         if self.program("vesper-sim").is_symlink():
@@ -186,7 +190,7 @@ class SanitizedBuild(Build):
             self.program("vesper-sim").symlink_to(usual_build.program("vesper-sim"))
         shutil.rmtree(self.findings, ignore_errors=True)
         self.findings.mkdir()
-        good = self.test(self.checked_suites, jobs, report)
+        good = self.test(self.suites_to_run, jobs, report)
         for path in sorted(self.findings.iterdir()):
             report.failures.append(f"{path}:\n{path.read_text(errors='replace')[:3000]}")
             good = step(report, False)
@@ -202,12 +206,14 @@ class Background:
     def __init__(self, builds, usual_build, jobs):
         # This pool has a daemon thread, so Ctrl-C ends the program without waiting for a build.
         self.worker = multiprocessing.pool.ThreadPool(1)
-        self.builds = {build: self.worker.apply_async(build.make_when_idle, [jobs]) for build in builds}
+        # Configuring removes folders, so it must end before any test walks the tree.
+        self.builds = {build: self.worker.apply_async(build.make_when_idle, [jobs])
+                       for build in builds if build.configure()}
         self.linters = self.worker.apply_async(run, [[WHEN_IDLE, ROOT / "tests/lint", usual_build.folder], "linters"])
         self.worker.close()
 
     def has_built(self, build):
-        return result_of(self.builds[build], f"the build {build.name}")
+        return build in self.builds and result_of(self.builds[build], f"the build {build.name}")
 
     def linters_pass(self):
         return result_of(self.linters, "the linters")
@@ -218,7 +224,7 @@ def result_of(task, what):
         try:
             return task.get(timeout=60)
         except multiprocessing.TimeoutError:
-            print(f"       waiting for {what}", flush=True)
+            print(f"       waiting for {what}, at the lowest priority", flush=True)
 
 
 def say(is_good, text, began):
@@ -348,11 +354,11 @@ def compare(build, others, background, jobs, report):
 
 def sanitize(build, usual_build, background, jobs, report):
     good = step(report, background.has_built(build)) and build.is_clean(usual_build, jobs, report)
-    report.add(f"sanitizers {build.sanitizers}: {'clean' if good else 'FAILED'} over {', '.join(build.checked_suites)}")
+    report.add(f"sanitizers {build.sanitizers}: {'clean' if good else 'FAILED'} over {', '.join(build.suites_to_run)}")
 
 
 def usual_and_beyond(build, arguments, report):
-    """The levels --ci and --full. The tests that leave most CPU time unused come first, while there is most to build."""
+    """Runs --ci or --full. The tests that mostly wait come first, so that the background builds get CPU time."""
     jobs, is_full = arguments.jobs, arguments.full
     gcc = Build("gcc", UNITY, PROGRAMS, compiler="g++")  # as the Debian package is built
     tsan = SanitizedBuild("tsan", "thread", ["net", "threads"])
@@ -360,14 +366,17 @@ def usual_and_beyond(build, arguments, report):
     other_levels = [Build("o0", ["-Doptimization=0", *UNITY], compiler="g++"),
                     Build("o3", ["-Doptimization=3", *UNITY], ["vesper-sim"], compiler="g++"),
                     Build("clang-o3", ["-Doptimization=3", *UNITY], ["vesper-sim"])] if is_full else []
-    background = Background([gcc, *[tsan] * is_full, asan, *other_levels], build, jobs)
+    in_order_of_use = [gcc, tsan, asan, *other_levels] if is_full else [gcc, asan]
+    background = Background(in_order_of_use, build, jobs)
     usual(build, arguments, report)
     hunt(build, LONG_HUNT_SEEDS, jobs, report)
     plant(report, "--build", build.folder, "--minutes", "6")
     if is_full:
         planted(build, report)
-        if background.has_built(gcc):  # compare() counts a failure of this build
+        if background.has_built(gcc):
             deployment(gcc, report)
+        else:  # compare() counts the failure
+            report.add("deployments: not run, because the build gcc failed")
         sanitize(tsan, build, background, jobs, report)
     sanitize(asan, build, background, jobs, report)
     compare(build, [gcc, *other_levels], background, jobs, report)

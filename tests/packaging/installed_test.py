@@ -24,7 +24,7 @@ from examples_test import PASSING_PARAMS  # noqa: E402
 NAME = "uncommitted_tail_returns"
 NAMES = sorted(file.stem for file in ROOT.glob("scenarios/*.toml"))
 FALSE = '[[expect]]\nalways = "1 == 2"\n'
-# The example property runs for many minutes under a sanitizer. In other builds, meson's timeout ends the test sooner.
+# The example property runs for minutes under a sanitizer. In other builds, meson's timeout ends the test sooner.
 EXAMPLE_SECONDS = 1800
 
 

@@ -10,8 +10,8 @@ import subprocess
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-# A property that passes runs all of its cases, which takes many minutes with a sanitizer. So tests/run sets this
-# variable for such builds. Without it, a property runs its default of 100 cases.
+# tests/run sets VESPER_PASSING_CASES in builds with sanitizers, where a property that passes needs many minutes for
+# its default of 100 cases.
 PASSING_CASES = os.environ.get("VESPER_PASSING_CASES")
 PASSING_PARAMS = f"seed=1 max_success={PASSING_CASES}" if PASSING_CASES else "seed=1"
 
