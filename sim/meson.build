@@ -13,16 +13,16 @@ sim_world_sources = files(
   'clients/workloads.cc', 'clients/boundary_workload.cc',
   'serve/recording.cc', 'serve/remote_clients.cc',
   'service/backups.cc',
-  'service/call.cc', 'service/call_fault.cc', 'service/connection.cc', 'service/connection_faults.cc',
-  'service/injector.cc', 'service/injector_cluster.cc', 'service/server.cc', 'service/target.cc',
+  'service/call.cc', 'service/faults/call_fault.cc', 'service/connection.cc', 'service/faults/connection_faults.cc',
+  'service/faults/injector.cc', 'service/faults/injector_cluster.cc', 'service/server.cc', 'service/faults/target.cc',
   # What drives a run.
   'replay/narrator.cc', 'replay/replay.cc', 'replay/replay_world.cc',
   'run/checks.cc', 'scenario/condition.cc', 'run/effects.cc', 'run/expectations.cc',
   'run/named_clients.cc', 'run/progress_probe.cc', 'scenario/quantity.cc', 'run/runner.cc',
   'run/script.cc', 'run/service_run.cc', 'scenario/text.cc', 'scenario/text_guard.cc', 'run/trace.cc',
   'run/trail.cc', 'run/run.cc', 'run/live_run.cc', 'run/sick_or_dead.cc',
-  'search/explore/catalog.cc', 'search/explore/explorer.cc', 'search/explore/ledger.cc', 'search/explore/machine.cc',
-  'search/explore/state.cc',
+  'explore/catalog.cc', 'explore/explorer.cc', 'explore/ledger.cc', 'explore/machine.cc',
+  'explore/state.cc',
 )
 sim_check_sources = files(
   # Safety of Raft and its disks.
@@ -57,18 +57,18 @@ sim_check_sources = files(
 # These read, draw, shrink and write scenarios, or run once for a step or a failure.
 sim_cold_sources = files(
   'check/explain/consensus.cc', 'check/explain/explainer.cc', 'check/explain/machines.cc', 'check/explain/network.cc',
-  'check/meanings.cc', 'faults/by_client.cc', 'faults/by_name.cc', 'faults/clients.cc', 'faults/disasters.cc',
+  'check/meanings.cc', 'faults/verbs/by_client.cc', 'faults/by_name.cc', 'faults/verbs/clients.cc', 'faults/disasters.cc',
   'faults/links.cc', 'scenario/call_fault_reader.cc', 'scenario/disaster_rules.cc', 'scenario/knobs.cc',
   'scenario/parser.cc', 'scenario/random_reader.cc', 'scenario/reader.cc', 'scenario/rewriter.cc', 'scenario/rules.cc',
   'scenario/scenario.cc', 'scenario/scripted_calls.cc', 'scenario/serializer.cc', 'scenario/unused_keys.cc',
   'scenario/world_config.cc', 'scenario/random/hunt_episodes.cc', 'scenario/random/hunt_faults.cc',
   'scenario/random/hunt_operations.cc', 'scenario/random/hunt_replacements.cc',
   'scenario/random/hunt_sequences.cc', 'scenario/random/nemesis.cc',
-  'scenario/random/repetition.cc', 'search/controls.cc', 'search/edits.cc', 'search/hunt.cc', 'search/hunt_machines.cc',
-  'search/hunt_pressure.cc', 'search/hunt_workloads.cc', 'search/same_failure.cc', 'search/shrink.cc',
-  'search/shrink_own_rule.cc', 'search/shrink_settings.cc', 'search/shrink_steps.cc', 'search/shrink_turns.cc',
-  'search/explore/to_scenario.cc', 'search/planner.cc', 'serve/call_log.cc', 'serve/control.cc', 'serve/moves.cc',
-  'serve/plan.cc', 'service/fault_model.cc', 'service/invalid_operations.cc', 'clients/near_misses.cc',
+  'scenario/random/repetition.cc', 'shrink/controls.cc', 'shrink/edits.cc', 'scenario/random/hunt.cc', 'scenario/random/hunt_machines.cc',
+  'scenario/random/hunt_pressure.cc', 'scenario/random/hunt_workloads.cc', 'shrink/same_failure.cc', 'shrink/shrink.cc',
+  'shrink/shrink_own_rule.cc', 'shrink/shrink_settings.cc', 'shrink/shrink_steps.cc', 'shrink/shrink_turns.cc',
+  'explore/to_scenario.cc', 'planner/planner.cc', 'serve/call_log.cc', 'serve/control.cc', 'serve/moves.cc',
+  'serve/plan.cc', 'service/faults/fault_model.cc', 'service/invalid_operations.cc', 'clients/near_misses.cc',
 )
 # The judge of the calls of a user's program.
 sim_remarks_sources = files(

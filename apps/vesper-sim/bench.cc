@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "apps/vesper-sim/clocks.h"
 #include "apps/vesper-sim/commands.h"
-#include "sim/search/hunt.h"
+#include "apps/vesper-sim/verdict_lines.h"
+#include "sim/scenario/random/hunt.h"
 
 namespace vesper::app {
 

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/scenario_files.h"
 #include "core/base/text.h"
 
 // The installation directories. Unless the build defines them, meson's defaults apply.

@@ -2,6 +2,7 @@
 
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/files.h"
 #include "sim/check/clients/linearizability.h"
 
 namespace vesper::app {

@@ -3,8 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <cstdio>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -109,7 +107,7 @@ struct ShrinkCommand {
   std::size_t jobs = 1;
   std::string file;  // output file; empty: named after the scenario
   std::uint64_t seconds = 25;
-  std::vector<std::string> cure;  // edits that the result must pass with (sim/search/edits.h)
+  std::vector<std::string> cure;  // edits that the result must pass with (sim/shrink/edits.h)
   std::string fixed_program;      // another vesper-sim that the result must pass with
 };
 int shrink_command(const ShrinkCommand& command);
@@ -159,40 +157,5 @@ int words_command(const std::string& action);
 
 // Checks a client history, one JSON object per line, for linearizability.
 int check_command(const std::string& history_file);
-
-// Reads a scenario from a file, or by its name (catalog.h).
-Result<sim::Scenario> load_scenario(const std::string& name,
-                                    sim::ScenarioUse use = sim::ScenarioUse::kRun);
-// The same. Without a name: the random scenario of a hunt for this seed.
-Result<sim::Scenario> load_or_draw(const std::string& name, std::optional<std::uint64_t> seed);
-// A text file (core/base/text.h). Errors: kIo, kInvalid.
-Result<std::string> read_file(const std::string& path);
-// False: it cannot be written, and a message has said so.
-bool write_file(const std::string& path, std::string_view text);
-
-struct CloseFile {
-  void operator()(std::FILE* file) const { std::fclose(file); }
-};
-using File = std::unique_ptr<std::FILE, CloseFile>;
-// The next line with its newline, which may be missing from the last one. Empty: there is no more.
-std::string read_line(std::FILE* file);
-
-// The text of the file that write_scenario writes.
-std::string scenario_file_text(const sim::Scenario& scenario);
-// Like write_file.
-bool write_scenario(const std::string& path, const sim::Scenario& scenario);
-
-// From a monotonic clock.
-double wall_seconds();
-// Of this process: on a busy machine more useful than wall time.
-double cpu_seconds();
-
-// "FAIL scenario=... seed=... violation=... at=... event=...", after lines that say why. For a run
-// without a verdict: "UNDECIDED scenario=... seed=... at=... event=..."
-std::string fail_line(const std::string& scenario, const sim::RunResult& result);
-// "no effect: the step heal at 3s changed nothing (line 8)"
-std::string remark_line(const sim::Remark& remark);
-// What follows "scenario=": the name of the file without its folder and extension.
-std::string scenario_stem(const std::string& file);
 
 }  // namespace vesper::app

@@ -14,12 +14,16 @@
 
 #include "apps/shell_word.h"
 #include "apps/vesper-sim/bad_input.h"
+#include "apps/vesper-sim/clocks.h"
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/picture.h"
 #include "apps/vesper-sim/progress.h"
-#include "sim/search/explore/explorer.h"
-#include "sim/search/explore/to_scenario.h"
+#include "apps/vesper-sim/scenario_files.h"
+#include "apps/vesper-sim/verdict_lines.h"
+#include "sim/explore/explorer.h"
+#include "sim/explore/to_scenario.h"
 
 namespace vesper::app {
 

@@ -7,6 +7,8 @@
 #include <system_error>
 
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/files.h"
+#include "apps/vesper-sim/scenario_files.h"
 
 namespace vesper::app {
 

@@ -7,6 +7,7 @@
 
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/catalog.h"
+#include "apps/vesper-sim/clocks.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/jobs.h"

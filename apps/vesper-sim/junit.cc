@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "apps/vesper-sim/clocks.h"
+#include "apps/vesper-sim/files.h"
 #include "core/base/text.h"
 
 namespace vesper::app {

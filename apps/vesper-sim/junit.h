@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "apps/vesper-sim/clocks.h"
 #include "apps/vesper-sim/commands.h"
 
 namespace vesper::app {

@@ -8,6 +8,7 @@
 #include "apps/version.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/explore.h"
+#include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/interrupt.h"
 #include "sim/scenario/text.h"
 

@@ -10,6 +10,7 @@
 
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/report.h"
 #include "apps/vesper-sim/shard_file.h"
 

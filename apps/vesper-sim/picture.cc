@@ -9,6 +9,7 @@
 #include <functional>
 
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/watch.h"
 #include "core/base/check.h"
 #include "sim/picture/pack.h"

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 
+#include "apps/vesper-sim/clocks.h"
 #include "apps/vesper-sim/commands.h"
 
 namespace vesper::app {

@@ -10,10 +10,13 @@
 
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/failure_file.h"
+#include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/picture.h"
 #include "apps/vesper-sim/result.h"
+#include "apps/vesper-sim/scenario_files.h"
 #include "apps/vesper-sim/shrink.h"
+#include "apps/vesper-sim/verdict_lines.h"
 #include "core/base/hash.h"
 
 namespace vesper::app {

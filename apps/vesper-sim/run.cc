@@ -2,37 +2,30 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <poll.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cstdio>
-#include <cstdlib>
 #include <filesystem>
-#include <fstream>
-#include <span>
-#include <sstream>
 
 #include "apps/shell_word.h"
-#include "apps/source_id.h"
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/catalog.h"
+#include "apps/vesper-sim/clocks.h"
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/jobs.h"
 #include "apps/vesper-sim/junit.h"
 #include "apps/vesper-sim/picture.h"
 #include "apps/vesper-sim/progress.h"
 #include "apps/vesper-sim/result.h"
+#include "apps/vesper-sim/scenario_files.h"
+#include "apps/vesper-sim/verdict_lines.h"
 #include "core/base/json_object.h"
-#include "core/base/text.h"
 #include "sim/picture/operation_log.h"
 #include "sim/run/trace.h"
-#include "sim/scenario/bounds.h"
-#include "sim/scenario/parser.h"
-#include "sim/scenario/rewriter.h"
-#include "sim/search/hunt.h"
 
 namespace vesper::app {
 
@@ -56,11 +49,6 @@ class TraceFile final : public sim::TraceSink {
   int file_;  // closed at the end of the process
   bool is_good_;
 };
-
-std::string seconds_text(Instant at) {
-  return fmt::format("{}.{:06}", at.nanoseconds() / 1'000'000'000,
-                     at.nanoseconds() / 1000 % 1'000'000);
-}
 
 // The summary of a run; its trace has the details.
 void print_story(const sim::RunResult& result) {
@@ -99,26 +87,6 @@ void print_story(const sim::RunResult& result) {
     fmt::print(", transfer won by another node {}", counts.missed_transfers);
   fmt::print("\n");
   for (const std::string& request : result.failed_requests) fmt::print("request: {}\n", request);
-}
-
-std::string remark_lines(std::span<const sim::Remark> remarks) {
-  std::string text;
-  for (const sim::Remark& remark : remarks) text += remark_line(remark) + '\n';
-  return text;
-}
-
-std::string own_version() {
-  return fmt::format("{}+{}", kVesperVersion, run_source_id());
-}
-
-void print_warnings(const std::string& file, const sim::Scenario& scenario) {
-  for (const std::string& warning : scenario.warnings.value) fmt::print(stderr, "{}\n", warning);
-  const std::string& writer = scenario.written_by;
-  if (writer.empty() || writer == kVesperVersion || writer == own_version()) return;
-  fmt::print(stderr,
-             "{}: warning: written by version {:?}, and this is {:?}. The seed may give another "
-             "run now, so try more: vesper-sim hunt {} --seeds 1..100\n",
-             file, writer, own_version(), shell_word(file));
 }
 
 // For a run that fails on a line of its own file.
@@ -172,10 +140,6 @@ void print_result(const Form& form, const sim::RunResult& result, double wall) {
   if (form.is_alone) print_story(result);
   fmt::print("{}", remark_lines(result.remarks));
   if (!result.stuck.empty()) fmt::print("stuck: {}\n", result.stuck);
-}
-
-int cannot_write(const std::string& file) {
-  return refuse_input(fmt::format("{}: cannot be written", file));
 }
 
 int exit_status_of(const sim::RunResult& result) {
@@ -339,104 +303,7 @@ void print_total(const RunTotal& total, bool json) {
   fmt::print("\n");
 }
 
-double seconds_of(clockid_t clock) {
-  timespec now{};
-  clock_gettime(clock, &now);
-  return static_cast<double>(now.tv_sec) + static_cast<double>(now.tv_nsec) * 1e-9;
-}
-
 }  // namespace
-
-Result<std::string> read_file(const std::string& path) {
-  std::ifstream in(path, std::ios::binary);
-  // Checked first, because inserting an empty buffer counts as a failure.
-  const bool is_empty = in && in.peek() == std::ifstream::traits_type::eof() && !in.bad();
-  if (is_empty) return std::string();
-  std::ostringstream text;
-  if (!in || !(text << in.rdbuf())) return Error{ErrorCode::kIo, path + ": cannot be read"};
-  return decode_text(path, text.str());
-}
-
-bool write_file(const std::string& path, std::string_view text) {
-  std::ofstream out(path, std::ios::binary);
-  if (out << text << std::flush) return true;
-  cannot_write(path);
-  return false;
-}
-
-std::string read_line(std::FILE* file) {
-  char* buffer = nullptr;
-  std::size_t room = 0;
-  const ssize_t size = getline(&buffer, &room, file);
-  std::string line(buffer, size > 0 ? static_cast<std::size_t>(size) : 0);
-  std::free(buffer);
-  return line;
-}
-
-Result<sim::Scenario> load_scenario(const std::string& name, sim::ScenarioUse use) {
-  const Result<std::string> found = find_scenario(name);
-  if (!found.ok()) return found.error();
-  const fs::path path = found.value();
-  const std::string file = path.lexically_normal().string();
-  std::error_code error;
-  const std::uintmax_t bytes = fs::file_size(path, error);
-  if (!error && bytes > sim::bounds::kTextBytes) {
-    return invalid(fmt::format("{}:1:1: a text of {} bytes: expected at most {}", file, bytes,
-                               sim::bounds::kTextBytes));
-  }
-  const Result<std::string> text = read_file(path.string());
-  if (!text.ok()) return text.error();
-  Result<sim::Scenario> parsed = sim::parse_scenario(text.value(), file, use);
-  if (parsed.ok()) print_warnings(file, parsed.value());
-  return parsed;
-}
-
-Result<sim::Scenario> load_or_draw(const std::string& name, std::optional<std::uint64_t> seed) {
-  if (name.empty() && seed) return sim::hunt_scenario(*seed);
-  return load_scenario(name);
-}
-
-std::string scenario_file_text(const sim::Scenario& scenario) {
-  sim::Scenario stamped = scenario;
-  stamped.written_by = own_version();
-  return sim::rewrite_scenario(stamped);
-}
-
-bool write_scenario(const std::string& path, const sim::Scenario& scenario) {
-  return write_file(path, scenario_file_text(scenario));
-}
-
-double wall_seconds() {
-  return seconds_of(CLOCK_MONOTONIC);
-}
-
-double cpu_seconds() {
-  return seconds_of(CLOCK_PROCESS_CPUTIME_ID);
-}
-
-std::string fail_line(const std::string& scenario, const sim::RunResult& result) {
-  const std::string found = result.found.empty() ? "" : fmt::format("found: {}\n", result.found);
-  const std::string line = result.line == 0 ? "" : fmt::format(" (line {})", result.line);
-  // The first remark of a strict run is its violation.
-  const bool is_told = result.violation == sim::kStrict && !result.remarks.empty();
-  const std::string remarks = remark_lines(std::span(result.remarks).subspan(is_told ? 1 : 0));
-  const std::string verdict =
-      is_undecided(result) ? fmt::format("UNDECIDED scenario={} seed={}", scenario, result.seed)
-                           : fmt::format("FAIL scenario={} seed={} violation={}", scenario,
-                                         result.seed, result.violation);
-  return fmt::format("{}: {}{}\n{}{} at={}s event={}", result.violation, result.detail, line,
-                     found + result.witnesses + result.explanation + remarks, verdict,
-                     seconds_text(result.at), result.event);
-}
-
-std::string remark_line(const sim::Remark& remark) {
-  if (remark.line == 0) return remark.kind + ": " + remark.text;
-  return fmt::format("{}: {} (line {})", remark.kind, remark.text, remark.line);
-}
-
-std::string scenario_stem(const std::string& file) {
-  return fs::path(file).stem();
-}
 
 int run_command(const RunCommand& command) {
   std::vector<std::string> names = command.scenarios;

@@ -8,7 +8,9 @@
 #include <utility>
 
 #include "apps/vesper-sim/bad_input.h"
+#include "apps/vesper-sim/clocks.h"
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/jobs.h"
 #include "apps/vesper-sim/report.h"

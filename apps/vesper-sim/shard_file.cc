@@ -7,6 +7,7 @@
 
 #include "apps/source_id.h"
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/files.h"
 #include "core/base/hash.h"
 #include "core/base/text.h"
 #include "core/base/version.h"

@@ -16,7 +16,7 @@ struct ShrinkJob {
   std::string file;  // output file
   // Wall-clock limit, after which the smallest scenario found so far is the result.
   double seconds = 25;
-  // What makes the scenario pass, and must make the result pass too: edits (sim/search/edits.h),
+  // What makes the scenario pass, and must make the result pass too: edits (sim/shrink/edits.h),
   // and another build of vesper-sim.
   std::vector<std::string> cure;
   std::string fixed_program;

@@ -11,9 +11,11 @@
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/catalog.h"
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/plan.h"
 #include "apps/vesper-sim/progress.h"
+#include "apps/vesper-sim/scenario_files.h"
 
 namespace vesper::app {
 

@@ -1,4 +1,4 @@
-// Raft's state as bytes, so that a program that visits many states (sim/search/explore) can find
+// Raft's state as bytes, so that a program that visits many states (sim/explore) can find
 // equal ones. The bytes contain everything that determines what a node does next, except random
 // draws and times, which that program controls. Writes are identified by their place in the queue,
 // not by their id, which only counts earlier writes.

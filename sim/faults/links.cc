@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <set>
 
-#include "sim/faults/scripted.h"
-#include "sim/service/injector.h"
+#include "sim/faults/verbs/scripted.h"
+#include "sim/service/faults/injector.h"
 
 namespace vesper::sim {
 

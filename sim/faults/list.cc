@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "sim/faults/scripted.h"
-#include "sim/service/injector.h"
+#include "sim/faults/verbs/scripted.h"
+#include "sim/service/faults/injector.h"
 
 namespace vesper::sim {
 

@@ -6,14 +6,14 @@
 #include <string_view>
 #include <variant>
 
-#include "sim/faults/by_client.h"
-#include "sim/faults/clients.h"
 #include "sim/faults/disasters.h"
 #include "sim/faults/disks.h"
 #include "sim/faults/links.h"
 #include "sim/faults/machines.h"
 #include "sim/faults/messages.h"
 #include "sim/faults/nodes.h"
+#include "sim/faults/verbs/by_client.h"
+#include "sim/faults/verbs/clients.h"
 
 namespace vesper::sim {
 

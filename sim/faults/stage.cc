@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "sim/faults/scripted.h"
+#include "sim/faults/verbs/scripted.h"
 
 namespace vesper::sim {
 

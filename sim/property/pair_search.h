@@ -1,9 +1,9 @@
-// Chooses the cases for the systematic part of a property test, with sim/search/planner.h. A *site*
-// is a place where the user's program makes a call, and a *pair* is a site with one kind of fault.
-// The search first finds sites with small plans that have no faults. Each later plan repeats an
-// earlier plan up to a site, injects a fault there, and adds competing operations (*rivals*) during
-// and after the fault. Cases are deterministic, so the fault usually hits the intended call. Sites
-// that appear only after a fault are recovery code, and get a further fault in the same way.
+// Chooses the cases for the systematic part of a property test, with sim/planner/planner.h. A
+// *site* is a place where the user's program makes a call, and a *pair* is a site with one kind of
+// fault. The search first finds sites with small plans that have no faults. Each later plan repeats
+// an earlier plan up to a site, injects a fault there, and adds competing operations (*rivals*)
+// during and after the fault. Cases are deterministic, so the fault usually hits the intended call.
+// Sites that appear only after a fault are recovery code, and get a further fault in the same way.
 //
 // This class only proposes cases and learns from their reports; apps/property runs them.
 #pragma once
@@ -12,10 +12,10 @@
 #include <set>
 
 #include "core/base/random.h"
+#include "sim/planner/planner.h"
 #include "sim/property/case.h"
 #include "sim/property/plan_limits.h"
 #include "sim/property/plan_shape.h"
-#include "sim/search/planner.h"
 
 namespace vesper::property {
 

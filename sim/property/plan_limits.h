@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "sim/property/vesper/property.h"
-#include "sim/service/fault_model.h"
+#include "sim/service/faults/fault_model.h"
 
 namespace vesper::property {
 

@@ -4,7 +4,6 @@
 
 #include "sim/picture/picture.h"
 #include "sim/remarks/program.h"
-#include "sim/serve/control.h"
 
 namespace vesper::sim {
 

@@ -2,7 +2,7 @@
 
 #include "core/base/hash.h"
 #include "sim/picture/client_words.h"
-#include "sim/service/target.h"
+#include "sim/service/faults/target.h"
 
 namespace vesper::sim::remarks {
 

@@ -1,7 +1,7 @@
 // Creates the named clients of a scenario, which carry out the steps that have the key `client`.
 #pragma once
 
-#include "sim/faults/scripted.h"
+#include "sim/faults/verbs/scripted.h"
 #include "sim/scenario/scenario.h"
 
 namespace vesper::sim {

@@ -5,7 +5,7 @@
 
 #include "sim/check/coverage/marker.h"
 #include "sim/check/explain/explainer.h"
-#include "sim/faults/scripted.h"
+#include "sim/faults/verbs/scripted.h"
 #include "sim/run/checks.h"
 #include "sim/run/effects.h"
 #include "sim/run/expectations.h"

@@ -7,7 +7,7 @@
 #include "core/base/text.h"
 #include "sim/check/clients/store_model.h"
 #include "sim/faults/quorum_guard.h"
-#include "sim/faults/scripted.h"
+#include "sim/faults/verbs/scripted.h"
 #include "sim/run/named_keys.h"
 #include "sim/scenario/text.h"
 

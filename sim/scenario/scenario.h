@@ -16,8 +16,8 @@
 #include "sim/faults/values.h"
 #include "sim/scenario/cluster_spec.h"
 #include "sim/scenario/condition.h"
-#include "sim/service/call_fault.h"
-#include "sim/service/fault_model.h"
+#include "sim/service/faults/call_fault.h"
+#include "sim/service/faults/fault_model.h"
 #include "sim/service/spec.h"
 
 namespace vesper::sim {

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "sim/clients/client.h"
-#include "sim/faults/by_client.h"
+#include "sim/faults/verbs/by_client.h"
 
 namespace vesper::sim {
 

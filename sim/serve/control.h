@@ -9,9 +9,6 @@
 
 namespace vesper::sim {
 
-// A picture shows the tests in the lane of a pseudo-client with this name.
-inline constexpr const char* kTestsName = "tests";
-inline constexpr const char* kTestFails = "the test fails";
 // Steps from the control URL get line numbers from here on, beyond those of any file. Remarks such
 // as "no effect" refer to a step by its line number.
 inline constexpr std::uint32_t kFirstControlLine = 1U << 30;

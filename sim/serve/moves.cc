@@ -1,13 +1,12 @@
 #include "sim/serve/moves.h"
 
-#include "sim/scenario/random/hunt_chain.h"
-
 namespace vesper::sim {
 
 namespace moves {
 
 using Kind = CallFault::Kind;
 using Choice = std::optional<FaultChoice>;
+constexpr auto ms = Duration::milliseconds;
 
 // The longest call timeout or lease TTL that a fault waits out. A longer timeout is probably the
 // deadline for a call together with all its retries. A lease with a longer TTL is revoked instead.

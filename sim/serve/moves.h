@@ -5,8 +5,8 @@
 
 #include <span>
 
-#include "sim/service/fault_model.h"
-#include "sim/service/injector.h"
+#include "sim/service/faults/fault_model.h"
+#include "sim/service/faults/injector.h"
 
 namespace vesper::sim {
 

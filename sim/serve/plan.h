@@ -1,5 +1,5 @@
 // Plans the runs of `vesper-sim serve` (sim/SERVE.md) with the planner that property tests use too
-// (sim/search/planner.h). The planner proposes pairs of a site in the program and a fault. Runs
+// (sim/planner/planner.h). The planner proposes pairs of a site in the program and a fault. Runs
 // take real time, so one run tries the same fault at several sites. CallPlanner works in the
 // process that starts the runs, and PlannedChooser in the process that simulates the cluster of one
 // run.
@@ -7,7 +7,7 @@
 
 #include <set>
 
-#include "sim/search/planner.h"
+#include "sim/planner/planner.h"
 #include "sim/serve/call_log.h"
 
 namespace vesper::sim {

@@ -6,7 +6,7 @@
 
 #include "core/base/result.h"
 #include "sim/serve/inputs.h"
-#include "sim/service/injector.h"
+#include "sim/service/faults/injector.h"
 
 namespace vesper::sim::recording {
 

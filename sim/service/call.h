@@ -82,6 +82,11 @@ struct CallStep {
   std::string client;  // the client's name; set only for steps at the client
 };
 
+// `vesper-sim serve` notes when a program's test begins or fails, as steps of a pseudo-client with
+// this name. A picture shows these steps in a lane of their own.
+inline constexpr const char* kTestsName = "tests";
+inline constexpr const char* kTestFails = "the test fails";
+
 // The approximate size of the reply on the wire, for flow control and memory limits.
 std::size_t size_of(const service::Reply& reply);
 

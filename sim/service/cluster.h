@@ -1,7 +1,7 @@
 // Cluster holds the simulated servers of a run, and the state that they share with their clients.
 #pragma once
 
-#include "sim/service/injector.h"
+#include "sim/service/faults/injector.h"
 #include "sim/service/observer.h"
 #include "sim/service/spec.h"
 #include "sim/world/marks.h"

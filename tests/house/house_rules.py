@@ -11,8 +11,8 @@ FUNCTION_LINES_MAX = 70
 # From the bottom to the top.
 CORE_LAYERS = ("base", "raft", "store", "storage", "snapshot", "node", "offline", "bootstrap", "record", "service")
 NODE_LAYERS = ("api", "log", "flow", "members", "health", "driver")  # the files of core/node itself are on top
-SIM_LAYERS = ("world", "service", "check", "clients", "faults", "scenario", "run", "picture", "replay", "search",
-              "serve", "remarks", "property")
+SIM_LAYERS = ("world", "service", "check", "clients", "faults", "scenario", "run", "picture", "replay", "shrink",
+              "explore", "planner", "remarks", "serve", "property")
 NET_LAYERS = ("buffers.", "histogram.", "bolt/", "json/", "loop/", "logger.", "log/", "peer_vitals.", "vitals.",
               "disk/", "address/", "tls/", "io/", "http/",
               "http1/", "grpc/", "websocket/", "server/", "auth/", "peers/", "page/", "runtime.", "api/")

@@ -10,8 +10,8 @@ import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 TABLE = ROOT / "sim/check/meanings.cc"
-FOLDERS = ("sim/check", "sim/scenario", "sim/run", "sim/search", "sim/serve", "sim/property", "apps/vesper-sim",
-           "apps/property")
+FOLDERS = ("sim/check", "sim/scenario", "sim/run", "sim/shrink", "sim/explore", "sim/serve", "sim/property",
+           "apps/vesper-sim", "apps/property")
 # These files are skipped, because their fail() reports bad input and not a violation.
 READERS = ("sim/check/clients/history.cc", "sim/check/clients/json_members.cc",
            "sim/check/coverage/coverage.cc", "sim/check/liveness/recovery.cc",

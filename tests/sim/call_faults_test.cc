@@ -5,8 +5,8 @@
 #include "sim/run/runner.h"
 #include "sim/scenario/parser.h"
 #include "sim/scenario/serializer.h"
-#include "sim/search/shrink.h"
 #include "sim/service/server.h"
+#include "sim/shrink/shrink.h"
 
 namespace vesper::sim::call_faults_test {
 namespace {

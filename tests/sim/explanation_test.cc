@@ -7,7 +7,7 @@
 #include "core/base/text.h"
 #include "sim/check/meanings.h"
 #include "sim/run/runner.h"
-#include "sim/search/hunt.h"
+#include "sim/scenario/random/hunt.h"
 #include "tests/sim/written_scenario.h"
 
 namespace vesper::sim::explanation_test {

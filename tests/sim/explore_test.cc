@@ -1,6 +1,6 @@
 // The systematic exploration: its counts are stable, its reductions lose nothing, and it finds
 // violations.
-#include "sim/search/explore/explorer.h"
+#include "sim/explore/explorer.h"
 
 #include <doctest/doctest.h>
 #include <fmt/format.h>
@@ -11,10 +11,10 @@
 #include <string>
 #include <utility>
 
+#include "sim/explore/to_scenario.h"
 #include "sim/run/runner.h"
 #include "sim/scenario/parser.h"
 #include "sim/scenario/serializer.h"
-#include "sim/search/explore/to_scenario.h"
 
 namespace vesper::sim::explore::explore_test {
 namespace {

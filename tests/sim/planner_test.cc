@@ -1,6 +1,6 @@
 // Tests the order in which the planner tries pairs of a site (a location in the user's program) and
-// a fault, and how it counts the pairs. sim/search/planner.h defines the terms.
-#include "sim/search/planner.h"
+// a fault, and how it counts the pairs. sim/planner/planner.h defines the terms.
+#include "sim/planner/planner.h"
 
 #include <doctest/doctest.h>
 

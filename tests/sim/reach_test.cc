@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "sim/scenario/random/hunt.h"
 #include "sim/scenario/serializer.h"
-#include "sim/search/hunt.h"
-#include "sim/search/shrink_parts.h"
+#include "sim/shrink/shrink_parts.h"
 #include "tests/sim/three_nodes.h"
 
 namespace vesper::sim::reach_test {

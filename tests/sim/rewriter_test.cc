@@ -4,7 +4,7 @@
 #include <doctest/doctest.h>
 
 #include "sim/scenario/parser.h"
-#include "sim/search/edits.h"
+#include "sim/shrink/edits.h"
 
 namespace vesper::sim::rewriter_test {
 namespace {

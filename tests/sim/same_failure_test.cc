@@ -1,12 +1,12 @@
 // Tests that a scenario which fails one of its own expectations shrinks to a scenario that fails
 // for the same cause. A cure is an edit that makes the original pass. The shrinker is not told the
 // cure, which must also make the shrunk scenario pass.
-#include "sim/search/same_failure.h"
+#include "sim/shrink/same_failure.h"
 
 #include <doctest/doctest.h>
 
-#include "sim/search/edits.h"
-#include "sim/search/shrink.h"
+#include "sim/shrink/edits.h"
+#include "sim/shrink/shrink.h"
 #include "tests/sim/written_scenario.h"
 
 namespace vesper::sim::same_failure_test {

@@ -14,8 +14,8 @@
 #include "apps/vesper-sim/jobs.h"
 #include "sim/check/coverage/coverage.h"
 #include "sim/scenario/parser.h"
+#include "sim/scenario/random/hunt.h"
 #include "sim/scenario/serializer.h"
-#include "sim/search/hunt.h"
 
 namespace vesper::sim::scenario_hunt_test {
 namespace {

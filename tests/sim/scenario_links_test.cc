@@ -13,7 +13,7 @@
 #include "sim/run/trace.h"
 #include "sim/scenario/parser.h"
 #include "sim/scenario/serializer.h"
-#include "sim/search/shrink_parts.h"
+#include "sim/shrink/shrink_parts.h"
 
 namespace vesper::sim::scenario_links_test {
 namespace {

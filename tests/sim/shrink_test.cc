@@ -1,5 +1,5 @@
 // Shrinking of scenarios. Nothing is run: each test says which scenarios fail.
-#include "sim/search/shrink.h"
+#include "sim/shrink/shrink.h"
 
 #include <doctest/doctest.h>
 
@@ -10,7 +10,7 @@
 #include "sim/scenario/parser.h"
 #include "sim/scenario/rewriter.h"
 #include "sim/scenario/serializer.h"
-#include "sim/search/shrink_parts.h"
+#include "sim/shrink/shrink_parts.h"
 
 namespace vesper::sim::shrink_test {
 namespace {

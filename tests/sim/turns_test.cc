@@ -4,8 +4,8 @@
 #include "sim/picture/operation_log.h"
 #include "sim/scenario/parser.h"
 #include "sim/scenario/serializer.h"
-#include "sim/search/shrink.h"
-#include "sim/search/shrink_parts.h"
+#include "sim/shrink/shrink.h"
+#include "sim/shrink/shrink_parts.h"
 
 namespace vesper::sim::turns_test {
 namespace {

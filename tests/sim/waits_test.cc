@@ -6,7 +6,7 @@
 
 #include "core/node/api/policy.h"
 #include "sim/scenario/parser.h"
-#include "sim/search/hunt.h"
+#include "sim/scenario/random/hunt.h"
 
 namespace vesper::sim::waits_test {
 namespace {

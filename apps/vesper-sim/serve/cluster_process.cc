@@ -5,6 +5,7 @@
 #include "apps/vesper-sim/result.h"
 #include "apps/vesper-sim/serve/messages.h"
 #include "apps/vesper-sim/serve/reduce.h"
+#include "apps/vesper-sim/verdict_lines.h"
 #include "sim/serve/control.h"
 
 namespace vesper::app {

@@ -9,6 +9,7 @@
 #include <cstring>
 
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/serve/control_socket.h"
 #include "apps/vesper-sim/serve/live_replay.h"
 #include "apps/vesper-sim/serve/member_socket.h"

@@ -7,7 +7,7 @@
 #include "sim/remarks/call_remark.h"
 #include "sim/run/runner.h"
 #include "sim/serve/inputs.h"
-#include "sim/service/injector.h"
+#include "sim/service/faults/injector.h"
 
 namespace vesper::app {
 

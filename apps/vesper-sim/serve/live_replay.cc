@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/mapped_file.h"
 #include "net/api/etcd/snapshot_form.h"
 #include "net/peers/address_book.h"

@@ -14,6 +14,7 @@
 #include <fstream>
 #include <utility>
 
+#include "apps/vesper-sim/clocks.h"
 #include "apps/vesper-sim/commands.h"
 #include "core/base/check.h"
 

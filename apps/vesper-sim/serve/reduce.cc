@@ -3,9 +3,10 @@
 #include <algorithm>
 #include <span>
 
+#include "apps/vesper-sim/clocks.h"
 #include "sim/scenario/parser.h"
 #include "sim/scenario/serializer.h"
-#include "sim/search/shrink_parts.h"
+#include "sim/shrink/shrink_parts.h"
 
 namespace vesper::app {
 

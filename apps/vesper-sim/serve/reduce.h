@@ -1,5 +1,5 @@
 // Reduces a failing scenario to the fewest faults with which the user's command still fails. Unlike
-// the runs of sim/search/shrink.h, each run here takes real seconds and is not deterministic. So a
+// the runs of sim/shrink/shrink.h, each run here takes real seconds and is not deterministic. So a
 // run that passes does not prove that its scenario cannot fail.
 #pragma once
 

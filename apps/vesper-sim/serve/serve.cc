@@ -11,8 +11,11 @@
 
 #include "apps/shell_word.h"
 #include "apps/vesper-sim/bad_input.h"
+#include "apps/vesper-sim/clocks.h"
+#include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/junit.h"
 #include "apps/vesper-sim/plan.h"
+#include "apps/vesper-sim/scenario_files.h"
 #include "apps/vesper-sim/serve/account.h"
 #include "apps/vesper-sim/serve/live_replay.h"
 #include "apps/vesper-sim/serve/reduce.h"

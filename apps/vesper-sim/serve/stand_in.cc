@@ -10,6 +10,7 @@
 
 #include "apps/shell_word.h"
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/serve/messages.h"
 #include "apps/vesper-sim/serve/program.h"
 #include "apps/vesperd/etcd/adapter.h"

@@ -14,6 +14,7 @@
 #include <list>
 
 #include "apps/shell_word.h"
+#include "apps/vesper-sim/clocks.h"
 #include "apps/vesper-sim/jobs.h"
 #include "apps/vesper-sim/result.h"
 #include "apps/vesper-sim/serve/messages.h"

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "apps/vesper-sim/clocks.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/serve/cluster_process.h"
 #include "net/loop/file_descriptor.h"

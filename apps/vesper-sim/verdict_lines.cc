@@ -1,0 +1,40 @@
+#include "apps/vesper-sim/verdict_lines.h"
+
+#include <fmt/format.h>
+
+#include "apps/vesper-sim/result.h"
+
+namespace vesper::app {
+
+std::string fail_line(const std::string& scenario, const sim::RunResult& result) {
+  const std::string found = result.found.empty() ? "" : fmt::format("found: {}\n", result.found);
+  const std::string line = result.line == 0 ? "" : fmt::format(" (line {})", result.line);
+  // The first remark of a strict run is its violation.
+  const bool is_told = result.violation == sim::kStrict && !result.remarks.empty();
+  const std::string remarks = remark_lines(std::span(result.remarks).subspan(is_told ? 1 : 0));
+  const std::string verdict =
+      is_undecided(result) ? fmt::format("UNDECIDED scenario={} seed={}", scenario, result.seed)
+                           : fmt::format("FAIL scenario={} seed={} violation={}", scenario,
+                                         result.seed, result.violation);
+  return fmt::format("{}: {}{}\n{}{} at={}s event={}", result.violation, result.detail, line,
+                     found + result.witnesses + result.explanation + remarks, verdict,
+                     seconds_text(result.at), result.event);
+}
+
+std::string remark_line(const sim::Remark& remark) {
+  if (remark.line == 0) return remark.kind + ": " + remark.text;
+  return fmt::format("{}: {} (line {})", remark.kind, remark.text, remark.line);
+}
+
+std::string remark_lines(std::span<const sim::Remark> remarks) {
+  std::string text;
+  for (const sim::Remark& remark : remarks) text += remark_line(remark) + '\n';
+  return text;
+}
+
+std::string seconds_text(Instant at) {
+  return fmt::format("{}.{:06}", at.nanoseconds() / 1'000'000'000,
+                     at.nanoseconds() / 1000 % 1'000'000);
+}
+
+}  // namespace vesper::app

@@ -1,0 +1,83 @@
+#include "sim/service/faults/fault_model.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "core/base/text.h"
+#include "sim/service/faults/call_fault.h"
+
+namespace vesper::sim {
+
+namespace {
+
+// Faults and errors that the user must aim by hand. The search (sim/serve/moves.cc) never plans
+// them.
+constexpr std::string_view kOnlyAimedFaults[] = {"reset",    "hold_request",  "hold_reply",
+                                                 "no_space", "leader_failed", "connection_lost"};
+
+bool names_fault(const std::vector<std::string>& names, std::string_view kind,
+                 std::string_view error) {
+  return std::ranges::any_of(names, [&](const std::string& each) {
+    return each == kind || (!error.empty() && each == error);
+  });
+}
+
+}  // namespace
+
+// Not `= default`, because clang 14 crashes on a defaulted comparison of a recursive type.
+bool FaultModel::operator==(const FaultModel& other) const {
+  return kinds == other.kinds && without == other.without && with == other.with &&
+         longest == other.longest && others == other.others;
+}
+
+bool FaultModel::permits(std::string_view kind, std::string_view error) const {
+  return !names_fault(without, kind, error) &&
+         (!kinds || names_fault(*kinds, kind, error) || names_fault(with, kind, error)) &&
+         std::ranges::all_of(others,
+                             [&](const FaultModel& each) { return each.permits(kind, error); });
+}
+
+bool FaultModel::asks_for(std::string_view kind, std::string_view error) const {
+  return names_fault(with, kind, error) || (kinds && names_fault(*kinds, kind, error)) ||
+         std::ranges::any_of(others,
+                             [&](const FaultModel& each) { return each.asks_for(kind, error); });
+}
+
+bool FaultModel::allows(std::string_view kind, bool is_rare, std::string_view error) const {
+  return permits(kind, error) && (!is_rare || asks_for(kind, error));
+}
+
+FaultModel FaultModel::combined_with(const FaultModel& other) const {
+  FaultModel both = *this;
+  if (other != FaultModel()) both.others.push_back(other);
+  if (other.longest) both.longest = std::min(*other.longest, longest.value_or(*other.longest));
+  return both;
+}
+
+std::optional<std::string> FaultModel::check_names(const std::vector<std::string>& known) const {
+  for (const auto& names : {kinds.value_or(std::vector<std::string>()), without, with}) {
+    for (const std::string& name : names) {
+      if (std::ranges::count(known, name) != 0) continue;
+      return fmt::format("{:?} is not a kind of fault: expected some of {}{}", name,
+                         fmt::join(known, ", "), suggestion(name, known));
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> check_call_model(const FaultModel& model) {
+  std::vector<std::string> names(std::begin(kCallFaultWords), std::end(kCallFaultWords));
+  names.insert(names.end(), std::begin(kCallErrorWords), std::end(kCallErrorWords));
+  if (auto wrong = model.check_names(names)) return wrong;
+  for (const std::string_view name : kOnlyAimedFaults) {
+    if (names_fault(model.with, name, {}) || (model.kinds && names_fault(*model.kinds, name, {}))) {
+      return fmt::format(
+          "the search never plans {:?}: aim it at a call yourself, with [[fault]] or /fault", name);
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace vesper::sim

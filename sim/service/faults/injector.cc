@@ -1,0 +1,315 @@
+#include "sim/service/faults/injector.h"
+
+#include <algorithm>
+
+#include "sim/service/server.h"
+
+namespace vesper::sim {
+
+namespace {
+
+constexpr std::size_t kFiredKept = 10'000;
+constexpr std::size_t kKeySetsCounted = 512;
+constexpr std::size_t kLeaseUsesKept = 128;
+// How long a fault outlasts a lease's TTL, so that the lease is revoked and a rival can act.
+constexpr Duration kRivalTime = Duration::seconds(2);
+
+std::string_view before_digits(std::string_view key) {
+  key = key.substr(0, 100);
+  const auto varies = [](char c) { return c < ' ' || c > '~' || (c >= '0' && c <= '9'); };
+  return key.substr(0, static_cast<std::size_t>(std::ranges::find_if(key, varies) - key.begin()));
+}
+
+// The part of a key before anything that looks like a generated id. An id may begin with letters,
+// so the whole word that has the first digit is cut off.
+std::string_view stable_prefix(std::string_view key) {
+  const std::string_view head = before_digits(key);
+  if (head == key) return key;
+  const std::size_t separator = head.find_last_of("/-_:.");
+  return head.substr(
+      0, (separator == std::string_view::npos ? head.find_last_not_of("abcdef") : separator) + 1);
+}
+
+bool any_starts_with(const auto& keys, std::string_view prefix) {
+  return prefix.empty() ||
+         std::ranges::any_of(keys, [&](const auto& key) { return key.starts_with(prefix); });
+}
+
+bool is_aimed_at(const CallFault& fault, const Target& target) {
+  const CallAim& aim = fault.aim;
+  return fits(fault, target.method) && (aim.test.empty() || aim.test == target.test) &&
+         (aim.client.empty() || aim.client == target.client) &&
+         any_starts_with(target.keys, aim.key);
+}
+
+// The leases that probably hold a lock: those that own the oldest key of a directory.
+std::set<kv::LeaseId> holders_among(const std::set<kv::LeaseId>& leases, const kv::Store& store) {
+  std::map<std::string, std::map<kv::Revision, kv::LeaseId>> queues;
+  for (const kv::LeaseId lease : leases) {
+    std::vector<kv::Record> keys;
+    kv::Work work(8);
+    store.list_keys(lease, work, keys);
+    for (const kv::Record& each : keys)
+      queues[std::string(each.key().substr(0, each.key().rfind('/')))][each.fields().created] =
+          lease;
+  }
+  std::set<kv::LeaseId> holders;
+  for (const auto& [directory, queue] : queues) holders.insert(queue.begin()->second);
+  return holders;
+}
+
+}  // namespace
+
+Duration usual_length(CallFault::Kind kind, Duration lease_time) {
+  using enum CallFault::Kind;
+  if (kind == kLoseRequest || kind == kLoseReply || kind == kReset) return {};
+  if (kind == kError || kind == kErrorReply || kind == kEndLease) return {};
+  if (kind == kLateRequest || kind == kLateWatch || kind == kLagMember || kind == kRestartMember)
+    return Duration::seconds(1);
+  if (kind == kCutMember) return Duration::seconds(20);
+  if (kind == kOutage) return Duration::seconds(12);
+  if (kind == kRestore) return Duration::seconds(3);
+  if (kind == kCompact) return Duration::milliseconds(300);
+  return kind == kWithholdKeepAlives ? lease_time : lease_time + kRivalTime;
+}
+
+// --- Aiming ---
+
+void Injector::limit_faults(const FaultModel& model) {
+  const bool narrows_run = has_test() && model_of_run_;
+  model_ = std::make_shared<FaultModel>(narrows_run ? model_of_run_->combined_with(model) : model);
+  if (!has_test()) model_of_run_ = model_;
+}
+
+void Injector::count(Target& target) {
+  Counts& counts = counts_[{test_, target.method}];
+  target.nth = target.nth_of_method = ++counts.all;
+  if (target.keys.empty() || counts.by_keys.size() == kKeySetsCounted) return;
+  std::set<std::string> heads;
+  for (const std::string_view key : target.keys) heads.emplace(before_digits(key));
+  ++counts.by_keys[heads];
+  target.prefix = stable_prefix(target.keys.front());
+  if (target.prefix.empty()) return;
+  target.nth = 0;
+  for (const auto& [keys, calls] : counts.by_keys)
+    target.nth += any_starts_with(keys, target.prefix) ? calls : 0;
+}
+
+std::optional<Injector::Hit> Injector::aim(Target target) {
+  if (target.method.empty() || target.client == kOperatorName) return std::nullopt;
+  if (target.lease != 0) on_lease(target.lease, target.client);
+  if (may_restore()) backups_.update(cluster_.world);
+  target.test = test_;
+  std::optional<Hit> hit;
+  for (std::size_t place = 0; place < listed_.size(); ++place) {
+    Listed& each = listed_[place];
+    if (is_aimed_at(each.fault, target) && ++each.seen == each.fault.aim.nth && !hit)
+      hit = {each.fault, target, place};
+  }
+  if (chooser_) count(target);
+  if (chooser_ && !hit) {
+    target.at = cluster_.world.now();
+    target.model = model_;
+    target.lease_time = leases_of(target).longest;
+    const std::optional<FaultChoice> choice = chooser_(target);
+    if (choice && fits(choice->kind, target.method)) hit = {choice->at(target), target};
+  }
+  if (hit) hit->target.keys.clear();
+  return hit;
+}
+
+std::optional<Duration> Injector::fire(const Hit& hit, bool has_committed) {
+  using enum CallFault::Kind;
+  const auto& [fault, target, listed] = hit;
+  const Leases leases = leases_of(target);
+  const Duration lasts = fault.length.value_or(usual_length(fault.kind, leases.longest));
+  FiredFault fired{fault,         cluster_.world.now(), tell_of(fault, lasts, has_committed),
+                   target.client, target.call,          lasts};
+  if ((fault.kind == kWithholdKeepAlives || fault.kind == kEndLease) && leases.ids.empty())
+    return std::nullopt;
+  if (fault.kind == kRestore && !backups_.can_restore(revision())) return std::nullopt;
+  if (fault.kind >= kHoldRequest && fault.kind <= kStallReply && !leases.ids.empty()) {
+    withhold(leases, lasts);
+    fired.sentence += ", as were the keep-alives";
+  }
+  if (listed) listed_[*listed].has_fired = true;
+  fired.is_asked_for = listed && listed_[*listed].is_asked_for;
+  ++cluster_.world.counts().faults;
+  note(target.client, target.member, fired.sentence, lasts, target.call);
+  if (fired_.size() < kFiredKept) fired_.push_back(fired);
+  if (listener_) listener_(fired);
+  const NodeId member = target.member;
+  if (fault.kind == kWithholdKeepAlives) {
+    withhold(leases, fault.length);
+    // The fault has an effect only if the lease expires. Clients renew after a third of the TTL, so
+    // an expiry takes at least two thirds of the TTL. So count the fault as effective if the lease
+    // still exists shortly before then. A lease that is gone sooner was revoked.
+    if (!fault.length) {
+      cluster_.world.after(lasts * 3 / 5, [this, lease = leases.ids[0], confirm = await_effect()] {
+        if (is_withheld(lease)) confirm();
+      });
+    }
+  } else if (fault.kind == kLagMember) {
+    lags_[member].on_stale_read = await_effect();
+    wait(lasts, [this, member] { lags_[member].on_stale_read = nullptr; });
+  } else if (fault.kind == kCutMember || fault.kind == kRestartMember || fault.kind == kOutage) {
+    // Use a separate event, because this code may be running inside the member's turn.
+    cluster_.world.after(
+        {}, [this, kind = fault.kind, member, lasts] { strike_members(kind, member, lasts); });
+  } else if (fault.kind == kRestore) {
+    cluster_.world.after({}, [this, lasts] { restore(lasts); });
+  }
+  return lasts;
+}
+
+Injector::Then Injector::await_effect() {
+  fired_.back().is_idle = true;
+  return [this, place = fired_.size() - 1] { fired_[place].is_idle = false; };
+}
+
+void Injector::note(const std::string& client, NodeId member, const std::string& text,
+                    Duration lasts, std::uint64_t call) const {
+  const World& world = cluster_.world;
+  world.note(member, [&] { return "fault of " + client + ": " + text; });
+  world.audience().tell<&WorldObserver::on_call_step>(
+      world.now(), CallStep{call, CallStep::Noted{text, lasts}, client});
+}
+
+std::vector<CallFault> Injector::unfired() const {
+  std::vector<CallFault> faults;
+  for (const Listed& each : listed_) {
+    if (!each.has_fired) faults.push_back(each.fault);
+  }
+  return faults;
+}
+
+// --- Waiting ---
+
+void Injector::wait(std::optional<Duration> most, Then then, std::function<bool()> is_over) {
+  waits_.push_back({most ? cluster_.world.now() + *most : Instant::never(), std::move(then),
+                    std::move(is_over)});
+  if (most) cluster_.world.after(*most, [this] { end_waits(); });
+  end_waits();
+}
+
+void Injector::end_waits() {
+  if (waits_.empty()) return;
+  waits_.remove_if([this](const Wait& each) {
+    const bool ends =
+        is_stopped_ || each.until <= cluster_.world.now() || (each.is_over && each.is_over());
+    if (ends) cluster_.world.after({}, each.then);
+    return ends;
+  });
+}
+
+void Injector::calm() {
+  for (Listed& each : listed_) {
+    if (each.is_asked_for) each.seen = each.fault.aim.nth;
+  }
+  for (Wait& each : waits_) each.until = cluster_.world.now();
+  end_waits();
+}
+
+void Injector::stop() {
+  is_stopped_ = true;
+  heal();
+  end_waits();
+}
+
+// --- Links ---
+
+bool Injector::set_link(const ClientLink& link, ClientLink::Fault fault, bool is_on) {
+  if (has(link, fault) == is_on) return false;
+  is_on ? void(links_.insert({link, fault})) : void(links_.erase({link, fault}));
+  ++cluster_.world.counts().faults;
+  note(link.client, link.member,
+       (link.is_to_client ? "the link from " : "the link to ") + name_of(link.member) +
+           (is_on ? " is " : " is no longer ") +
+           (fault == ClientLink::Fault::kCut ? "cut" : "clogged"));
+  end_waits();
+  return true;
+}
+
+bool Injector::heal() {
+  const auto all = links_;
+  for (const auto& [link, fault] : all) set_link(link, fault, false);
+  return !all.empty();
+}
+
+void Injector::cut_off(const std::string& client, ClientLink::Fault fault, Duration length) {
+  note(client, NodeId(), "is cut off from all members", length);
+  for (NodeId member; member.value() < cluster_.servers.size(); member = member.next()) {
+    for (const bool is_to_client : {false, true}) {
+      wait(length, [this, one = *links_.insert({{client, member, is_to_client}, fault})] {
+        links_.extract(one);
+        end_waits();
+      });
+    }
+  }
+}
+
+bool Injector::connects(const std::string& client, NodeId member) const {
+  return std::ranges::none_of(links_, [&](const auto& each) {
+    return each.first.client == client && each.first.member == member;
+  });
+}
+
+// --- Leases ---
+
+const kv::Store* Injector::newest_store() const {
+  const kv::Store* newest = nullptr;
+  const auto changes = [](const kv::Store* of) {
+    return of->keys().revision() + of->leases().revision();
+  };
+  for (const kv::Store* each : running_stores()) {
+    if (newest == nullptr || changes(each) > changes(newest)) newest = each;
+  }
+  return newest;
+}
+
+void Injector::on_lease(kv::LeaseId lease, const std::string& client) {
+  lease_uses_.remove({lease, client});
+  lease_uses_.emplace_back(lease, client);
+  if (lease_uses_.size() > kLeaseUsesKept) lease_uses_.pop_front();
+}
+
+// The leases that a fault at this call acts on. For a real program, a connection does not identify
+// a client: etcd's Go client uses several connections, and gRPC for Python shares one among rivals.
+// So for real programs, the leases that hold locks are the best guess.
+Injector::Leases Injector::leases_of(const Target& target) const {
+  const kv::Store* const store = newest_store();
+  if (store == nullptr) return {};
+  const bool is_of_lease = target.lease != 0 && target.method.starts_with("Lease");
+  std::set<kv::LeaseId> all;
+  std::set<kv::LeaseId> chosen;
+  for (const auto& [lease, client] : lease_uses_) {
+    if (!store->lease(lease) || (is_of_lease && lease != target.lease)) continue;
+    all.insert(lease);
+    if (client == target.client) chosen.insert(lease);
+  }
+  if (const auto holders = target.is_outside ? holders_among(all, *store) : chosen;
+      !holders.empty()) {
+    std::erase_if(chosen, [&](kv::LeaseId lease) { return !holders.contains(lease); });
+    if (chosen.empty()) chosen = holders;
+  }
+  constexpr std::int64_t kDay = std::int64_t{24} * 3600;
+  std::int64_t seconds = 0;
+  for (const kv::LeaseId lease : chosen) seconds = std::max(seconds, store->lease(lease)->seconds);
+  return {{chosen.begin(), chosen.end()}, Duration::seconds(std::min(seconds, kDay))};
+}
+
+void Injector::withhold(const Leases& leases, std::optional<Duration> length) {
+  for (const kv::LeaseId lease : leases.ids) {
+    withheld_.insert(lease);
+    const auto release = [this, lease] {
+      withheld_.extract(lease);
+      end_waits();
+    };
+    wait(length, release, [this, lease, length] {
+      const kv::Store* const store = length ? nullptr : newest_store();
+      return store != nullptr && !store->lease(lease);
+    });
+  }
+}
+
+}  // namespace vesper::sim
