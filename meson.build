@@ -13,7 +13,7 @@ project('vesper', 'cpp',
 cpp = meson.get_compiler('cpp')
 add_project_arguments(
   cpp.get_supported_arguments('-Wconversion', '-Wsign-conversion', '-Wshadow', '-Wnon-virtual-dtor',
-                              '-Wno-missing-field-initializers'),
+                              '-Wno-missing-field-initializers', '-Werror=switch'),
   language: 'cpp')
 
 # A unity build includes files by their full path. Programs must not depend on where they were built.

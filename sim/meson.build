@@ -58,7 +58,7 @@ sim_check_sources = files(
 sim_cold_sources = files(
   'check/explain/consensus.cc', 'check/explain/explainer.cc', 'check/explain/machines.cc', 'check/explain/network.cc',
   'check/meanings.cc', 'faults/verbs/by_client.cc', 'faults/by_name.cc', 'faults/verbs/clients.cc', 'faults/disasters.cc',
-  'faults/links.cc', 'scenario/call_fault_reader.cc', 'scenario/disaster_rules.cc', 'scenario/knobs.cc',
+  'faults/links.cc', 'faults/nodes.cc', 'scenario/call_fault_reader.cc', 'scenario/disaster_rules.cc', 'scenario/knobs.cc',
   'scenario/parser.cc', 'scenario/random_reader.cc', 'scenario/reader.cc', 'scenario/rewriter.cc', 'scenario/rules.cc',
   'scenario/scenario.cc', 'scenario/scripted_calls.cc', 'scenario/serializer.cc', 'scenario/unused_keys.cc',
   'scenario/world_config.cc', 'scenario/random/hunt_episodes.cc', 'scenario/random/hunt_faults.cc',

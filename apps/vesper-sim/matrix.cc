@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <span>
 
 #include "apps/vesper-sim/watch.h"
 #include "core/base/json_object.h"
@@ -12,63 +11,21 @@ namespace vesper::app {
 
 namespace {
 
-constexpr sim::Mark kFaultMarks[] = {"crash",
-                                     "death in the middle of a turn",
-                                     "death at a disk's operation",
-                                     "pause",
-                                     "node slowed",
-                                     "state altered on purpose",
-                                     "partition",
-                                     "one direction cut",
-                                     "link clogged",
-                                     "frame lost",
-                                     "frame lost in a burst",
-                                     "frame repeated",
-                                     "frame held back",
-                                     "corrupted frame ignored",
-                                     "frame of the past replayed",
-                                     "client's request lost",
-                                     "client's answer lost",
-                                     "clock drift",
-                                     "clock leapt ahead",
-                                     "clock stood still",
-                                     "disk slowed",
-                                     "disk stalled",
-                                     "disk full",
-                                     "disk wiped",
-                                     "disk damaged",
-                                     "sync failed",
-                                     "disk error: read",
-                                     "disk error: write",
-                                     "disk error: create",
-                                     "disk error: rename",
-                                     "disk error: sync",
-                                     "write misdirected",
-                                     "write lost",
-                                     "file's name lost",
-                                     "removed file came back"};
-constexpr sim::Mark kRepairMarks[] = {"torn tail cut", "entries truncated", "snapshot installed",
-                                      "doubt over: repaired"};
-constexpr sim::Mark kRefusalMarks[] = {"answer: no room", "wiped node refused",
-                                       "damaged directory refused"};
-constexpr sim::Mark kStopMarks[] = {"node with a wrong state stopped",
-                                    "node stopped by a disk's error"};
-
-bool has_any_mark(const sim::RunResult& run, std::span<const sim::Mark> marks) {
-  return std::any_of(marks.begin(), marks.end(),
-                     [&](sim::Mark mark) { return run.marks[mark] > 0; });
+bool has_mark_with(unsigned use, const sim::RunResult& run) {
+  return std::ranges::any_of(sim::Mark::all_with(use),
+                             [&](sim::Mark mark) { return run.marks[mark] > 0; });
 }
 
 }  // namespace
 
 FaultMatrix::FaultMatrix() {
-  for (const sim::Mark fault : kFaultMarks) rows_.push_back({fault});
+  for (const sim::Mark fault : sim::Mark::all_with(sim::mark_use::kFault)) rows_.push_back({fault});
 }
 
 void FaultMatrix::add(const sim::RunResult& run) {
-  const bool has_repaired = has_any_mark(run, kRepairMarks);
-  const bool has_refused = has_any_mark(run, kRefusalMarks);
-  const bool has_stopped = has_any_mark(run, kStopMarks) || !run.stuck.empty();
+  const bool has_repaired = has_mark_with(sim::mark_use::kRepair, run);
+  const bool has_refused = has_mark_with(sim::mark_use::kRefusal, run);
+  const bool has_stopped = has_mark_with(sim::mark_use::kStop, run) || !run.stuck.empty();
   for (Row& row : rows_) {
     if (run.marks[row.fault] == 0) continue;
     row.times += run.marks[row.fault];
@@ -86,8 +43,8 @@ std::string FaultMatrix::report() const {
   std::string text = fmt::format(kLine, "fault", "times", "runs", "masked", "repaired", "refused",
                                  "stopped", "failed");
   for (const Row& row : rows_) {
-    text += fmt::format(kLine, sim::kMarkNames[row.fault.place()], row.times, row.runs, row.masked,
-                        row.repaired, row.refused, row.stopped, row.failed);
+    text += fmt::format(kLine, row.fault.name(), row.times, row.runs, row.masked, row.repaired,
+                        row.refused, row.stopped, row.failed);
   }
   return text;
 }
@@ -96,7 +53,7 @@ std::string FaultMatrix::json() const {
   JsonObject json({.is_spaced = true});
   json.object("faults");
   for (const Row& row : rows_) {
-    json.object(sim::kMarkNames[row.fault.place()]).add("times", row.times).add("runs", row.runs);
+    json.object(row.fault.name()).add("times", row.times).add("runs", row.runs);
     json.add("masked", row.masked).add("repaired", row.repaired).add("refused", row.refused);
     json.add("stopped", row.stopped).add("failed", row.failed).end();
   }

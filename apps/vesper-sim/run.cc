@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdio>
 #include <filesystem>
 
@@ -52,36 +51,15 @@ class TraceFile final : public sim::TraceSink {
 
 // The summary of a run; its trace has the details.
 void print_story(const sim::RunResult& result) {
-  using sim::Mark;
-  constexpr std::array kTold = {Mark("leader elected"),
-                                Mark("crash"),
-                                Mark("pause"),
-                                Mark("partition"),
-                                Mark("one direction cut"),
-                                Mark("link clogged"),
-                                Mark("transfer done"),
-                                Mark("change of members done"),
-                                Mark("clock leapt ahead"),
-                                Mark("clock stood still"),
-                                Mark("disk full"),
-                                Mark("disk stalled"),
-                                Mark("disk damaged"),
-                                Mark("write lost"),
-                                Mark("disk wiped"),
-                                Mark("node in doubt about its log"),
-                                Mark("doubt over: repaired"),
-                                Mark("damaged directory refused"),
-                                Mark("snapshot installed"),
-                                Mark("entries truncated")};
   const sim::WorldCounts& counts = result.counts;
   fmt::print("happened: {} of {} operations succeeded", counts.successes + counts.store_successes,
              counts.operations);
   if (counts.store_refusals > 0)
     fmt::print(", {} were rightly refused by the store", counts.store_refusals);
   if (counts.served > 0) fmt::print(", successful calls of the service {}", counts.served);
-  for (const Mark mark : kTold) {
+  for (const sim::Mark mark : sim::Mark::all_with(sim::mark_use::kSummary)) {
     if (result.marks[mark] == 0) continue;
-    fmt::print(", {} {}", sim::kMarkNames[mark.place()], result.marks[mark]);
+    fmt::print(", {} {}", mark.name(), result.marks[mark]);
   }
   if (counts.missed_transfers > 0)
     fmt::print(", transfer won by another node {}", counts.missed_transfers);

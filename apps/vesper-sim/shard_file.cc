@@ -112,7 +112,9 @@ std::string header_line(const ShardHeader& header) {
     json.object().add("name", scenario.name).add("hash", hash_digits(scenario.hash)).end();
   json.end().add("shard", header.shard.index).add("shards", header.shard.count);
   if (header.strict) json.add("strict", true);
-  json.add("runs", header.whole().part(header.shard).size()).add("marks", sim::kMarkNames);
+  json.add("runs", header.whole().part(header.shard).size()).array("marks");
+  for (const sim::MarkRow& mark : sim::kMarkRows) json.element(mark.name);
+  json.end();
   return sealed(json);
 }
 

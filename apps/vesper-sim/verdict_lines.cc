@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "apps/vesper-sim/result.h"
+#include "apps/vesper-sim/watch.h"
 
 namespace vesper::app {
 

@@ -1,16 +1,21 @@
 // An action is what a step of a scenario does. Each action is a struct with
 //   kWord    its name in scenario files, what it does, and an example of its keys
+//   kTraits  what the rest of the simulator must know about it (traits.h)
 //   keys     its keys, for code that reads, writes or draws them: needs(key, member) if required,
 //            may(key, member) if optional
-//   check    rules for its values beyond the form of each value, if there are any
 // and one of
 //   run      changes the world; false: not possible yet, for example because there is no leader
-//            (for other reasons, see waits_for_state in list.h)
 //   strike   the same for each node that the step names (OnNodes), or for each direction from a to
 //            b (OnLinks)
 //   decide   decides what happens to the message that triggers the step
-// A fault that can end by itself (the key `for`) also has
-//   undo     with the arguments of run or strike
+// An action has these only if it needs them:
+//   check     rules for its values beyond the form of each value
+//   undo      ends the fault, with the arguments of run or strike. This adds the key `for`
+//   calm      what the step `calm` does about this fault on each node. Without this member, `calm`
+//             calls the `undo` of an action with default values on each node, struck or not
+//   obstacle  says what `run` waits for, if that can be something else than a node or a leader.
+//             Such an action is tried again after every event
+//   is_futile whether the step would change nothing, if the world reports a fault even then
 // list.h has all actions. Other code names a single action only if it treats that one differently.
 #pragma once
 
@@ -20,6 +25,7 @@
 #include <vector>
 
 #include "sim/faults/stage.h"
+#include "sim/faults/traits.h"
 #include "sim/faults/values.h"
 
 namespace vesper::sim {

@@ -9,6 +9,8 @@ namespace vesper::sim::actions {
 struct Snapshot : OnNodes {
   static constexpr ActionWord kWord{"snapshot", "saves a backup of a node under the step's name",
                                     "node = \"leader\"\nname = \"backup\""};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kTargets, InNemesis::kNever, Sends::kLater, EndedBy());
 
   std::optional<RuleProblem> check() const;
   bool run(Stage& stage, const std::vector<NodeId>& on) const;
@@ -18,6 +20,7 @@ struct Restore : OnNodes {
   static constexpr ActionWord kWord{"restore",
                                     "gives initial members new directories from a backup",
                                     "node = \"all\"\nfrom = \"backup\""};
+  static constexpr auto kTraits = ActionTraits::disaster();
   std::string from;   // the name of the `snapshot` step that saved the backup
   std::string token;  // the cluster token; if empty, the original cluster's token is used
   bool bump_revision = true;
@@ -31,15 +34,22 @@ struct Restore : OnNodes {
     visitor.may(KeyWord{"start", "starts the nodes afterwards"}, start);
   }
   bool run(Stage& stage, const std::vector<NodeId>& on) const;
+  std::string obstacle(const Stage& /*stage*/, std::size_t /*step*/) const {
+    return "the step \"" + from + "\" has saved no backup";
+  }
   bool operator==(const Restore&) const = default;
 };
 
 struct ForceNewCluster : OnNodes {
   static constexpr ActionWord kWord{
       "force-new-cluster", "a node restarts as the only member of a new cluster", "node = \"n0\""};
+  static constexpr auto kTraits = ActionTraits::disaster();
 
   std::optional<RuleProblem> check() const;
   bool run(Stage& stage, const std::vector<NodeId>& on) const;
+  std::string obstacle(const Stage& /*stage*/, std::size_t /*step*/) const {
+    return "its node has no directory of a cluster";
+  }
 };
 
 }  // namespace vesper::sim::actions

@@ -1,6 +1,8 @@
 // Actions on disks.
 #pragma once
 
+#include <algorithm>
+
 #include "core/storage/disk.h"
 #include "sim/faults/action.h"
 #include "sim/world/config.h"
@@ -10,6 +12,8 @@ namespace vesper::sim::actions {
 struct FailSync : OnNodes {
   static constexpr ActionWord kWord{"fail-sync", "the next fsync of the WAL fails",
                                     "node = \"leader\""};
+  static constexpr auto kTraits = ActionTraits::fault(Endangers::kTargets, InNemesis::kNever,
+                                                      Sends::kLater, EndedBy("restart"));
 
   void strike(Stage& stage, NodeId node) const {
     if (!stage.world.is_up(node)) return;
@@ -20,6 +24,8 @@ struct FailSync : OnNodes {
 struct Disk : OnNodes {
   static constexpr ActionWord kWord{"disk", "sets the speed of a disk",
                                     "node = \"leader\"\nsync = \"50ms\""};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kTargets, InNemesis::kByDefault, Sends::kLater, EndedBy());
   DelaySpec sync;
   // The share of operations that take longer, and how much longer.
   std::optional<Range<Parts>> spikes;
@@ -52,6 +58,7 @@ struct Disk : OnNodes {
 
 struct DiskRoom : OnNodes {
   static constexpr ActionWord kWord{"disk-room", "a disk has free space again", "node = \"n1\""};
+  static constexpr auto kTraits = ActionTraits::ending(Sends::kLater);
 
   void strike(Stage& stage, NodeId node) const { stage.world.set_disk_room(node, std::nullopt); }
 };
@@ -59,6 +66,8 @@ struct DiskRoom : OnNodes {
 struct DiskFull : OnNodes {
   static constexpr ActionWord kWord{"disk-full", "a disk has only `room` bytes of free space",
                                     "node = \"n1\"\nroom = 4096"};
+  static constexpr auto kTraits = ActionTraits::fault(Endangers::kTargets, InNemesis::kByDefault,
+                                                      Sends::kLater, EndedBy("disk-room"));
   Range<std::uint64_t> room;
   bool in_place = false;  // writes inside files use space too
 
@@ -77,6 +86,7 @@ struct DiskFull : OnNodes {
 struct DiskMend : OnNodes {
   static constexpr ActionWord kWord{"disk-mend", "ends disk-stall and disk-error",
                                     "node = \"all\""};
+  static constexpr auto kTraits = ActionTraits::ending(Sends::kLater);
 
   void strike(Stage& stage, NodeId node) const { stage.world.mend_disk(node); }
 };
@@ -84,6 +94,8 @@ struct DiskMend : OnNodes {
 struct DiskStall : OnNodes {
   static constexpr ActionWord kWord{"disk-stall", "a disk does not answer until disk-mend",
                                     "node = \"leader\"\nlane = \"log\""};
+  static constexpr auto kTraits = ActionTraits::fault(Endangers::kTargets, InNemesis::kByDefault,
+                                                      Sends::kLater, EndedBy("disk-mend"));
   std::optional<storage::DiskLane> lane;  // nullopt: both
 
   void keys(auto& visitor) {
@@ -92,12 +104,21 @@ struct DiskStall : OnNodes {
   }
   void strike(Stage& stage, NodeId node) const { stage.world.stall_disk(node, lane); }
   void undo(Stage& stage, NodeId node) const { DiskMend().strike(stage, node); }
+  bool is_futile(const Stage& stage, const std::vector<NodeId>& on) const {
+    return std::ranges::all_of(on, [&](NodeId node) {
+      const SimDisk& disk = stage.world.disk(node);
+      return disk.is_stalled(lane.value_or(storage::DiskLane::kLog)) &&
+             disk.is_stalled(lane.value_or(storage::DiskLane::kBackground));
+    });
+  }
   bool operator==(const DiskStall&) const = default;
 };
 
 struct DiskError : OnNodes {
   static constexpr ActionWord kWord{"disk-error", "the next operation of this kind fails",
                                     "node = \"leader\"\noperation = \"write\""};
+  static constexpr auto kTraits = ActionTraits::fault(
+      Endangers::kTargets, InNemesis::kByDefault, Sends::kLater, EndedBy("disk-mend", "restart"));
   DiskOperation operation = DiskOperation::kRead;
   bool lasting = false;  // every such operation from now on
 
@@ -116,6 +137,8 @@ struct DiskError : OnNodes {
 struct Damage : OnNodes {
   static constexpr ActionWord kWord{"damage", "corrupts data on a disk",
                                     "node = \"n1\"\npart = \"record\""};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kTargets, InNemesis::kOnRequest, Sends::kLater, EndedBy());
   DamagePart part = DamagePart::kRecord;  // no effect if the disk has no such part
 
   void keys(auto& visitor) {
@@ -140,6 +163,8 @@ struct Damage : OnNodes {
 struct Wipe : OnNodes {
   static constexpr ActionWord kWord{"wipe", "a node crashes and loses all data on its disk",
                                     "node = \"n1\""};
+  static constexpr auto kTraits = ActionTraits::fault(Endangers::kTargets, InNemesis::kNever,
+                                                      Sends::kLater, EndedBy("restart"));
   bool keeps_running = false;
 
   void keys(auto& visitor) {
@@ -150,6 +175,13 @@ struct Wipe : OnNodes {
   bool operator==(const Wipe&) const = default;
   void strike(Stage& stage, NodeId node) const { stage.world.wipe(node, keeps_running); }
   void undo(Stage& stage, NodeId node) const { stage.world.restart(node); }
+  // Calm::run restarts the process last, when its machine is healthy again.
+  static void calm(Stage& /*stage*/, NodeId /*node*/) {}
+  bool is_futile(const Stage& stage, const std::vector<NodeId>& on) const {
+    return std::ranges::all_of(on, [&](NodeId node) {
+      return !stage.world.is_up(node) && stage.world.disk(node).used() == 0;
+    });
+  }
 };
 
 }  // namespace vesper::sim::actions

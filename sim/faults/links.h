@@ -23,6 +23,8 @@ namespace vesper::sim::actions {
 struct Partition : OnNodes {
   static constexpr ActionWord kWord{"partition", "messages between different groups are lost",
                                     "groups = [[\"leader\", \"n1\"], [\"rest\"]]"};
+  static constexpr auto kTraits = ActionTraits::fault(Endangers::kTargets, InNemesis::kByDefault,
+                                                      Sends::kLater, EndedBy("heal"));
   std::vector<std::vector<Selector>> groups;
   std::vector<PartitionShape> shapes;  // the seed leaves one of them
   std::optional<LostMessages> loses;
@@ -44,6 +46,7 @@ struct Partition : OnNodes {
 
 struct Heal : NoKeys {
   static constexpr ActionWord kWord{"heal", "ends every partition, cut and clog", ""};
+  static constexpr auto kTraits = ActionTraits::ending(Sends::kLater);
 
   bool run(Stage& stage) const;
 };
@@ -52,6 +55,8 @@ struct Heal : NoKeys {
 struct Cut : OnLinks {
   static constexpr ActionWord kWord{"cut", "all messages in one direction are lost",
                                     "from = \"leader\"\nto = \"rest\""};
+  static constexpr auto kTraits = ActionTraits::fault(Endangers::kTargets, InNemesis::kByDefault,
+                                                      Sends::kLater, EndedBy("mend", "heal"));
 
   void strike(Stage& stage, NodeId a, NodeId b) const {
     stage.cuts_of_steps.emplace(a, b);
@@ -65,6 +70,7 @@ struct Cut : OnLinks {
 
 struct Mend : OnLinks {
   static constexpr ActionWord kWord{"mend", "ends a cut", "from = \"n0\"\nto = \"rest\""};
+  static constexpr auto kTraits = ActionTraits::ending(Sends::kLater);
 
   void strike(Stage& stage, NodeId a, NodeId b) const { Cut().undo(stage, a, b); }
 };
@@ -72,6 +78,8 @@ struct Mend : OnLinks {
 struct Clog : OnLinks {
   static constexpr ActionWord kWord{"clog", "all messages in one direction wait until unclog",
                                     "from = \"leader\"\nto = \"rest\""};
+  static constexpr auto kTraits = ActionTraits::fault(Endangers::kTargets, InNemesis::kByDefault,
+                                                      Sends::kLater, EndedBy("unclog", "heal"));
 
   void strike(Stage& stage, NodeId a, NodeId b) const { stage.world.clog(a, b); }
   void undo(Stage& stage, NodeId a, NodeId b) const { stage.world.unclog(a, b); }
@@ -81,6 +89,7 @@ struct Unclog : OnLinks {
   static constexpr ActionWord kWord{"unclog",
                                     "ends a clog: all waiting messages arrive at once, in order",
                                     "from = \"n0\"\nto = \"rest\""};
+  static constexpr auto kTraits = ActionTraits::ending(Sends::kLater);
 
   void strike(Stage& stage, NodeId a, NodeId b) const { stage.world.unclog(a, b); }
 };
@@ -118,6 +127,8 @@ struct LinkChanges {
 struct Link : OnLinks, LinkChanges {
   static constexpr ActionWord kWord{"link", "changes the settings of one direction",
                                     "from = \"n0\"\nto = \"n1\"\ndrop = 0.2"};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kTargets, InNemesis::kByDefault, Sends::kLater, EndedBy());
 
   void keys(auto& visitor) {
     OnLinks::keys(visitor);
@@ -131,6 +142,8 @@ struct Link : OnLinks, LinkChanges {
 
 struct Network : LinkChanges {
   static constexpr ActionWord kWord{"network", "changes the settings of all links", "drop = 0.2"};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kEverything, InNemesis::kByDefault, Sends::kLater, EndedBy());
 
   std::optional<RuleProblem> check() const { return check_any(kWord.name); }
   bool run(Stage& stage) const;

@@ -23,6 +23,51 @@ constexpr bool kCanEnd = requires {
 template <class Each>
 constexpr bool kIsByClient = std::is_same_v<Each, actions::ByClient>;
 
+template <class Each>
+constexpr bool kHasObstacle = requires {
+  &Each::obstacle;
+};
+
+template <class Each>
+void calm_fault(Stage& stage, NodeId node) {
+  if constexpr (requires { &Each::calm; }) {
+    Each::calm(stage, node);
+  } else if constexpr (requires { Each().undo(stage, node); }) {
+    Each().undo(stage, node);
+  }
+}
+
+template <class Each>
+constexpr bool is_ending_named(std::string_view name) {
+  if constexpr (Each::kTraits.role == ActionTraits::Role::kEnding) {
+    return Each::kWord.name == name;
+  } else {
+    return false;
+  }
+}
+
+// What is derived from the alternatives of Action.
+template <class Variant>
+struct ActionList;
+template <class... Each>
+struct ActionList<std::variant<Each...>> {
+  // An error in this line means that an action lacks its kTraits (traits.h).
+  static constexpr const ActionTraits* kTraits[] = {&Each::kTraits...};
+
+  static constexpr bool has_all_endings() {
+    for (const ActionTraits* traits : kTraits) {
+      for (const std::string_view name : traits->ended_by.names) {
+        if (!name.empty() && !(is_ending_named<Each>(name) || ...)) return false;
+      }
+    }
+    return true;
+  }
+  static void calm(Stage& stage, NodeId node) { (calm_fault<Each>(stage, node), ...); }
+};
+using AllActions = ActionList<Action>;
+static_assert(AllActions::has_all_endings(),
+              "an EndedBy names an action that does not exist, or is no ActionTraits::ending");
+
 // The action has just struck these nodes: none, one, or the ends of a link.
 template <class Each, class... Nodes>
 void plan_ending(const Each& action, Stage& stage, Nodes... nodes) {
@@ -133,13 +178,7 @@ bool Calm::run(Stage& stage) const {
       if (!world.is_clock_as_usual(node)) world.change_clock(node, {.stands_still = false});
       continue;
     }
-    world.end_clone(node);
-    world.forward_old_addresses(node);
-    world.mend_disk(node);
-    world.calm_clock(node);
-    world.slow_down(node, Duration());
-    world.set_disk(node, own_or(calm.disks, node, calm.disk));
-    world.set_disk_room(node, std::nullopt);
+    AllActions::calm(stage, node);
     // A node that stopped itself restarts as after a crash.
     if (world.is_up(node) && world.has_stopped(node)) world.crash(node);
     if (!world.is_up(node)) world.restart(node);
@@ -169,6 +208,10 @@ const ActionWord& word_of(const Action& action) {
       action);
 }
 
+const ActionTraits& traits_of(const Action& action) {
+  return *AllActions::kTraits[action.index()];
+}
+
 const OnNodes* nodes_of(const Action& action) {
   return std::visit(
       [](const auto& each) -> const OnNodes* {
@@ -186,37 +229,24 @@ bool decides_on_messages(const Action& action) {
 }
 
 bool sends_at_once(const Action& action) {
-  return node::is_any_of<actions::Transfer, actions::Timeout, actions::Resume, actions::Restart,
-                         actions::RaiseVersion, actions::Calm>(action);
+  return traits_of(action).sends == Sends::kAtOnce;
 }
 
 bool is_disaster(const Action& action) {
-  return node::is_any_of<actions::Restore, actions::ForceNewCluster>(action);
+  return traits_of(action).role == ActionTraits::Role::kDisaster;
 }
 
 bool makes_calls(const Action& action) {
-  using namespace actions;
-  return node::is_any_of<Put, Get, Clients, ByClient>(action);
+  return traits_of(action).role == ActionTraits::Role::kCall;
 }
 
 bool is_fault(const Action& action) {
-  using namespace actions;
-  return !makes_calls(action) && !node::is_any_of<Note, Calm, Heal, Mend, Restart, Resume, Release,
-                                                  Unclog, DiskRoom, DiskMend>(action);
+  return traits_of(action).role == ActionTraits::Role::kFault || is_disaster(action);
 }
 
 bool can_undo(const Action& ending, const Action& fault) {
-  using namespace actions;
-  using node::is_any_of;
-  if (is_any_of<Restart>(ending)) return is_any_of<Crash, Stop, Wipe, DiskError, FailSync>(fault);
-  if (is_any_of<Resume>(ending)) return is_any_of<Pause>(fault);
-  if (is_any_of<Heal>(ending)) return is_any_of<actions::Partition, Cut, Clog>(fault);
-  if (is_any_of<Mend>(ending)) return is_any_of<Cut>(fault);
-  if (is_any_of<Unclog>(ending)) return is_any_of<Clog>(fault);
-  if (is_any_of<Release>(ending)) return is_any_of<Hold>(fault);
-  if (is_any_of<DiskRoom>(ending)) return is_any_of<DiskFull>(fault);
-  if (is_any_of<DiskMend>(ending)) return is_any_of<DiskStall, DiskError>(fault);
-  return is_any_of<Calm>(ending) && is_fault(fault);
+  if (std::holds_alternative<actions::Calm>(ending)) return is_fault(fault);
+  return std::ranges::count(traits_of(fault).ended_by.names, word_of(ending).name) != 0;
 }
 
 bool can_end(const Action& action) {
@@ -259,7 +289,31 @@ Fate decide(const Action& action, const RandomStream& draws) {
 }
 
 bool waits_for_state(const Action& action) {
-  return node::is_any_of<actions::Alter, actions::ByClient>(action) || is_disaster(action);
+  return std::visit([]<class Each>(const Each&) { return kHasObstacle<Each>; }, action);
+}
+
+std::string obstacle_of(const Action& action, const Stage& stage, std::size_t step) {
+  return std::visit(
+      [&]<class Each>(const Each& each) -> std::string {
+        if constexpr (kHasObstacle<Each>) {
+          return each.obstacle(stage, step);
+        } else {
+          return "there is no leader";
+        }
+      },
+      action);
+}
+
+bool is_futile(const Action& action, const Stage& stage, const std::vector<NodeId>& nodes) {
+  return std::visit(
+      [&]<class Each>(const Each& each) -> bool {
+        if constexpr (requires { &Each::is_futile; }) {
+          return each.is_futile(stage, nodes);
+        } else {
+          return false;
+        }
+      },
+      action);
 }
 
 bool carry_out(const Action& action, Stage& stage, const std::vector<NodeId>& nodes) {

@@ -23,6 +23,7 @@ namespace actions {
 struct Calm {
   static constexpr ActionWord kWord{
       "calm", "ends all faults: all nodes run, and all settings are those of the file", ""};
+  static constexpr auto kTraits = ActionTraits::ending(Sends::kAtOnce);
 
   std::vector<Selector> except;
 
@@ -37,6 +38,7 @@ struct Calm {
 struct Note : OnNodes {
   static constexpr ActionWord kWord{"note", "changes nothing; gives a name to a moment or a node",
                                     "node = \"leader\"\nas = \"first\""};
+  static constexpr auto kTraits = ActionTraits::note();
 
   void keys(auto& visitor) {
     visitor.may(KeyWord{"node", "the node to name"}, nodes);
@@ -48,21 +50,24 @@ struct Note : OnNodes {
 
 }  // namespace actions
 
+// `vesper-sim words` lists the actions in this order, and `calm` ends the faults of a node in this
+// order. Add a new action before ByClient, so that existing runs stay as they are.
 using Action =
     std::variant<actions::Partition, actions::Cut, actions::Mend, actions::Heal, actions::Crash,
                  actions::Restart, actions::Pause, actions::Resume, actions::FailSync,
-                 actions::Link, actions::Network, actions::Disk, actions::Put, actions::Get,
-                 actions::Clients, actions::Hold, actions::Drop, actions::Duplicate, actions::Delay,
-                 actions::Release, actions::Calm, actions::Note, actions::Transfer,
-                 actions::Members, actions::Wipe, actions::Timeout, actions::DiskFull,
-                 actions::DiskRoom, actions::Damage, actions::Alter, actions::DiskStall,
-                 actions::DiskError, actions::DiskMend, actions::Clock, actions::Clog,
-                 actions::Unclog, actions::Replay, actions::Stray, actions::Slow,
-                 actions::RaiseVersion, actions::Stop, actions::RollingRestart, actions::Snapshot,
-                 actions::Restore, actions::ForceNewCluster, actions::CloneMachine,
-                 actions::MoveMachine, actions::LoseVolume, actions::Impostor, actions::ByClient>;
+                 actions::Link, actions::Network, actions::Put, actions::Get, actions::Clients,
+                 actions::Hold, actions::Drop, actions::Duplicate, actions::Delay, actions::Release,
+                 actions::Calm, actions::Note, actions::Transfer, actions::Members, actions::Wipe,
+                 actions::Timeout, actions::Damage, actions::Alter, actions::Clog, actions::Unclog,
+                 actions::Replay, actions::Stray, actions::RaiseVersion, actions::Stop,
+                 actions::RollingRestart, actions::Snapshot, actions::Restore,
+                 actions::ForceNewCluster, actions::CloneMachine, actions::MoveMachine,
+                 actions::LoseVolume, actions::Impostor, actions::DiskStall, actions::DiskError,
+                 actions::DiskMend, actions::Clock, actions::Slow, actions::Disk, actions::DiskFull,
+                 actions::DiskRoom, actions::ByClient>;
 
 const ActionWord& word_of(const Action& action);
+const ActionTraits& traits_of(const Action& action);
 // One of each action and of each verb of a client, with default values.
 const std::vector<Action>& all_actions();
 // nullopt: no action has this name. The first prefers that of a node, if a client has one too.
@@ -98,5 +103,10 @@ bool carry_out(const Action& action, Stage& stage, const std::vector<NodeId>& no
 // Whether that can fail for another reason than a missing node or leader. Such an action is tried
 // again after every event; others only after a change of World::roles_version, or another step.
 bool waits_for_state(const Action& action);
+// Why carry_out has returned false although its nodes exist. `step` is the place in the scenario.
+std::string obstacle_of(const Action& action, const Stage& stage, std::size_t step);
+// Whether the action asks for a state that already holds or is impossible. The world reports such
+// an action as a fault although nothing changes.
+bool is_futile(const Action& action, const Stage& stage, const std::vector<NodeId>& nodes);
 
 }  // namespace vesper::sim

@@ -9,6 +9,8 @@ namespace vesper::sim::actions {
 struct CloneMachine : OnNodes {
   static constexpr ActionWord kWord{
       "clone", "a copy of a running machine starts at another address", "node = \"n1\""};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kTargets, InNemesis::kNever, Sends::kLater, EndedBy());
   std::optional<Selector> beside;
 
   void keys(auto& visitor) {
@@ -28,8 +30,11 @@ struct MoveMachine : OnNodes {
   static constexpr ActionWord kWord{
       "move", "a node restarts at another address, and an operator updates the member",
       "node = \"n1\""};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kTargets, InNemesis::kNever, Sends::kLater, EndedBy());
 
   void strike(Stage& stage, NodeId node) const { stage.admin.move(node); }
+  static void calm(Stage& stage, NodeId node) { stage.world.forward_old_addresses(node); }
 };
 
 struct LoseVolume : OnNodes {
@@ -37,17 +42,23 @@ struct LoseVolume : OnNodes {
                                     "the process at a node's address restarts on an empty volume; "
                                     "with `for`, it then restarts on the old volume",
                                     "node = \"n1\""};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kTargets, InNemesis::kNever, Sends::kLater, EndedBy());
 
   void strike(Stage& stage, NodeId node) const {
     stage.world.lose_volume(node, stage.until.has_value());
   }
   void undo(Stage& stage, NodeId node) const { stage.world.return_volume(node); }
+  // Only `for` returns the old volume. After `calm`, a lost volume stays lost.
+  static void calm(Stage& /*stage*/, NodeId /*node*/) {}
 };
 
 struct Impostor : OnNodes {
   static constexpr ActionWord kWord{
       "impostor", "an empty node at another address asks once to replace a member",
       "node = \"n1\""};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kTargets, InNemesis::kNever, Sends::kLater, EndedBy());
   bool credentials = false;
 
   void keys(auto& visitor) {

@@ -11,18 +11,24 @@ namespace vesper::sim::actions {
 
 struct Hold : NoKeys {
   static constexpr ActionWord kWord{"hold", "keeps a message back until a release", ""};
+  static constexpr auto kTraits = ActionTraits::fault(Endangers::kTargets, InNemesis::kByDefault,
+                                                      Sends::kLater, EndedBy("release"));
 
   Fate decide(RandomStream /*draws*/) const { return {.kind = Fate::Kind::kHold}; }
 };
 
 struct Drop : NoKeys {
   static constexpr ActionWord kWord{"drop", "a message is lost", ""};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kTargets, InNemesis::kByDefault, Sends::kLater, EndedBy());
 
   Fate decide(RandomStream /*draws*/) const { return {.kind = Fate::Kind::kDrop}; }
 };
 
 struct Duplicate : NoKeys {
   static constexpr ActionWord kWord{"duplicate", "a message arrives twice", ""};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kTargets, InNemesis::kByDefault, Sends::kLater, EndedBy());
 
   Fate decide(RandomStream /*draws*/) const { return {.kind = Fate::Kind::kDuplicate}; }
 };
@@ -30,6 +36,8 @@ struct Duplicate : NoKeys {
 // Drawn again for each message, and added to the link's own delay.
 struct Delay {
   static constexpr ActionWord kWord{"delay", "a message arrives later", "delay = \"300ms\""};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kTargets, InNemesis::kByDefault, Sends::kLater, EndedBy());
   DelaySpec delay;
 
   void keys(auto& visitor) { visitor.needs(KeyWord{"delay", "the additional latency"}, delay); }
@@ -43,6 +51,7 @@ struct Delay {
 
 struct Release {
   static constexpr ActionWord kWord{"release", "delivers the messages that were kept back", ""};
+  static constexpr auto kTraits = ActionTraits::ending(Sends::kLater);
   std::optional<std::uint64_t> nth;  // only that one
   bool reverse = false;              // in reverse order
 
@@ -58,6 +67,9 @@ struct Release {
 struct Replay : OnLinks {
   static constexpr ActionWord kWord{"replay", "old messages arrive again",
                                     "from = \"all\"\nto = \"leader\"\ntype = \"VoteReply\""};
+  // The action only adds messages, so it cannot cost the quorum.
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kNothing, InNemesis::kByDefault, Sends::kLater, EndedBy());
   std::string type;  // a name from raft::message_name; empty: any
   std::uint64_t count = 1;
 
@@ -75,6 +87,9 @@ struct Stray : OnLinks {
   static constexpr ActionWord kWord{
       "stray", "a node of another cluster sends messages with the id of `from`",
       "from = \"n0\"\nto = \"rest\""};
+  // The action only adds messages, so it cannot cost the quorum.
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kNothing, InNemesis::kOnRequest, Sends::kLater, EndedBy());
 
   std::optional<RuleProblem> check() const { return check_ends(); }
   void strike(Stage& stage, NodeId a, NodeId b) const { stage.world.stray(a, b); }

@@ -8,6 +8,8 @@ namespace vesper::sim::actions {
 
 struct Crash : OnNodes {
   static constexpr ActionWord kWord{"crash", "a node loses power", "node = \"leader\""};
+  static constexpr auto kTraits = ActionTraits::fault(Endangers::kTargets, InNemesis::kByDefault,
+                                                      Sends::kLater, EndedBy("restart"));
   std::optional<CrashLoss> on_crash;  // what happens to unsynced data; nullopt: as the disk says
   // Crashes a message's sender directly after this message. The rest of its turn has no effect.
   bool mid_turn = false;
@@ -19,12 +21,15 @@ struct Crash : OnNodes {
   }
   void strike(Stage& stage, NodeId node) const { stage.world.crash(node, on_crash); }
   void undo(Stage& stage, NodeId node) const { stage.world.restart(node); }
+  // Calm::run restarts the process last, when its machine is healthy again.
+  static void calm(Stage& /*stage*/, NodeId /*node*/) {}
   bool operator==(const Crash&) const = default;
 };
 
 struct Restart : OnNodes {
   static constexpr ActionWord kWord{"restart", "a node that is down starts again",
                                     "node = \"down\""};
+  static constexpr auto kTraits = ActionTraits::ending(Sends::kAtOnce);
 
   void strike(Stage& stage, NodeId node) const { stage.world.restart(node); }
 };
@@ -32,6 +37,8 @@ struct Restart : OnNodes {
 struct Stop : OnNodes {
   static constexpr ActionWord kWord{"stop", "a process ends gracefully, as with SIGTERM",
                                     "node = \"leader\"\ndown_for = \"1s\""};
+  static constexpr auto kTraits = ActionTraits::fault(Endangers::kTargets, InNemesis::kByDefault,
+                                                      Sends::kLater, EndedBy("restart"));
   Range<Duration> down_for;  // 0: until a step restarts it
 
   void keys(auto& visitor) {
@@ -49,6 +56,8 @@ struct RollingRestart : OnNodes {
   static constexpr ActionWord kWord{"rolling-restart",
                                     "an operator stops and starts these nodes, one at a time",
                                     "node = \"all\""};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kEverything, InNemesis::kByDefault, Sends::kLater, EndedBy());
   Range<Duration> down_for;
 
   void keys(auto& visitor) {
@@ -67,13 +76,18 @@ struct RollingRestart : OnNodes {
 struct Pause : OnNodes {
   static constexpr ActionWord kWord{"pause", "a process stops for a while, as with SIGSTOP",
                                     "node = \"leader\""};
+  static constexpr auto kTraits = ActionTraits::fault(Endangers::kTargets, InNemesis::kByDefault,
+                                                      Sends::kLater, EndedBy("resume"));
 
   void strike(Stage& stage, NodeId node) const { stage.world.pause(node); }
   void undo(Stage& stage, NodeId node) const { stage.world.resume(node); }
+  // Calm::run resumes the process last, when its machine is healthy again.
+  static void calm(Stage& /*stage*/, NodeId /*node*/) {}
 };
 
 struct Resume : OnNodes {
   static constexpr ActionWord kWord{"resume", "a paused process continues", "node = \"all\""};
+  static constexpr auto kTraits = ActionTraits::ending(Sends::kAtOnce);
 
   void strike(Stage& stage, NodeId node) const { stage.world.resume(node); }
 };
@@ -82,6 +96,8 @@ struct Slow : OnNodes {
   static constexpr ActionWord kWord{"slow",
                                     "a busy node reacts up to `delay` late, its timers on time",
                                     "node = \"leader\"\ndelay = \"200ms\""};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kTargets, InNemesis::kByDefault, Sends::kLater, EndedBy());
   Range<Duration> delay;  // 0: as usual again
 
   void keys(auto& visitor) {
@@ -95,6 +111,8 @@ struct Slow : OnNodes {
 
 struct Timeout : OnNodes {
   static constexpr ActionWord kWord{"timeout", "a node's next timer fires now", "node = \"n1\""};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kTargets, InNemesis::kNever, Sends::kAtOnce, EndedBy());
 
   void strike(Stage& stage, NodeId node) const { stage.world.fire_timer(node); }
 };
@@ -102,6 +120,8 @@ struct Timeout : OnNodes {
 struct Alter : OnNodes {
   static constexpr ActionWord kWord{"alter", "changes a value in a node's memory",
                                     "node = \"n1\"\nkey = \"k0\""};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kTargets, InNemesis::kNever, Sends::kLater, EndedBy());
   std::string key;
   std::string value;  // the new value; empty: flips one bit of the old value
 
@@ -118,12 +138,17 @@ struct Alter : OnNodes {
     }
     return true;
   }
+  std::string obstacle(const Stage& /*stage*/, std::size_t /*step*/) const {
+    return "its node is down, or does not have the key";
+  }
   bool operator==(const Alter&) const = default;
 };
 
 struct Transfer {
   static constexpr ActionWord kWord{"transfer", "the leader hands over leadership",
                                     "to = \"follower[0]\""};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kTargets, InNemesis::kByDefault, Sends::kAtOnce, EndedBy());
   std::optional<Selector> to;  // nullopt: the leader chooses
 
   void keys(auto& visitor) {
@@ -141,12 +166,15 @@ struct Transfer {
     stage.admin.transfer(*leader, target);
     return true;
   }
+  bool is_futile(const Stage& stage, const std::vector<NodeId>& on) const;
   bool operator==(const Transfer&) const = default;
 };
 
 struct RaiseVersion {
   static constexpr ActionWord kWord{
       "raise-version", "an operator asks the leader to raise the cluster version", "to = 4"};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kTargets, InNemesis::kNever, Sends::kAtOnce, EndedBy());
   std::optional<std::uint64_t> to;  // nullopt: one above the version at the start
 
   void keys(auto& visitor) {
@@ -160,12 +188,16 @@ struct RaiseVersion {
   bool run(Stage& stage) const {
     return stage.admin.raise_version(to.value_or(stage.world.config().version.next().value()));
   }
+  bool is_futile(const Stage& stage, const std::vector<NodeId>& on) const;
   bool operator==(const RaiseVersion&) const = default;
 };
 
 struct Members : OnNodes {
   static constexpr ActionWord kWord{"members", "an operator makes these nodes the voters",
                                     "node = [\"n0\", \"n1\", \"n2\"]"};
+  // The action uses joint consensus, so it cannot cost the quorum.
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kNothing, InNemesis::kOnRequest, Sends::kLater, EndedBy());
   bool leader_promotes = false;
 
   void keys(auto& visitor) {
@@ -178,12 +210,15 @@ struct Members : OnNodes {
     stage.admin.want_members(voters, leader_promotes);
     return true;
   }
+  bool is_futile(const Stage& stage, const std::vector<NodeId>& on) const;
   bool operator==(const Members&) const = default;
 };
 
 struct Clock : OnNodes {
   static constexpr ActionWord kWord{"clock", "a clock jumps ahead, drifts or stops",
                                     "node = \"leader\"\njump = \"10s\""};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kTargets, InNemesis::kByDefault, Sends::kLater, EndedBy());
   Range<Duration> jump;
   std::optional<Range<Drift>> drift_ppm;
   std::optional<bool> stands_still;

@@ -7,15 +7,12 @@
 namespace vesper::sim {
 
 bool touches_everything(const Action& action) {
-  return node::is_any_of<actions::Network, actions::RollingRestart>(action);
+  return traits_of(action).endangers == Endangers::kEverything;
 }
 
 Harm harm_of(const Action& action, const Stage& stage, const std::vector<NodeId>& nodes) {
-  if (!is_fault(action)) return {};
+  if (traits_of(action).endangers == Endangers::kNothing) return {};
   if (touches_everything(action)) return {.nodes = stage.all()};
-  // These actions cannot cost the quorum: Replay and Stray only add messages, and Members uses
-  // joint consensus.
-  if (node::is_any_of<actions::Replay, actions::Stray, actions::Members>(action)) return {};
   const auto of_links = [](const std::optional<std::vector<LinkEnds>>& links) {
     return Harm{.links = links.value_or(std::vector<LinkEnds>())};
   };

@@ -86,4 +86,14 @@ std::optional<NodeId> Stage::find(const Selector& selector, std::uint64_t in_rou
   }
 }
 
+ClusterVersion lowest_version(const World& world) {
+  std::optional<ClusterVersion> lowest;
+  for (std::uint32_t i = 0; i < world.config().all_nodes(); ++i) {
+    if (!world.is_up(NodeId(i)) || world.has_stopped(NodeId(i))) continue;
+    const auto version = world.node(NodeId(i)).versions().cluster;
+    if (version) lowest = std::min(*version, lowest.value_or(*version));
+  }
+  return lowest.value_or(ClusterVersion());
+}
+
 }  // namespace vesper::sim

@@ -87,4 +87,7 @@ struct Stage {
   std::optional<std::vector<NodeId>> find_all(const std::vector<Selector>& selectors) const;
 };
 
+// The lowest cluster version that a running node has applied; 0 if none runs in a cluster.
+ClusterVersion lowest_version(const World& world);
+
 }  // namespace vesper::sim

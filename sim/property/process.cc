@@ -323,8 +323,7 @@ std::optional<sim::FaultChoice> Process::fault_for(const sim::Target& target) {
     world_.after(*delay,
                  [this, text = last_call_] { note("its delayed request arrives: " + text); });
   } else if (delay) {
-    note(fmt::format("the fault {} strikes its call: {}",
-                     sim::kCallFaultWords[static_cast<std::size_t>(request_fault_->kind)],
+    note(fmt::format("the fault {} strikes its call: {}", row_of(request_fault_->kind).word,
                      last_call_));
   } else {
     const bool is_request = request_fault_->kind == Kind::kLoseRequest;

@@ -4,6 +4,7 @@
 
 #include "sim/picture/picture.h"
 #include "sim/remarks/program.h"
+#include "sim/service/faults/injector.h"
 
 namespace vesper::sim {
 

@@ -3,56 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "sim/scenario/quantity.h"
-
 namespace vesper::sim {
 
 namespace {
-
-bool has_successor(const actions::Transfer& transfer, const Stage& stage) {
-  const std::optional<NodeId> leader = stage.world.leader();
-  if (!leader) return false;
-  const raft::Configuration& latest = stage.world.node(*leader).raft()->configuration();
-  return std::ranges::any_of(latest.members(), [&](const raft::Member& each) {
-    return each.id != leader && each.standing != raft::Standing::kLearner &&
-           (!transfer.to || each.id == stage.find(*transfer.to));
-  });
-}
-
-// Removed nodes in `wanted` are ignored, because they cannot be added again.
-bool has_just_these_voters(const raft::Configuration& present, std::vector<NodeId> wanted) {
-  std::erase_if(wanted, [&](NodeId id) { return !present.find(id) && id < present.next_id(); });
-  const auto votes = [&](NodeId id) {
-    return present.find(id) && present.find(id)->standing != raft::Standing::kLearner;
-  };
-  return wanted.empty() ||
-         (wanted.size() == present.members().size() && std::ranges::all_of(wanted, votes));
-}
-
-// Whether the action asks for a state that already holds or is impossible. The world reports such
-// an action as a fault although nothing changes.
-bool is_futile(const Action& action, const Stage& stage, const std::vector<NodeId>& nodes) {
-  const World& world = stage.world;
-  if (const auto* transfer = std::get_if<actions::Transfer>(&action))
-    return !has_successor(*transfer, stage);
-  if (const auto* raise = std::get_if<actions::RaiseVersion>(&action)) {
-    const std::uint64_t to = raise->to.value_or(world.config().version.next().value());
-    return to <= lowest_version(world).value() || to > kNewestVersion.value();
-  }
-  if (std::holds_alternative<actions::Members>(action)) {
-    return std::ranges::all_of(world.configurations_in_force(), [&](const auto& each) {
-      return has_just_these_voters(each, nodes);
-    });
-  }
-  if (const auto* stall = std::get_if<actions::DiskStall>(&action)) {
-    return std::ranges::all_of(nodes, [&](NodeId node) {
-      return world.disk(node).is_stalled(stall->lane.value_or(storage::DiskLane::kLog)) &&
-             world.disk(node).is_stalled(stall->lane.value_or(storage::DiskLane::kBackground));
-    });
-  }
-  const auto is_blank = [&](NodeId id) { return !world.is_up(id) && world.disk(id).used() == 0; };
-  return std::holds_alternative<actions::Wipe>(action) && std::ranges::all_of(nodes, is_blank);
-}
 
 // Whether a `calm` step can cancel or end this step without the world reporting a fault.
 bool yields_to_calm(const Step& step) {

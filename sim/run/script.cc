@@ -302,15 +302,7 @@ std::string Script::why_waiting(const Step& step) const {
   MissingNode missing{stage_, step.round, {}};
   std::visit([&](auto each) { each.keys(missing); }, step.action);
   if (!missing.name.empty()) return fmt::format("no node is \"{}\"", missing.name);
-  if (std::holds_alternative<actions::ByClient>(step.action))
-    return stage_.clients->obstacle(place_of(step)).value_or("its client is busy");
-  if (std::holds_alternative<actions::Alter>(step.action))
-    return "its node is down, or does not have the key";
-  if (const auto* restore = std::get_if<actions::Restore>(&step.action))
-    return fmt::format("the step \"{}\" has saved no backup", restore->from);
-  if (std::holds_alternative<actions::ForceNewCluster>(step.action))
-    return "its node has no directory of a cluster";
-  return "there is no leader";
+  return obstacle_of(step.action, stage_, place_of(step));
 }
 
 // --- Messages ---

@@ -124,16 +124,6 @@ const Counter* find_counter(std::string_view name) {
   return find(kCounters, name);
 }
 
-ClusterVersion lowest_version(const World& world) {
-  std::optional<ClusterVersion> lowest;
-  for (std::uint32_t i = 0; i < world.config().all_nodes(); ++i) {
-    if (!world.is_up(NodeId(i)) || world.has_stopped(NodeId(i))) continue;
-    const auto version = world.node(NodeId(i)).versions().cluster;
-    if (version) lowest = std::min(*version, lowest.value_or(*version));
-  }
-  return lowest.value_or(ClusterVersion());
-}
-
 std::string field_names() {
   return joined_names(kFields);
 }

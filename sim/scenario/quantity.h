@@ -30,8 +30,6 @@ struct Counter {
 // nullptr: there is none with this name.
 const Field* find_field(std::string_view name);
 const Counter* find_counter(std::string_view name);
-// The lowest cluster version that a running node has applied; 0 if none runs in a cluster.
-ClusterVersion lowest_version(const World& world);
 // "term, commit, ..."
 std::string field_names();
 std::string counter_names();

@@ -13,6 +13,7 @@
 #include "core/base/result.h"
 #include "core/storage/disk.h"
 #include "sim/scenario/scenario.h"
+#include "sim/service/faults/call_fault_rows.h"
 
 namespace vesper::sim {
 

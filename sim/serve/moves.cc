@@ -200,14 +200,14 @@ std::optional<FaultChoice> AllowedFaults::choice(const Move& move, const SeenCal
   const FaultModel both = call.model ? model.combined_with(*call.model) : model;
   const bool is_error = fault->kind == kError || fault->kind == kErrorReply;
   const auto error = static_cast<std::size_t>(fault->error.value_or(CallError::kTimeout));
-  if (!both.allows(kCallFaultWords[static_cast<std::size_t>(fault->kind)],
-                   move.harm == Move::Harm::kRare, is_error ? kCallErrorWords[error] : ""))
+  if (!both.allows(row_of(fault->kind).word, move.harm == Move::Harm::kRare,
+                   is_error ? kCallErrorWords[error] : ""))
     return std::nullopt;
   if (!both.longest) return fault;
   // In an outage, the last member stays down for 1.25 times the fault's length. That time must not
   // exceed the model's `longest` either.
   const Duration longest = fault->kind == kOutage ? *both.longest * 4 / 5 : *both.longest;
-  if (fault->length.value_or(usual_length(fault->kind, call.lease_time)) > longest)
+  if (fault->length.value_or(row_of(fault->kind).usual_length.with(call.lease_time)) > longest)
     fault->length = longest;
   return fault;
 }

@@ -8,72 +8,9 @@ namespace vesper::sim {
 
 namespace {
 
-const char* verb(LinkFault::Kind kind) {
-  switch (kind) {
-    case LinkFault::Kind::kCut:
-      return "cut";
-    case LinkFault::Kind::kMended:
-      return "mend";
-    case LinkFault::Kind::kClogged:
-      return "clog";
-    case LinkFault::Kind::kUnclogged:
-      return "unclog";
-    case LinkFault::Kind::kChanged:
-      return "link";
-    case LinkFault::Kind::kReplayed:
-      return "replay";
-    case LinkFault::Kind::kStray:
-      return "stray";
-  }
-  VESPER_UNREACHABLE();
-}
-
-const char* verb(ProcessFault::Kind kind) {
-  switch (kind) {
-    case ProcessFault::Kind::kStarted:
-      return "start";
-    case ProcessFault::Kind::kRestarted:
-      return "restart";
-    case ProcessFault::Kind::kCrashed:
-      return "crash";
-    case ProcessFault::Kind::kPaused:
-      return "pause";
-    case ProcessFault::Kind::kResumed:
-      return "resume";
-    case ProcessFault::Kind::kTimerFired:
-      return "timeout of";
-    case ProcessFault::Kind::kAltered:
-      return "alter";
-    case ProcessFault::Kind::kWiped:
-      return "wipe";
-    case ProcessFault::Kind::kSlowed:
-      return "slow down";
-    case ProcessFault::Kind::kAskedToRaise:
-      return "raise the version at";
-    case ProcessFault::Kind::kTerminated:
-      return "stop";
-    case ProcessFault::Kind::kExited:
-      return "exit of";
-    case ProcessFault::Kind::kRestored:
-      return "restore";
-    case ProcessFault::Kind::kForced:
-      return "force a new cluster at";
-    case ProcessFault::Kind::kUnlinked:
-      return "delete the files of";
-    case ProcessFault::Kind::kCloned:
-      return "clone";
-    case ProcessFault::Kind::kCloneEnded:
-      return "end the clone of";
-    case ProcessFault::Kind::kMoved:
-      return "move";
-    case ProcessFault::Kind::kDetached:
-      return "detach the volume of";
-    case ProcessFault::Kind::kReattached:
-      return "return the old volume of";
-    case ProcessFault::Kind::kImpersonated:
-      return "an impostor asks to replace";
-  }
-  VESPER_UNREACHABLE();
+template <class Kind, class... Nodes>
+std::string text_of(Kind kind, Nodes... nodes) {
+  return fmt::format(fmt::runtime(row_of(kind).text), name_of(nodes)...);
 }
 
 struct Words {
@@ -87,21 +24,11 @@ struct Words {
     return what;
   }
   std::string operator()(const LinkFault& fault) const {
-    return fmt::format("{} {} -> {}", verb(fault.kind), name_of(fault.from), name_of(fault.to));
+    return text_of(fault.kind, fault.from, fault.to);
   }
-  std::string operator()(const NetworkFault& fault) const {
-    switch (fault.kind) {
-      case NetworkFault::Kind::kChanged:
-        return "network";
-      case NetworkFault::Kind::kHealed:
-        return "heal";
-      case NetworkFault::Kind::kReleased:
-        return "release";
-    }
-    VESPER_UNREACHABLE();
-  }
+  std::string operator()(const NetworkFault& fault) const { return text_of(fault.kind); }
   std::string operator()(const ProcessFault& fault) const {
-    return fmt::format("{} {}", verb(fault.kind), name_of(fault.node));
+    return text_of(fault.kind, fault.node);
   }
   std::string operator()(const TransferAsked& fault) const {
     return "transfer from " + name_of(fault.node) + (fault.to ? " to " + name_of(*fault.to) : "");
@@ -111,19 +38,7 @@ struct Words {
     for (const NodeId node : fault.voters) what += ' ' + name_of(node);
     return what;
   }
-  std::string operator()(const DiskFault& fault) const {
-    switch (fault.kind) {
-      case DiskFault::Kind::kChanged:
-        return "disk of " + name_of(fault.node);
-      case DiskFault::Kind::kStalled:
-        return "stall the disk of " + name_of(fault.node);
-      case DiskFault::Kind::kMended:
-        return "mend the disk of " + name_of(fault.node);
-      case DiskFault::Kind::kHasRoom:
-        return "disk of " + name_of(fault.node) + " has room";
-    }
-    VESPER_UNREACHABLE();
-  }
+  std::string operator()(const DiskFault& fault) const { return text_of(fault.kind, fault.node); }
   std::string operator()(const DiskFilled& fault) const {
     return fmt::format("disk of {} is full except for {} bytes{}", name_of(fault.node), fault.bytes,
                        fault.is_in_place ? ", also for writes inside files" : "");

@@ -9,10 +9,22 @@
 #include <variant>
 #include <vector>
 
+#include "core/base/check.h"
 #include "core/base/types.h"
 #include "sim/world/config.h"
+#include "sim/world/marks.h"
 
 namespace vesper::sim {
+
+// Describes one kind of a fault that has no values besides its nodes. A new kind goes last in its
+// enum, because the kind's number is hashed, and does not compile without a case in row_of().
+struct FaultRow {
+  const char* text;  // for traces and reports; each {} stands for a node
+  // Unset for the end of a fault, and for a fault that is counted only when it takes effect.
+  std::optional<Mark> mark = std::nullopt;
+  // The group in which a hunt counts the fault for each transient state of the struck node.
+  std::optional<Strike> strike = std::nullopt;
+};
 
 // --- Links ---
 
@@ -35,6 +47,27 @@ struct LinkFault {
   NodeId from;
   NodeId to;
 };
+inline FaultRow row_of(LinkFault::Kind kind) {
+  using enum LinkFault::Kind;
+  switch (kind) {
+    case kCut:
+      return {"cut {} -> {}", Mark("one direction cut"), Strike::kCut};
+    case kMended:
+      return {"mend {} -> {}"};
+    case kClogged:
+      return {"clog {} -> {}", Mark("link clogged")};
+    case kUnclogged:
+      return {"unclog {} -> {}"};
+    case kChanged:
+      return {"link {} -> {}", std::nullopt, Strike::kBadLink};
+    case kReplayed:
+      return {"replay {} -> {}"};
+    case kStray:
+      return {"stray {} -> {}"};
+  }
+  VESPER_UNREACHABLE();
+}
+
 // A change to all links.
 struct NetworkFault {
   enum class Kind : std::uint8_t {
@@ -44,6 +77,18 @@ struct NetworkFault {
   };
   Kind kind = Kind::kChanged;
 };
+inline FaultRow row_of(NetworkFault::Kind kind) {
+  using enum NetworkFault::Kind;
+  switch (kind) {
+    case kChanged:
+      return {"network", Mark("network changed")};
+    case kHealed:
+      return {"heal"};
+    case kReleased:
+      return {"release"};
+  }
+  VESPER_UNREACHABLE();
+}
 
 // --- Processes and members ---
 
@@ -74,6 +119,55 @@ struct ProcessFault {
   Kind kind = Kind::kCrashed;
   NodeId node;
 };
+inline FaultRow row_of(ProcessFault::Kind kind) {
+  using enum ProcessFault::Kind;
+  switch (kind) {
+    case kStarted:
+      return {"start {}"};
+    case kRestarted:
+      return {"restart {}"};
+    case kCrashed:
+      return {"crash {}", std::nullopt, Strike::kCrash};
+    case kPaused:
+      return {"pause {}", std::nullopt, Strike::kPause};
+    case kResumed:
+      return {"resume {}"};
+    case kTimerFired:
+      return {"timeout of {}"};
+    case kAltered:
+      return {"alter {}"};
+    case kWiped:
+      return {"wipe {}", Mark("disk wiped")};
+    case kSlowed:
+      return {"slow down {}", Mark("node slowed"), Strike::kSlowness};
+    case kAskedToRaise:
+      return {"raise the version at {}"};
+    case kTerminated:
+      return {"stop {}", std::nullopt, Strike::kStop};
+    case kExited:
+      return {"exit of {}"};
+    case kRestored:
+      return {"restore {}"};
+    case kForced:
+      return {"force a new cluster at {}"};
+    case kUnlinked:
+      return {"delete the files of {}"};
+    case kCloned:
+      return {"clone {}", Mark("machine cloned")};
+    case kCloneEnded:
+      return {"end the clone of {}"};
+    case kMoved:
+      return {"move {}", Mark("machine moved")};
+    case kDetached:
+      return {"detach the volume of {}"};
+    case kReattached:
+      return {"return the old volume of {}"};
+    case kImpersonated:
+      return {"an impostor asks to replace {}"};
+  }
+  VESPER_UNREACHABLE();
+}
+
 // An operator asks the leader to transfer leadership.
 struct TransferAsked {
   NodeId node;
@@ -96,6 +190,21 @@ struct DiskFault {
   Kind kind = Kind::kChanged;
   NodeId node;
 };
+inline FaultRow row_of(DiskFault::Kind kind) {
+  using enum DiskFault::Kind;
+  switch (kind) {
+    case kChanged:
+      return {"disk of {}", Mark("disk slowed")};
+    case kStalled:
+      return {"stall the disk of {}", Mark("disk stalled"), Strike::kDiskStall};
+    case kMended:
+      return {"mend the disk of {}"};
+    case kHasRoom:
+      return {"disk of {} has room"};
+  }
+  VESPER_UNREACHABLE();
+}
+
 struct DiskFilled {
   NodeId node;
   std::uint64_t bytes = 0;  // free space

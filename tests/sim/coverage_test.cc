@@ -41,7 +41,7 @@ TEST_CASE("a run without faults reaches only the marks of its election") {
         Mark("frame lost"), Mark("snapshot made"), Mark("snapshot installed"),
         Mark("transfer started"), Mark("put tried again"), Mark("clock drift"),
         Mark("leader change under load"), Mark("lease read"), Mark("follower read")}) {
-    CAPTURE(kMarkNames[mark.place()]);
+    CAPTURE(mark.name());
     CHECK(marks[mark] == 0);
   }
 }
@@ -140,7 +140,7 @@ node = "away"
         Mark("log cut"), Mark("whole log cut"), Mark("restart from a snapshot"),
         Mark("put tried again"), Mark("retry given the first answer"), Mark("follower read"),
         Mark("lease read")}) {
-    CAPTURE(kMarkNames[mark.place()]);
+    CAPTURE(mark.name());
     CHECK(marks[mark] > 0);
   }
   CHECK(marks["crash"] == 1);

@@ -4,7 +4,7 @@ sim_env.set('VESPER_SCENARIOS', meson.project_source_root() / 'scenarios')
 # The simulator's own parts, its checkers, and the language of scenarios. The longest test starts first.
 names = ['altered', 'blame', 'check_damage', 'check_lineages', 'check_members', 'check_reads', 'check_room', 'check_safety',
          'call_faults', 'call_remarks', 'check_sessions', 'check_settled', 'check_snapshots', 'coverage',
-         'disasters', 'disk', 'disk_faults', 'draws',
+         'disasters', 'disk', 'fault_rows', 'disk_faults', 'draws',
          'event_queue', 'explanation', 'explore', 'history', 'history_checker', 'limits', 'linearizability', 'links', 'liveness', 'meanings',
          'inputs', 'memory_budget', 'observers',
          'overload', 'progress', 'reach', 'recovery', 'replay', 'scenario_files', 'scenario_keys', 'scenario_language', 'scenario_links',

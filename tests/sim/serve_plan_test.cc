@@ -211,7 +211,8 @@ TEST_CASE("serve plan: no fault lasts longer than the model allows") {
   const Calls calls = repeated(4, {call("Put", "a", 3), call("LeaseKeepAlive", "", 3)}, cache());
   for (Search search(calls, {{.longest = longest}}); !search.coverage().is_exhausted;) {
     for (const auto& [place, fault] : search.run(calls))
-      CHECK(fault.length.value_or(usual_length(fault.kind, calls[place].lease_time)) <= longest);
+      CHECK(fault.length.value_or(row_of(fault.kind).usual_length.with(calls[place].lease_time)) <=
+            longest);
   }
 }
 

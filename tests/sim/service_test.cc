@@ -177,7 +177,7 @@ window_bytes = 200
                           Mark("watch fragment"), Mark("lock won after a wait"),
                           Mark("waiter left the queue"), Mark("snapshot saved by a client"),
                           Mark("change relayed to the leader"), Mark("calls probed at a member")}) {
-    CHECK_MESSAGE(result.marks[mark] > 0, std::string(kMarkNames[mark.place()]));
+    CHECK_MESSAGE(result.marks[mark] > 0, std::string(mark.name()));
   }
 }
 

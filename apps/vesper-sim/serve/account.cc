@@ -96,7 +96,7 @@ std::string advice_on_faults(const TrialResult& failed) {
   std::set<std::string_view> kinds;
   for (const sim::CallFault& each : faults.fired) {
     kinds.insert(each.error ? sim::kCallErrorWords[static_cast<std::size_t>(*each.error)]
-                            : sim::kCallFaultWords[static_cast<std::size_t>(each.kind)]);
+                            : row_of(each.kind).word);
   }
   return fmt::format("if your program need not survive this, pass --without {}\n",
                      fmt::join(kinds, ","));

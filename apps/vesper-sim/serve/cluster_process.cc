@@ -16,9 +16,7 @@ namespace {
 // an outage, the last member restarts only after 1.25 times `fired.lasts`, and the client then
 // needs a moment to find a leader and to reconnect.
 Instant end_of(const sim::FiredFault& fired) {
-  using enum sim::CallFault::Kind;
-  const sim::CallFault::Kind kind = fired.fault.kind;
-  const bool is_of_members = kind == kOutage || kind == kCutMember || kind == kRestartMember;
+  const bool is_of_members = row_of(fired.fault.kind).delays == sim::call_faults::Delays::kMembers;
   return fired.at + (is_of_members ? fired.lasts * 5 / 4 + Duration::seconds(1) : fired.lasts);
 }
 
@@ -49,10 +47,10 @@ FaultReport faults_of(const sim::Scenario& scenario, const LiveResult& live) {
         list("without effect", describe(each.fault), each.fault.line);
       continue;
     }
-    report.effective.emplace_back(sim::kCallFaultWords[static_cast<std::size_t>(each.fault.kind)]);
-    // kLagMember does not count as lasting, because a lagging member makes no client wait.
-    if (each.lasts >= Duration::seconds(1) && each.fault.kind != sim::CallFault::Kind::kLagMember &&
-        !each.is_asked_for && end_of(each) > live.run.at)
+    report.effective.emplace_back(row_of(each.fault.kind).word);
+    const bool delays = row_of(each.fault.kind).delays != sim::call_faults::Delays::kNobody;
+    if (delays && each.lasts >= Duration::seconds(1) && !each.is_asked_for &&
+        end_of(each) > live.run.at)
       report.lasting = report.effective.back();
   }
   return report;

@@ -49,12 +49,12 @@ std::string Coverage::report(Unreached unreached) const {
   std::vector<std::string> never;
   for (std::size_t i = 0; i < kMarks; ++i) {
     if (reached_[i] == 0) {
-      never.emplace_back(kMarkNames[i]);
+      never.emplace_back(kMarkRows[i].name);
       continue;
     }
     // In tenths of a percent, rounded down, so that 100.0 % means every run.
     const std::uint64_t share = reached_[i] * 1000 / runs_;
-    text += fmt::format("{:<36}{:>8}{:>5}.{} %{:>12}\n", kMarkNames[i], reached_[i], share / 10,
+    text += fmt::format("{:<36}{:>8}{:>5}.{} %{:>12}\n", kMarkRows[i].name, reached_[i], share / 10,
                         share % 10, total_.times()[i]);
   }
   for (std::string& each : untried_pairs()) never.push_back(std::move(each));
@@ -72,9 +72,9 @@ std::string Coverage::json() const {
   std::vector<std::string_view> never;
   for (std::size_t i = 0; i < kMarks; ++i) {
     if (reached_[i] == 0) {
-      never.emplace_back(kMarkNames[i]);
+      never.emplace_back(kMarkRows[i].name);
     } else {
-      json.object(kMarkNames[i]).add("runs", reached_[i]).add("times", total_.times()[i]).end();
+      json.object(kMarkRows[i].name).add("runs", reached_[i]).add("times", total_.times()[i]).end();
     }
   }
   json.end().add("never_reached", never).add("untried_pairs", untried_pairs());

@@ -22,38 +22,24 @@ struct FaultMarks {
         marks.hit(static_cast<Transient>(i), fault);
     }
   }
+  void count(const FaultRow& row, std::initializer_list<NodeId> struck) {
+    if (row.mark) marks.hit(*row.mark);
+    if (!row.strike) return;
+    for (const NodeId node : struck) strike(node, *row.strike);
+  }
 
   void operator()(const Partition& fault) {
     if (!fault.is_end) marks.hit("partition");
   }
   void operator()(const LinkFault& fault) {
-    if (fault.kind == LinkFault::Kind::kCut) marks.hit("one direction cut");
-    if (fault.kind == LinkFault::Kind::kClogged) marks.hit("link clogged");
-    for (const NodeId end : {fault.from, fault.to}) {
-      if (fault.kind == LinkFault::Kind::kCut) strike(end, Strike::kCut);
-      if (fault.kind == LinkFault::Kind::kChanged && world != nullptr &&
-          reach_between(*world, fault.from, fault.to) < Reach::kFair)
-        strike(end, Strike::kBadLink);
-    }
+    // New settings of a link strike its ends only if they make the link bad.
+    const bool is_harmless = fault.kind == LinkFault::Kind::kChanged && world != nullptr &&
+                             reach_between(*world, fault.from, fault.to) >= Reach::kFair;
+    if (!is_harmless) count(row_of(fault.kind), {fault.from, fault.to});
   }
-  void operator()(const NetworkFault& fault) {
-    if (fault.kind == NetworkFault::Kind::kChanged) marks.hit("network changed");
-  }
-  void operator()(const ProcessFault& fault) {
-    if (fault.kind == ProcessFault::Kind::kWiped) marks.hit("disk wiped");
-    if (fault.kind == ProcessFault::Kind::kSlowed) marks.hit("node slowed");
-    if (fault.kind == ProcessFault::Kind::kCloned) marks.hit("machine cloned");
-    if (fault.kind == ProcessFault::Kind::kMoved) marks.hit("machine moved");
-    if (fault.kind == ProcessFault::Kind::kCrashed) strike(fault.node, Strike::kCrash);
-    if (fault.kind == ProcessFault::Kind::kTerminated) strike(fault.node, Strike::kStop);
-    if (fault.kind == ProcessFault::Kind::kPaused) strike(fault.node, Strike::kPause);
-    if (fault.kind == ProcessFault::Kind::kSlowed) strike(fault.node, Strike::kSlowness);
-  }
-  void operator()(const DiskFault& fault) {
-    if (fault.kind == DiskFault::Kind::kChanged) marks.hit("disk slowed");
-    if (fault.kind == DiskFault::Kind::kStalled) marks.hit("disk stalled");
-    if (fault.kind == DiskFault::Kind::kStalled) strike(fault.node, Strike::kDiskStall);
-  }
+  void operator()(const NetworkFault& fault) { count(row_of(fault.kind), {}); }
+  void operator()(const ProcessFault& fault) { count(row_of(fault.kind), {fault.node}); }
+  void operator()(const DiskFault& fault) { count(row_of(fault.kind), {fault.node}); }
   void operator()(const DiskFilled& fault) { strike(fault.node, Strike::kDiskFull); }
   void operator()(const DiskRefuses& fault) { strike(fault.node, Strike::kDiskError); }
   void operator()(const WriteAimedAt& fault) { strike(fault.node, Strike::kDamage); }

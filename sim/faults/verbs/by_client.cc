@@ -160,6 +160,10 @@ bool ByClient::run(Stage& stage) const {
   return true;
 }
 
+std::string ByClient::obstacle(const Stage& stage, std::size_t step) const {
+  return stage.clients->obstacle(step).value_or("its client is busy");
+}
+
 void ByClient::undo(Stage& stage) const {
   stage.clients->resume(client);
 }

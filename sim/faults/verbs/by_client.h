@@ -46,6 +46,7 @@ struct References {
 namespace actions {
 
 struct ByClient {
+  static constexpr auto kTraits = ActionTraits::call();
   verbs::Verb verb;
   std::string client;
   std::optional<Selector> node;
@@ -82,6 +83,7 @@ struct ByClient {
   }
   std::optional<RuleProblem> check() const;
   bool run(Stage& stage) const;
+  std::string obstacle(const Stage& stage, std::size_t step) const;
   void undo(Stage& stage) const;
   bool operator==(const ByClient& other) const;
 };

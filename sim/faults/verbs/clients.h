@@ -11,6 +11,7 @@ inline constexpr Duration kTimeout = Duration::seconds(2);
 struct Put : OnNodes {
   static constexpr ActionWord kWord{"put", "sends one write to a node, as PUT /request",
                                     "node = \"leader\"\nkey = \"name\"\nvalue = \"\\\"Ada\\\"\""};
+  static constexpr auto kTraits = ActionTraits::call();
   std::string key;
   std::string value;
   bool sparse = false;  // a few sectors follow the value, each with a single 1 bit
@@ -29,6 +30,7 @@ struct Put : OnNodes {
 struct Get : OnNodes {
   static constexpr ActionWord kWord{"get", "sends one read to a node, as GET /request",
                                     "node = \"leader\"\nkey = \"name\""};
+  static constexpr auto kTraits = ActionTraits::call();
   std::string key;
   bool at_follower = false;  // the node may answer even as a follower
 
@@ -45,6 +47,7 @@ struct Get : OnNodes {
 struct Clients {
   static constexpr ActionWord kWord{"clients", "sets the rate of all [[clients]]; 0/s stops them",
                                     "rate = \"50/s\""};
+  static constexpr auto kTraits = ActionTraits::call();
   Range<Rate> rate;
 
   void keys(auto& visitor) { visitor.needs(KeyWord{"rate", "the new rate"}, rate); }

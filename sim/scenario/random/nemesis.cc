@@ -10,8 +10,6 @@ namespace vesper::sim {
 
 namespace {
 
-constexpr const char* kRareNemesisKinds[] = {"damage", "members", "stray"};
-
 bool has_word(const std::vector<std::string>& words, std::string_view word) {
   return std::find(words.begin(), words.end(), word) != words.end();
 }
@@ -26,9 +24,27 @@ void partition_in_shape(StepChain& chain, const Selector& who) {
   chain.lasts(chain.some_time() * 2);
 }
 
+constexpr hunt::FaultKind kShapedPartition[] = {{"partition", partition_in_shape, 8}};
+
+// The names of the hunt's faults whose action has this trait. A seed chooses a kind by its place in
+// this list, so another order of the groups would change every run with [nemesis].
+std::vector<std::string> kinds_with(InNemesis trait) {
+  std::vector<std::string> kinds;
+  for (const auto group :
+       {hunt::process_faults(), std::span<const hunt::FaultKind>(kShapedPartition),
+        hunt::link_faults(), hunt::fault_sequences(), hunt::disk_faults(), hunt::operations()}) {
+    for (const hunt::FaultKind& each : group) {
+      if (traits_of(find_action(each.word).value()).in_nemesis == trait &&
+          !has_word(kinds, each.word))
+        kinds.emplace_back(each.word);
+    }
+  }
+  return kinds;
+}
+
 std::vector<hunt::FaultKind> faults_of_kind(std::string_view word) {
   std::vector<hunt::FaultKind> faults = hunt::all_faults();
-  faults.push_back({"partition", partition_in_shape, 8});
+  faults.push_back(kShapedPartition[0]);
   std::erase_if(faults, [&](const hunt::FaultKind& each) { return each.word != word; });
   return faults;
 }
@@ -74,15 +90,14 @@ void label_faults(Scenario& scenario, std::size_t first, const NemesisSpec& spec
 }  // namespace
 
 std::vector<std::string> usual_nemesis_kinds() {
-  return {"crash",      "pause",    "slow",           "stop",    "clock",      "partition",
-          "cut",        "clog",     "link",           "network", "drop",       "duplicate",
-          "delay",      "hold",     "replay",         "disk",    "disk-stall", "disk-full",
-          "disk-error", "transfer", "rolling-restart"};
+  return kinds_with(InNemesis::kByDefault);
 }
 
 std::vector<std::string> nemesis_kinds() {
   std::vector<std::string> kinds = usual_nemesis_kinds();
-  kinds.insert(kinds.end(), std::begin(kRareNemesisKinds), std::end(kRareNemesisKinds));
+  std::vector<std::string> rare = kinds_with(InNemesis::kOnRequest);
+  std::ranges::sort(rare);
+  kinds.insert(kinds.end(), rare.begin(), rare.end());
   return kinds;
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "core/base/check.h"
+#include "sim/service/faults/call_fault_rows.h"
 
 namespace vesper::sim {
 
@@ -20,14 +21,22 @@ std::string ordinal_of(std::uint64_t nth) {
 }  // namespace
 
 bool fits(CallFault::Kind kind, std::string_view method) {
-  using enum CallFault::Kind;
-  if (kind == kCompact) return method.starts_with("Watch") || method == "Range";
-  if (kind == kLateWatch) return method == "Watch";
-  if (kind == kLagMember) return method == "Range";
-  if (kind == kLateRequest || kind == kErrorReply)
-    return !method.starts_with("Watch") && method != "LeaseKeepAlive";
-  return method != "WatchEvents" ||
-         (kind != kLoseRequest && kind != kHoldRequest && kind != kStallRequest);
+  using enum call_faults::Fits;
+  switch (row_of(kind).fits) {
+    case kAll:
+      return true;
+    case kRequests:
+      return method != "WatchEvents";
+    case kSingleCalls:
+      return !method.starts_with("Watch") && method != "LeaseKeepAlive";
+    case kHistory:
+      return method.starts_with("Watch") || method == "Range";
+    case kWatch:
+      return method == "Watch";
+    case kRange:
+      return method == "Range";
+  }
+  VESPER_UNREACHABLE();
 }
 
 bool fits(const CallFault& fault, std::string_view method) {
@@ -64,8 +73,7 @@ std::string describe(const CallAim& aim) {
 }
 
 std::string describe(const CallFault& fault) {
-  return fmt::format("{} at {}", kCallFaultWords[static_cast<std::size_t>(fault.kind)],
-                     describe(fault.aim));
+  return fmt::format("{} at {}", row_of(fault.kind).word, describe(fault.aim));
 }
 
 std::string tell_of(const CallFault& fault, Duration lasts, bool has_committed) {

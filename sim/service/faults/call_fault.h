@@ -57,29 +57,28 @@ inline constexpr std::string_view kCallErrorWords[] = {
     "leader_changed", "too_many_requests", "no_space",        "invalid_token"};
 
 struct CallFault {
-  // The brackets give each fault's default `length`. "Long" is Target::lease_time plus two seconds.
+  // Each kind has a row in call_fault_rows.h, with its word and its default `length`.
   enum class Kind : std::uint8_t {
-    kLoseRequest,  // the connection loses everything from the request on, and then breaks [0]
-    kLoseReply,    // like kLoseRequest, but from the reply on [0]
-    kSilence,      // like kLoseRequest, with another default length [long]
-    kReset,        // the request is sent, and then the connection breaks [0]
-    kLateRequest,  // the connection breaks, and the request arrives later [2 revisions, or 1 s]
-    // The four hold and stall faults also withhold the client's keep-alives [long].
+    kLoseRequest,         // the connection loses everything from the request on, and then breaks
+    kLoseReply,           // like kLoseRequest, but from the reply on
+    kSilence,             // like kLoseRequest, with another default length
+    kReset,               // the request is sent, and then the connection breaks
+    kLateRequest,         // the connection breaks, and the request arrives later
     kHoldRequest,         // the whole connection waits in both directions, from the request on
     kHoldReply,           // like kHoldRequest, but from the reply on
     kStallRequest,        // only this request waits; other calls on the connection go on
     kStallReply,          // only this call's reply waits
-    kWithholdKeepAlives,  // keep-alives wait on all connections [until the leases have expired]
-    kCompact,        // the watch or read waits [300 ms], and the revision it needs is compacted
-    kError,          // the call gets an error, and has no effect [0]
-    kErrorReply,     // the call takes effect, and then gets an error [0]
-    kEndLease,       // the client's leases are revoked, and then the call waits [0]
-    kLateWatch,      // the watcher starts only after the next write, or after a timeout [1 s]
-    kLagMember,      // the call's member answers serializable reads with stale data [1 s]
-    kCutMember,      // the call's member is cut off from its peers [20 s]
-    kRestartMember,  // the call's member stops gracefully, and stays down [1 s]
-    kOutage,         // all members crash, and are down [12 s]
-    kRestore,        // all members are restored from a backup, and writes wait [3 s]
+    kWithholdKeepAlives,  // keep-alives wait on all connections, by default until the leases end
+    kCompact,             // the watch or read waits, and the revision it needs is compacted
+    kError,               // the call gets an error, and has no effect
+    kErrorReply,          // the call takes effect, and then gets an error
+    kEndLease,            // the client's leases are revoked, and then the call waits
+    kLateWatch,           // the watcher starts only after the next write, or after a timeout
+    kLagMember,           // the call's member answers serializable reads with stale data
+    kCutMember,           // the call's member is cut off from its peers
+    kRestartMember,       // the call's member stops gracefully, and stays down
+    kOutage,              // all members crash, and are down
+    kRestore,             // all members are restored from a backup, and writes wait
   };
   Kind kind = Kind::kLoseReply;
   CallAim aim;
@@ -91,13 +90,6 @@ struct CallFault {
     return kind == other.kind && aim == other.aim && length == other.length && error == other.error;
   }
 };
-
-// The names of the kinds in scenario files, in the order of CallFault::Kind.
-inline constexpr std::string_view kCallFaultWords[] = {
-    "lose_request", "lose_reply", "silence",        "reset",       "late_request",
-    "hold_request", "hold_reply", "stall_request",  "stall_reply", "withhold_keep_alives",
-    "compact",      "error",      "error_reply",    "end_lease",   "late_watch",
-    "lag_member",   "cut_member", "restart_member", "outage",      "restore"};
 
 struct FiredFault {
   CallFault fault;  // aimed so that it would hit the same call in another run

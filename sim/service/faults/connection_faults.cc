@@ -26,7 +26,7 @@ bool tells_of_success(const service::Reply* reply) {
 bool waits_for_reply(const Injector::Hit& hit) {
   using enum CallFault::Kind;
   const CallFault::Kind kind = hit.fault.kind;
-  return kind == kLoseReply || kind == kHoldReply || kind == kStallReply || kind == kErrorReply ||
+  return row_of(kind).at == call_faults::At::kReply ||
          (kind == kCompact && hit.target.revision == 0) ||
          ((kind == kWithholdKeepAlives || kind == kEndLease) && hit.target.method == "LeaseGrant");
 }

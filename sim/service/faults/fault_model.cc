@@ -6,16 +6,23 @@
 #include <algorithm>
 
 #include "core/base/text.h"
-#include "sim/service/faults/call_fault.h"
+#include "sim/service/faults/call_fault_rows.h"
 
 namespace vesper::sim {
 
 namespace {
 
-// Faults and errors that the user must aim by hand. The search (sim/serve/moves.cc) never plans
+// The faults and errors that the user must aim by hand. The search (sim/serve/moves.cc) never plans
 // them.
-constexpr std::string_view kOnlyAimedFaults[] = {"reset",    "hold_request",  "hold_reply",
-                                                 "no_space", "leader_failed", "connection_lost"};
+std::vector<std::string_view> only_aimed_faults() {
+  std::vector<std::string_view> names;
+  for (std::size_t i = 0; i < kCallFaultKinds; ++i) {
+    const call_faults::Row row = row_of(static_cast<CallFault::Kind>(i));
+    if (row.search == call_faults::Search::kSkips) names.push_back(row.word);
+  }
+  names.insert(names.end(), {"no_space", "leader_failed", "connection_lost"});
+  return names;
+}
 
 bool names_fault(const std::vector<std::string>& names, std::string_view kind,
                  std::string_view error) {
@@ -71,7 +78,7 @@ std::optional<std::string> check_call_model(const FaultModel& model) {
   std::vector<std::string> names(std::begin(kCallFaultWords), std::end(kCallFaultWords));
   names.insert(names.end(), std::begin(kCallErrorWords), std::end(kCallErrorWords));
   if (auto wrong = model.check_names(names)) return wrong;
-  for (const std::string_view name : kOnlyAimedFaults) {
+  for (const std::string_view name : only_aimed_faults()) {
     if (names_fault(model.with, name, {}) || (model.kinds && names_fault(*model.kinds, name, {}))) {
       return fmt::format(
           "the search never plans {:?}: aim it at a call yourself, with [[fault]] or /fault", name);

@@ -11,8 +11,6 @@ namespace {
 constexpr std::size_t kFiredKept = 10'000;
 constexpr std::size_t kKeySetsCounted = 512;
 constexpr std::size_t kLeaseUsesKept = 128;
-// How long a fault outlasts a lease's TTL, so that the lease is revoked and a rival can act.
-constexpr Duration kRivalTime = Duration::seconds(2);
 
 std::string_view before_digits(std::string_view key) {
   key = key.substr(0, 100);
@@ -59,19 +57,6 @@ std::set<kv::LeaseId> holders_among(const std::set<kv::LeaseId>& leases, const k
 }
 
 }  // namespace
-
-Duration usual_length(CallFault::Kind kind, Duration lease_time) {
-  using enum CallFault::Kind;
-  if (kind == kLoseRequest || kind == kLoseReply || kind == kReset) return {};
-  if (kind == kError || kind == kErrorReply || kind == kEndLease) return {};
-  if (kind == kLateRequest || kind == kLateWatch || kind == kLagMember || kind == kRestartMember)
-    return Duration::seconds(1);
-  if (kind == kCutMember) return Duration::seconds(20);
-  if (kind == kOutage) return Duration::seconds(12);
-  if (kind == kRestore) return Duration::seconds(3);
-  if (kind == kCompact) return Duration::milliseconds(300);
-  return kind == kWithholdKeepAlives ? lease_time : lease_time + kRivalTime;
-}
 
 // --- Aiming ---
 
@@ -121,14 +106,16 @@ std::optional<Injector::Hit> Injector::aim(Target target) {
 std::optional<Duration> Injector::fire(const Hit& hit, bool has_committed) {
   using enum CallFault::Kind;
   const auto& [fault, target, listed] = hit;
+  const call_faults::Delays delays = row_of(fault.kind).delays;
   const Leases leases = leases_of(target);
-  const Duration lasts = fault.length.value_or(usual_length(fault.kind, leases.longest));
+  const Duration lasts =
+      fault.length.value_or(row_of(fault.kind).usual_length.with(leases.longest));
   FiredFault fired{fault,         cluster_.world.now(), tell_of(fault, lasts, has_committed),
                    target.client, target.call,          lasts};
   if ((fault.kind == kWithholdKeepAlives || fault.kind == kEndLease) && leases.ids.empty())
     return std::nullopt;
   if (fault.kind == kRestore && !backups_.can_restore(revision())) return std::nullopt;
-  if (fault.kind >= kHoldRequest && fault.kind <= kStallReply && !leases.ids.empty()) {
+  if (delays == call_faults::Delays::kClientAndLeases && !leases.ids.empty()) {
     withhold(leases, lasts);
     fired.sentence += ", as were the keep-alives";
   }
@@ -152,7 +139,7 @@ std::optional<Duration> Injector::fire(const Hit& hit, bool has_committed) {
   } else if (fault.kind == kLagMember) {
     lags_[member].on_stale_read = await_effect();
     wait(lasts, [this, member] { lags_[member].on_stale_read = nullptr; });
-  } else if (fault.kind == kCutMember || fault.kind == kRestartMember || fault.kind == kOutage) {
+  } else if (delays == call_faults::Delays::kMembers) {
     // Use a separate event, because this code may be running inside the member's turn.
     cluster_.world.after(
         {}, [this, kind = fault.kind, member, lasts] { strike_members(kind, member, lasts); });

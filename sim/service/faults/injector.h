@@ -10,7 +10,7 @@
 #include <set>
 
 #include "sim/service/backups.h"
-#include "sim/service/faults/call_fault.h"
+#include "sim/service/faults/call_fault_rows.h"
 #include "sim/service/faults/target.h"
 #include "sim/service/tokens.h"
 
@@ -36,8 +36,6 @@ struct FaultChoice {
         kind, {std::string(call.method), call.prefix, call.nth, {}, call.test}, length, 0, error};
   }
 };
-// The default for CallFault::length. Pass the call's Target::lease_time as `lease_time`.
-Duration usual_length(CallFault::Kind kind, Duration lease_time);
 // Called for each target that no fault from Injector::add() hits. If the returned kind does not fit
 // the target's method, it is ignored.
 using FaultChooser = std::function<std::optional<FaultChoice>(const Target&)>;
