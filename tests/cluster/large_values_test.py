@@ -1,5 +1,4 @@
-"""Small requests are served while others write large values and one follower is paused. tests/compare/large_values
-bounds their time."""
+"""Small requests are served while others write large values and one follower is paused."""
 
 import json
 import subprocess
@@ -48,7 +47,6 @@ def small_requests_go_on_beside_large_values_and_a_follower_that_stands_still(pr
         small, large = found["small"], found["large"]
         print(f"{small['ok']} small PUTs, p99 {small['p99_ms']:.0f} ms, beside {large['ok']} of 1 MB; the leader's "
               f"memory {peak:.0f} MiB at most")
-        return found
 
 
 if __name__ == "__main__":

@@ -1,11 +1,10 @@
 -- The script for wrk in loads.py. Its arguments follow the URL:
 --
---   wrk ... -s load.lua URL -- put|get KEYS VALUE_SIZE before|each [COUNT]
+--   wrk ... -s load.lua URL -- put|get KEYS VALUE_SIZE [COUNT]
 --
--- Each request uses one of KEYS keys at random. With "before", all requests are made before the first is sent. With
--- "each", a request is made when it is sent, in equal time and memory for any number of keys and size of values. Every
--- reply is checked. done() prints one line of JSON. With COUNT, the keys are put in order, and wrk ends after COUNT
--- replies: this fills a store.
+-- Each request uses one of KEYS keys at random. All requests are made before the first is sent. Every reply is
+-- checked. done() prints one line of JSON. With COUNT, the keys are put in order, and wrk ends after COUNT replies:
+-- this fills a store.
 
 local threads = {}
 
@@ -48,30 +47,10 @@ local function request_maker(op, value_size)
   end
 end
 
--- Makes the same requests, but only inserts the key into a prepared text.
-local function quick_request_maker(op, value_size)
-  local model = request_maker(op, value_size)(0)
-  local first, last = model:find(key_of(0), 1, true)
-  local head, tail = model:sub(1, first - 1), model:sub(last + 1)
-  local again, again_last = tail:find(key_of(0), 1, true)
-  if not again then
-    return function(index) return head .. key_of(index) .. tail end
-  end
-  local middle, rest = tail:sub(1, again - 1), tail:sub(again_last + 1)
-  return function(index)
-    local key = key_of(index)
-    return head .. key .. middle .. key .. rest
-  end
-end
-
 function init(words)
   local op, value_size = words[1], tonumber(words[3])
-  key_count, count, success = tonumber(words[2]), tonumber(words[5]), SUCCESS[op]
+  key_count, count, success = tonumber(words[2]), tonumber(words[4]), SUCCESS[op]
   math.randomseed(1000 + number)
-  if words[4] == "each" then
-    request_of = quick_request_maker(op, value_size)
-    return
-  end
   local make, requests = request_maker(op, value_size), {}
   for index = 0, key_count - 1 do requests[index] = make(index) end
   request_of = function(index) return requests[index] end

@@ -29,20 +29,6 @@ def install(programs):
         check(done.returncode == 0 and not missing(programs), "run apps/install-packages compare")
 
 
-def build(folder, name):
-    """Builds the program `name` of this folder in the build folder whose apps are in `folder`."""
-    top, target = folder.parent, f"tests/compare/{name}"
-    check((top / "build.ninja").exists(), f"{top} is not a build folder, so {name} cannot be built")
-    source = json.loads((top / "meson-info" / "meson-info.json").read_text())["directories"]["source"]
-    check(pathlib.Path(source).resolve() == ROOT, f"{top} builds {source}, which is not {ROOT}")
-    if target not in (top / "build.ninja").read_text():  # configured without this program or its libraries
-        done = run(["meson", "setup", "--reconfigure", top, ROOT], timeout=600)
-        check(done.returncode == 0, f"meson: {done.stdout}{done.stderr}")
-    done = run(["ninja", "-C", top, target], timeout=1800)
-    check(done.returncode == 0, f"ninja: {done.stdout}{done.stderr}")
-    return top / target
-
-
 def last_json(done, what):
     lines = [line for line in done.stdout.splitlines() if line.startswith("{")]
     if done.returncode != 0 or not lines:
@@ -50,11 +36,11 @@ def last_json(done, what):
     return json.loads(lines[-1])
 
 
-def wrk(address, op, clients, seconds, *, keys=KEYS, value_size=VALUE_SIZE, made="before", count=None):
+def wrk(address, op, clients, seconds, *, count=None):
     """Runs wrk, and returns what load.lua prints. With `count`, it ends after that many replies."""
     threads = 2 if clients % 2 == 0 and count is None else 1
     command = ["wrk", f"-t{threads}", f"-c{clients}", f"-d{seconds}s", "--timeout", "5s", "--latency", "-s", SCRIPT,
-               address, "--", op, keys, value_size, made, *([count] if count else [])]
+               address, "--", op, KEYS, VALUE_SIZE, *([count] if count else [])]
     result = last_json(run(command, timeout=seconds + 60), "wrk")
     result["told"] = bytes.fromhex(result["told"]).decode(errors="replace")
     return result
@@ -80,7 +66,7 @@ def measure(cluster, send, seconds):
     return result
 
 
-def fill(cluster, count, clients=64, **load):
+def fill(cluster, count, clients=64):
     """Sends `count` PUTs to the leader, with the keys in order."""
-    result = wrk(nodes.wait_leader(cluster), "put", clients, FILL_SECONDS_MAX, count=count, **load)
+    result = wrk(nodes.wait_leader(cluster), "put", clients, FILL_SECONDS_MAX, count=count)
     check(result.get("ok") == count and result["errors"] == 0, f"{cluster.name}: filling it: {result}")

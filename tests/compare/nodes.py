@@ -143,7 +143,3 @@ def memory_mib(cluster, node, field):
     """`field`: VmRSS for the resident memory, VmHWM for its peak."""
     status = pathlib.Path(f"/proc/{cluster.processes[node].pid}/status").read_text()
     return next(int(line.split()[1]) for line in status.splitlines() if line.startswith(field + ":")) / 1024
-
-
-def resident_mib(cluster):
-    return sum(memory_mib(cluster, node, "VmRSS") for node in cluster.processes)

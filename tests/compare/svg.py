@@ -24,7 +24,6 @@ class Series:
 class Axis:
     """`ticks`: pairs (place, label). Default: computed from the values."""
     label: str
-    log: bool = False
     ticks: list = None
 
 
@@ -34,7 +33,6 @@ class Panel:
     x: Axis
     y: Axis
     series: list
-    marks: list = dataclasses.field(default_factory=list)  # of (x, label): vertical lines
     dots: bool = True
 
 
@@ -61,38 +59,26 @@ def linear_ticks(low, high):
     return [step * place for place in range(math.floor(low / step), math.ceil(high / step - 1e-9) + 1)]
 
 
-def log_ticks(low, high):
-    first, last = math.floor(math.log10(low)), math.ceil(math.log10(high))
-    factors = (1,) if last - first > 2 else (1, 2, 5)
-    all_ticks = [factor * 10.0 ** power for power in range(first, last + 1) for factor in factors]
-    below = max([tick for tick in all_ticks if tick <= low * 1.001])
-    above = min([tick for tick in all_ticks if tick >= high * 0.999])
-    return [tick for tick in all_ticks if below <= tick <= above]
-
-
 class Scale:
     """Converts the values of an axis to places between `begin` and `end`."""
 
     def __init__(self, axis, values, begin, end):
-        self.log, self.begin, self.end = axis.log, begin, end
+        self.begin, self.end = begin, end
         values = [*values, *(place for place, _ in axis.ticks or [])] or [1]
         low, high = min(values), max(values)
         if axis.ticks:
             self.ticks = axis.ticks
-            room = 0.04 * (self.value(high) - self.value(low) or 1)
-            self.low, self.high = self.value(low) - room, self.value(high) + room
+            room = 0.04 * (high - low or 1)
+            self.low, self.high = low - room, high + room
         else:
-            low = low if self.log else min(low, 0)
-            high = high if high > low else low * 2 if self.log else low + 1
-            places = (log_ticks if self.log else linear_ticks)(low, high)
+            low = min(low, 0)
+            high = high if high > low else low + 1
+            places = linear_ticks(low, high)
             self.ticks = [(place, number(place)) for place in places]
-            self.low, self.high = self.value(places[0]), self.value(places[-1])
-
-    def value(self, at):
-        return math.log10(at) if self.log else at
+            self.low, self.high = places[0], places[-1]
 
     def place(self, at):
-        return self.begin + (self.value(at) - self.low) / (self.high - self.low) * (self.end - self.begin)
+        return self.begin + (at - self.low) / (self.high - self.low) * (self.end - self.begin)
 
 
 def text(x, y, words, size=12, anchor="middle", color=DARK, more=""):
@@ -118,8 +104,7 @@ def drawn_legend(panel):
 def drawn_series(series, x, y, dots):
     out, run = [], []
     for at, value in [*series.points, (None, None)]:
-        is_there = value is not None and (value > 0 or not y.log)
-        if is_there:
+        if value is not None:
             run.append(f"{x.place(at):.1f},{y.place(value):.1f}")
         elif run:
             dash = ' stroke-dasharray="5 3"' if series.dashed else ""
@@ -136,18 +121,15 @@ def drawn(panel):
     known = [(at, value) for series in panel.series for at, value in series.points if value is not None]
     right, bottom = PANEL_WIDTH - RIGHT, PANEL_HEIGHT - BOTTOM
     x = Scale(panel.x, [at for at, _ in known], LEFT, right)
-    y = Scale(panel.y, [value for _, value in known if value > 0 or not panel.y.log], bottom, TOP)
+    y = Scale(panel.y, [value for _, value in known], bottom, TOP)
     out = [text(LEFT, 18, panel.title, 14, "start", DARK, ' font-weight="bold"'), *drawn_legend(panel)]
     for at, label in y.ticks:
         out += [line(LEFT, y.place(at), right, y.place(at), LIGHT), text(LEFT - 8, y.place(at) + 4, label, 11, "end")]
     for at, label in x.ticks:
         out += [line(x.place(at), bottom, x.place(at), bottom + 5, GREY), text(x.place(at), bottom + 19, label, 11)]
-    for place, (at, label) in enumerate(panel.marks):  # in two rows in turn, because they may be close
-        out += [line(x.place(at), TOP - 24, x.place(at), bottom, GREY, ' stroke-dasharray="2 3"'),
-                text(x.place(at) + 3, TOP - 16 + 11 * (place % 2), label, 10, "start", GREY)]
     out += [line(LEFT, bottom, right, bottom, GREY), line(LEFT, TOP, LEFT, bottom, GREY),
-            text((LEFT + right) / 2, PANEL_HEIGHT - 12, panel.x.label + (" (log)" if panel.x.log else "")),
-            text(16, (TOP + bottom) / 2, panel.y.label + (" (log)" if panel.y.log else ""), 12, "middle", DARK,
+            text((LEFT + right) / 2, PANEL_HEIGHT - 12, panel.x.label),
+            text(16, (TOP + bottom) / 2, panel.y.label, 12, "middle", DARK,
                  f' transform="rotate(-90 16 {(TOP + bottom) / 2:.1f})"')]
     for series in panel.series:
         out += drawn_series(series, x, y, panel.dots)
