@@ -14,9 +14,9 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from certificates import must
-from etcd_start_test import CALL, CHANGE, UPGRADE, Deployment, status_at, yaml
-from harness import PATIENCE, check, check_equal, main, wait_until
+from support.certificates import must
+from support.etcd_deployment import CALL, CHANGE, UPGRADE, Deployment, status_at, yaml
+from support.harness import PATIENCE, check, check_equal, main, wait_until
 
 CRL_FLAG = "--client-crl-file=crl"
 

@@ -13,10 +13,10 @@ from socket import socketpair
 
 from etcd3.etcdrpc import rpc_pb2 as pb
 
-from etcd_client import Client, error_of
-from etcd_start_test import Deployment, yaml
-from harness import ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, main, run, wait_until
 from protocol_test import connect
+from support.etcd_client import Client, error_of
+from support.etcd_deployment import Deployment, yaml
+from support.harness import ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, main, run, wait_until
 from users_test import ANN, PASSWORDS, ROOT, add_users, b64, basic, post, request, token_of
 
 

@@ -6,12 +6,12 @@ import pathlib
 import re
 import shutil
 
-from certificates import SecureCluster, must
-from doctor_steps import RecordingCluster, advises, is_healthy, obey_rebuild
-from harness import ETCDCTL, PATIENCE, ask, check, check_equal, main, run, wait_until
-from load import Load
-from members import caught_up
 from named_members_test import Pods
+from support.certificates import SecureCluster, must
+from support.doctor_steps import RecordingCluster, advises, is_healthy, obey_rebuild
+from support.harness import ETCDCTL, PATIENCE, ask, check, check_equal, main, run, wait_until
+from support.load import Load
+from support.members import caught_up
 
 
 class Replacing:

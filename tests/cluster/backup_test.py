@@ -8,8 +8,8 @@ import os
 import shutil
 import signal
 
-from harness import PATIENCE, Cluster, ask, check, check_equal, get, main, run, wait_until
-from load import Load
+from support.harness import PATIENCE, Cluster, ask, check, check_equal, get, main, run, wait_until
+from support.load import Load
 
 GAP = 1 << 40
 

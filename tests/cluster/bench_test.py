@@ -10,8 +10,8 @@ import tempfile
 import threading
 import time
 
-from certificates import SecureCluster, must
-from harness import ETCDCTL, Cluster, check, check_equal, free_ports, main, run, wait_until
+from support.certificates import SecureCluster, must
+from support.harness import ETCDCTL, Cluster, check, check_equal, free_ports, main, run, wait_until
 
 KINDS = ("ok", "rejected", "unknown", "overloaded", "refused", "unreachable")
 

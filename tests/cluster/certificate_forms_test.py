@@ -6,9 +6,9 @@ import time
 from pathlib import Path
 
 from admission_test import CRL_FLAG, admitted, crl, join_files
-from certificates import must
-from etcd_start_test import CALL, SECRET, UPGRADE, Deployment, flags, status_at, yaml
-from harness import ETCDCTL, check, check_equal, main, run, wait_until
+from support.certificates import must
+from support.etcd_deployment import CALL, SECRET, UPGRADE, Deployment, flags, status_at, yaml
+from support.harness import ETCDCTL, check, check_equal, main, run, wait_until
 
 AUTHORITY = "basicConstraints=critical,CA:TRUE"
 USAGE = "extendedKeyUsage="

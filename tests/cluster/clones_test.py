@@ -3,9 +3,9 @@
 import pathlib
 import shutil
 
-import members
-from etcd_start_test import SECRET, Deployment
-from harness import ETCDCTL, Cluster, ask, check, check_equal, free_ports, main, put, run, wait_until
+from support import members
+from support.etcd_deployment import SECRET, Deployment
+from support.harness import ETCDCTL, Cluster, ask, check, check_equal, free_ports, main, put, run, wait_until
 
 
 def copy_directory(cluster, node, to):

@@ -7,9 +7,9 @@ import shlex
 import socket
 import tempfile
 
-from certificates import SecureCluster, must
-from harness import Cluster, check, check_equal, get, main, run, wait_until
-from help_texts import help_as_etcd, help_texts, listed_flags
+from support.certificates import SecureCluster, must
+from support.harness import Cluster, check, check_equal, get, main, run, wait_until
+from support.help_texts import help_as_etcd, help_texts, listed_flags
 
 
 def expect(programs, line, status, text, cwd=None, **variables):

@@ -3,7 +3,7 @@ again, and the others keep serving. The test changes the state in a snapshot fil
 
 import os
 
-from harness import PATIENCE, Cluster, check, check_equal, get, main, run, wait_until
+from support.harness import PATIENCE, Cluster, check, check_equal, get, main, run, wait_until
 
 OPTIONS = ["--snapshot-entries", "300", "--trailing-entries", "10", "--check-interval", "500"]
 

@@ -10,10 +10,10 @@ import shlex
 import subprocess
 import threading
 
-from certificates import SecureCluster, must
 from command_line_test import expect
-from harness import PATIENCE, Cluster, ask, check, check_equal, free_ports, get, main, run, wait_until
-from help_texts import help_texts, listed_flags
+from support.certificates import SecureCluster, must
+from support.harness import PATIENCE, Cluster, ask, check, check_equal, free_ports, get, main, run, wait_until
+from support.help_texts import help_texts, listed_flags
 
 # `put` always prints JSON. `cluster` only runs nodes; a script gets their state from `status --json`.
 WITHOUT_JSON = {"put", "cluster"}

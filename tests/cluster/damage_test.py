@@ -6,8 +6,8 @@ import hashlib
 import os
 import shutil
 
-from harness import CALM, PATIENCE, Cluster, check, check_equal, flip, main, put, run, wait_until
-from load import Load
+from support.harness import CALM, PATIENCE, Cluster, check, check_equal, flip, main, put, run, wait_until
+from support.load import Load
 
 OPTIONS = ["--snapshot-entries", "2000", "--trailing-entries", "100", "--segment-size", "1"]
 

@@ -4,7 +4,7 @@ wiped."""
 import os
 import shutil
 
-from harness import Cluster, check, check_equal, flip, main, put, run, wait_until
+from support.harness import Cluster, check, check_equal, flip, main, put, run, wait_until
 
 CRASHES = (-6, -8, -11)
 

@@ -1,4 +1,4 @@
-"""The remedies of vesperctl doctor DIR work (doctor_steps.py)."""
+"""The remedies of vesperctl doctor DIR work (support/doctor_steps.py)."""
 
 import contextlib
 import json
@@ -9,10 +9,10 @@ import shlex
 import shutil
 import subprocess
 
-from certificates import must
-from doctor_steps import advises, examine, is_healthy, obey, obey_rebuild, obey_replace, patient, single
-from etcd_start_test import Deployment
-from harness import PATIENCE, Cluster, check, check_equal, flip, main, run
+from support.certificates import must
+from support.doctor_steps import advises, examine, is_healthy, obey, obey_rebuild, obey_replace, patient, single
+from support.etcd_deployment import Deployment
+from support.harness import PATIENCE, Cluster, check, check_equal, flip, main, run
 
 
 def a_wiped_node_was_started_again(programs):

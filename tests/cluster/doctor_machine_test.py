@@ -1,4 +1,4 @@
-"""The remedies of vesperctl doctor for sick disks, memory and connections work (doctor_steps.py)."""
+"""The remedies of vesperctl doctor for sick disks, memory and connections work (support/doctor_steps.py)."""
 
 import contextlib
 import pathlib
@@ -6,12 +6,12 @@ import re
 import shutil
 import socket
 
-import members
-from certificates import must
-from doctor_steps import (RecordingCluster, advises, examine, fault, faulty, is_healthy, obey_replace, patient, restart,
-                          single)
-from harness import CALM, PATIENCE, ask, main, put, wait_until
-from load import Load
+from support import members
+from support.certificates import must
+from support.doctor_steps import (RecordingCluster, advises, examine, fault, faulty, is_healthy, obey_replace, patient,
+                                  restart, single)
+from support.harness import CALM, PATIENCE, ask, main, put, wait_until
+from support.load import Load
 
 
 def a_disk_is_slow(programs):

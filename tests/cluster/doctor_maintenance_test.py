@@ -1,4 +1,4 @@
-"""The remedies of vesperctl doctor for clocks, certificates and upgrades work (doctor_steps.py)."""
+"""The remedies of vesperctl doctor for clocks, certificates and upgrades work (support/doctor_steps.py)."""
 
 import contextlib
 import http.server
@@ -8,9 +8,9 @@ import shutil
 import tarfile
 import threading
 
-from certificates import SecureCluster
-from doctor_steps import RecordingCluster, advises, fault, is_healthy, obey, patient, restart
-from harness import CALM, ask, free_ports, main, wait_until
+from support.certificates import SecureCluster
+from support.doctor_steps import RecordingCluster, advises, fault, is_healthy, obey, patient, restart
+from support.harness import CALM, ask, free_ports, main, wait_until
 
 
 def a_clock_is_wrong(programs):

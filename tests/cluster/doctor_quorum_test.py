@@ -1,4 +1,4 @@
-"""The remedies of vesperctl doctor for a cluster without a stable or visible leader work (doctor_steps.py)."""
+"""The remedies of vesperctl doctor for a cluster without a stable or visible leader work (support/doctor_steps.py)."""
 
 import json
 import os
@@ -6,13 +6,13 @@ import pathlib
 import re
 import shutil
 
-import members
-from certificates import must
 from damage_test import flip_first_record
-from doctor_steps import (RecordingCluster, advises, command_in, examine, is_healthy, obey, obey_rebuild, patient,
-                          restart, single)
-from etcd_start_test import SECRET, Deployment, flags
-from harness import Cluster, check, check_equal, free_ports, main, run, wait_until
+from support import members
+from support.certificates import must
+from support.doctor_steps import (RecordingCluster, advises, command_in, examine, is_healthy, obey, obey_rebuild,
+                                  patient, restart, single)
+from support.etcd_deployment import SECRET, Deployment, flags
+from support.harness import Cluster, check, check_equal, free_ports, main, run, wait_until
 
 
 def own_secret(cluster, node):

@@ -1,18 +1,18 @@
-"""The remedies of vesperctl doctor for lost, new, damaged and copied members work (doctor_steps.py)."""
+"""The remedies of vesperctl doctor for lost, new, damaged and copied members work (support/doctor_steps.py)."""
 
 import pathlib
 import re
 import shutil
 import subprocess
 
-import members
-from certificates import must
 from consistency_test import OPTIONS as OFTEN_COMPARED, alter_snapshot
 from damage_test import flip_first_record
-from doctor_steps import (REAL_FAULT, RecordingCluster, advises, examine, is_healthy, obey, obey_replace, patient,
-                          restart)
-from harness import CALM, ETCDCTL, check_equal, main, run, wait_until
-from load import Load
+from support import members
+from support.certificates import must
+from support.doctor_steps import (REAL_FAULT, RecordingCluster, advises, examine, is_healthy, obey, obey_replace,
+                                  patient, restart)
+from support.harness import CALM, ETCDCTL, check_equal, main, run, wait_until
+from support.load import Load
 
 
 def a_healthy_cluster_under_load_and_its_directory_have_no_problem(programs):

@@ -1,5 +1,5 @@
-"""The remedies of vesperctl doctor for full, small and read-only volumes work (doctor_steps.py). Each volume is a
-tmpfs in the tests' own mount namespace. Without the right to create that namespace, the tests are skipped."""
+"""The remedies of vesperctl doctor for full, small and read-only volumes work (support/doctor_steps.py). Each volume
+is a tmpfs in the tests' own mount namespace. Without the right to create that namespace, the tests are skipped."""
 
 import contextlib
 import pathlib
@@ -7,10 +7,10 @@ import re
 import shlex
 import shutil
 
-from certificates import must
-from doctor_steps import RecordingCluster, advises, examine, is_healthy, restart
 from full_disk_test import in_namespace, take_all
-from harness import PATIENCE, check_equal, main, put, run, wait_until
+from support.certificates import must
+from support.doctor_steps import RecordingCluster, advises, examine, is_healthy, restart
+from support.harness import PATIENCE, check_equal, main, put, run, wait_until
 
 
 def remount(volume, options):

@@ -7,7 +7,7 @@ import sys
 
 import requests
 
-from harness import PATIENCE
+from support.harness import PATIENCE
 
 HOPS_MAX = 10  # the document's client has no limit, but a test must end
 

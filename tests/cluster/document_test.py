@@ -7,7 +7,7 @@ import re
 import sys
 
 import document_client
-from harness import Cluster, check, check_equal, get, main, run, wait_until
+from support.harness import Cluster, check, check_equal, get, main, run, wait_until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SUCCESS = {"code": "success"}

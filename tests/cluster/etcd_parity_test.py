@@ -8,11 +8,11 @@ import socket
 import h2.events
 from etcd3.etcdrpc import rpc_pb2 as pb
 
-from certificates import must
-from etcd_client import Client
-from etcd_start_test import Deployment, yaml
 from grpc_test import Connection, framed
-from harness import PATIENCE, PATIENCE_MS, ask, check, check_equal, main, wait_until, with_lifetime
+from support.certificates import must
+from support.etcd_client import Client
+from support.etcd_deployment import Deployment, yaml
+from support.harness import PATIENCE, PATIENCE_MS, ask, check, check_equal, main, wait_until, with_lifetime
 
 KEY = {"key": "YQ=="}
 ORIGIN = "http://admin.example:8080"

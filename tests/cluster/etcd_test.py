@@ -10,8 +10,8 @@ import pathlib
 from etcd3.etcdrpc import rpc_pb2 as pb
 from google.protobuf import json_format
 
-from etcd_client import ALL, Client, error_of, started
-from harness import ETCDCTL, Cluster, ask, check, check_equal, get, main, put, run, wait_until, with_lifetime
+from support.etcd_client import ALL, Client, error_of, started
+from support.harness import ETCDCTL, Cluster, ask, check, check_equal, get, main, put, run, wait_until, with_lifetime
 
 FORMAT_1 = pathlib.Path(__file__).resolve().parents[1] / "storage" / "fixtures" / "format-1"
 

@@ -12,8 +12,8 @@ import shutil
 import signal
 import socket
 
-from harness import PATIENCE, Cluster, ask, check, check_equal, get, main, put, run, wait_until
-from load import Load
+from support.harness import PATIENCE, Cluster, ask, check, check_equal, get, main, put, run, wait_until
+from support.load import Load
 
 
 def kill_9_of_the_leader_under_load(programs):

@@ -15,8 +15,8 @@ import sys
 import time
 import urllib.request
 
-from harness import CALM, ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, main, put, run, wait_until
-from members import add
+from support.harness import CALM, ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, main, put, run, wait_until
+from support.members import add
 
 IN_NAMESPACE = "VESPER_TEST_MOUNTS"
 # Segments of 1 MiB: the reserve is a quarter of a segment.

@@ -12,8 +12,8 @@ import h2.events
 import h2.settings
 from etcd3.etcdrpc import rpc_pb2 as pb
 
-from etcd_client import ALL, Client
-from harness import PATIENCE, Cluster, ask, check, check_equal, main, wait_until
+from support.etcd_client import ALL, Client
+from support.harness import PATIENCE, Cluster, ask, check, check_equal, main, wait_until
 
 KEY = pb.RangeRequest(key=b"k").SerializeToString()
 

@@ -9,9 +9,9 @@ import signal
 import subprocess
 import sys
 
-import members
-from certificates import Authority, must
-from harness import PATIENCE, Cluster, check, check_equal, main, run, wait_until
+from support import members
+from support.certificates import Authority, must
+from support.harness import PATIENCE, Cluster, check, check_equal, main, run, wait_until
 
 ISOLATED = ["unshare", "--map-root-user", "--net", "--mount"]
 

@@ -6,8 +6,8 @@ import pathlib
 import re
 import shutil
 
-from certificates import Authority, SecureCluster, must
-from harness import Cluster, ask, check, check_equal, main, run
+from support.certificates import Authority, SecureCluster, must
+from support.harness import Cluster, ask, check, check_equal, main, run
 
 # How editors, shells and web pages save a text.
 SAVED = (lambda text: text.replace("\n", "\r\n").encode("utf-8-sig"),

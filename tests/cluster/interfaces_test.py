@@ -8,8 +8,8 @@ import socket
 import grpc
 
 from audit_test import parse
-from certificates import SecureCluster, must
-from harness import CALM, PATIENCE, Cluster, ask, check, check_equal, main, put, run
+from support.certificates import SecureCluster, must
+from support.harness import CALM, PATIENCE, Cluster, ask, check, check_equal, main, put, run
 from users_test import add_users, b64, basic, post, request
 
 SCENARIO_KEYS = pathlib.Path(__file__).resolve().parents[2] / "scenarios/KEYS.md"

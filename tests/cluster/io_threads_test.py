@@ -11,9 +11,9 @@ import struct
 
 from etcd3.etcdrpc import rpc_pb2 as pb
 
-from certificates import SecureCluster
-from etcd_client import ALL, Client
-from harness import PATIENCE, Cluster, ask, check, check_equal, main, run, wait_until
+from support.certificates import SecureCluster
+from support.etcd_client import ALL, Client
+from support.harness import PATIENCE, Cluster, ask, check, check_equal, main, run, wait_until
 
 ROUNDS = 40
 WRITERS = 3

@@ -3,7 +3,7 @@
 import json
 import subprocess
 
-from harness import PATIENCE, Cluster, check, check_equal, main, wait_until
+from support.harness import PATIENCE, Cluster, check, check_equal, main, wait_until
 
 SECONDS = 8
 # The default history would keep nearly all puts of this test, and hide what a paused follower costs.

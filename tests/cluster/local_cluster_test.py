@@ -7,7 +7,7 @@ import shutil
 import signal
 import socket
 
-from harness import PATIENCE, Cluster, check, check_equal, free_ports, main, run, wait_until
+from support.harness import PATIENCE, Cluster, check, check_equal, free_ports, main, run, wait_until
 
 
 def end_of_cluster(process, number):

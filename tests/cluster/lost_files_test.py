@@ -5,9 +5,9 @@ import os
 import pathlib
 import shutil
 
-from certificates import must
-from etcd_start_test import Deployment
-from harness import ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, main, put, run, wait_until
+from support.certificates import must
+from support.etcd_deployment import Deployment
+from support.harness import ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, main, put, run, wait_until
 
 ACTS = {"rm -r data-0/*": "deleted or renamed", "mv data-0 aside": "deleted or renamed",
         "mv data-0 aside; cp -a aside data-0": "data directory was", "rm data-0/identity": "identity",

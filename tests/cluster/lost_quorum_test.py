@@ -11,9 +11,9 @@ import signal
 import socket
 import struct
 
-from certificates import must
-from etcd_start_test import Deployment, flags, status_at
-from harness import ETCDCTL, PATIENCE, ask, check, check_equal, flip, main, run, wait_until
+from support.certificates import must
+from support.etcd_deployment import Deployment, flags, status_at
+from support.harness import ETCDCTL, PATIENCE, ask, check, check_equal, flip, main, run, wait_until
 
 ETCDUTL = ["etcdutl"] if shutil.which("etcdutl") else ["etcdctl"]  # etcd 3.4 has only one tool
 FORCE = "--force-new-cluster"

@@ -7,9 +7,9 @@ import re
 
 from etcd3.etcdrpc import rpc_pb2 as pb
 
-import members
-from etcd_client import ALL, Client, error_of, started
-from harness import CALM, Cluster, ask, check, check_equal, flip, free_ports, main, run, wait_until
+from support import members
+from support.etcd_client import ALL, Client, error_of, started
+from support.harness import CALM, Cluster, ask, check, check_equal, flip, free_ports, main, run, wait_until
 
 
 def etcdctl(client, *words):

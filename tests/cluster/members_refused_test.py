@@ -6,8 +6,8 @@ import os
 import shutil
 import subprocess
 
-from harness import PATIENCE, Cluster, ask, check, check_equal, main, put, run, wait_until
-from members import REMOVED, add, at, caught_up, done, member, members, promote, remove, standings
+from support.harness import PATIENCE, Cluster, ask, check, check_equal, main, put, run, wait_until
+from support.members import REMOVED, add, at, caught_up, done, member, members, promote, remove, standings
 
 
 def wipe(cluster, node):

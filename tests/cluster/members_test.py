@@ -4,9 +4,9 @@ scenarios/members_removed_leader.toml bounds the gap in service."""
 
 import subprocess
 
-from harness import PATIENCE, PATIENCE_MS, Cluster, check, check_equal, get, main, put, run, wait_until
-from load import Load
-from members import add, caught_up, done, members, promote, remove, replace, standings
+from support.harness import PATIENCE, PATIENCE_MS, Cluster, check, check_equal, get, main, put, run, wait_until
+from support.load import Load
+from support.members import add, caught_up, done, members, promote, remove, replace, standings
 
 
 def judge(load):

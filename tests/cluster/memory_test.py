@@ -15,10 +15,10 @@ import shlex
 import grpc
 from etcd3.etcdrpc import rpc_pb2 as pb
 
-import members
-from etcd_client import ALL, Client, error_of, started
-from harness import PATIENCE, Cluster, ask, check, check_equal, main, run, wait_until
-from stalled import Stalled
+from support import members
+from support.etcd_client import ALL, Client, error_of, started
+from support.harness import PATIENCE, Cluster, ask, check, check_equal, main, run, wait_until
+from support.stalled import Stalled
 
 MIB = 1 << 20
 SMALL = ("--memory-limit", "64")  # keys get 8 MiB

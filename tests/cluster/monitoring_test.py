@@ -8,10 +8,10 @@ import socket
 import h2.events
 from etcd3.etcdrpc import rpc_pb2 as pb
 
-from certificates import SecureCluster
-from etcd_client import Client, error_of, started
 from grpc_test import Connection, framed
-from harness import CALM, PATIENCE, PATIENCE_MS, Cluster, ask, check, check_equal, get, main, run, wait_until
+from support.certificates import SecureCluster
+from support.etcd_client import Client, error_of, started
+from support.harness import CALM, PATIENCE, PATIENCE_MS, Cluster, ask, check, check_equal, get, main, run, wait_until
 from users_test import b64, post
 
 ALERTS = pathlib.Path(__file__).resolve().parents[2] / "apps/packaging/etc/alerts.yml"

@@ -6,7 +6,7 @@ import json
 import os
 import shutil
 
-from harness import ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, free_ports, main, put, run, wait_until
+from support.harness import ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, free_ports, main, put, run, wait_until
 
 
 def new_url():

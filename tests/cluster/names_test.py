@@ -9,8 +9,8 @@ import os
 import pathlib
 import re
 
-from harness import check, check_equal, main
-from help_texts import help_as_etcd, help_texts, listed_flags
+from support.harness import check, check_equal, main
+from support.help_texts import help_as_etcd, help_texts, listed_flags
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 OTHER_PROGRAMS = "chown ctr curl docker etcdctl etcdutl gdb git kubectl meson pkg-config sha256sum systemctl".split()

@@ -7,9 +7,9 @@ import re
 import shutil
 import socket
 
-from certificates import must
-from etcd_start_test import CALL, CHANGE, SECRET, UPGRADE, Deployment, flags, status_at, yaml
-from harness import ETCDCTL, PATIENCE, ask, check, check_equal, free_ports, main, run, wait_until
+from support.certificates import must
+from support.etcd_deployment import CALL, CHANGE, SECRET, UPGRADE, Deployment, flags, status_at, yaml
+from support.harness import ETCDCTL, PATIENCE, ask, check, check_equal, free_ports, main, run, wait_until
 
 ETCDUTL = ["etcdutl"] if shutil.which("etcdutl") else ETCDCTL  # etcd 3.4 has only one tool
 

@@ -11,10 +11,11 @@ import h2.events
 import websocket
 from etcd3.etcdrpc import rpc_pb2 as pb
 
-from certificates import SecureCluster
-from etcd_client import ALL, Client, error_of, started
 from grpc_test import KEY, Connection, framed
-from harness import CALM, PATIENCE, TLS_CONTEXTS, ask, check, check_equal, free_ports, main, put, run, wait_until
+from support.certificates import SecureCluster
+from support.etcd_client import ALL, Client, error_of, started
+from support.harness import (CALM, PATIENCE, TLS_CONTEXTS, ask, check, check_equal, free_ports, main, put, run,
+                             wait_until)
 from users_test import b64
 
 

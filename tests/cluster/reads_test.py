@@ -6,7 +6,7 @@ import os
 import threading
 import time
 
-from harness import Cluster, ask, check, check_equal, main, median, put, run, wait_until
+from support.harness import Cluster, ask, check, check_equal, main, median, put, run, wait_until
 
 KEYS = 4
 TRY_SECONDS = 2  # then a client gives up on a node, which may be paused

@@ -6,14 +6,10 @@ records, the core must do exactly the same again.
 import glob
 import os
 import re
-import sys
 
-from harness import Cluster, check, check_equal, flip, get, main, run, wait_until
-from load import Load
-
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "sim"))
-
-import browser
+from support import browser
+from support.harness import Cluster, check, check_equal, flip, get, main, run, wait_until
+from support.load import Load
 
 # Small, so that the test sees closed segments, and snapshots that are made and sent.
 SMALL = ["--segment-size", "1", "--snapshot-entries", "400", "--trailing-entries", "50", "--check-interval", "1000"]

@@ -7,8 +7,8 @@ import os
 import shutil
 import signal
 
-from harness import PATIENCE, Cluster, ask, check, check_equal, get, main, put, run, wait_until
-from load import Load
+from support.harness import PATIENCE, Cluster, ask, check, check_equal, get, main, put, run, wait_until
+from support.load import Load
 
 # Of our puts, the first ones are on every disk before the kill.
 PUTS = 40

@@ -8,8 +8,8 @@ import os
 import pathlib
 import re
 
-from certificates import SecureCluster, must
-from harness import ask, check, main, wait_until
+from support.certificates import SecureCluster, must
+from support.harness import ask, check, main, wait_until
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 REGENERATE = "VESPER_WRITE_KEYS=1 apps/dev test cluster_reference"

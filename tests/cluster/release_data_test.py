@@ -17,10 +17,10 @@ import sys
 import tarfile
 import types
 
-import members
-from certificates import must
-from harness import CALM, ETCDCTL, Cluster, ask, binds, check, check_equal, get, main, run, wait_until
 from named_members_test import Pods
+from support import members
+from support.certificates import must
+from support.harness import CALM, ETCDCTL, Cluster, ask, binds, check, check_equal, get, main, run, wait_until
 
 ARCHIVES = pathlib.Path(__file__).resolve().parent / "release_data"
 # With --insecure there is no peer secret, so the ids of REST sessions are the same on every machine.

@@ -7,8 +7,8 @@ import os
 
 from etcd3.etcdrpc import rpc_pb2 as pb
 
-from etcd_client import ALL, Client, error_of
-from harness import PATIENCE, Cluster, ask, check, check_equal, main, run, wait_until
+from support.etcd_client import ALL, Client, error_of
+from support.harness import PATIENCE, Cluster, ask, check, check_equal, main, run, wait_until
 
 MOST = 10 << 20
 OPTIONS = [("--max-request-bytes", str(MOST), "--max-txn-ops", "5000"), (),

@@ -13,8 +13,8 @@ import sys
 import tempfile
 import urllib.parse
 
-from documents_test import files_of
-from harness import PATIENCE, PATIENCE_MS, Cluster, ask, check, check_equal, get, main, put, run, wait_until
+from support.console_blocks import files_of
+from support.harness import PATIENCE, PATIENCE_MS, Cluster, ask, check, check_equal, get, main, put, run, wait_until
 
 # As JSON text, because Python's numbers would lose digits.
 VALUES = [

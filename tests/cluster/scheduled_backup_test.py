@@ -11,10 +11,10 @@ from pathlib import Path
 
 import yaml
 
-from certificates import SecureCluster, must
-from doctor_steps import advises, is_healthy, obey, patient
-from harness import PATIENCE, Cluster, ask, check, check_equal, main, run, wait_until
 from monitoring_test import metrics_of
+from support.certificates import SecureCluster, must
+from support.doctor_steps import advises, is_healthy, obey, patient
+from support.harness import PATIENCE, Cluster, ask, check, check_equal, main, run, wait_until
 from users_test import ANN, ROOT, with_users
 
 PACKAGING = Path(__file__).resolve().parents[2] / "apps/packaging"

@@ -6,7 +6,7 @@ import json
 import threading
 import time
 
-from harness import PATIENCE, Cluster, ask, check, check_equal, get, main, put, wait_until
+from support.harness import PATIENCE, Cluster, ask, check, check_equal, get, main, put, wait_until
 
 SESSIONS_MAX = 4096
 NUMBERS_MAX = 64

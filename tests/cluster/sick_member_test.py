@@ -5,10 +5,10 @@ import pathlib
 import re
 import time
 
-from doctor_steps import fault, faulty, patient
-from etcd_client import pb
-from harness import CALM, Cluster, ask, check, check_equal, main, put, run, wait_until
-from stalled import Stalled
+from support.doctor_steps import fault, faulty, patient
+from support.etcd_client import pb
+from support.harness import CALM, Cluster, ask, check, check_equal, main, put, run, wait_until
+from support.stalled import Stalled
 
 
 def call_put(address):

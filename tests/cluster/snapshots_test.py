@@ -3,8 +3,8 @@ restart from snapshot and log, and a session survives both."""
 
 import os
 
-from harness import Cluster, ask, check, check_equal, get, main, wait_until
-from load import Load
+from support.harness import Cluster, ask, check, check_equal, get, main, wait_until
+from support.load import Load
 
 # Segments of 1 MiB, so that a log of some thousand entries has several.
 OPTIONS = ["--snapshot-entries", "2000", "--trailing-entries", "100", "--segment-size", "1"]

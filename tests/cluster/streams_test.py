@@ -12,8 +12,8 @@ import subprocess
 
 from etcd3.etcdrpc import rpc_pb2 as pb
 
-from etcd_client import ALL, Client, error_of, started
-from harness import PATIENCE, ask, check, check_equal, main, run, wait_until, with_lifetime
+from support.etcd_client import ALL, Client, error_of, started
+from support.harness import PATIENCE, ask, check, check_equal, main, run, wait_until, with_lifetime
 
 PROGRESS = pb.WatchRequest.FromString(b"\x1a\x00")  # the stubs are too old to know it
 

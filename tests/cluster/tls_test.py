@@ -17,9 +17,9 @@ import ssl
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from etcd3.etcdrpc import rpc_pb2 as pb
 
-from certificates import Authority, SecureCluster, must
-from etcd_client import ALL, Client
-from harness import ETCDCTL, PATIENCE, ask, check, check_equal, get, main, put, run, wait_until
+from support.certificates import Authority, SecureCluster, must
+from support.etcd_client import ALL, Client
+from support.harness import ETCDCTL, PATIENCE, ask, check, check_equal, get, main, put, run, wait_until
 
 BOTH = "serverAuth,clientAuth"
 

@@ -10,10 +10,10 @@ import threading
 
 from etcd3.etcdrpc import rpc_pb2 as pb
 
-from certificates import SecureCluster, must
-from etcd_client import Client, started
-from harness import PATIENCE, ask, check, check_equal, main, run
 from named_members_test import Pods
+from support.certificates import SecureCluster, must
+from support.etcd_client import Client, started
+from support.harness import PATIENCE, ask, check, check_equal, main, run
 from users_test import ANN, PASSWORDS, ROOT, add_users, b64, basic, post, with_users
 
 AS_ROOT = ("--user", "root:" + PASSWORDS["root"])

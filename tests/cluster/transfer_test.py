@@ -4,7 +4,7 @@ pass. scenarios/transfer_under_load.toml and transfer_to_crashed.toml bound the 
 import threading
 import time
 
-from harness import Cluster, ask, check, check_equal, main, put, run, wait_until
+from support.harness import Cluster, ask, check, check_equal, main, put, run, wait_until
 
 
 class Writer:

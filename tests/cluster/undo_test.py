@@ -12,8 +12,8 @@ import subprocess
 import tarfile
 import threading
 
-from etcd_client import ALL, Client, error_of, pb, started
-from harness import ETCDCTL, PATIENCE, PATIENCE_MS, check, check_equal, free_ports, get, main, run, wait_until
+from support.etcd_client import ALL, Client, error_of, pb, started
+from support.harness import ETCDCTL, PATIENCE, PATIENCE_MS, check, check_equal, free_ports, get, main, run, wait_until
 
 INCOMPLETE = 4
 # relay() runs its callbacks at the first request that contains this value.

@@ -14,9 +14,9 @@ import time
 from etcd3.etcdrpc import rpc_pb2 as pb
 from etcd3.etcdrpc import rpc_pb2_grpc as stubs
 
-from certificates import SecureCluster, must
-from etcd_client import Client, error_of, started
-from harness import ETCDCTL, PATIENCE, ask, check, check_equal, main, run, wait_until, with_lifetime
+from support.certificates import SecureCluster, must
+from support.etcd_client import Client, error_of, started
+from support.harness import ETCDCTL, PATIENCE, ask, check, check_equal, main, run, wait_until, with_lifetime
 
 DENIED = "PERMISSION_DENIED permission denied"
 PASSWORDS = {"root": "the password of root", "ann": "the password of ann"}

@@ -8,8 +8,8 @@ import socket
 import threading
 import time
 
-from harness import PATIENCE_MS, Cluster, check, check_equal, free_ports, get, main, put, run, wait_until
-from load import Load
+from support.harness import PATIENCE_MS, Cluster, check, check_equal, free_ports, get, main, put, run, wait_until
+from support.load import Load
 
 
 class Pointing(http.server.BaseHTTPRequestHandler):

@@ -4,8 +4,8 @@ import pathlib
 import re
 import tempfile
 
-from etcd_start_test import Deployment
-from harness import Cluster, ask, check, check_equal, main, wait_until
+from support.etcd_deployment import Deployment
+from support.harness import Cluster, ask, check, check_equal, main, wait_until
 
 
 def faulty(cluster, *faults):

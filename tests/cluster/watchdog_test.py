@@ -3,7 +3,7 @@
 import json
 import pathlib
 
-from harness import PATIENCE, Cluster, check, check_equal, main
+from support.harness import PATIENCE, Cluster, check, check_equal, main
 
 
 def a_deadlocked_node_ends_and_a_paused_one_goes_on(programs):

@@ -6,8 +6,8 @@ import resource
 import shutil
 import subprocess
 
-import nodes
-from harness import Failure, check, run
+from support import nodes
+from support.harness import Failure, check, run
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SCRIPT = pathlib.Path(__file__).resolve().parent / "load.lua"

@@ -5,9 +5,9 @@ import functools
 import shutil
 import tempfile
 
-import nodes
-from certificates import SecureCluster, must
-from harness import ask, check
+from support import nodes
+from support.certificates import SecureCluster, must
+from support.harness import ask, check
 
 SUBJECTS = {"node": "/OU=vesper node/CN=node", "client": "/CN=client", "root": "/CN=root", "nameless": "/O=vesper"}
 

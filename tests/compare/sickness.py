@@ -20,10 +20,10 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
-import nodes
 import wan
-from certificates import must
-from harness import ask, check, wait_until
+from support import nodes
+from support.certificates import must
+from support.harness import ask, check, wait_until
 from sync_gate import SyncGate
 
 CLONE_NEWNS, CLONE_NEWNET, PR_SET_PDEATHSIG = 0x20000, 0x40000000, 1

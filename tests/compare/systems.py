@@ -8,11 +8,10 @@ import pathlib
 import sys
 from collections.abc import Callable, Iterator
 
-import etcd_server
-import nodes
 import security
 import tool
-from harness import Cluster, check
+from support import etcd_server, nodes
+from support.harness import Cluster, check
 
 KINDS = ("etcd", "base", "vesper")
 

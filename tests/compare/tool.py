@@ -9,7 +9,7 @@ import signal
 import sys
 import tempfile
 
-from harness import Failure, check
+from support.harness import Failure, check
 
 FILES_MAX = 65536
 

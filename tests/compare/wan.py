@@ -14,12 +14,11 @@ import tempfile
 import types
 from collections.abc import Callable
 
-import etcd_server
 import loads
-import nodes
 import tool
-from certificates import must
-from harness import Cluster, ask, check, dying_with_parent, wait_until
+from support import etcd_server, nodes
+from support.certificates import must
+from support.harness import Cluster, ask, check, dying_with_parent, wait_until
 from workload import build_go
 
 REGIONS = 3

@@ -12,8 +12,8 @@ import tempfile
 import typing
 
 import loads
-import nodes
-from harness import Cluster, check
+from support import nodes
+from support.harness import Cluster, check
 
 NODES = 3
 

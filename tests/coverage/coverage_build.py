@@ -8,10 +8,9 @@ import subprocess
 import sys
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "planted_bugs"))
+from support.linker import Linker
 
-from planted_build import Linker  # noqa: E402
+ROOT = Path(__file__).resolve().parents[2]
 
 
 def option_parser(description: str, minutes: int) -> argparse.ArgumentParser:

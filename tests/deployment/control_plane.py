@@ -10,8 +10,8 @@ import threading
 
 import yaml
 
-from harness import ask, check
-from parts import KUBERNETES
+from support.harness import ask, check
+from support.parts import KUBERNETES
 from testbed import NETWORK, PATIENCE, Etcdctl, eventually, kill, must, wait_ready
 
 MAPS = "/api/v1/namespaces/default/configmaps"

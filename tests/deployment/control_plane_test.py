@@ -5,7 +5,7 @@ import signal
 import threading
 
 from control_plane import AN_EVENT, EVENTS, MAPS, Apiserver, Machine, Store
-from harness import check, check_equal, main
+from support.harness import check, check_equal, main
 from testbed import PATIENCE, Testbed, eventually
 
 

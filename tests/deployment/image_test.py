@@ -4,9 +4,9 @@ import filecmp
 import os
 import shutil
 
-from harness import ETCDCTL, check, check_equal, main, run
-from parts import ROOT
 from pods import Image, build_image
+from support.harness import ETCDCTL, check, check_equal, main, run
+from support.parts import ROOT
 from testbed import Testbed, kill, must, wait_ready
 
 

@@ -5,8 +5,8 @@ import shutil
 import yaml
 
 from control_plane import MAPS, Apiserver, Machine
-from harness import check, check_equal, main
 from pods import Image, Pod
+from support.harness import check, check_equal, main
 from testbed import PATIENCE, Testbed, eventually, must
 
 PODS = "/api/v1/namespaces/kube-system/pods"

@@ -8,8 +8,8 @@ import shlex
 import shutil
 import signal
 
-from harness import check_equal, run
-from parts import ROOT
+from support.harness import check_equal, run
+from support.parts import ROOT
 from testbed import PATIENCE, must, wait_ready
 
 

@@ -3,7 +3,7 @@
 import json
 
 from control_plane import AN_EVENT, EVENTS, MAPS, Apiserver, Machine, Store
-from harness import check, check_equal, main, run
+from support.harness import check, check_equal, main, run
 from testbed import Testbed, kill, must
 
 # With these apiserver flags, no lease expires and no history is compacted while the test compares two stores.

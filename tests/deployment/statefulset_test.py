@@ -7,10 +7,10 @@ import shutil
 import signal
 
 from control_plane import Apiserver, Machine, Store
-from documents_test import commands_of
-from harness import check, check_equal, main, run
-from parts import ROOT
 from pods import Image, Pod
+from support.console_blocks import commands_of
+from support.harness import check, check_equal, main, run
+from support.parts import ROOT
 from testbed import Etcdctl, Testbed, eventually, kill
 
 NAMESPACE = "/api/v1/namespaces/store"

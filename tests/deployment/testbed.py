@@ -11,7 +11,7 @@ import subprocess
 import tempfile
 import time
 
-from harness import ETCDCTL, Failure, check, dying_with_parent, run
+from support.harness import ETCDCTL, Failure, check, dying_with_parent, run
 
 # The timeout for waits, in seconds. It is generous, because its only purpose is to end a test that hangs.
 PATIENCE = 180

@@ -5,7 +5,7 @@ import json
 import pathlib
 
 from control_plane import MAPS, Apiserver, Machine, Store
-from harness import check, check_equal, main
+from support.harness import check, check_equal, main
 from testbed import Etcdctl, Testbed, eventually, must
 
 OBJECTS = 2000

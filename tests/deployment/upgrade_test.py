@@ -8,9 +8,9 @@ import os
 import pathlib
 import re
 
-import parts
-from clients import Client, finish, lost
-from harness import ETCDCTL, PATIENCE, Cluster, check_equal, main, run, wait_until
+from support import parts
+from support.clients import Client, finish, lost
+from support.harness import ETCDCTL, PATIENCE, Cluster, check_equal, main, run, wait_until
 from testbed import eventually, must
 
 NODES = range(3)

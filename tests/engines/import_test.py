@@ -9,17 +9,14 @@ import re
 import signal
 import socket
 import subprocess
-import sys
 import threading
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / name) for name in ("cluster", "compare")]
+import grpc
+from etcd3.etcdrpc import rpc_pb2 as pb
 
-import grpc  # noqa: E402
-from etcd3.etcdrpc import rpc_pb2 as pb  # noqa: E402
-
-import nodes  # noqa: E402
-from etcd_client import ALL, Client, error_of, started  # noqa: E402
-from harness import ETCDCTL, PATIENCE, check, check_equal, free_ports, main, run, wait_until  # noqa: E402
+from support import nodes
+from support.etcd_client import ALL, Client, error_of, started
+from support.harness import ETCDCTL, PATIENCE, check, check_equal, free_ports, main, run, wait_until
 
 TRY_SECONDS = 2  # then a writer gives up a write that a dead leader has lost
 

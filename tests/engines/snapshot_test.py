@@ -9,14 +9,12 @@ import pathlib
 import random
 import shutil
 import struct
-import sys
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / "cluster")]
+from etcd3.etcdrpc import rpc_pb2 as pb
 
-from etcd3.etcdrpc import rpc_pb2 as pb  # noqa: E402
-
-from etcd_client import ALL, Client, error_of, started  # noqa: E402
-from harness import ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, get, main, run, wait_until  # noqa: E402
+from support.etcd_client import ALL, Client, error_of, started
+from support.harness import (ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, get, main, run,
+                             wait_until)
 
 ETCDUTL = ["etcdutl"] if shutil.which("etcdutl") else ETCDCTL  # etcd 3.4 has no etcdutl
 ROOT = "--user=root:sésame"

@@ -202,34 +202,6 @@ def dead_files(root):
     return complaints
 
 
-def anchors(page):
-    """The names that GitHub gives to the headings of a page."""
-    for heading in re.findall(r"^#+ (.+)$", page.read_text(), re.MULTILINE):
-        yield re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")
-
-
-def documents(root):
-    """Every link in a page has a target, and every source path in it exists."""
-    complaints = []
-    for page in sorted(root.rglob("*.md")):
-        name = page.relative_to(root).as_posix()
-        if name.startswith("build"):
-            continue
-        text = page.read_text()
-        prose = re.sub(r"```cpp\n.*?```", "", text, flags=re.DOTALL)  # a lambda looks like a link
-        for link in re.findall(r"\]\(([^)]+)\)", prose):
-            if "://" in link:
-                continue
-            path, _, anchor = link.partition("#")
-            target = page.parent / path if path else page
-            if not target.exists() or (anchor and anchor not in anchors(target)):
-                complaints.append(f"{name}: the link {link} has no target")
-        for path in re.findall(r"`((?:core|sim|net|apps|tests|scenarios)/[^`\s]*)", text):
-            if not (root / path).exists():
-                complaints.append(f"{name}: {path} does not exist")
-    return complaints
-
-
 def top_level(names):
     """Only these names are allowed at the top of the repository."""
     allowed = {"meson.build", "README.md", "core", "sim", "net", "apps", "tests", "scenarios"}

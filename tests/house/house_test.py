@@ -9,6 +9,7 @@ import sys
 import tempfile
 
 import house_rules as rules
+from support import links
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 GOOD_HEADER = "// What it is.\n#pragma once\n"
@@ -63,7 +64,7 @@ def complaints_of(rule, root):
         "functions": lambda: rules.functions(root),
         "headers": lambda: rules.headers(root),
         "dead": lambda: rules.dead_files(root),
-        "documents": lambda: rules.documents(root),
+        "documents": lambda: links.documents(root),
     }[rule]()
 
 

@@ -14,12 +14,10 @@ import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.dont_write_bytecode = True
-sys.path += [str(ROOT / "tests" / folder) for folder in ("cluster", "house", "property", "sim")]
 
-import browser  # noqa: E402
-import house_rules  # noqa: E402
-from documents_test import Shell, commands_of  # noqa: E402
-from examples_test import PASSING_PARAMS  # noqa: E402
+from support import browser, links  # noqa: E402
+from support.console_blocks import Shell, commands_of  # noqa: E402
+from support.property_cases import PASSING_PARAMS  # noqa: E402
 
 NAME = "uncommitted_tail_returns"
 NAMES = sorted(file.stem for file in ROOT.glob("scenarios/*.toml"))
@@ -92,7 +90,7 @@ class Installed(unittest.TestCase):
 
     def test_every_link_of_the_manual_has_its_target(self):
         self.assertTrue((self.scenarios.parent / "README.md").is_file())
-        broken = [each for each in house_rules.documents(self.scenarios.parent) if "the link" in each]
+        broken = [each for each in links.documents(self.scenarios.parent) if "the link" in each]
         self.assertEqual(broken, [], "add the file to install_data in meson.build")
 
     def test_list_has_one_line_for_each(self):

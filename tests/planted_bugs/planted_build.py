@@ -7,13 +7,14 @@ from an ordinary build."""
 import concurrent.futures
 import functools
 import re
-import shlex
 import shutil
 from pathlib import Path
 
 import planted_patches
 import planted_runs
-from planted_runs import COPY, PROGRAM, WORK, must
+from planted_runs import COPY, PROGRAM, WORK
+from support.linker import Linker
+from support.timed_runs import must
 
 OBJECTS = WORK / "objects"
 CHANGED = WORK / "changed"  # holds the files with the planted bug; precedes COPY on the include path
@@ -37,22 +38,6 @@ def object_of(source: str) -> Path:
 def is_stale(output: Path, source: str) -> bool:
     return not output.exists() or any((COPY / each).stat().st_mtime > output.stat().st_mtime
                                       for each in inputs_of(source))
-
-
-class Linker:
-    """Links a program as an ordinary build does, but with another core."""
-
-    def __init__(self, build: Path, program: Path, target: str = "apps/vesper-sim") -> None:
-        self.build, self.program, self.target = build, program, target
-        commands = must(["ninja", "-C", build, "-t", "commands", target], "reading the build").output
-        self.words = shlex.split(commands.splitlines()[-1])
-        self.compiler = self.words[0]
-
-    def link(self, core: list[Path], *flags: str) -> float:
-        instead = {self.target: [self.program], "core/libvesper_core.a": core, "core/libvesper_service.a": []}
-        words = [word for place, word in enumerate(self.words) if word not in instead or word not in self.words[:place]]
-        command = [each for word in words for each in map(str, instead.get(word, [word]))]
-        return float(must([*command, *flags], "linking", cwd=self.build).cpu)
 
 
 class Builder:

@@ -4,16 +4,13 @@ import dataclasses
 import os
 import pathlib
 import re
-import resource
 import shutil
-import subprocess
 import sys
 
+from support import browser
+from support.timed_runs import must, run
+
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-sys.path.insert(0, str(ROOT / "tests" / "sim"))
-
-import browser
-
 WORK = ROOT / "build-planted"
 COPY = WORK / "source"
 # As apps/build does on two cores, and at the same depth, so that ccache has the objects.
@@ -29,38 +26,12 @@ STEPS = re.compile(r"^(before|after): +steps=(\d+) ", re.MULTILINE)
 
 
 @dataclasses.dataclass
-class Done:
-    output: str
-    status: int
-    cpu: float  # seconds, all processes together
-
-    @property
-    def failed(self):
-        return self.status == 1
-
-
-@dataclasses.dataclass
 class Shrunk:
     before: int  # steps
     after: int
     seconds: float
     is_same: bool  # it failed twice, with the same invariant as in the hunt
     is_cured: bool  # it passes without the bug
-
-
-def run(command, **options):
-    before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    done = subprocess.run(command, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, **options)
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    cpu = after.ru_utime - before.ru_utime + after.ru_stime - before.ru_stime
-    return Done(done.stdout, done.returncode, cpu)
-
-
-def must(command, what, **options):
-    done = run(command, **options)
-    if done.status != 0:
-        sys.exit(f"{what} failed:\n{done.output[-4000:]}")
-    return done
 
 
 def sync_copy():

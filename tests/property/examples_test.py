@@ -9,11 +9,9 @@ import shlex
 import subprocess
 import tempfile
 
+from support.property_cases import PASSING_CASES, PASSING_PARAMS
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-# tests/run sets VESPER_PASSING_CASES in builds with sanitizers, where a property that passes needs many minutes for
-# its default of 100 cases.
-PASSING_CASES = os.environ.get("VESPER_PASSING_CASES")
-PASSING_PARAMS = f"seed=1 max_success={PASSING_CASES}" if PASSING_CASES else "seed=1"
 
 
 def run(command, status=0, **environment):

@@ -10,16 +10,15 @@ import re
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import types
 
 import grpc
 import websocket
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
-from etcd_client import Client, error_of, pb  # noqa: E402
-from harness import PATIENCE, ask, check, check_equal, dying_with_parent, get, main, put, run, wait_until  # noqa: E402
+from support.etcd_client import Client, error_of, pb
+from support.harness import (PATIENCE, ask, check, check_equal, dying_with_parent, get, main, put, run,
+                             wait_until)
 
 PING = b"\0\0\x08\x06\0\0\0\0\0" + b"are you?"
 PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + b"\0\0\0\x04\0\0\0\0\0"

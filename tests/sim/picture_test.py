@@ -10,7 +10,7 @@ import sys
 import tempfile
 import unittest
 
-import browser
+from support import browser
 
 BYTES_MOST = 2_000_000  # with 100,000 events
 BUSY = """

@@ -16,7 +16,7 @@ import tempfile
 import time
 import unittest
 
-import browser
+from support import browser
 
 KEY = b"k/</script><img>\xff\x00"
 SHOWN = r'"k/</script><img>\377\000"'

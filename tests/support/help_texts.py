@@ -2,7 +2,7 @@
 
 import re
 
-from certificates import must
+from support.certificates import must
 
 
 def help_texts(programs):

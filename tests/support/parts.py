@@ -10,7 +10,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 WORK = ROOT / "build-deployment"
 KUBERNETES = "1.34.3"
-# The commits of the earlier releases from which upgrade_test.py does a rolling upgrade.
+# The commits of the earlier releases from which tests/deployment does a rolling upgrade.
 RELEASES = ("85eb1ab", "5c59629", "541d3cb", "24eb08c")
 
 

@@ -6,7 +6,7 @@ import os
 import subprocess
 import time
 
-from harness import PATIENCE, check, check_equal, run, wait_until
+from support.harness import PATIENCE, check, check_equal, run, wait_until
 
 KEYS = 300
 FIRST_ENTRIES = 10  # after these, the clients of a run are at work

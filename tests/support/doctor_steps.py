@@ -7,9 +7,9 @@ import re
 import shlex
 import subprocess
 
-import members
-from certificates import must
-from harness import CALM, PATIENCE, Cluster, Failure, check, check_equal, run, wait_until
+from support import members
+from support.certificates import must
+from support.harness import CALM, PATIENCE, Cluster, Failure, check, check_equal, run, wait_until
 
 # Other programs of this machine can make its disk slow, or cause elections, at any time.
 REAL_FAULT = re.compile(r"The disk of n\d is slow|There were \d+ leaders")

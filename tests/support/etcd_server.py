@@ -3,12 +3,11 @@
 import functools
 import os
 import pathlib
-import runpy
 import shutil
 
-from harness import check, run
+from support import parts
+from support.harness import check, run
 
-PARTS = pathlib.Path(__file__).resolve().parents[1] / "deployment" / "parts.py"
 HELP = "etcd's server (default: Debian's etcd 3.5, which is downloaded once into build-deployment)"
 # Unless HTTP has its own port, etcd serves gRPC with TLS through Go's HTTP server, which triples the cost of a put.
 HTTP_FLAG = "--listen-client-http-urls"
@@ -17,7 +16,7 @@ HTTP_FLAG = "--listen-client-http-urls"
 def find(given: str | None) -> pathlib.Path:
     """`given`: the value of --etcd."""
     if given is None:
-        return runpy.run_path(str(PARTS))["etcd"]() / "etcd"
+        return parts.etcd() / "etcd"
     found = shutil.which(given)
     check(found, f"--etcd: {given} is not a program")
     return pathlib.Path(os.path.abspath(found))

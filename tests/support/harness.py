@@ -1,4 +1,4 @@
-"""Real clusters on 127.0.0.1 for the tests in this folder: starts processes, sends requests, counts tests.
+"""Real clusters on 127.0.0.1 for the tests: starts processes, sends requests, counts tests.
 
 Every process that is started here is ended here, by its own id, whatever happens in the test. If the test itself is
 killed, the kernel ends them."""

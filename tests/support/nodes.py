@@ -1,5 +1,4 @@
-"""Clusters of vesper and etcd for tests/compare, based on the harness of the cluster tests, and the CPU time and memory
-of their processes."""
+"""Clusters of vesper and etcd for comparisons, and the CPU time and memory of their processes."""
 
 import http.client
 import json
@@ -9,9 +8,9 @@ import subprocess
 import time
 import types
 
-import etcd_server
-from certificates import SecureCluster
-from harness import Cluster, Failure, ask, dying_with_parent, wait_for
+from support import etcd_server
+from support.certificates import SecureCluster
+from support.harness import Cluster, Failure, ask, dying_with_parent, wait_for
 
 TICKS = os.sysconf("SC_CLK_TCK")
 START_SECONDS_MAX = 60

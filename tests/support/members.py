@@ -2,7 +2,7 @@
 
 import re
 
-from harness import PATIENCE, ask, check, check_equal, run, wait_until
+from support.harness import PATIENCE, ask, check, check_equal, run, wait_until
 
 REMOVED = 3  # a removed node's exit status
 

@@ -1,4 +1,4 @@
-"""Clients for tests/compare/rolling_restart and failover: they put values, repeat tries, and look for lost values."""
+"""Clients for failovers, restarts and upgrades: they put values, repeat tries, and look for lost values."""
 
 import json
 import random

@@ -6,7 +6,7 @@ import grpc
 from etcd3.etcdrpc import rpc_pb2 as pb
 from etcd3.etcdrpc import rpc_pb2_grpc as stubs
 
-from harness import PATIENCE, Cluster, Failure
+from support.harness import PATIENCE, Cluster, Failure
 
 ALL = {"key": b"\0", "range_end": b"\0"}
 

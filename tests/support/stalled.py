@@ -12,7 +12,7 @@ import h2.connection
 import h2.events
 import h2.settings
 
-from harness import PATIENCE, check
+from support.harness import PATIENCE, check
 
 
 class Stalled:

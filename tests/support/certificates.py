@@ -3,8 +3,8 @@
 import pathlib
 import ssl
 
-import harness
-from harness import Cluster, check, run
+from support import harness
+from support.harness import Cluster, check, run
 
 
 def must(command, **options):
