@@ -1,6 +1,7 @@
 """The rules for the source code. Each takes a source tree and returns complaints. house_test.py applies them to the
 project, and to small trees that break one rule each, which proves that every rule can fail."""
 
+import ast
 import re
 
 SUFFIXES = (".h", ".cc")
@@ -57,6 +58,8 @@ FLOATS = re.compile(r"\b(double|float|long double)\b")
 EXCEPTIONS = {("core/base/check.cc", "cstdio"), ("core/base/check.cc", "stdio.h")}
 # Users write simulated times as 2s or 500ms. That needs the standard durations, but no clock.
 EXCEPTIONS.add(("sim/property/vesper/property.h", "chrono"))
+# The names through which Python code changes where modules are found.
+SEARCH_PATH = ("sys.path", "site.addsitedir")
 
 
 def sources(root):
@@ -200,6 +203,27 @@ def dead_files(root):
         if not named:
             complaints.append(f"{name}: no meson.build builds it")
     return complaints
+
+
+def python_sources(root):
+    for folder in FOLDERS:
+        for path in sorted((root / folder).rglob("*")):
+            is_script = not path.suffix and path.is_file() and re.match(rb"#!.*python", path.read_bytes())
+            if path.suffix == ".py" or is_script:
+                yield path, path.relative_to(root).as_posix()
+
+
+def uses_search_path(node):
+    if isinstance(node, ast.ImportFrom):
+        return any(f"{node.module}.{each.name}" in SEARCH_PATH for each in node.names)
+    return isinstance(node, ast.Attribute) and f"{getattr(node.value, 'id', '')}.{node.attr}" in SEARCH_PATH
+
+
+def python_imports(root):
+    """No Python file changes where modules are found."""
+    return [f"{name}:{node.lineno}: do not edit sys.path; put shared modules in tests/support"
+            for path, name in python_sources(root)
+            for node in ast.walk(ast.parse(path.read_text(), name)) if uses_search_path(node)]
 
 
 def top_level(names):

@@ -48,6 +48,10 @@ BROKEN = [
     ("headers", "core/store/a.h", "// What it is.\n"),
     ("headers", "core/store/a.h", "// What it is: no #pragma once.\n"),
     ("dead", "core/store/a.cc", "int a;\n"),
+    ("imports", "tests/sim/a_test.py", "import sys\nsys.path.insert(0, '../cluster')\n"),
+    ("imports", "apps/playground/build", "#!/usr/bin/env python3\nimport sys\nsys.path += ['..']\n"),
+    ("imports", "tests/sim/a_test.py", "from sys import argv, path\n"),
+    ("imports", "tests/sim/a_test.py", "import site\nsite.addsitedir('..')\n"),
     ("documents", "core/README.md", "[a page](../net/README.md)\n"),
     ("documents", "core/STORE.md", "[a page](MISSING.md)\n"),
     ("documents", "README.md", "[a heading](#start)\n"),
@@ -64,6 +68,7 @@ def complaints_of(rule, root):
         "functions": lambda: rules.functions(root),
         "headers": lambda: rules.headers(root),
         "dead": lambda: rules.dead_files(root),
+        "imports": lambda: rules.python_imports(root),
         "documents": lambda: links.documents(root),
     }[rule]()
 
@@ -101,7 +106,7 @@ def main():
     complaints = list(check_that_rules_bite())
     arrows, count = rules.include_arrows(ROOT)
     complaints += arrows
-    for rule in ("determinism", "inputs", "shape", "functions", "headers", "dead", "documents"):
+    for rule in ("determinism", "inputs", "shape", "functions", "headers", "dead", "imports", "documents"):
         complaints += complaints_of(rule, ROOT)
     complaints += check_top_level() + check_format()
     for complaint in complaints:
