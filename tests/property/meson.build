@@ -6,7 +6,7 @@ foreach name : ['calls', 'case', 'cluster', 'pairs', 'remarks', 'verdict']
     suite: 'sim', timeout: 300, env: property_env)
 endforeach
 
-foreach source : ['release_5c59629.cc', 'release_541d3cb.cc', 'release_24eb08c.cc']
+foreach source : ['release_5c59629.cc', 'release_24eb08c.cc']
   name = source.split('.')[0]
   test('property_' + name, executable(name, source, dependencies: property, override_options: cold),
     suite: 'sim', timeout: 300, env: {'RC_PARAMS': 'seed=1 max_success=3'})

@@ -1,5 +1,5 @@
-// Uses every name of <vesper/property.h> as the release 24eb08c (0.4.0) has it. Users have such
-// programs, so this one must compile and pass without a change.
+// Uses every name of <vesper/property.h> as the releases from 24eb08c (0.4.0) to 0762879 (0.5.0)
+// have it. Users have such programs, so add code for a new release, but do not change what is here.
 #include <vesper/property.h>
 
 #include <sstream>
@@ -207,6 +207,35 @@ void plans_and_transactions_are_printed(Simulation& simulation, const Plan<int>&
   only_known_outcomes_count(simulation, plan);
 }
 
+// --- The names of 0.5.0 ---
+
+Plan<int> plan_with_more_faults() {
+  const ClientFault pause{
+      .kind = ClientFault::kPauseBefore, .call = 1, .length = 1s, .spares_background = true};
+  const ClientFault loss{.kind = ClientFault::kLoseAnswer, .call = 1, .length = 1s};
+  const Operation<int> operation{.client = 0, .what = 1, .fault = pause, .more_faults = {loss}};
+  return {.operations = {operation},
+          .background_faults = {BackgroundFault{.program = 0, .fault = loss}}};
+}
+
+void beside_a_background_program(Simulation& simulation, const Plan<int>& plan) {
+  simulation.background("a reader", [](Client& client) -> Task<> { co_await client.get("a"); });
+  only_known_outcomes_count(simulation, plan);
+}
+
+bool fault_models_and_more_faults_work() {
+  const gen::PlanOptions listed{.fault_kinds = {"lose_reply"}, .planned_faults_max = 1};
+  const gen::PlanOptions changed{.without_faults = {"clock"},
+                                 .with_faults = {"end_lease"},
+                                 .longest_fault = 2s,
+                                 .planned_faults_max = 0};
+  const rc::Gen<int> one = rc::gen::just(1);
+  return check("more faults", rc::gen::just(plan_with_more_faults()),
+               beside_a_background_program) &&
+         check("listed faults", gen::plan(one, listed), only_known_outcomes_count) &&
+         check("a changed fault model", gen::plan(one, changed), only_known_outcomes_count);
+}
+
 }  // namespace
 
 int main() {
@@ -223,5 +252,5 @@ int main() {
       check("every fault", rc::gen::just(plan_with_every_fault()), only_known_outcomes_count) &&
       check("the default plans", gen::plan(one), only_known_outcomes_count) &&
       check("plans with options", gen::plan(one, options), plans_and_transactions_are_printed);
-  return passes ? 0 : 1;
+  return passes && fault_models_and_more_faults_work() ? 0 : 1;
 }
