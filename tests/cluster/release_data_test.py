@@ -2,7 +2,9 @@
 version.
 
 The archives in release_data/ come from the releases' own programs. To record the archives of another release:
-    release_data_test.py --record FORMAT FOLDER_OF_ITS_PROGRAMS"""
+    release_data_test.py --record NAME FOLDER_OF_ITS_PROGRAMS
+
+NAME is the release's format, or FORMAT-COMMIT if an earlier release has the same format. Add it to RELEASES."""
 
 import base64
 import concurrent.futures
@@ -30,8 +32,13 @@ PAIRS = {f"key {number}": VALUES[number % len(VALUES)] for number in range(12)}
 # The archived Raft logs of members with etcd's flags contain these URLs, so the tests cannot choose free ports.
 PEER_URLS = [[f"http://127.0.3.{pod + 1}:9380"] for pod in range(3)]
 BACKUPS = ("vesper.backup", "etcd.db")
-FORMATS_WITH_NAMES = (3, 4, 5)
-FORMATS_WITH_FORCED_CLUSTERS = (4, 5)
+RELEASES = ("2", "3", "4", "5", "5-0762879")  # format 1 has its own test
+RELEASES_WITH_NAMES = RELEASES[1:]
+RELEASES_WITH_FORCED_CLUSTERS = RELEASES[2:]
+
+
+def format_of(release):
+    return int(release.partition("-")[0])
 
 
 def newest_version(programs):
@@ -132,27 +139,27 @@ def write_in_steps(cluster, version, after_step):
     return {"clients": clients, "etcd": etcd_state(address) if version > 1 else None}
 
 
-def pack(cluster, version, kind, expected, files=None):
+def pack(cluster, release, kind, expected, files=None):
     """Kills the nodes, and writes an archive with `expected` and `files` (by default, the nodes' data directories)."""
     for node in cluster.up():
         cluster.kill(node)
     pathlib.Path(cluster.dir, "expected.json").write_text(json.dumps(expected))
-    with tarfile.open(ARCHIVES / f"format-{version}-{kind}.tar.xz", "w:xz") as archive:
+    with tarfile.open(ARCHIVES / f"format-{release}-{kind}.tar.xz", "w:xz") as archive:
         for name in ["expected.json", *(files or (f"data-{node}" for node in range(len(cluster.addresses))))]:
             archive.add(pathlib.Path(cluster.dir, name), name)
 
 
-def unpack(cluster, version, kind):
-    with tarfile.open(ARCHIVES / f"format-{version}-{kind}.tar.xz") as archive:
+def unpack(cluster, release, kind):
+    with tarfile.open(ARCHIVES / f"format-{release}-{kind}.tar.xz") as archive:
         archive.extractall(cluster.dir)
     return json.loads(pathlib.Path(cluster.dir, "expected.json").read_text())
 
 
-def record(programs, version, nodes):
+def record(programs, release, nodes):
     """Archives a cluster that uses an ip list. If there are three nodes, one lacks the last entries and has no
     snapshot, and the other two have snapshots at different indexes."""
     with Cluster(programs, nodes, spare=1) as cluster:
-        leader = cluster.start_all(*(OPTIONS[1:] if version == 1 else OPTIONS), "--trailing-entries", "2")
+        leader = cluster.start_all(*(OPTIONS[1:] if release == "1" else OPTIONS), "--trailing-entries", "2")
         others = [node for node in range(nodes) if node != leader]
 
         def after_step(step):
@@ -160,7 +167,7 @@ def record(programs, version, nodes):
                 make_snapshot(cluster, others[0] if others and step == 1 else leader)
             if others and step == 1:
                 cluster.kill(others[1])
-        pack(cluster, version, f"of-{nodes}", write_in_steps(cluster, version, after_step))
+        pack(cluster, release, f"of-{nodes}", write_in_steps(cluster, format_of(release), after_step))
 
 
 @contextlib.contextmanager
@@ -183,7 +190,7 @@ def restore_members(pods, file):
         must([pods.programs.vesperctl, "restore", file, "--segment-size", 1, *pods.identity(pod, None)], cwd=pods.dir)
 
 
-def record_joined(programs, version):
+def record_joined(programs, release):
     """Archives a cluster with etcd's flags, whose third member has joined later and received a snapshot. A second
     archive gets backups of the cluster's final state."""
     with named_members(programs) as pods:
@@ -197,33 +204,33 @@ def record_joined(programs, version):
                 start_two_founders_and_a_later_member(pods, [2])
                 wait_until(lambda: pods.etcdctl(leader, "member", "promote", "3").returncode == 0, "the promotion")
                 pods.wait_voters(0, 1, 2)
-        expected = write_in_steps(pods, version, after_step)
-        pack(pods, version, "joined", expected)
+        expected = write_in_steps(pods, format_of(release), after_step)
+        pack(pods, release, "joined", expected)
         start_two_founders_and_a_later_member(pods, range(3))
         address = pods.addresses[pods.wait_settled()]
         must([programs.vesperctl, "backup", address, BACKUPS[0]], cwd=pods.dir)
         must([*ETCDCTL, "--endpoints", address, "snapshot", "save", BACKUPS[1]], cwd=pods.dir)
-        pack(pods, version, "backups", expected, BACKUPS)
+        pack(pods, release, "backups", expected, BACKUPS)
 
 
-def record_restored(programs, version):
+def record_restored(programs, release):
     """Archives three restored members twice: before any of them has started, and after two have committed a write while
     the third has still not started."""
     with named_members(programs) as pods:
-        expected = unpack(pods, version, "backups")
+        expected = unpack(pods, release, "backups")
         restore_members(pods, BACKUPS[0])
-        pack(pods, version, "restored", expected)
+        pack(pods, release, "restored", expected)
         for pod in (0, 1):
             pods.start(pod, *OPTIONS)
         leader = pods.put_done("after the restore", 1)
-        pack(pods, version, "restored-and-written", expected | {"etcd": etcd_state(pods.addresses[leader])})
+        pack(pods, release, "restored-and-written", expected | {"etcd": etcd_state(pods.addresses[leader])})
 
 
-def record_forced(programs, version):
+def record_forced(programs, release):
     """Archives the only member that is left after --force-new-cluster. A new leader writes lease checkpoints, so both
     the snapshot and the WAL contain some."""
     with named_members(programs, running=1) as pods:
-        expected = unpack(pods, version, "joined")
+        expected = unpack(pods, release, "joined")
         pods.start(0, *OPTIONS, "--force-new-cluster")
         pods.wait_voters(0)
 
@@ -233,14 +240,14 @@ def record_forced(programs, version):
         wait_for_checkpoints()
         make_snapshot(pods, 0)
         wait_for_checkpoints()
-        pack(pods, version, "forced", expected | {"etcd": etcd_state(pods.addresses[0])})
+        pack(pods, release, "forced", expected | {"etcd": etcd_state(pods.addresses[0])})
         check("lease checkpoint" in must([programs.vesperctl, "wal", "dump", pods.data_dir(0)]), "no lease checkpoint")
 
 
 @contextlib.contextmanager
-def opened(programs, version, nodes):
+def opened(programs, release, nodes):
     with Cluster(programs, nodes, spare=1) as cluster:
-        expected = unpack(cluster, version, f"of-{nodes}")
+        expected = unpack(cluster, release, f"of-{nodes}")
         cluster.start_all(*OPTIONS)
         yield cluster, expected
 
@@ -315,10 +322,10 @@ def format_1_is_migrated_at_the_start(programs):
 
 def later_formats_stay_until_they_are_raised(programs):
     newest = newest_version(programs)
-    for version, nodes in itertools.product((2, *FORMATS_WITH_NAMES), (1, 3)):
-        with opened(programs, version, nodes) as (cluster, expected):
-            check_whole(cluster, expected, version)
-            check_equal("can still go back" in ctl(cluster, "doctor").stdout, version < newest,
+    for release, nodes in itertools.product(RELEASES, (1, 3)):
+        with opened(programs, release, nodes) as (cluster, expected):
+            check_whole(cluster, expected, format_of(release))
+            check_equal("can still go back" in ctl(cluster, "doctor").stdout, format_of(release) < newest,
                         "whether the doctor names the way back")
             for _ in range(2):
                 raise_version(cluster)
@@ -331,16 +338,16 @@ def later_formats_stay_until_they_are_raised(programs):
 
 
 def founders_and_a_later_member_restart_with_etcds_flags(programs):
-    for version, keeps_initial_flags in itertools.product(FORMATS_WITH_NAMES, (True, False)):
+    for release, keeps_initial_flags in itertools.product(RELEASES_WITH_NAMES, (True, False)):
         with named_members(programs) as pods:
-            expected = unpack(pods, version, "joined")
+            expected = unpack(pods, release, "joined")
             for pod in (2, 1, 0):
                 if keeps_initial_flags:
                     start_two_founders_and_a_later_member(pods, [pod])
                 else:
                     pods.start(pod, *OPTIONS, has_identity=False)
                 wait_until(lambda: pods.status(pod), "it starts without those that come after it")
-            check_raise_of_named_members(pods, expected, version)
+            check_raise_of_named_members(pods, expected, format_of(release))
 
 
 def check_raise_of_named_members(pods, expected, version):
@@ -354,33 +361,33 @@ def check_raise_of_named_members(pods, expected, version):
 
 
 def members_that_were_restored_one_by_one_are_one_cluster(programs):
-    for version, kind in itertools.product(FORMATS_WITH_NAMES, ("restored", "restored-and-written")):
+    for release, kind in itertools.product(RELEASES_WITH_NAMES, ("restored", "restored-and-written")):
         with named_members(programs) as pods:
-            expected = unpack(pods, version, kind)
+            expected = unpack(pods, release, kind)
             pods.start_all(*OPTIONS)
-            check_raise_of_named_members(pods, expected, version)
+            check_raise_of_named_members(pods, expected, format_of(release))
 
 
 def a_forced_cluster_restarts_with_or_without_its_flag(programs):
-    for version, flags in itertools.product(FORMATS_WITH_FORCED_CLUSTERS, ([], ["--force-new-cluster"])):
+    for release, flags in itertools.product(RELEASES_WITH_FORCED_CLUSTERS, ([], ["--force-new-cluster"])):
         with named_members(programs, running=1) as pods:
-            expected = unpack(pods, version, "forced")
+            expected = unpack(pods, release, "forced")
             pods.start(0, *OPTIONS, *flags)
             pods.wait_voters(0)
-            check_whole(pods, expected, version)
+            check_whole(pods, expected, format_of(release))
             check_password(pods)
 
 
 def backups_in_both_forms_are_restored_whole(programs):
-    for version, file in itertools.product(FORMATS_WITH_NAMES, BACKUPS):
+    for release, file in itertools.product(RELEASES_WITH_NAMES, BACKUPS):
         with Pods(programs, 3) as pods:
-            expected = unpack(pods, version, "backups")
+            expected = unpack(pods, release, "backups")
             restore_members(pods, file)
             pods.start_all(*OPTIONS)
             check_whole(pods, expected)
             check_password(pods)
         with Cluster(programs, 1) as cluster:
-            expected = unpack(cluster, version, "backups")
+            expected = unpack(cluster, release, "backups")
             must([programs.vesperctl, "restore", file, "new", "--nodes", 1, "--bump-revision", 0], cwd=cluster.dir)
             directory, = (each.parent for each in pathlib.Path(cluster.dir, "new").rglob("identity"))
             cluster.start(0, *OPTIONS, data_dir=directory)
@@ -439,15 +446,15 @@ def a_new_cluster_has_the_newest_version_and_no_plain_session_numbers(programs):
 
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--record"]:
-        folder, its_format = pathlib.Path(sys.argv[3]).resolve(), int(sys.argv[2])
-        release = types.SimpleNamespace(vesperd=folder / "vesperd", vesperctl=folder / "vesperctl")
+        its_name, folder = sys.argv[2], pathlib.Path(sys.argv[3]).resolve()
+        its_programs = types.SimpleNamespace(vesperd=folder / "vesperd", vesperctl=folder / "vesperctl")
         for size in (1, 3):
-            record(release, its_format, size)
-        if its_format > 2:
-            record_joined(release, its_format)
-            record_restored(release, its_format)
-        if its_format > 3:
-            record_forced(release, its_format)
+            record(its_programs, its_name, size)
+        if format_of(its_name) > 2:
+            record_joined(its_programs, its_name)
+            record_restored(its_programs, its_name)
+        if format_of(its_name) > 3:
+            record_forced(its_programs, its_name)
     else:
         main([format_1_is_migrated_at_the_start, later_formats_stay_until_they_are_raised,
               founders_and_a_later_member_restart_with_etcds_flags,
