@@ -2,7 +2,8 @@
 python = find_program('/usr/bin/python3', 'python3')
 alter_snapshot = executable('alter_snapshot', 'alter_snapshot.cc', dependencies: [core], override_options: cold)
 faulty_machine = shared_module('faulty_machine', 'faulty_machine.cc')
-# `tests/run` runs these, and `--ci` also under ASan. `--full` runs the second list under TSan.
+# `tests/run` runs the first list. Its stages run the second under ASan, and the third under TSan.
+short = ['both_apis', 'document', 'etcd']
 over_each_api = ['etcd_start', 'document', 'protocol', 'rest', 'etcd', 'grpc', 'streams', 'tls', 'users', 'memory',
                  'admission', 'audit', 'certificate_forms', 'etcd_parity', 'io_threads']
 with_threads = ['document', 'bench', 'users', 'maintenance', 'audit', 'tls', 'io_threads']
@@ -14,9 +15,9 @@ foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessio
                 'etcd_start', 'hosts', 'input_files', 'interfaces', 'memory', 'admission', 'lost_quorum', 'placement',
                 'watchdog', 'command_line', 'names', 'clones', 'lost_files', 'sick_member', 'reference',
                 'volume', 'scheduled_backup', 'etcd_parity', 'io_threads', 'auto_replace',
-                'doctor_directory', 'doctor_machine', 'doctor_maintenance', 'doctor_quorum', 'doctor_volume']
+                'doctor_directory', 'doctor_machine', 'doctor_maintenance', 'doctor_quorum', 'doctor_volume', 'both_apis']
   suites = ['cluster'] + (name in over_each_api ? ['api'] : []) + (name in with_threads ? ['threads'] : [])
-  suites += name == 'failover' ? ['failover'] : []  # `tests/run` runs this one too
+  suites += name in short ? ['short'] : []
   test('cluster_' + name, python,
     args: [files(name + '_test.py'),
            '--vesperd', vesperd, '--vesperctl', vesperctl, '--vesper-sim', vesper_sim],

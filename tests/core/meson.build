@@ -17,9 +17,9 @@ cases = static_library('core_cases', sources, dependencies: [core, test_main], o
 core_test = executable('core_test', link_whole: [core_lib, cases], dependencies: [core, test_main])
 foreach name : names
   test('core_' + name, core_test, args: '--source-file=*/' + name + '_test.cc',
-    suite: 'core', timeout: 60, env: property_env)
+    suite: ['core', 'short'], timeout: 60, env: property_env)
 endforeach
 
 # A program of its own, because it replaces operator new.
 test('core_wire', executable('wire_test', 'wire_test.cc', dependencies: [core, test_main], override_options: cold),
-  suite: 'core', timeout: 60, env: property_env)
+  suite: ['core', 'short'], timeout: 60, env: property_env)

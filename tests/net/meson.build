@@ -9,11 +9,11 @@ net_test = executable('net_test',
   'loop_watchdog_test.cc', '../../apps/vesperd/loop_watchdog.cc', '../../apps/vesperd/stop.cc',
   dependencies: [doctest, net, threads], override_options: cold)
 foreach suite : ['audit_log', 'greedy_client', 'http_server', 'http_bounds', 'http_replies', 'long_bodies', 'rest', 'rest_members', 'address_book', 'client_numbers', 'ip_list', 'event_loop', 'loop_watchdog', 'http_reader', 'logger', 'own_names', 'json', 'peer_client', 'peer_link', 'posix_disk', 'record_file', 'database', 'unread_replies', 'top', 'cluster']
-  test('net_' + suite, net_test, args: ['--test-suite=' + suite], suite: 'net', timeout: 120)
+  test('net_' + suite, net_test, args: ['--test-suite=' + suite], suite: ['net', 'short'], timeout: 120)
 endforeach
 
 transport_test = executable('transport_test',
   'transport/model_clients.cc', 'transport/model_handler.cc', 'transport/transport_test.cc',
   dependencies: [doctest, net, nghttp2, openssl], override_options: cold)
-test('net_transport', transport_test, suite: 'net', timeout: 120)
+test('net_transport', transport_test, suite: ['net', 'short'], timeout: 120)
 test('net_transport_bugs_apply', find_program('transport/planted'), args: ['--apply-only'], suite: 'house')

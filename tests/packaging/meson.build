@@ -2,4 +2,4 @@
 test('installed', find_program('python3'),
   args: [files('installed_test.py'), '--build', meson.project_build_root(), '--', compiler],
   env: {'PYTHONDONTWRITEBYTECODE': '1'}, depends: [manuals, property_lib],
-  suite: 'sim', timeout: 300, priority: 2)
+  suite: 'property', timeout: 300, priority: 2)

@@ -1,5 +1,5 @@
-"""Installs the library for property tests, and builds the README's example against it, outside the checkout. Each
-example must fail with a small case, and pass with its fix."""
+"""An example property must fail with a small case, and pass with its fix. For the README's example `lock`, this test
+also installs the library for property tests, and builds the example against it, outside the checkout."""
 
 import argparse
 import os
@@ -120,22 +120,33 @@ def check_replay():
     assert line_of(run(command, 1), "picture:").startswith("cannot write")
 
 
+def check_lock(arguments):
+    follow_tutorial(arguments)
+    build_lock(arguments)
+    check_example("./lock", "--fenced", "always", seeds=(2, 3))
+    check_planned_failure()
+    check_replay()
+
+
+def check_controller(arguments):
+    assert "skipped events" in line_of(check_example(arguments.program, "--relist", "eventually"), "remark:")
+
+
+EXAMPLES = {"lock": check_lock, "controller": check_controller,
+            "queue": lambda arguments: check_example(arguments.program, "--idempotent", "assertion"),
+            "transfers": lambda arguments: check_example(arguments.program, "--guarded", "always")}
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    for name in ("--build", "--controller", "--queue", "--transfers"):
-        parser.add_argument(name, required=True, type=os.path.abspath)
-    parser.add_argument("compiler", nargs="+")
+    parser.add_argument("--example", required=True, choices=EXAMPLES)
+    parser.add_argument("--program", type=os.path.abspath, help="the built example; not for lock")
+    parser.add_argument("--build", type=os.path.abspath, help="for lock: the build folder")
+    parser.add_argument("compiler", nargs="*", help="for lock: the compiler with its flags")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
-        follow_tutorial(arguments)
-        build_lock(arguments)
-        check_example("./lock", "--fenced", "always", seeds=(2, 3))
-        check_example(arguments.queue, "--idempotent", "assertion")
-        check_example(arguments.transfers, "--guarded", "always")
-        assert "skipped events" in line_of(check_example(arguments.controller, "--relist", "eventually"), "remark:")
-        check_planned_failure()
-        check_replay()
+        EXAMPLES[arguments.example](arguments)
 
 
 if __name__ == "__main__":

@@ -3,18 +3,18 @@ cases = static_library('property_cases', 'calls_test.cc', 'case_test.cc', 'clust
 property_test = executable('property_test', link_whole: [property_lib, cases], dependencies: [property, test_main])
 foreach name : ['calls', 'case', 'cluster', 'pairs', 'remarks', 'verdict']
   test('property_' + name, property_test, args: '--source-file=*/' + name + '_test.cc',
-    suite: 'sim', timeout: 300, env: property_env)
+    suite: 'property', timeout: 300, env: property_env)
 endforeach
 
 foreach source : ['release_5c59629.cc', 'release_24eb08c.cc']
   name = source.split('.')[0]
   test('property_' + name, executable(name, source, dependencies: property, override_options: cold),
-    suite: 'sim', timeout: 300, env: {'RC_PARAMS': 'seed=1 max_success=3'})
+    suite: 'property', timeout: 300, env: {'RC_PARAMS': 'seed=1 max_success=3'})
 endforeach
 
 test('property_fatal', find_program('python3'),
   args: [files('fatal_test.py'), executable('fatal', 'fatal.cc', dependencies: property, override_options: cold)],
-  suite: 'sim', timeout: 300)
+  suite: 'property', timeout: 300)
 
 # The test itself builds 'examples/lock.cc', from the installed files.
 compiler = cpp.cmd_array() + get_option('cpp_link_args')
@@ -24,12 +24,13 @@ endif
 if get_option('b_coverage')
   compiler += '--coverage'
 endif
-test('property_examples', find_program('python3'),
-  args: [files('examples_test.py'), '--build', meson.project_build_root(),
-    '--queue', executable('queue_example', 'examples/queue.cc', dependencies: property, override_options: cold),
-    '--controller',
-    executable('controller_example', 'examples/controller.cc', dependencies: property, override_options: cold),
-    '--transfers',
-    executable('transfers_example', 'examples/transfers.cc', dependencies: property, override_options: cold),
-    '--', compiler],
-  depends: property_lib, suite: 'sim', timeout: 300, priority: 2)
+test('property_lock', find_program('python3'),
+  args: [files('examples_test.py'), '--example', 'lock', '--build', meson.project_build_root(), '--', compiler],
+  depends: property_lib, suite: 'property', timeout: 300, priority: 2)
+foreach name, source : {'controller': 'examples/controller.cc', 'queue': 'examples/queue.cc',
+                        'transfers': 'examples/transfers.cc'}
+  test('property_' + name, find_program('python3'),
+    args: [files('examples_test.py'), '--example', name, '--program',
+           executable(name + '_example', source, dependencies: property, override_options: cold)],
+    suite: ['property'] + (name == 'queue' ? ['short'] : []), timeout: 300, priority: 2)
+endforeach

@@ -10,7 +10,7 @@ cases = static_library('raft_cases', sources, dependencies: [core, test_main], o
 raft_test = executable('raft_test', link_whole: [core_lib, cases], dependencies: [core, test_main])
 foreach name : names
   test('raft_' + name, raft_test, args: '--source-file=*/' + name + '_test.cc',
-    suite: 'raft', timeout: 60, env: property_env)
+    suite: ['raft', 'short'], timeout: 60, env: property_env)
 endforeach
 
 # Random schedules of a whole cluster. They run long, so they are optimised.
@@ -18,4 +18,4 @@ test('raft_cluster',
   executable('cluster_property_test',
     'cluster_property_test.cc', 'cluster_model.cc', 'cluster_snapshots.cc', 'cluster_checks.cc',
     dependencies: [core, test_main]),
-  suite: 'raft', timeout: 60, env: property_env, priority: 1)
+  suite: ['raft', 'short'], timeout: 60, env: property_env, priority: 1)

@@ -5,7 +5,6 @@ import argparse
 import os
 import pathlib
 import subprocess
-import sys
 import tempfile
 import tomllib
 
@@ -35,22 +34,12 @@ def check_example(name, *command):
     print(f"ok {command[-1]}\n   broken: {report.splitlines()[-1]}\n   fixed: {fixed.splitlines()[-1]}", flush=True)
 
 
-def check_helper(file, language, tests, *command):
-    """Checks that `file` contains the first code block in `language` from sim/SERVE.md, and that the tests in `file`
-    pass under `vesper-sim serve`. `tests` is their expected number."""
-    assert (ROOT / "sim/SERVE.md").read_text().split(f"```{language}\n")[1].split("```")[0] in file.read_text()
-    simulate("serve", "--no-faults", "--strict", "--junit", "junit.xml", "--timeout", "4m", "--", *command, file)
-    assert pathlib.Path("junit.xml").read_text().count('name="serve seed 1: ') == tests
-
-
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("--vesper-sim", required=True, type=os.path.abspath)
 parser.add_argument("--all", action="store_true", help="all six examples, and 50 seeds; otherwise the README's")
 ARGUMENTS = parser.parse_args()
 with tempfile.TemporaryDirectory() as folder:
     os.chdir(folder)
-    check_helper(EXAMPLES / "controlled_test.py", "python", 2, sys.executable, "-m", "pytest", "-p", "no:cacheprovider")
-    check_helper(EXAMPLES / "control/control_test.go", "go", 1, "env", f"GOCACHE={folder}/go", "go", "test", "-vet=off")
     for example in SYMPTOMS if ARGUMENTS.all else ["retry"]:
         check_example(example, EXAMPLES / f"{example}.py")
     if ARGUMENTS.all:

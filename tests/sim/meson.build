@@ -20,8 +20,15 @@ cases = static_library('sim_cases', sources, dependencies: [sim, test_main, rapi
 sim_test = executable('sim_test', link_whole: [core_lib, service_lib, sim_libs, cases], dependencies: [sim, test_main, rapidjson])
 foreach name : names
   test('sim_' + name, sim_test, args: '--source-file=*/' + name + '_test.cc',
-    suite: name == 'scenario_files' ? ['sim', 'repeats'] : ['sim'],
+    suite: name == 'scenario_files' ? ['sim', 'sampled'] : ['sim', 'short'],
     timeout: 300, env: sim_env, priority: name == 'scenario_files' ? 2 : 0)
+endforeach
+
+parts = 8
+foreach part : range(parts)
+  test('scenarios_@0@'.format(part), find_program('python3'),
+    args: [files('scenarios_test.py'), '--vesper-sim', vesper_sim, '--part', part.to_string(), '--parts', parts.to_string()],
+    suite: ['scenarios', 'short'], timeout: 120)
 endforeach
 
 # The command line of vesper-sim.

@@ -1,0 +1,55 @@
+"""Runs the commands of tests/run, and keeps the report of what has passed."""
+
+import pathlib
+import re
+import subprocess
+import time
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+
+
+class Report:
+    def __init__(self):
+        self.passed = 0
+        self.failed = 0
+        self.lines = []
+        self.failures = []
+
+    def add(self, text):
+        self.lines.append(text)
+
+    def count(self, passed, failed):
+        self.passed += passed
+        self.failed += failed
+
+
+def say(is_good, text, began):
+    print(f"{'ok    ' if is_good else 'FAILED'} {text} ({time.monotonic() - began:.0f} s)", flush=True)
+
+
+def watch(command, environment, progress):
+    """Runs a command, and keeps its output. Shows a line that matches `progress` every ten seconds at most."""
+    lines, shown = [], time.monotonic()
+    with subprocess.Popen(command, env=environment, cwd=ROOT, text=True, errors="replace", stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT) as process:
+        for line in process.stdout:
+            lines.append(line)
+            if progress and re.match(progress, line) and time.monotonic() - shown > 10:
+                shown = time.monotonic()
+                print("       " + " ".join(line.split())[:110], flush=True)
+    return subprocess.CompletedProcess(command, process.returncode, "".join(lines))
+
+
+def run(command, what, environment=None, progress=None):
+    """Runs a command. Prints the end of its output if it fails."""
+    began = time.monotonic()
+    done = watch(command, environment, progress)
+    say(done.returncode == 0, what, began)
+    if done.returncode != 0:
+        print(done.stdout[-6000:], flush=True)
+    return (done.stdout or " ") if done.returncode == 0 else None
+
+
+def step(report, result):
+    report.count(1 if result else 0, 0 if result else 1)
+    return result
