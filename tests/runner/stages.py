@@ -37,10 +37,11 @@ class Stage:
 
 
 def short_tests(runner, stage):
-    """Most of these tests wait for sockets or timers part of the time, so more tests than cores run at once."""
+    """More tests than cores run at once, because several mostly wait. The suite `cluster` includes heavy loads."""
     usual = runner.usual
     usual.test(stage.suites, runner.jobs * (1 if "cluster" in stage.suites else 2), runner.report)
-    checks.report_counts(usual.counts(), runner.report, (*SHORT_LABELS, *["hunt engines"] * ("engines" in stage.suites)))
+    labels = SHORT_LABELS + ("hunt engines",) * ("engines" in stage.suites)
+    checks.report_counts(usual.counts(), runner.report, labels)
     checks.hunt(usual, checks.COMPARED_SEEDS, runner.jobs, runner.report)
 
 
@@ -67,7 +68,8 @@ def pictures(runner, _stage):
 def sanitized(runner, stage):
     [name] = stage.builds
     is_clean = runner.builds[name].is_clean(stage.suites, runner.usual, runner.jobs, runner.report)
-    runner.report.add(f"{SANITIZERS[name]} sanitizer: {'clean' if is_clean else 'FAILED'} over {', '.join(stage.suites)}")
+    verdict = "clean" if is_clean else "FAILED"
+    runner.report.add(f"sanitizers {SANITIZERS[name]}: {verdict} over {', '.join(stage.suites)}")
 
 
 def equal_runs(runner, stage):
@@ -158,7 +160,8 @@ class Runner:
         if not step(self.report, is_ready):
             return self.report.add("no test has run, because the usual build failed")
         if TESTS in self.stages and len(self.stages) > 1:
-            self.background = Background(self.builds.values(), self.linter() if LINT in self.stages else None, self.jobs)
+            linter = self.linter() if LINT in self.stages else None
+            self.background = Background(self.builds.values(), linter, self.jobs)
         for stage in self.stages:
             began, failed = time.monotonic(), self.report.failed
             if all([step(self.report, self.has_built(name)) for name in stage.builds]):
