@@ -16,7 +16,6 @@ sim_world_sources = files(
   'service/call.cc', 'service/faults/call_fault.cc', 'service/connection.cc', 'service/faults/connection_faults.cc',
   'service/faults/injector.cc', 'service/faults/injector_cluster.cc', 'service/server.cc', 'service/faults/target.cc',
   # What drives a run.
-  'replay/narrator.cc', 'replay/replay.cc', 'replay/replay_world.cc',
   'run/checks.cc', 'scenario/condition.cc', 'run/effects.cc', 'run/expectations.cc',
   'run/named_clients.cc', 'run/progress_probe.cc', 'scenario/quantity.cc', 'run/runner.cc',
   'run/script.cc', 'run/service_run.cc', 'scenario/text.cc', 'scenario/text_guard.cc', 'run/trace.cc',
@@ -33,8 +32,7 @@ sim_check_sources = files(
   # What a run has reached.
   'check/coverage/coverage.cc', 'check/clients/evidence.cc', 'check/coverage/marker.cc', 'check/clients/witness.cc',
   'check/explain/chronicle.cc', 'check/explain/refusals.cc', 'check/coverage/inputs.cc',
-  'picture/client_words.cc', 'picture/operation_log.cc', 'picture/pack.cc', 'picture/picture.cc',
-  'picture/summaries.cc', 'picture/watch_gaps.cc',
+  'picture/pack.cc',
   # What clients see.
   'check/clients/calls.cc', 'check/clients/history.cc', 'check/clients/history_checker.cc',
   'check/clients/json_members.cc', 'check/clients/leases.cc', 'check/clients/lineage_clients.cc',
@@ -54,21 +52,27 @@ sim_check_sources = files(
   'check/node/health.cc', 'check/node/leases.cc', 'check/node/memory.cc', 'check/node/snapshots.cc',
   'check/node/replicas.cc', 'check/node/upkeep.cc', 'check/node/verifier.cc', 'check/node/versions.cc',
 )
-# These read, draw, shrink and write scenarios, or run once for a step or a failure.
 sim_cold_sources = files(
+  # These run once for a step or a failure.
   'check/explain/consensus.cc', 'check/explain/explainer.cc', 'check/explain/machines.cc', 'check/explain/network.cc',
-  'check/meanings.cc', 'faults/verbs/by_client.cc', 'faults/by_name.cc', 'faults/verbs/clients.cc', 'faults/disasters.cc',
-  'faults/links.cc', 'faults/nodes.cc', 'scenario/call_fault_reader.cc', 'scenario/disaster_rules.cc', 'scenario/knobs.cc',
+  'check/meanings.cc', 'faults/by_name.cc', 'faults/disasters.cc', 'faults/links.cc', 'faults/nodes.cc',
+  'faults/verbs/by_client.cc', 'faults/verbs/clients.cc',
+  # These read, draw, shrink and write scenarios.
+  'scenario/call_fault_reader.cc', 'scenario/disaster_rules.cc', 'scenario/knobs.cc',
   'scenario/parser.cc', 'scenario/random_reader.cc', 'scenario/reader.cc', 'scenario/rewriter.cc', 'scenario/rules.cc',
   'scenario/scenario.cc', 'scenario/scripted_calls.cc', 'scenario/serializer.cc', 'scenario/unused_keys.cc',
   'scenario/world_config.cc', 'scenario/random/hunt_episodes.cc', 'scenario/random/hunt_faults.cc',
-  'scenario/random/hunt_operations.cc', 'scenario/random/hunt_replacements.cc',
-  'scenario/random/hunt_sequences.cc', 'scenario/random/nemesis.cc',
-  'scenario/random/repetition.cc', 'shrink/controls.cc', 'shrink/edits.cc', 'scenario/random/hunt.cc', 'scenario/random/hunt_machines.cc',
-  'scenario/random/hunt_pressure.cc', 'scenario/random/hunt_workloads.cc', 'shrink/same_failure.cc', 'shrink/shrink.cc',
-  'shrink/shrink_own_rule.cc', 'shrink/shrink_settings.cc', 'shrink/shrink_steps.cc', 'shrink/shrink_turns.cc',
-  'explore/to_scenario.cc', 'planner/planner.cc', 'serve/call_log.cc', 'serve/control.cc', 'serve/moves.cc',
-  'serve/plan.cc', 'service/faults/fault_model.cc', 'service/invalid_operations.cc', 'clients/near_misses.cc',
+  'scenario/random/hunt_operations.cc', 'scenario/random/hunt_replacements.cc', 'scenario/random/hunt_sequences.cc',
+  'scenario/random/nemesis.cc', 'scenario/random/repetition.cc', 'scenario/random/hunt.cc',
+  'scenario/random/hunt_machines.cc', 'scenario/random/hunt_pressure.cc', 'scenario/random/hunt_workloads.cc',
+  'shrink/controls.cc', 'shrink/edits.cc', 'shrink/same_failure.cc', 'shrink/shrink.cc', 'shrink/shrink_own_rule.cc',
+  'shrink/shrink_settings.cc', 'shrink/shrink_steps.cc', 'shrink/shrink_turns.cc', 'explore/to_scenario.cc',
+  # These plan the faults and the invalid requests of a search.
+  'planner/planner.cc', 'serve/call_log.cc', 'serve/control.cc', 'serve/moves.cc', 'serve/plan.cc',
+  'service/faults/fault_model.cc', 'service/invalid_operations.cc', 'clients/near_misses.cc',
+  # These run for one picture or one recording.
+  'picture/client_words.cc', 'picture/operation_log.cc', 'picture/picture.cc', 'picture/summaries.cc',
+  'picture/watch_gaps.cc', 'replay/narrator.cc', 'replay/replay.cc', 'replay/replay_world.cc',
 )
 # The judge of the calls of a user's program.
 sim_remarks_sources = files(
