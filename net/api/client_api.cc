@@ -18,8 +18,7 @@ constexpr auto kRouteNames = std::to_array<std::string_view>(
      "POST /peer/replace"});
 static_assert(kRouteNames.size() == std::variant_size_v<api::Call>);
 
-HttpReply version_reply(const HttpRequest& request) {
-  if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
+HttpReply version_reply() {
   JsonBody json;
   json.add("etcdserver", etcd::kEtcdVersion).add("etcdcluster", etcd::kEtcdMinorVersion);
   return {.body = json.finish()};
@@ -86,23 +85,25 @@ std::optional<HttpReply> ClientApi::reply_without_body(std::string_view method,
 }
 
 bool ClientApi::is_proxy_check(const HttpRequest& request) {
-  if (request.method != "OPTIONS") return false;
-  const std::string_view path = path_of(request.target);
-  return path == "/" || path == "*" || path == "/version" || path == "/metrics" ||
-         api::CheckHealth::parse(path) || etcd::find_json_method(path) != nullptr;
+  return request.method == "OPTIONS" &&
+         api::route_of(path_of(request.target)).proxy_check == api::ProxyCheck::kAnswered;
 }
 
 std::optional<HttpReply> ClientApi::serve(HttpServer& server, HttpTicket ticket,
                                           HttpRequest&& request) {
   const std::string_view path = path_of(request.target);
-  if (path == "/version") return version_reply(request);
-  const etcd::Method* const method = etcd::find_json_method(path);
-  if (method == nullptr) return on_route(server, ticket, std::move(request));
-  if (request.method != "POST" && !request.websocket_key)
-    return api::method_not_allowed(request.method, "POST");
+  const api::Route& route = api::route_of(path);
+  const auto* const handler = std::get_if<api::EtcdRoute>(&route.handler);
+  if (handler == nullptr) return on_route(server, ticket, std::move(request));
+  // A WebSocket begins with GET, and then carries the bodies that POST would.
+  const bool is_websocket = *handler == api::EtcdRoute::kMethod && request.websocket_key;
+  if (!is_websocket) {
+    if (auto refused = route.refusal_of_method(request.method)) return refused;
+  }
+  if (*handler == api::EtcdRoute::kVersion) return version_reply();
   if (request.tls != nullptr && !request.tls->has_user_for_json())
     request.credentials.certificate.clear();
-  return etcd_.on_json(*method, request, server, ticket);
+  return etcd_.on_json(*etcd::find_json_method(path), request, server, ticket);
 }
 
 std::optional<HttpReply> ClientApi::on_route(HttpServer& server, HttpTicket ticket,

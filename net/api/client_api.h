@@ -42,8 +42,7 @@ class ClientApi : public HttpHandler, protected Backend {
   // Passes a parsed call to the service, and answers `ticket` later.
   void ask_node(HttpServer& server, HttpTicket ticket, api::Call&& call,
                 service::CallOptions&& options, CallOrigin origin);
-  // Whether this is an OPTIONS request with which a proxy checks that the server is up. Answering
-  // such a request does not by itself grant a web page any cross-origin access.
+  // Whether this is an OPTIONS request that the route answers with 200 (api::ProxyCheck).
   static bool is_proxy_check(const HttpRequest& request);
   const CallObservers& observers() const { return observers_; }
   const etcd::Calls::Totals& totals() const { return etcd_.totals(); }

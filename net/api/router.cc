@@ -17,33 +17,11 @@ namespace vesper::net {
 
 namespace {
 
-bool is_probe(std::string_view path) {
-  const std::string_view first = path.substr(0, path.find('/', 1));
-  return path == "/health" || first == "/livez" || first == "/readyz";
-}
-
-bool is_only_for_members(std::string_view path) {
-  return path == "/peer" || path == top::kMemberPath || path == api::ReplaceMember::kPath;
-}
-
-// Nullptr: a listener for this audience serves the path.
-const char* why_not_served(std::string_view path, Audience audience) {
-  switch (audience) {
-    case Audience::kAll:
-      return nullptr;
-    case Audience::kClients:
-    case Audience::kHttpClients:
-      return is_only_for_members(path) ? "this port is only for clients: use a peer URL" : nullptr;
-    case Audience::kPeers:
-      if (is_only_for_members(path) || path == "/members" || path == "/status" ||
-          path == "/version")
-        return nullptr;
-      return "this port is only for members: use a client URL";
-    case Audience::kMonitors:
-      if (is_probe(path) || path == "/metrics" || path == "/version") return nullptr;
-      return "this port is only for metrics and probes";
-  }
-  VESPER_UNREACHABLE();
+// Says why a listener refuses a route that it does not serve.
+const char* purpose_of_port(Audience audience) {
+  if (has_clients(audience)) return "this port is only for clients: use a peer URL";
+  if (has_peers(audience)) return "this port is only for members: use a client URL";
+  return "this port is only for metrics and probes";
 }
 
 bool yields_to(const HttpRequest& peer_call, const Runtime& runtime) {
@@ -118,23 +96,24 @@ std::size_t Router::body_bytes_max(std::string_view target) const {
 }
 
 std::optional<HttpReply> Router::refusal_at(const HttpHead& head, Arrival arrival) {
-  const std::string_view path = path_of(head.target);
+  const api::Route& route = api::route_of(path_of(head.target));
   const bool is_of_client = has_clients(arrival.audience);
-  if (const char* const why = why_not_served(path, arrival.audience)) return error_reply(404, why);
+  if (!route.is_served_to(arrival.audience))
+    return error_reply(404, purpose_of_port(arrival.audience));
   if (arrival.audience == Audience::kClients && !has_http_beside_grpc_)
     return error_reply(404, "this port is only for gRPC: use one of --listen-client-http-urls");
-  if (is_of_client && !has_http_api_ && why_not_served(path, Audience::kMonitors))
+  if (is_of_client && !has_http_api_ && !route.is_served_to(Audience::kMonitors))
     return error_reply(404, "the HTTP API of this node is switched off: use gRPC");
-  // A page of another site cannot read the reply, but could learn about a key from the reply's
-  // timing.
-  if (head.is_of_foreign_page && !head.origin && path == "/request")
+  if (head.is_of_foreign_page && !head.origin && route.browser == api::Browser::kOwnPagesStrictly)
     return error_reply(403, "a page of another site sent this request");
   // Peers are exempt from the check of the Host header, because they may use another host name for
   // this node. Unlike a browser, a peer sends no Origin header.
   const bool is_of_peer =
-      (is_only_for_members(path) || arrival.audience == Audience::kPeers) && !head.origin;
-  const bool takes_any_host =
-      arrival.is_tls || is_of_peer || is_probe(path) || arrival.audience == Audience::kMonitors;
+      (route.served_to == api::ServedTo::kPeers || arrival.audience == Audience::kPeers) &&
+      !head.origin;
+  const bool takes_any_host = arrival.is_tls || is_of_peer ||
+                              route.browser == api::Browser::kCorsAndAnyHost ||
+                              arrival.audience == Audience::kMonitors;
   if (!allowed_origin(head, arrival).empty()) {
     HttpHead without_origin = head;
     without_origin.origin.reset();
@@ -143,13 +122,9 @@ std::optional<HttpReply> Router::refusal_at(const HttpHead& head, Arrival arriva
   return takes_any_host ? OwnNames::refusal_of_origin(head) : names_.refusal(head);
 }
 
-// Cross-origin requests (CORS) are allowed only for etcd's routes. vesper's own routes take the
-// user from the client certificate, and a browser sends that certificate on behalf of any page.
 std::string_view Router::allowed_origin(const HttpHead& head, Arrival arrival) const {
   if (!head.origin || !has_clients(arrival.audience)) return {};
-  const std::string_view path = path_of(head.target);
-  if (!path.starts_with("/v3") && !is_probe(path) && path != "/version" && path != "/metrics")
-    return {};
+  if (!api::route_of(path_of(head.target)).allows_cors()) return {};
   for (const std::string& origin : cors_origins_) {
     if (origin == "*" || origin == *head.origin) return origin;
   }
@@ -161,26 +136,51 @@ std::string Router::user_of(const Credentials& credentials) {
 }
 
 std::optional<HttpReply> Router::handle(HttpTicket ticket, HttpRequest request) {
-  const std::string_view path = path_of(request.target);
-  if (path == api::ReplaceMember::kPath) return on_replace(ticket, request);
-  const bool is_any_call = is_from_peer(path) && yields_to(request, runtime_);
-  if ((request.audience == Audience::kPeers && !is_any_call) || path == top::kMemberPath) {
+  const api::Route& route = api::route_of(path_of(request.target));
+  const auto* const own = std::get_if<api::ProcessRoute>(&route.handler);
+  if (needs_peer_access(own, request)) {
     if (auto refused = peer_access_.admit(request)) return refused;
   }
   if (is_proxy_check(request)) return api::text_reply(200, {});
-  const bool takes_only_get = path == "/debug/vars" || path == "/status" || path == "/" ||
-                              path == "/cluster" || path == "/top" || is_only_for_members(path);
-  if (takes_only_get && request.method != "GET")
-    return api::method_not_allowed(request.method, "GET");
-  if (path == "/debug/vars") return api::debug_vars_reply(runtime_.view());
-  if (path == "/status") return on_status(request);
-  if (path == "/") return page_reply();
-  if (path == "/cluster") return on_cluster(ticket, request);
-  if (path == "/top" || path == top::kMemberPath) return on_top(ticket, request);
-  if (path == api::BackupSchedule::kPath) return on_backup_schedule(ticket, request);
-  if (path == "/metrics") return on_metrics(request);
-  if (path == "/peer") return on_peer(request);
-  return serve(*server_, ticket, std::move(request));
+  if (own == nullptr) return serve(*server_, ticket, std::move(request));
+  if (auto refused = route.refusal_of_method(request.method)) return refused;
+  return on_process_route(*own, ticket, request);
+}
+
+bool Router::needs_peer_access(const api::ProcessRoute* route, const HttpRequest& request) const {
+  const bool is_at_peer_port = request.audience == Audience::kPeers;
+  if (route == nullptr) return is_at_peer_port;
+  if (*route == api::ProcessRoute::kReplace)
+    return false;  // ReplaceMember::parse checks the caller
+  if (*route == api::ProcessRoute::kPeer && yields_to(request, runtime_)) return false;
+  return is_at_peer_port || *route == api::ProcessRoute::kMemberTop;
+}
+
+std::optional<HttpReply> Router::on_process_route(api::ProcessRoute route, HttpTicket ticket,
+                                                  const HttpRequest& request) {
+  switch (route) {
+    case api::ProcessRoute::kPage:
+      return page_reply();
+    case api::ProcessRoute::kStatus:
+      return on_status(request);
+    case api::ProcessRoute::kCluster:
+      return on_cluster(ticket, request);
+    case api::ProcessRoute::kTop:
+      return on_top(ticket, request);
+    case api::ProcessRoute::kMemberTop:
+      return top_.member_reply();
+    case api::ProcessRoute::kBackupSchedule:
+      return on_backup_schedule(ticket, request);
+    case api::ProcessRoute::kMetrics:
+      return on_metrics();
+    case api::ProcessRoute::kDebugVars:
+      return api::debug_vars_reply(runtime_.view());
+    case api::ProcessRoute::kPeer:
+      return on_peer(request);
+    case api::ProcessRoute::kReplace:
+      return on_replace(ticket, request);
+  }
+  VESPER_UNREACHABLE();
 }
 
 const node::NodeView& Router::view() const {
@@ -242,14 +242,12 @@ bool Router::is_known_as_root(const service::Credentials& credentials) {
 }
 
 std::optional<HttpReply> Router::on_top(HttpTicket ticket, const HttpRequest& request) {
-  if (path_of(request.target) == top::kMemberPath) return top_.member_reply();
   const auto answer = [this, ticket](const HttpReply& reply) { server_->answer(ticket, reply); };
   return run_as_root(ticket, request, "GET /top", [this, answer] { top_.ask_cluster(answer); });
 }
 
 std::optional<HttpReply> Router::on_backup_schedule(HttpTicket ticket, const HttpRequest& request) {
   if (request.method == "GET") return backup_schedule_.reply();
-  if (request.method != "POST") return api::method_not_allowed(request.method, "GET, POST");
   const auto interval = backup_schedule_.parse_interval(request.target);
   if (!interval.ok()) return error_reply(400, interval.error().message);
   return run_as_root(ticket, request, "POST /backup-schedule", [this, ticket, interval] {
@@ -277,9 +275,7 @@ std::optional<HttpReply> Router::run_as_root(HttpTicket ticket, const HttpReques
   return std::nullopt;
 }
 
-HttpReply Router::on_metrics(const HttpRequest& request) {
-  if (request.method != "GET" && request.method != "HEAD")
-    return api::method_not_allowed(request.method, "GET, HEAD");
+HttpReply Router::on_metrics() {
   api::ThreadLoads threads{.event_loop = runtime_.loop().cpu_time()};
   if (io_threads_ != nullptr) threads.io = io_threads_->loads();
   return api::metrics_reply(runtime_, totals(), server_->connections(),
@@ -288,7 +284,6 @@ HttpReply Router::on_metrics(const HttpRequest& request) {
 }
 
 std::optional<HttpReply> Router::on_replace(HttpTicket ticket, const HttpRequest& request) {
-  if (request.method != "POST") return api::method_not_allowed(request.method, "POST");
   auto call = api::ReplaceMember::parse(request, runtime_);
   if (!call.ok()) return error_reply(400, call.error().message);
   ask_node(*server_, ticket, std::move(call.value()), {},

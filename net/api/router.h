@@ -62,6 +62,10 @@ class Router : public ClientApi, private service::WallClock, private CallObserve
                                    const std::shared_ptr<kv::Outcome>& outcome) override;
   void on_finished(const FinishedCall& call) override;
 
+  // Whether PeerAccess must admit the request. `route` is nullptr for the routes of ClientApi.
+  bool needs_peer_access(const api::ProcessRoute* route, const HttpRequest& request) const;
+  std::optional<HttpReply> on_process_route(api::ProcessRoute route, HttpTicket ticket,
+                                            const HttpRequest& request);
   HttpReply on_status(const HttpRequest& request);
   std::optional<HttpReply> on_cluster(HttpTicket ticket, const HttpRequest& request);
   std::optional<HttpReply> on_top(HttpTicket ticket, const HttpRequest& request);
@@ -70,7 +74,7 @@ class Router : public ClientApi, private service::WallClock, private CallObserve
   std::optional<HttpReply> run_as_root(HttpTicket ticket, const HttpRequest& request,
                                        const char* route, const std::function<void()>& action);
   bool is_known_as_root(const service::Credentials& credentials);
-  HttpReply on_metrics(const HttpRequest& request);
+  HttpReply on_metrics();
   HttpReply on_peer(const HttpRequest& request);
   std::optional<HttpReply> on_replace(HttpTicket ticket, const HttpRequest& request);
   std::uint64_t seconds_since_1970() const override;

@@ -17,35 +17,33 @@ Begun begin_with(Result<Parsed> parsed) {
 
 }  // namespace
 
-HttpReply method_not_allowed(const std::string& method, const char* allowed) {
-  HttpReply reply = error_reply(405, "the method " + method + " is not allowed for this path");
-  reply.headers = {{"Allow", allowed}};
-  return reply;
-}
-
 Begun begin(HttpRequest request, const ClientNumbers& clients) {
   const std::string_view path = path_of(request.target);
-  if (request.method == "PUT" && path == "/request")
-    return begin_with(PutKey::parse(std::move(request), clients));
-  if (request.method == "GET") {
-    if (path == "/request") return begin_with(GetKey::parse(request));
-    if (path == "/members") return Call(ListMembers());
-    if (path == "/snapshot") return begin_with(ReadSnapshot::parse(request.target));
-  } else if (request.method == "POST") {
-    if (path == "/session") return Call(OpenSession{OwnerId(request.credentials.client), &clients});
-    if (path == "/move-leader") return begin_with(MoveLeader::parse(request));
-    if (path == "/raise-version") return Call(RaiseVersion());
-    if (path == "/members") return begin_with(ChangeMembers::parse(request.body));
-    if (path == "/snapshot") return Call(MakeSnapshot::parse(request.target));
+  const Route& route = route_of(path);
+  const auto* const handler = std::get_if<NodeRoute>(&route.handler);
+  if (handler == nullptr) return error_reply(404, "no such path: " + std::string(path));
+  if (auto refused = route.refusal_of_method(request.method)) return std::move(*refused);
+  const bool is_get = request.method == "GET";
+  switch (*handler) {
+    case NodeRoute::kRequest:
+      if (is_get) return begin_with(GetKey::parse(request));
+      return begin_with(PutKey::parse(std::move(request), clients));
+    case NodeRoute::kSession:
+      return Call(OpenSession{OwnerId(request.credentials.client), &clients});
+    case NodeRoute::kMembers:
+      if (is_get) return Call(ListMembers());
+      return begin_with(ChangeMembers::parse(request.body));
+    case NodeRoute::kSnapshot:
+      if (is_get) return begin_with(ReadSnapshot::parse(request.target));
+      return Call(MakeSnapshot::parse(request.target));
+    case NodeRoute::kMoveLeader:
+      return begin_with(MoveLeader::parse(request));
+    case NodeRoute::kRaiseVersion:
+      return Call(RaiseVersion());
+    case NodeRoute::kHealth:
+      return CheckHealth::parse(request.target).value();
   }
-  if (path == "/request") return method_not_allowed(request.method, "GET, PUT");
-  if (path == "/members" || path == "/snapshot")
-    return method_not_allowed(request.method, "GET, POST");
-  if (path == "/session" || path == "/move-leader" || path == "/raise-version")
-    return method_not_allowed(request.method, "POST");
-  if (const auto check = CheckHealth::parse(request.target))
-    return request.method == "GET" ? Begun(*check) : method_not_allowed(request.method, "GET");
-  return error_reply(404, "no such path: " + std::string(path));
+  VESPER_UNREACHABLE();
 }
 
 }  // namespace vesper::net::api

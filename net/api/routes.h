@@ -1,5 +1,5 @@
 // All routes that ask the node. A new one is a type in its own file, which parses the request,
-// creates the node's request and writes the reply. Add it to Call, and to the methods in routes.cc.
+// creates the node's request and writes the reply. Add it to Call, begin() and route_table.cc.
 #pragma once
 
 #include <variant>
@@ -10,6 +10,7 @@
 #include "net/api/raise_version.h"
 #include "net/api/replace_member.h"
 #include "net/api/request.h"
+#include "net/api/route_table.h"
 #include "net/api/session.h"
 #include "net/api/snapshot.h"
 
@@ -21,6 +22,5 @@ using Call = std::variant<GetKey, PutKey, OpenSession, MoveLeader, ListMembers, 
 // Returns what to ask the node, or an error reply: unknown path, wrong method or invalid body.
 // `clients` must outlive the call.
 std::variant<HttpReply, Call, CheckHealth> begin(HttpRequest request, const ClientNumbers& clients);
-HttpReply method_not_allowed(const std::string& method, const char* allowed);
 
 }  // namespace vesper::net::api
