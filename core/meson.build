@@ -1,6 +1,6 @@
 core_sources = files(
   # Bytes, hashes and assertions.
-  'base/bytes.cc', 'base/check.cc', 'base/hash.cc', 'base/text.cc',
+  'base/bytes.cc', 'base/check.cc', 'base/hash.cc', 'base/text.cc', 'base/units.cc',
   # Consensus.
   'raft/codec.cc', 'raft/configuration.cc', 'raft/doubt.cc', 'raft/durability.cc', 'raft/election.cc', 'raft/entry.cc',
   'raft/follower_reads.cc', 'raft/lease.cc', 'raft/log.cc', 'raft/membership.cc', 'raft/profile.cc', 'raft/progress.cc',

@@ -209,8 +209,7 @@ bool replay_case(const std::string& name, const rc::Gen<detail::Case>& cases,
 std::optional<std::chrono::nanoseconds> budget_of_time() {
   const char* const text = std::getenv(kMaxTimeVariable);
   if (text == nullptr || *text == '\0') return std::nullopt;
-  Result<Duration> time = sim::parse_duration(text);
-  if (!time.ok()) time = sim::parse_duration(std::string(text) + 's');
+  const Result<Duration> time = sim::parse_duration_or_seconds(text);
   if (!time.ok() || time.value() <= Duration())
     throw std::runtime_error(fmt::format("{} needs a time, such as 30s or 5m", kMaxTimeVariable));
   return std::chrono::nanoseconds(time.value().nanoseconds());

@@ -9,11 +9,12 @@
 #include <array>
 #include <atomic>
 #include <cerrno>
+#include <climits>
 #include <cstdlib>
 #include <cstring>
 #include <mutex>
 #include <span>
-#include "core/base/text.h"
+#include "core/base/units.h"
 
 namespace vesper::property {
 
@@ -200,9 +201,11 @@ std::optional<timer_t> start_cpu_timer() {
 int allowed_cpu_seconds() {
   const char* const text = std::getenv(kCpuVariable);
   if (text == nullptr || *text == '\0') return kCpuSecondsDefault;
-  if (const int seconds = parse_integer<int>(text).value_or(-1); seconds >= 0) return seconds;
-  throw std::invalid_argument(fmt::format("{} is {}, but must be a whole number, or 0 for no limit",
-                                          kCpuVariable, quote(text)));
+  const std::optional<units::Amount> time = units::parse(text, units::kSeconds, units::kSeconds);
+  if (time && time->whole && time->is_within(0, INT_MAX)) return static_cast<int>(*time->whole);
+  throw std::invalid_argument(
+      fmt::format("{} is {}, but must be whole seconds, such as 10 or 2m, or 0 for no limit",
+                  kCpuVariable, quote(text)));
 }
 
 }  // namespace

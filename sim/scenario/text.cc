@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "core/base/text.h"
+#include "core/base/units.h"
 #include "sim/scenario/condition.h"
 
 namespace vesper::sim {
@@ -47,12 +48,9 @@ struct DurationUnit {
   const char* name;
   std::int64_t nanoseconds;
 };
-constexpr std::int64_t kSecondNs = 1'000'000'000;
-// A duration is written in the first unit that it reaches, so those after "ns" are only read.
+// A duration is written in the first unit that it reaches.
 constexpr DurationUnit kUnits[] = {
-    {"s", kSecondNs},      {"ms", 1'000'000},       {"us", 1'000},           {"ns", 1},
-    {"m", 60 * kSecondNs}, {"h", 3600 * kSecondNs}, {"min", 60 * kSecondNs}, {"sec", kSecondNs},
-    {"\u00b5s", 1'000}};
+    {"s", 1'000'000'000}, {"ms", 1'000'000}, {"us", 1'000}, {"ns", 1}};
 
 constexpr Duration kLongest = Duration::nanoseconds(std::int64_t{1} << 58);
 
@@ -91,52 +89,12 @@ constexpr AmountUnit kSizeUnits[] = {{"GiB", 1 << 30},  {"GB", 1'000'000'000}, {
 constexpr AmountUnit kBitUnits[] = {
     {"Gbit", 1'000'000'000}, {"Mbit", 1'000'000}, {"kbit", 1'000}, {"bit", 1}};
 
-// A number and the letters of its unit, as in "1.5 MiB".
-struct Measure {
-  std::string_view number;
-  std::string_view unit;
-};
-
-Measure take_measure(std::string_view& text) {
-  const auto take = [&text](std::size_t end) {
-    const std::string_view taken = text.substr(0, end);
-    text.remove_prefix(taken.size());
-    return trim_blanks(taken);
-  };
-  const std::string_view number = take(text.find_first_not_of("0123456789. "));
-  return {number, take(text.find_first_of("0123456789"))};
-}
-
-std::optional<Duration> duration_of(Measure measure) {
-  for (const DurationUnit& unit : kUnits) {
-    if (measure.unit != unit.name) continue;
-    const std::int64_t scale = std::min(unit.nanoseconds, kSecondNs);
-    const std::int64_t factor = unit.nanoseconds / scale;
-    const auto count = take_decimal(measure.number, scale);
-    if (!count || !measure.number.empty() || *count > kLongest.nanoseconds() / factor)
-      return std::nullopt;
-    return Duration::nanoseconds(*count * factor);
-  }
-  return std::nullopt;
-}
-
-// Drops a fraction of the smallest unit. The case of `unit` does not matter.
-std::optional<std::uint64_t> amount_of(std::string_view number, const std::string& unit,
-                                       std::span<const AmountUnit> units) {
-  const auto count = take_decimal(number, 1000);
-  if (!count || !number.empty()) return std::nullopt;
-  const auto thousandths = static_cast<std::uint64_t>(*count);
-  for (const AmountUnit& each : units) {
-    if (ascii_lower_case(unit) == ascii_lower_case(each.name) &&
-        thousandths <= UINT64_MAX / each.factor)
-      return thousandths * each.factor / 1000;
-  }
-  return std::nullopt;
-}
-
-Error ambiguous(std::string_view text, std::string_view start, const char* one, const char* other) {
-  return {ErrorCode::kInvalid, fmt::format(R"("{0}" has two meanings: write "{1}{2}" or "{1}{3}")",
-                                           text, start, one, other)};
+// Drops a fraction of a byte or bit. Nullopt: malformed, negative, or too large to count in bits.
+std::optional<std::uint64_t> amount_of(std::string_view text, const units::Unit& unit,
+                                       const std::optional<units::Unit>& default_unit = {}) {
+  const std::optional<units::Amount> amount = units::parse(text, unit, default_unit);
+  if (!amount || amount->floor < 0 || amount->floor > INT64_MAX / 8) return std::nullopt;
+  return static_cast<std::uint64_t>(amount->floor);
 }
 
 std::string format_amount(std::uint64_t amount, std::span<const AmountUnit> units) {
@@ -148,17 +106,17 @@ std::string format_amount(std::uint64_t amount, std::span<const AmountUnit> unit
 }  // namespace
 
 Result<Duration> parse_duration(std::string_view text) {
-  constexpr std::string_view kWanted = "a duration such as \"150ms\" (units ns, us, ms, s, m, h)";
-  std::string_view rest = text;
-  const bool negative = !rest.empty() && rest[0] == '-';
-  if (negative) rest.remove_prefix(1);
-  Duration sum;
-  do {
-    const std::optional<Duration> part = duration_of(take_measure(rest));
-    if (!part || sum + *part > kLongest) return expected(kWanted, text);
-    sum = sum + *part;
-  } while (!rest.empty());
-  return negative ? Duration() - sum : sum;
+  const std::optional<units::Amount> amount = units::parse(text, units::kNanoseconds);
+  if (!amount) return expected("a duration such as \"150ms\" (units ns, us, ms, s, m, h, d)", text);
+  if (!amount->is_within(-kLongest.nanoseconds(), kLongest.nanoseconds()))
+    return expected("a duration of at most 9 years", text);
+  if (!amount->whole) return expected("a duration in whole nanoseconds", text);
+  return Duration::nanoseconds(*amount->whole);
+}
+
+Result<Duration> parse_duration_or_seconds(std::string_view text) {
+  const Result<Duration> duration = parse_duration(text);
+  return duration.ok() ? duration : parse_duration(std::string(text) + 's');
 }
 
 std::string format_duration(Duration duration) {
@@ -202,14 +160,7 @@ std::string format_rate(Rate rate) {
 }
 
 Result<Size> parse_size(std::string_view text) {
-  std::string_view rest = text;
-  const auto [number, letters] = take_measure(rest);
-  std::string unit(letters);
-  if (unit.empty() || unit.ends_with('i')) unit += 'B';
-  if (rest.empty()) {
-    if (const auto bytes = amount_of(number, unit, kSizeUnits)) return Size{*bytes};
-    if (amount_of(number, unit + "iB", kSizeUnits)) return ambiguous(text, text, "B", "iB");
-  }
+  if (const auto bytes = amount_of(text, units::kBytes, units::kBytes)) return Size{*bytes};
   return expected("a size such as \"300MiB\" (units B, kB, MB, GB, KiB, MiB, GiB)", text);
 }
 
@@ -218,19 +169,22 @@ std::string format_size(Size size) {
 }
 
 Result<Bandwidth> parse_bandwidth(std::string_view text) {
-  std::string_view rest = text;
-  const auto [number, letters] = take_measure(rest);
-  const bool is_rate = letters.ends_with("/s") || letters.ends_with("ps");
-  std::string unit(letters.substr(0, letters.size() - (is_rate ? 2 : 0)));
+  std::string amount(trim_blanks(text));
+  const bool is_rate = amount.ends_with("/s") || amount.ends_with("ps");
+  if (is_rate) amount.resize(amount.size() - 2);
   // To tc, "mbps" means megabytes.
-  if (is_rate && (unit == "mb" || unit == "gb"))
-    return ambiguous(text, std::string(number) + (unit == "mb" ? 'M' : 'G'), "bit/s", "B/s");
-  if (is_rate && unit.ends_with('b')) unit += "it";
-  if (rest.empty()) {
-    if (const auto bits = amount_of(number, unit, kBitUnits)) return Bandwidth{*bits};
-    if (const auto bytes = amount_of(number, unit, kSizeUnits); bytes && is_rate)
-      return Bandwidth::of_bytes(*bytes);
+  if (is_rate && (amount.ends_with("mb") || amount.ends_with("gb"))) {
+    return invalid(fmt::format(R"("{0}" has two meanings: write "{1}{2}bit/s" or "{1}{2}B/s")",
+                               text,
+                               trim_blanks(std::string_view(amount).substr(0, amount.size() - 2)),
+                               amount.ends_with("mb") ? 'M' : 'G'));
   }
+  // Unlike in a size, b is a bit, and the B of bytes is required: "10M/s" could mean either.
+  if (is_rate && amount.ends_with('b')) amount += "it";
+  if (const auto bits = amount_of(amount, units::kBits)) return Bandwidth{*bits};
+  if (const auto bytes = amount_of(amount, units::kBytes);
+      bytes && is_rate && amount.ends_with('B'))
+    return Bandwidth::of_bytes(*bytes);
   return expected(
       "a bandwidth such as \"10Mbit/s\" or \"50MB/s\" (units bit, kbit, Mbit, Gbit, or those of a "
       "size)",

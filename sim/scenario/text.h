@@ -19,6 +19,8 @@ namespace vesper::sim {
 
 // "150ms", "1.5s", "20us", "100ns", "1m30s"; a clock's offset can be negative: "-3ms".
 Result<Duration> parse_duration(std::string_view text);
+// For options and variables, where the last "s" may be left out: "30", "1m30".
+Result<Duration> parse_duration_or_seconds(std::string_view text);
 std::string format_duration(Duration duration);
 // A duration, or "10 election timeouts".
 Result<Span> parse_span(std::string_view text);

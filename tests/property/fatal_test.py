@@ -72,9 +72,9 @@ class Fatal(unittest.TestCase):
     def test_only_cpu_time_without_a_call_counts(self):
         self.assertIn("violation=loop", run("compute operation", "1").stdout)
         self.assertRegex(run("compute after", "1").stdout, r"(?s)endless loop, in the property, after.*replay: .*PASS")
-        for words, seconds in ("sleep operation", "1"), ("compute each_call", "1"), ("compute operation", "60"):
+        for words, seconds in ("sleep operation", "1"), ("compute each_call", "1"), ("compute operation", "1m"):
             self.assertEqual(run(words, seconds).returncode, 0, words)
-        for seconds in "-1", "3s", "99999999999":
+        for seconds in "-1", "3.5s", "soon", "99999999999":
             self.assertIn("VESPER_CPU_SECONDS is", line_of(run("none after", seconds), "ERROR"))
 
     def test_other_handlers_still_run(self):

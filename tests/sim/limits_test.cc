@@ -140,13 +140,13 @@ TEST_CASE("limits have units and ranges, which single machines inherit") {
 }
 
 TEST_CASE("sizes, bandwidths and durations are read as people write them") {
-  for (const char* text : {"300 MiB", "300Mi", "300mib", "314572800"})
+  for (const char* text : {"300 MiB", "300Mi", "300M", "300mib", "314572800"})
     CHECK(parse_size(text).value() == Size{300 << 20});
   for (const char* text : {"10Mbps", "10mbit", "10 Mb/s", "0.01 Gbit/s", "1.25MBps"})
     CHECK(parse_bandwidth(text).value() == Bandwidth{10'000'000});
   for (const char* text : {"1m30s", "1 min 30 s", "1.5min", "90 sec", "0.025h"})
     CHECK(parse_duration(text).value() == Duration::seconds(90));
-  for (const char* text : {"1m30", "1 0s", "s", "1s-1s", "4000000h"})
+  for (const char* text : {"1m30", "1 0s", "s", "1s-1s", "4000000h", "30"})
     CHECK_FALSE(parse_duration(text).ok());
 }
 
@@ -154,7 +154,7 @@ TEST_CASE("a wrong limit is refused with what was expected") {
   for (const auto& each : std::map<std::string, std::string>{
            {"network.bandwidth = '10MB'", "such as \"10Mbit/s\""},
            {"network.bandwidth = '10mbps'", R"("10Mbit/s" or "10MB/s")"},
-           {"disk.size = '1G'", R"("1GB" or "1GiB")"},
+           {"network.bandwidth = '10M/s'", "such as \"10Mbit/s\""},
            {"network.bandwidth = '1bit/s'", "from 8kbit/s to 1000Gbit/s"},
            {"network.bandwidth = ['0bit/s', '1Mbit/s']", "begins above 0"},
            {"disk.size = -300", "such as \"300MiB\""},

@@ -34,9 +34,9 @@ may also give a range `[low, high]`, from which each seed draws once.
 
 | type | examples |
 |---|---|
-| duration | `"150ms"`, `"2s"`, `"1m30s"`, `"1 h"`; at most {} |
-| size | `512`, `"1.5MB"`, `"300 MiB"`, `"300Mi"` |
-| bandwidth | `"10Mbit/s"`, `"10Mbps"`, `"50MB/s"` |
+| [duration](../apps/manual/OPTIONS.md#sizes-and-times) | `"150ms"`, `"1m30s"`; at most {} |
+| [size](../apps/manual/OPTIONS.md#sizes-and-times) | `512`, `"1.5MB"`, `"300MiB"` |
+| [bandwidth](../apps/manual/OPTIONS.md#sizes-and-times) | `"10Mbit/s"`, `"10Mbps"`, `"50MB/s"` |
 | probability | `0.05`; from 0 to 1 |
 | [node, nodes](README.md#select-nodes) | `"n0"`, `["leader", "n1"]` |
 | [condition](README.md#conditions) | `"leader.commit >= 20"` |

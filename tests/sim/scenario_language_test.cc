@@ -27,7 +27,7 @@ constexpr BadCase kBadCases[] = {
     {"duration = 4\n", "f:3:12: scenario: duration: expected a duration such as \"150ms\""},
     {"duration = \"4y\"\n",
      "f:3:12: scenario: duration: expected a duration such as \"150ms\" (units ns, us, ms, s, m, "
-     "h), "
+     "h, d), "
      "not \"4y\""},
     {"duration = \"0s\"\n", "f:3:12: scenario: duration: expected a duration from 1ns to 86400s"},
     {"duration = \n", "f:3:12: "},
@@ -464,7 +464,7 @@ TEST_CASE("durations and rates read back exactly") {
   CHECK(parse_duration("2m").value() == Duration::seconds(120));
   CHECK(parse_duration("1.5s").value() == Duration::milliseconds(1500));
   CHECK(!parse_duration("0.5ns").ok());
-  CHECK(!parse_duration("1e3s").ok());
+  CHECK(parse_duration("1e3s").value() == Duration::seconds(1000));
   CHECK(!parse_duration("").ok());
   CHECK(!parse_duration("99999999999999s").ok());
 }
