@@ -21,6 +21,7 @@
 #include "apps/vesper-sim/picture.h"
 #include "apps/vesper-sim/progress.h"
 #include "apps/vesper-sim/scenario_files.h"
+#include "apps/vesper-sim/unit_options.h"
 #include "apps/vesper-sim/verdict_lines.h"
 #include "sim/explore/explorer.h"
 #include "sim/explore/to_scenario.h"
@@ -185,8 +186,12 @@ void add_explore(CLI::App& app, std::function<int()>& work) {
       "Searches depth first. Default: breadth first, so that a violation has the fewest steps");
   added->add_option("--out", command->file, "File to which the scenario of a violation is written");
   added->add_option("--time-limit", command->seconds_max, "Stops after this time, in seconds")
+      ->transform(time_in(kSeconds))
+      ->type_name("TIME")
       ->capture_default_str();
   added->add_option("--memory-limit", command->megabytes_max, "Stops at this much memory, in MiB")
+      ->transform(whole_mebibytes())
+      ->type_name("SIZE")
       ->capture_default_str();
   added->footer(
       "Explores elections, replication and restarts of bare Raft with its disk, with one input per "

@@ -10,6 +10,7 @@
 #include "apps/vesper-sim/explore.h"
 #include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/interrupt.h"
+#include "apps/vesper-sim/unit_options.h"
 #include "sim/scenario/text.h"
 
 namespace vesper::app {
@@ -77,8 +78,12 @@ void add_hunt(CLI::App& app, Work& work) {
   seeds.capture_default_str();
   CLI::Option& minutes = *hunt.add_option(
       "--minutes", command->minutes,
-      "Instead of --seeds: runs new random seeds for this many minutes, and prints their range");
-  minutes.check(CLI::Range(0.01, 100'000.0))->excludes(&seeds);
+      "Instead of --seeds: runs new random seeds for this time, in minutes, and prints their "
+      "range");
+  minutes.transform(time_in(kMinutes, Duration::milliseconds(600), Duration::seconds(6'000'000)))
+      ->check(CLI::Range(0.01, 100'000.0))
+      ->type_name("TIME")
+      ->excludes(&seeds);
   add_strict(hunt, command->strict);
   add_jobs(hunt, command->report.jobs);
   hunt.add_flag("--json", command->report.json, "Prints the last line as JSON");
@@ -111,8 +116,7 @@ void add_hunt(CLI::App& app, Work& work) {
 
 // Turns "2m" into "120".
 std::string to_seconds(std::string& text) {
-  Result<Duration> time = sim::parse_duration(text);
-  if (!time.ok()) time = sim::parse_duration(text + 's');
+  const Result<Duration> time = sim::parse_duration_or_seconds(text);
   if (!time.ok() || time.value() <= Duration()) return "needs a time, such as 30, 30s or 5m";
   text = std::to_string(time.value().nanoseconds()) + "e-9";
   return {};
@@ -155,8 +159,8 @@ void add_remark_options(CLI::App& serve, ServeCommand& command) {
                  "Fails a run whose calls show a mistake, such as a watch that is never resumed");
   serve
       .add_option("--run-for", command.run_seconds,
-                  "For a daemon: ends the command after this time, or once it has had time to "
-                  "react to the last fault, and counts that as a pass")
+                  "For a daemon: ends the command after this time, in seconds, or once it has had "
+                  "time to react to the last fault, and counts that as a pass")
       ->transform(CLI::Validator(to_seconds, ""))
       ->excludes("--timeout")
       ->type_name("TIME");
@@ -180,15 +184,14 @@ void add_fault_model(CLI::App& serve, sim::FaultModel& model) {
   add_list("--with", "Adds rare kinds of faults, which are off by default: restore",
            [&model](const std::vector<std::string>& names) { model.with = names; });
   const auto take_longest = [&model](const std::string& text) {
-    Result<Duration> time = sim::parse_duration(text);
-    if (!time.ok()) time = sim::parse_duration(text + 's');
+    const Result<Duration> time = sim::parse_duration_or_seconds(text);
     if (!time.ok() || time.value() < Duration())
       throw CLI::ValidationError("--longest-fault", "needs a time, such as 500ms or 3s");
     model.longest = time.value();
   };
   serve
       .add_option_function<std::string>("--longest-fault", take_longest,
-                                        "No planned fault lasts longer than this, such as 3s")
+                                        "No planned fault lasts longer than this, in seconds")
       ->excludes("--no-faults")
       ->type_name("TIME");
   group(serve, "Fault model", {"--faults", "--without", "--with", "--longest-fault"});
@@ -201,7 +204,7 @@ void add_serve_outputs(CLI::App& serve, ServeCommand& command) {
                    "Writes the recording of the failed run, or else the last one, to this file");
   serve
       .add_option("--record-size", command.recording_bytes_max,
-                  "Stops recording a run at this size (default: 256MiB)")
+                  "Stops recording a run at this size, in bytes (default: 256MiB)")
       ->transform(CLI::Validator(to_bytes, ""))
       ->type_name("SIZE");
   serve.add_flag("--control", command.prints_control,
@@ -232,25 +235,26 @@ void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words)
                  "Fails if a fault of the scenario or of a test never fires, or has no effect");
   serve
       .add_option("--max-time", command->max_seconds,
-                  "Ends the whole search, with its reruns, after this time. Without --seeds, the "
-                  "search uses all of it, instead of 100s")
+                  "Ends the whole search, with its reruns, after this time, in seconds. Without "
+                  "--seeds, the search uses all of it, instead of 100s")
       ->transform(CLI::Validator(to_seconds, ""))
       ->type_name("TIME");
   serve.add_flag("--keep-going", command->keep_going, "Does not stop at the first failed seed");
   add_jobs(serve, command->jobs, "Number of runs at the same time, each with its own cluster");
   serve
       .add_option("--timeout", command->timeout,
-                  "Ends a run after this time, such as 30s or 5m (default: 20s more than three "
+                  "Ends a run after this time, in seconds (default: 20s more than three "
                   "times the run without faults, which gets 2m or a longer --max-time; faults and "
                   "leases extend it)")
       ->transform(CLI::Validator(to_seconds, ""))
       ->type_name("TIME");
   serve
       .add_option("--shrink-seconds", command->shrink_seconds,
-                  "Starts reruns with fewer faults for this time (default: 30, or four times the "
-                  "failed run)")
+                  "Starts reruns with fewer faults for this time, in seconds (default: 30, or four "
+                  "times the failed run)")
+      ->transform(whole_seconds(1'000'000))
       ->check(CLI::Range(0, 1'000'000))
-      ->type_name("INT");
+      ->type_name("TIME");
   serve
       .add_option("--port", command->port,
                   "Port of the first member; the others follow it (default: free ones)")
@@ -306,6 +310,8 @@ void add_shrink(CLI::App& app, Work& work) {
   shrink
       .add_option("--seconds", command->seconds,
                   "Stops making it smaller after this time, in seconds, and runs the result twice")
+      ->transform(whole_seconds())
+      ->type_name("TIME")
       ->capture_default_str();
   shrink
       .add_option("--cure", command->cure,
@@ -439,6 +445,8 @@ int run_main(int argc, char** argv) {
   group(app, "Self-test commands", {"verify", "trail", "bench"});
   group(app, "Recording commands", {"replay", "check"});
   app.footer(  // set last, or each command would inherit it
+      std::string(kUnitsUsage) +
+      "\n\n"
       "Begin with the command list. The man page has examples, and the manual is in share/vesper "
       "under the installation's prefix, such as /usr.");
   try {

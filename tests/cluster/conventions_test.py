@@ -60,9 +60,12 @@ def every_size_and_time_takes_a_unit(programs):
     for command, text in help_texts(programs).items():
         for flag, kind, meaning in re.findall(r"^  (--[\w-]+) ([A-Z]+)(.*(?:\n {4}.*)*)", text, re.MULTILINE):
             option, meaning = f"{command} {flag}", " ".join(meaning.split())
-            if command.startswith("vesper-sim") or meaning.startswith("Ignored"):
+            if meaning.startswith("Ignored"):
                 continue
-            if kind in ("TIME", "SIZE"):
+            if kind in ("TIME", "SIZE") and command.startswith("vesper-sim"):
+                expect(programs, f"{option} {'1KiB' if kind == 'TIME' else '1s'}", 2, f"a {kind.lower()}")
+                tried.add(option)
+            elif kind in ("TIME", "SIZE"):
                 too_much, wrong = ("99999d", "1KiB") if kind == "TIME" else ("99TiB", "1s")
                 expect(programs, f"{option} {too_much}", 2, f"{flag}: '{too_much}' is not in the range", **unused)
                 expect(programs, f"{option} {wrong}", 2, f"{flag}: '{wrong}' is not a {kind.lower()}", **unused)
@@ -71,7 +74,8 @@ def every_size_and_time_takes_a_unit(programs):
                 check(not re.search(r"-(size|bytes|time|timeout|interval|seconds|days)$", flag) and
                       not re.search(r"(in|many) (ms|seconds|minutes|hours|days|bytes|[KMG]iB)\b|How long", meaning),
                       f"{option} takes no unit: use with_unit")
-    check({"vesperd --heartbeat", "vesperctl put --timeout", "vesperctl bench --value-size"} <= tried, tried)
+    check({"vesperd --heartbeat", "vesperctl put --timeout", "vesperctl bench --value-size",
+           "vesper-sim hunt --minutes"} <= tried, tried)
 
 
 def units_have_their_values(programs):
@@ -101,11 +105,12 @@ def a_key_with_a_surplus_argument_is_not_taken_for_a_host(programs):
 
 
 def a_doubtful_quantity_is_refused(programs):
-    for text in ("s", "1m30", "1m-5s", "-1s5s", "1,5s", "nan", "infs", "1e99999s", "1 1s", "1ss"):
+    for text in ("s", "1m30", "1m-5s", "1,5s", "nan", "infs", "1 1s", "1ss"):
         expect(programs, f"vesperd '--heartbeat={text}'", 2, "is not a time")
     for words, cause in {"--history-time 500ms": "not a multiple of 1s", "--history-size 0.1B": "not a multiple of 1B",
                          "--segment-size 16MB": "for example 16MiB", "--heartbeat 1.000": "needs a unit",
                          "--heartbeat=-1s": "1ms to 1h", "--snapshot-size 1G1M": "not a size",
+                         "--heartbeat=-1s5s": "1ms to 1h", "--heartbeat 1e99999s": "1ms to 1h",
                          "--history-size 1073741824": "the default unit is MiB"}.items():
         expect(programs, "vesperd " + words, 2, cause)
 
