@@ -246,7 +246,9 @@ bool is_fault(const Action& action) {
 
 bool can_undo(const Action& ending, const Action& fault) {
   if (std::holds_alternative<actions::Calm>(ending)) return is_fault(fault);
-  return std::ranges::count(traits_of(fault).ended_by.names, word_of(ending).name) != 0;
+  // The role is checked too, because a named client has a verb `resume` that ends no node's pause.
+  return traits_of(ending).role == ActionTraits::Role::kEnding &&
+         std::ranges::count(traits_of(fault).ended_by.names, word_of(ending).name) != 0;
 }
 
 bool can_end(const Action& action) {

@@ -34,6 +34,8 @@ TEST_CASE("a fault is ended by the actions that its traits name, and by calm") {
   CHECK(endings_of("restore") == Words{"calm"});
   CHECK(endings_of("put").empty());
   CHECK(endings_of("heal").empty());
+  CHECK(can_undo(*find_action("resume"), *find_action("pause")));
+  CHECK_FALSE(can_undo(*find_client_action("resume"), *find_action("pause")));
 }
 
 TEST_CASE("the hunt has a row for each fault that says that the nemesis may draw it") {

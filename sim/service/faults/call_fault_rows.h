@@ -79,69 +79,79 @@ struct Row {
   Search search = Search::kSkips;
 };
 
-}  // namespace call_faults
-
 // For a number beyond the last kind, the row has an empty word.
-constexpr call_faults::Row row_of(CallFault::Kind kind) {
-  using namespace call_faults;
+constexpr Row row_of(CallFault::Kind kind) {
   using enum CallFault::Kind;
+  // clang-format off
   switch (kind) {
     case kLoseRequest:
       return {"lose_request", Fits::kRequests, kNoTime,
-              At::kRequest,   Delays::kClient, Search::kPlans};
+              At::kRequest, Delays::kClient, Search::kPlans};
     case kLoseReply:
-      return {"lose_reply", Fits::kAll, kNoTime, At::kReply, Delays::kClient, Search::kPlans};
+      return {"lose_reply", Fits::kAll, kNoTime,
+              At::kReply, Delays::kClient, Search::kPlans};
     case kSilence:
-      return {"silence", Fits::kAll, kPastLease, At::kRequest, Delays::kClient, Search::kPlans};
+      return {"silence", Fits::kAll, kPastLease,
+              At::kRequest, Delays::kClient, Search::kPlans};
     case kReset:
-      return {"reset", Fits::kAll, kNoTime, At::kRequest, Delays::kClient, Search::kSkips};
+      return {"reset", Fits::kAll, kNoTime,
+              At::kRequest, Delays::kClient, Search::kSkips};
     case kLateRequest:
       return {"late_request", Fits::kSingleCalls, seconds(1),
-              At::kRequest,   Delays::kClient,    Search::kPlans};
+              At::kRequest, Delays::kClient, Search::kPlans};
     case kHoldRequest:
-      return {"hold_request", Fits::kRequests,          kPastLease,
-              At::kRequest,   Delays::kClientAndLeases, Search::kSkips};
+      return {"hold_request", Fits::kRequests, kPastLease,
+              At::kRequest, Delays::kClientAndLeases, Search::kSkips};
     case kHoldReply:
-      return {"hold_reply",  Fits::kAll, kPastLease, At::kReply, Delays::kClientAndLeases,
-              Search::kSkips};
+      return {"hold_reply", Fits::kAll, kPastLease,
+              At::kReply, Delays::kClientAndLeases, Search::kSkips};
     case kStallRequest:
-      return {"stall_request", Fits::kRequests,          kPastLease,
-              At::kRequest,    Delays::kClientAndLeases, Search::kPlans};
+      return {"stall_request", Fits::kRequests, kPastLease,
+              At::kRequest, Delays::kClientAndLeases, Search::kPlans};
     case kStallReply:
-      return {"stall_reply", Fits::kAll, kPastLease, At::kReply, Delays::kClientAndLeases,
-              Search::kPlans};
+      return {"stall_reply", Fits::kAll, kPastLease,
+              At::kReply, Delays::kClientAndLeases, Search::kPlans};
     case kWithholdKeepAlives:
-      return {"withhold_keep_alives", Fits::kAll,      kLeaseTime,
-              At::kRequest,           Delays::kClient, Search::kPlans};
+      return {"withhold_keep_alives", Fits::kAll, kLeaseTime,
+              At::kRequest, Delays::kClient, Search::kPlans};
     case kCompact:
-      return {"compact",    Fits::kHistory,  milliseconds(300),
+      return {"compact", Fits::kHistory, milliseconds(300),
               At::kRequest, Delays::kClient, Search::kPlans};
     case kError:
-      return {"error", Fits::kAll, kNoTime, At::kRequest, Delays::kClient, Search::kPlans};
+      return {"error", Fits::kAll, kNoTime,
+              At::kRequest, Delays::kClient, Search::kPlans};
     case kErrorReply:
       return {"error_reply", Fits::kSingleCalls, kNoTime,
-              At::kReply,    Delays::kClient,    Search::kPlans};
+              At::kReply, Delays::kClient, Search::kPlans};
     case kEndLease:
-      return {"end_lease", Fits::kAll, kNoTime, At::kRequest, Delays::kClient, Search::kPlans};
+      return {"end_lease", Fits::kAll, kNoTime,
+              At::kRequest, Delays::kClient, Search::kPlans};
     case kLateWatch:
-      return {"late_watch", Fits::kWatch,    seconds(1),
+      return {"late_watch", Fits::kWatch, seconds(1),
               At::kRequest, Delays::kClient, Search::kPlans};
     case kLagMember:
-      return {"lag_member", Fits::kRange,    seconds(1),
+      return {"lag_member", Fits::kRange, seconds(1),
               At::kRequest, Delays::kNobody, Search::kPlans};
     case kCutMember:
-      return {"cut_member", Fits::kAll,       seconds(20),
+      return {"cut_member", Fits::kAll, seconds(20),
               At::kRequest, Delays::kMembers, Search::kPlans};
     case kRestartMember:
-      return {"restart_member", Fits::kAll,       seconds(1),
-              At::kRequest,     Delays::kMembers, Search::kPlans};
+      return {"restart_member", Fits::kAll, seconds(1),
+              At::kRequest, Delays::kMembers, Search::kPlans};
     case kOutage:
-      return {"outage", Fits::kAll, seconds(12), At::kRequest, Delays::kMembers, Search::kPlans};
+      return {"outage", Fits::kAll, seconds(12),
+              At::kRequest, Delays::kMembers, Search::kPlans};
     case kRestore:
-      return {"restore", Fits::kAll, seconds(3), At::kRequest, Delays::kClient, Search::kPlans};
+      return {"restore", Fits::kAll, seconds(3),
+              At::kRequest, Delays::kClient, Search::kPlans};
   }
+  // clang-format on
   return {};
 }
+
+}  // namespace call_faults
+
+using call_faults::row_of;
 
 inline constexpr std::size_t kCallFaultKinds = [] {
   std::size_t count = 0;
