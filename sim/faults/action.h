@@ -9,6 +9,7 @@
 //            b (OnLinks)
 //   decide   decides what happens to the message that triggers the step
 // An action has these only if it needs them:
+//   ==        `= default`, if the action adds members to those of its base
 //   check     rules for its values beyond the form of each value
 //   undo      ends the fault, with the arguments of run or strike. This adds the key `for`
 //   calm      what the step `calm` does about this fault on each node. Without this member, `calm`

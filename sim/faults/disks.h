@@ -84,7 +84,7 @@ struct DiskFull : OnNodes {
 };
 
 struct DiskMend : OnNodes {
-  static constexpr ActionWord kWord{"disk-mend", "ends disk-stall and disk-error",
+  static constexpr ActionWord kWord{"disk-mend", "ends the stalls and errors of a disk",
                                     "node = \"all\""};
   static constexpr auto kTraits = ActionTraits::ending(Sends::kLater);
 

@@ -6,6 +6,7 @@
 #include "sim/check/liveness/quorums.h"
 #include "sim/clients/crowd.h"
 #include "sim/run/script.h"
+#include "sim/scenario/random/hunt_faults.h"
 #include "sim/scenario/random/nemesis.h"
 #include "sim/scenario/serializer.h"
 #include "tests/sim/written_scenario.h"
@@ -204,7 +205,9 @@ TEST_CASE("the nemesis draws each kind that it is asked for, no other, and only 
       CHECK(step.time.value() >= Duration::seconds(5));
       CHECK(step.time.value() <= Duration::seconds(50));
     }
-    if (kind == "damage" || kind == "disk-error") faults.erase("crash");
+    for (const hunt::FaultKind& row : hunt::all_faults()) {
+      if (row.word == kind && row.needs_crash) faults.erase("crash");
+    }
     CHECK(faults == std::set{kind});
     CHECK(word_of(steps.back().action).name == "calm");
   }

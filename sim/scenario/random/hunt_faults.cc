@@ -227,10 +227,10 @@ constexpr FaultKind kDiskFaults[] = {
     {"disk-stall", stall_disk, 4, true},
     {"disk-full", fill_disk, 7, true},
     {"crash", crash_at_disk, 6},
-    {"disk-error", fail_disk, 3},
-    {"damage", damage, 2},
-    {"damage", rot, 3},
-    {"damage", return_cut_segment},
+    {.word = "disk-error", .add = fail_disk, .weight = 3, .needs_crash = true},
+    {.word = "damage", .add = damage, .weight = 2, .needs_crash = true},
+    {.word = "damage", .add = rot, .weight = 3, .needs_crash = true},
+    {.word = "damage", .add = return_cut_segment, .needs_crash = true},
     {"crash", tear_value},
 };
 

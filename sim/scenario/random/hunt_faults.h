@@ -11,9 +11,14 @@ namespace vesper::sim::hunt {
 
 struct FaultKind {
   std::string_view word;  // its main action, by which [nemesis] chooses it
-  void (*add)(StepChain& chain, const Selector& who);
-  std::uint64_t weight = 1;
-  bool may_last = false;  // for good
+  void (*add)(StepChain& chain, const Selector& who);  // appends the steps that strike `who`
+  std::uint64_t weight = 1;  // how often it is drawn, relative to the other rows
+  bool may_last =
+      false;  // a member may keep the fault to the end of a run, beside a healthy quorum
+  // The fault shows or ends only after a restart, so `add` also crashes the node. [nemesis] then
+  // allows crashes with this kind. It drops a chain with any other fault that `kinds` does not
+  // name.
+  bool needs_crash = false;
 };
 
 // The faults of all three files.

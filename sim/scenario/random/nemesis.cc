@@ -61,8 +61,10 @@ bool shares_key_with_clients(const Scenario& scenario, const Action& action) {
 
 std::function<bool(const Step&)> permits_only(std::vector<std::string> kinds,
                                               const Scenario& scenario) {
-  // Permit crashes too, because damage and disk errors show only after a restart.
-  if (has_word(kinds, "damage") || has_word(kinds, "disk-error")) kinds.emplace_back("crash");
+  const auto needs_crash = [&](const hunt::FaultKind& each) {
+    return each.needs_crash && has_word(kinds, each.word);
+  };
+  if (std::ranges::any_of(hunt::all_faults(), needs_crash)) kinds.emplace_back("crash");
   return [kinds = std::move(kinds), &scenario](const Step& step) {
     if (makes_calls(step.action)) return shares_key_with_clients(scenario, step.action);
     return !is_fault(step.action) || has_word(kinds, word_of(step.action).name);
