@@ -87,7 +87,8 @@ std::uint64_t Router::seconds_since_1970() const {
 }
 
 bool Router::is_from_peer(std::string_view path) const {
-  return path == "/peer";
+  const auto* const own = std::get_if<api::ProcessRoute>(&api::route_of(path).handler);
+  return own != nullptr && *own == api::ProcessRoute::kPeer;
 }
 
 std::size_t Router::body_bytes_max(std::string_view target) const {
