@@ -1,7 +1,7 @@
 """Installs missing packages, builds vesper and runs its tests.
 
-    tests/run          a few minutes: unit tests, all scenarios, a short hunt, one example each of a property test and
-                       of `serve`, and five real nodes through a failover
+    tests/run          a few minutes: most unit tests, all scenarios, a short hunt, one example each of a property test
+                       and of `serve`, and five real nodes through a failover
     tests/run --ci     all of that, and the stages of --ci below
     tests/run --full   the stages of --ci and of --full
 
@@ -36,7 +36,12 @@ def left_out(stages):
         if stage not in stages:
             names.setdefault(stage.level, []).append(stage.name)
     if TESTS not in stages:
-        yield "--ci: most tests of real clusters, of vesper-sim's commands, of serve and of the example properties"
+        suites = [suite for stage in stages for suite in stage.suites]
+        if "cluster" not in suites:
+            yield "--ci or --cluster: most tests of real clusters"
+        if "engines" not in suites:
+            yield "--ci or --engines: hunts with GNU parallel and Slurm, and import from etcd"
+        yield "--ci: some unit tests, and most tests of vesper-sim's commands, of serve and of the property library"
     for level, missing in names.items():
         yield f"{level} or --stage: {', '.join(missing)}"
     if not shutil.which("chromium"):

@@ -9,6 +9,7 @@ from runner.builds import UNITY, Background, Build, SanitizedBuild, SharedBuild
 from runner.steps import ROOT, run, step
 
 PROGRAMS = ("vesperd", "vesperctl", "vesper-sim")
+PROPERTY_LIBRARY = "property/libvesper_property.a"
 LONG_HUNT_SEEDS = "101..1000"
 # Counts that the report must contain. Tests print them as lines `counts: <label>: <number> ...`.
 SHORT_LABELS = ("scenarios", "rule tables", "paper sentences", "properties", "log cuts", "log flips", "torn tails",
@@ -17,7 +18,7 @@ ALL_LABELS = (*SHORT_LABELS, "shard files refused", "hunt engines")
 
 PLAIN_BUILDS = {
     "gcc": lambda: Build("gcc", UNITY, PROGRAMS, compiler="g++"),  # as the Debian package is built
-    "o3": lambda: Build("o3", ["-Doptimization=3", *UNITY], ["vesper-sim"], compiler="g++"),
+    "o3": lambda: Build("o3", ["-Doptimization=3", *UNITY], ["vesper-sim", PROPERTY_LIBRARY], compiler="g++"),
     "o0": lambda: Build("o0", ["-Doptimization=0", *UNITY], ["vesper-sim"], compiler="g++"),
     "clang-o3": lambda: Build("clang-o3", ["-Doptimization=3", *UNITY], ["vesper-sim"]),
     "each-file": lambda: Build("each-file", ["-Doptimization=0"], PROGRAMS, compiler="g++"),
@@ -95,7 +96,7 @@ def only_builds(_runner, _stage):
     """The stage passes if its builds compile."""
 
 
-SHORT = Stage("short", "", "house rules, unit tests, all scenarios, a hunt, and one example of each use", short_tests,
+SHORT = Stage("short", "", "house rules, most unit tests, all scenarios, a hunt, and one example of each use", short_tests,
               suites=("short",))
 TESTS = Stage("tests", "--ci", "every test program, and a hunt of 1,000 seeds", all_tests,
               packages=("engines", "browser"))
@@ -120,7 +121,8 @@ STAGES = (
     Stage("asan-searches", "--full", "serve and property tests under ASan and UBSan", sanitized, ("asan",),
           ("property", "serve"), ("sanitizers",)),
     Stage("gcc", "--ci", "a build with g++ gives the same simulated runs", equal_runs, ("gcc",)),
-    Stage("o3", "--full", "so does a build with g++ -O3", equal_runs, ("o3",)),
+    Stage("o3", "--full", "so does a build with g++ -O3, which also compiles the property library", equal_runs,
+          ("o3",)),
     Stage("levels", "--portability", "so do g++ -O0 and clang++ -O3", equal_runs, ("o0", "clang-o3")),
     Stage("systems", "--portability", "the archives, arm64 and other toolchains (as root)", portability),
     Stage("each-file", "--each-file", "each file compiles alone, so no include is missing", only_builds,
