@@ -71,7 +71,7 @@ vesperctl_commands = static_library('vesperctl_commands',
   'vesperctl/main.cc', 'vesperctl/cluster/member.cc', 'vesperctl/cluster/move_leader.cc',
   'vesperctl/client/operator.cc', 'vesperctl/backup/part_file.cc', 'vesperctl/cluster/ports.cc',
   'vesperctl/cluster/raise_version.cc', 'vesperctl/backup/recover.cc', 'vesperctl/backup/restore.cc',
-  'vesperctl/cluster/status.cc', 'vesperctl/keys/words.cc', 'vesperctl/cluster/top.cc',
+  'vesperctl/cluster/status.cc', 'vesperctl/keys/words.cc',
   'vesperctl/undo/plan_file.cc', 'vesperctl/undo/history.cc', 'vesperctl/undo/output.cc', 'vesperctl/undo/past.cc',
   'vesperctl/undo/plan.cc', 'vesperctl/undo/undo.cc', 'vesperctl/undo/writer.cc',
   dependencies: [net, cli11, httplib, openssl, rapidjson], override_options: cold)
@@ -81,7 +81,7 @@ vesperctl = executable('vesperctl',
   'vesperctl/bench/bench.cc', 'vesperctl/bench/bench_crew.cc', 'vesperctl/bench/bench_worker.cc',
   'vesperctl/client/cluster_client.cc', 'vesperctl/backup/export.cc', 'vesperctl/client/grpc_client.cc',
   'vesperctl/client/http_reply.cc', 'vesperctl/import/import.cc', 'vesperctl/backup/new_cluster.cc',
-  'vesperctl/keys/request.cc', 'vesperctl/backup/wal.cc',
+  'vesperctl/keys/request.cc', 'vesperctl/cluster/top.cc', 'vesperctl/backup/wal.cc',
   link_whole: [core_lib, service_lib, net_lib, vesperctl_commands], link_with: [directory_check, usage, version],
   dependencies: [net, httplib, openssl, nghttp2, rapidjson], install: true)
 

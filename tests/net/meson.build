@@ -15,5 +15,5 @@ endforeach
 transport_test = executable('transport_test',
   'transport/model_clients.cc', 'transport/model_handler.cc', 'transport/transport_test.cc',
   dependencies: [doctest, net, nghttp2, openssl], override_options: cold)
-test('net_transport', transport_test, suite: ['net', 'short'], timeout: 120)
+test('net_transport', transport_test, suite: ['net', 'short'], timeout: 120, priority: 1)
 test('net_transport_bugs_apply', find_program('transport/planted'), args: ['--apply-only'], suite: 'house')
