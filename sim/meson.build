@@ -32,7 +32,9 @@ sim_check_sources = files(
   # What a run has reached.
   'check/coverage/coverage.cc', 'check/clients/evidence.cc', 'check/coverage/marker.cc', 'check/clients/witness.cc',
   'check/explain/chronicle.cc', 'check/explain/refusals.cc', 'check/coverage/inputs.cc',
-  'picture/pack.cc',
+  # Pictures. Unoptimised, a large one takes twice as long.
+  'picture/client_words.cc', 'picture/operation_log.cc', 'picture/pack.cc', 'picture/picture.cc',
+  'picture/summaries.cc', 'picture/watch_gaps.cc',
   # What clients see.
   'check/clients/calls.cc', 'check/clients/history.cc', 'check/clients/history_checker.cc',
   'check/clients/json_members.cc', 'check/clients/leases.cc', 'check/clients/lineage_clients.cc',
@@ -70,9 +72,8 @@ sim_cold_sources = files(
   # These plan the faults and the invalid requests of a search.
   'planner/planner.cc', 'serve/call_log.cc', 'serve/control.cc', 'serve/moves.cc', 'serve/plan.cc',
   'service/faults/fault_model.cc', 'service/invalid_operations.cc', 'clients/near_misses.cc',
-  # These run for one picture or one recording.
-  'picture/client_words.cc', 'picture/operation_log.cc', 'picture/picture.cc', 'picture/summaries.cc',
-  'picture/watch_gaps.cc', 'replay/narrator.cc', 'replay/replay.cc', 'replay/replay_world.cc',
+  # A replay spends most of its time in core.
+  'replay/narrator.cc', 'replay/replay.cc', 'replay/replay_world.cc',
 )
 # The judge of the calls of a user's program.
 sim_remarks_sources = files(
