@@ -197,7 +197,8 @@ int run_with_endpoints(const std::vector<std::string>& words, CLI::App& failed) 
   CLI::App& command = *outer.get_subcommand(failed.get_name());
   // An argument that already has its value takes none of the words.
   CLI::Option& address = *address_argument(command);
-  const bool takes_all = command.get_name() == "import" || command.get_name() == "undo";
+  const std::string& name = command.get_name();
+  const bool takes_all = name == "import" || name == "undo" || name == "backup";
   const std::vector<std::string>& all = endpoints.value().addresses;
   std::string value = all.front();
   for (std::size_t i = 1; takes_all && i < all.size(); ++i) value += ',' + all[i];
@@ -208,7 +209,7 @@ int run_with_endpoints(const std::vector<std::string>& words, CLI::App& failed) 
   } catch (const CLI::ParseError& error) {
     return report(app, error);
   }
-  if (command.get_name() == "export") {
+  if (name == "export") {
     // In `export BACKUP`, the user may have forgotten FILE. The backup must not be overwritten.
     const std::string& file = command.get_option("FILE")->results()[0];
     if (std::error_code ignored; std::filesystem::exists(file, ignored))

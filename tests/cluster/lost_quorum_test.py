@@ -374,7 +374,7 @@ def a_backup_needs_a_quorum_unless_it_is_local(programs):
             return run([programs.vesperctl, "--user=root:" + password, command, cluster.addresses[1], "saved.db",
                         *more], cwd=cluster.dir)
 
-        done = backup("backup", f"--timeout={10_000 * PATIENCE}")
+        done = backup("backup", "--timeout=1s")
         check(done.returncode == 1 and "--local" in done.stderr, done)
         done = backup("backup", "--local", password="wrong")
         check(done.returncode == 1 and "password is wrong" in done.stderr, done)
@@ -406,7 +406,7 @@ def a_member_that_cannot_know_its_state_gives_no_copy(programs):
             return False
 
         wait_until(crashes_unsure, "a crash right after a write")
-        for command in ([programs.vesperctl, "backup", "--local", cluster.addresses[1], "copy"],
+        for command in ([programs.vesperctl, "backup", "--local", "--timeout=1s", cluster.addresses[1], "copy"],
                         [*ETCDCTL, "--endpoints", cluster.addresses[1], "snapshot", "save", "copy"]):
             done = run(command, cwd=cluster.dir)
             check(done.returncode != 0 and FORCE in done.stderr and "recover-with-data-loss" in done.stderr, done)

@@ -2,6 +2,8 @@
 stop."""
 
 import contextlib
+import http.client
+import http.server
 import json
 import os
 import re
@@ -88,6 +90,105 @@ def keep_removes_only_its_own_oldest_files_even_if_the_clock_went_back(programs)
         runs = [cluster.spawn(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) for _ in range(3)]
         check_equal([each.wait(PATIENCE) for each in runs], [0, 0, 0], "the statuses of overlapping runs")
         check_equal({file.name.split("-")[2] for file in set(folder.iterdir()) - others}, {"000005", "000006"}, "kept")
+
+
+def rotation_keeps_later_writes_after_a_repeated_restore(programs):
+    with one_node(programs) as cluster:
+        def restore(name):
+            cluster.kill(0)
+            must([programs.vesperctl, "restore", "seed", "--name", "n0", "--data-dir", name,
+                  "--initial-advertise-peer-urls", cluster.addresses[0],
+                  "--initial-cluster", f"n0={cluster.addresses[0]}"], cwd=cluster.dir)
+            cluster.start(0, data_dir=f"{cluster.dir}/{name}")
+            cluster.wait_leader()
+
+        def write_and_back_up(puts):
+            for count in range(puts):
+                cluster.put_done(f"k{count}", "v")
+            done = run(backup_command(cluster, f"{cluster.dir}/backups", "--keep", 2, "--json"))
+            check_equal(done.returncode, 0, done.stderr)
+            return json.loads(done.stdout), done.stderr
+
+        must(backup_command(cluster, "seed"), cwd=cluster.dir)
+        restore("first")
+        (older, _), (newer, said) = write_and_back_up(30), write_and_back_up(1)
+        check_equal((newer["protected"], said), ([], ""), "before the store goes back")
+        later = [older["file"], newer["file"]]
+        restore("second")
+        runs = [write_and_back_up(1)]
+        os.remove(newer["file"] + ".protected")  # as if that run had been killed before it wrote this marker
+        runs += [write_and_back_up(puts) for puts in (60, 1)]
+        check(runs[1][0]["index"] > newer["index"], "the log has passed the old position again")
+        for summary, said in runs:
+            check_equal(summary["protected"], later, "the protected backups")
+            check("the store has gone back" in said and newer["file"] in said, said)
+        check_equal(runs[2][0]["removed"], [runs[0][0]["file"]], "the other backups still rotate")
+        check(all(map(os.path.exists, later)), "the later writes are still there")
+
+        os.remove(older["file"] + ".protected")
+        os.remove(newer["file"])
+        summary, said = write_and_back_up(1)
+        check(older["file"] in summary["removed"] and said == "", f"after the operator has let them go: {said}")
+
+
+def start_job(cluster, *words):
+    """Starts a backup that takes all members from the environment, as the shipped jobs do."""
+    log = Path(cluster.dir, "job.log")
+    with log.open("w") as output:
+        job = cluster.spawn([cluster.programs.vesperctl, "backup", "--timeout", "10m", *words], cwd=cluster.dir,
+                            env={**os.environ, "VESPER_ENDPOINTS": ",".join(cluster.addresses)}, stdout=output,
+                            stderr=output)
+    return job, log
+
+
+def a_job_at_boot_waits_for_a_quorum_of_any_members(programs):
+    for early, reason in (([0], "quorum"), ([], "no node could be reached")):
+        with Cluster(programs, 3) as cluster:
+            cluster.start_all()
+            cluster.put_done("key", "value")
+            cluster.wait_settled()
+            for node in range(3):
+                cluster.kill(node)
+            for node in early:
+                cluster.start(node)
+            job, log = start_job(cluster, "saved")
+            wait_until(lambda: reason in log.read_text(), "the job says why it waits")
+            for node in (1, 2):
+                cluster.start(node)
+            check_equal(job.wait(PATIENCE), 0, log.read_text())
+            check("1 keys" in log.read_text(), log.read_text())
+
+
+class DyingMember(http.server.BaseHTTPRequestHandler):
+    """Passes requests on to the member at `server.target`, and closes its port after one piece of a snapshot."""
+
+    def do_GET(self):
+        connection = http.client.HTTPConnection(self.server.target.removeprefix("http://"), timeout=PATIENCE)
+        connection.request(self.command, self.path)
+        reply = connection.getresponse()
+        body = reply.read()
+        self.send_response(reply.status)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+        self.server.has_sent_piece = "offset=" in self.path
+
+    do_POST = do_GET
+
+
+def a_job_goes_on_at_another_member_if_its_own_dies_in_the_transfer(programs):
+    with one_node(programs) as cluster, http.server.HTTPServer(("127.0.0.1", 0), DyingMember) as dying:
+        dying.target, dying.has_sent_piece, dying.timeout = cluster.addresses[0], False, PATIENCE
+        members = f"http://127.0.0.1:{dying.server_port},{cluster.addresses[0]}"
+        job = cluster.spawn([programs.vesperctl, "backup", "--timeout", "10m", members, "saved"], cwd=cluster.dir)
+        while not dying.has_sent_piece:
+            check(job.poll() is None, "the job has ended before its transfer")
+            dying.handle_request()
+        dying.server_close()
+        check_equal(job.wait(PATIENCE), 0, "the exit status")
+        check_equal([each.name for each in Path(cluster.dir).glob("saved*")], ["saved"], "the files")
+        must([programs.vesperctl, "restore", "saved", "new", "--nodes", 1], cwd=cluster.dir)
+        check_restored(cluster, f"{cluster.dir}/new")
 
 
 def bad_options_are_refused(programs):
@@ -199,6 +300,8 @@ def an_export_restores_through_a_pipe(programs):
 if __name__ == "__main__":
     main([the_backups_of_the_timer_and_the_cronjob_restore,
           keep_removes_only_its_own_oldest_files_even_if_the_clock_went_back, bad_options_are_refused,
+          rotation_keeps_later_writes_after_a_repeated_restore, a_job_at_boot_waits_for_a_quorum_of_any_members,
+          a_job_goes_on_at_another_member_if_its_own_dies_in_the_transfer,
           a_backup_restores_through_a_pipe, a_failure_at_either_end_of_a_pipe_is_noticed,
           the_doctor_notices_stopped_backups_also_after_a_restart, only_root_sets_the_schedule,
           the_commands_for_files_print_json,

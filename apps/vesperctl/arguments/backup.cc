@@ -24,6 +24,22 @@ CLI::Option* add_next_within(CLI::App& command, std::optional<std::chrono::secon
       {app::kSeconds, 0, 366 * 86'400});
 }
 
+// Unlike an option with a delimiter, this one takes exactly one word, because FILE follows.
+void add_member_list(CLI::App& command, std::vector<std::string>& members) {
+  const auto set = [&members](const std::string& list) {
+    std::istringstream in(list + ',');
+    for (std::string each; std::getline(in, each, ',');) {
+      members.push_back(completed(each));
+      if (!Api::is_address(members.back()))
+        throw CLI::ValidationError("ADDRESS", check_address(members.back()));
+    }
+  };
+  command
+      .add_option_function<std::string>("ADDRESS", set,
+                                        "Nodes, as http://host:port, separated by commas")
+      ->required();
+}
+
 void add_new_cluster(CLI::App& command, const char* directory, NewCluster& cluster) {
   command
       .add_option(directory, cluster.directory,
@@ -96,7 +112,7 @@ void add_backup(CLI::App& app, Work& work) {
   CLI::App& backup =
       add_command(app, work, "backup", "Write all data of a running cluster to one verified file",
                   run_backup, options);
-  add_address(backup, options->address);
+  add_member_list(backup, options->members);
   backup
       .add_option("FILE", options->file,
                   "File to write. It gets this name only when it is complete and verified. With "

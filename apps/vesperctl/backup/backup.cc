@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <thread>
 
 #include "apps/vesperctl/backup/part_file.h"
@@ -11,6 +12,7 @@
 #include "apps/vesperctl/backup/schedule.h"
 #include "apps/vesperctl/backup/series.h"
 #include "apps/vesperctl/client/api.h"
+#include "apps/vesperctl/client/endpoints.h"
 #include "apps/vesperctl/cluster/status.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
@@ -26,10 +28,26 @@ using Clock = std::chrono::steady_clock;
 
 constexpr std::chrono::milliseconds kPiecePause{50};
 constexpr std::chrono::milliseconds kPieceTimeout{5000};
-// How often the node may drop the snapshot that is being fetched.
-constexpr int kRoundsMax = 10;
-// It waits for a quorum for so long, and for two election timeouts: the first vote may be split.
-constexpr std::chrono::seconds kQuorumPatience{2};
+// How often a transfer may break off and begin again. Its progress renews the timeout, so without
+// this limit a backup could go on for ever.
+constexpr int kTransfersMax = 10;
+// How long a member may send nothing in a transfer before the backup begins again at another one.
+constexpr std::chrono::seconds kMemberPatience{5};
+// An election is over sooner, so a usual backup prints no reason for waiting.
+constexpr std::chrono::seconds kQuietTime{2};
+
+// Why an attempt has ended without a backup.
+struct Setback {
+  std::string why;
+  bool is_final = false;  // another attempt cannot help
+  int exit_status = kFail;
+};
+using Outcome = std::optional<Setback>;  // nullopt: the step has succeeded
+
+Outcome final_unless(const Status& status) {
+  if (status.ok()) return std::nullopt;
+  return Setback{status.error().message, /*is_final=*/true};
+}
 
 // 0: it is missing.
 std::uint64_t number_in(const Reply& reply, const char* name) {
@@ -38,72 +56,97 @@ std::uint64_t number_in(const Reply& reply, const char* name) {
 
 class Backup {
  public:
-  explicit Backup(const BackupOptions& options) : options_(options), api_(kPieceTimeout) {}
+  explicit Backup(const BackupOptions& options)
+      : options_(options),
+        members_(options.members),
+        address_(members_.front()),
+        api_(kPieceTimeout) {}
 
   int run() {
-    if (!open_target()) return exit_status_;
-    for (int round = 0; round < kRoundsMax; ++round) {
-      if (!ask_for_snapshot() || !wait_for_snapshot()) return exit_status_;
-      if (fetch()) return options_.is_quiet ? kSuccess : conclude();
-      if (!was_replaced_) return exit_status_;
+    if (const Outcome setback = open_target()) return give_up(*setback);
+    made_progress();
+    while (const Outcome setback = attempt()) {
+      if (setback->is_final || is_timed_out()) return give_up(*setback);
+      if (transfers_ == kTransfersMax) {
+        return give_up({fmt::format("the transfer broke off {} times. The last time, {}",
+                                    transfers_, setback->why)});
+      }
+      say_why_waiting(setback->why);
+      // A member that looks healthy may still refuse, so the others get their turn first.
+      std::rotate(members_.begin(), std::ranges::find(members_, address_) + 1, members_.end());
+      std::this_thread::sleep_for(kPiecePause);
     }
-    fails(
-        "the node dropped the snapshot too often before it was read. Use a faster link, "
-        "wait until fewer keys change, or give the node more memory");
-    return exit_status_;
+    return options_.is_quiet ? kSuccess : conclude();
   }
 
  private:
   bool is_piped() const { return options_.file == kStandardStream; }
-  bool succeeds(const Status& status) const { return status.ok() || fails(status.error().message); }
+  void made_progress() { progress_at_ = Clock::now(); }
+  bool is_timed_out() const { return Clock::now() - progress_at_ >= options_.timeout; }
 
-  bool open_target() {
-    if (is_piped()) return succeeds(check_standard_output());
-    return options_.keep == 0 || succeeds(series_.open(options_.file));
+  Outcome open_target() {
+    if (is_piped()) return final_unless(check_standard_output());
+    return options_.keep == 0 ? std::nullopt : final_unless(series_.open(options_.file));
   }
 
-  // After a failed attempt: pauses and returns true, or returns false after the timeout.
-  bool may_go_on(const std::string& why) {
-    if (Clock::now() >= until_) return fails(why);
+  Outcome attempt() {
+    address_ = find_endpoint(members_).value_or(members_.front());
+    if (Outcome setback = ask_for_snapshot()) return setback;
+    ++transfers_;
+    made_progress();
+    if (Outcome setback = wait_for_snapshot()) return setback;
+    return fetch();
+  }
+
+  void say_why_waiting(const std::string& why) {
+    if (Clock::now() - progress_at_ < kQuietTime || !said_.insert(why).second) return;
+    fmt::print(stderr, "vesperctl: no backup of {} yet: {}. Trying again until --timeout\n",
+               address_, why);
+  }
+
+  int give_up(const Setback& setback) const {
+    fail(fmt::format("the backup of {} failed: {}", address_, setback.why));
+    return setback.exit_status;
+  }
+
+  // After a request of a transfer has failed: pauses and returns true, or returns false if the
+  // attempt should end. What a pipe has received cannot be taken back, so such a transfer stays
+  // with its member.
+  bool waits_for_member() const {
+    const bool can_switch = members_.size() > 1 && !has_piped_;
+    if (is_timed_out() ||
+        (can_switch && Clock::now() - progress_at_ >=
+                           std::min<Clock::duration>(kMemberPatience, options_.timeout / 2)))
+      return false;
     std::this_thread::sleep_for(kPiecePause);
     return true;
   }
-  void made_progress() { until_ = Clock::now() + options_.timeout; }
 
   // Sets `index_` and `bytes_`. The snapshot contains only entries
   // that the node knew to be committed. Unless it is local, it has all writes that were
   // acknowledged before.
-  bool ask_for_snapshot() {
-    made_progress();
+  Outcome ask_for_snapshot() {
     const char* const path = options_.is_local ? "/snapshot?memory&local" : "/snapshot?memory";
-    // The node answers when it has listed all its keys.
-    Api patient(std::max<std::chrono::milliseconds>(kPieceTimeout, options_.timeout));
-    for (Clock::time_point refused_since = Clock::now();;) {
-      const Reply reply = patient.send(options_.address, "POST", path, "");
-      if (reply.is_success) {
-        index_ = number_in(reply, "index");
-        bytes_ = number_in(reply, "bytes");
-        return true;
-      }
-      std::string why = "no leader was found";
-      if (reply.delivery == Delivery::kNotSent) why = "no node could be reached";
-      if (const std::string error = text_of(reply.body, "error"); !error.empty()) why = error;
-      if (reply.is_denied()) return fails(why);
-      if (reply.status == 200) {
-        status_ = ask_status(options_.address, kPieceTimeout);
-        why = why_refused();
-        // A node that has a leader is catching up, which may take long.
-        if (status_.leader && !status_.is_current) refused_since = Clock::now();
-        if (Clock::now() - refused_since > kQuorumPatience + 2 * status_.election_timeout_max)
-          return fails(why);
-      } else {
-        refused_since = Clock::now();
-      }
-      if (!may_go_on(why)) {
-        if (reply.delivery == Delivery::kNotSent) exit_status_ = kUnreachable;
-        return false;
-      }
+    // The node answers when it has listed all its keys. If it goes silent instead, the other
+    // members must still have time.
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(progress_at_ + options_.timeout -
+                                                                   Clock::now());
+    Api patient(std::max(kPieceTimeout, members_.size() > 1 ? left / 2 : left));
+    const Reply reply = patient.send(address_, "POST", path, "");
+    if (reply.is_success) {
+      index_ = number_in(reply, "index");
+      bytes_ = number_in(reply, "bytes");
+      return std::nullopt;
     }
+    if (reply.delivery == Delivery::kNotSent)
+      return Setback{.why = "no node could be reached", .exit_status = kUnreachable};
+    if (reply.delivery == Delivery::kBroken) return Setback{"the node did not answer"};
+    if (reply.status == 200) {
+      status_ = ask_status(address_, kPieceTimeout);
+      return Setback{why_refused()};
+    }
+    const std::string error = text_of(reply.body, "error");
+    return Setback{error.empty() ? "no leader was found" : error, reply.is_denied()};
   }
 
   std::string why_refused() const {
@@ -130,85 +173,93 @@ class Backup {
   }
 
   // Before 0.3.0, a node names no size: it writes a file, which goes at least up to `index_`.
-  bool wait_for_snapshot() {
-    made_progress();
+  Outcome wait_for_snapshot() {
     while (true) {
-      status_ = ask_status(options_.address, kPieceTimeout);
+      status_ = ask_status(address_, kPieceTimeout);
       if (status_.is_reachable && bytes_ == 0 && status_.snapshot >= index_) {
         index_ = status_.snapshot;
         bytes_ = status_.snapshot_bytes;
       }
-      if (status_.is_reachable && bytes_ > 0) return true;
-      const char* const why = status_.is_disk_full ? "the node's disk has no space for a snapshot"
-                                                   : "the node did not finish a snapshot in time";
-      if (!may_go_on(status_.is_reachable ? why : "the node can no longer be reached")) {
-        return false;
+      if (status_.is_reachable && bytes_ > 0) return std::nullopt;
+      if (!status_.is_reachable) {
+        if (!waits_for_member()) return Setback{"the node can no longer be reached"};
+      } else if (is_timed_out()) {
+        return Setback{status_.is_disk_full ? "the node's disk has no space for a snapshot"
+                                            : "the node did not finish a snapshot in time"};
+      } else {
+        std::this_thread::sleep_for(kPiecePause);
       }
     }
   }
 
-  bool fetch() {
-    was_replaced_ = false;
+  Outcome fetch() {
     const std::uint64_t cluster = std::strtoull(status_.cluster.c_str(), nullptr, 16);
     const Result<std::string> path =
         options_.keep > 0 ? series_.begin_next(cluster) : options_.file;
-    if (!path.ok()) return fails(path.error().message);
+    if (!path.ok()) return final_unless(path.error());
     path_ = path.value();
-    if (is_piped())
-      return download(cluster, write_standard_output) && succeeds(sync_standard_output());
+    if (is_piped()) {
+      Outcome setback = download(cluster, write_standard_output);
+      if (setback && !setback->is_final && has_piped_) {
+        setback->why += ". Discard the output";
+        setback->is_final = true;
+      }
+      return setback ? setback : final_unless(sync_standard_output());
+    }
     PartFile file(path_);
+    if (Outcome setback = final_unless(file.begin())) return setback;
     const auto append = [&file](std::string_view bytes) { return file.append(bytes); };
-    return succeeds(file.begin()) && download(cluster, append) && succeeds(file.finish());
+    if (Outcome setback = download(cluster, append)) return setback;
+    return final_unless(file.finish());
   }
 
   // The last piece is written only when the whole snapshot is verified. So the output of a failed
   // backup is always too short, and no restore accepts it.
-  bool download(std::uint64_t cluster, const std::function<Status(std::string_view)>& write) {
+  Outcome download(std::uint64_t cluster, const std::function<Status(std::string_view)>& write) {
     loader_ = std::make_unique<node::SnapshotLoader>(bytes_, ClusterId(cluster),
                                                      kv::SessionBounds(), /*memory_max=*/0);
     made_progress();
     Progress progress("fetching", bytes_);
     while (!loader_->is_complete()) {
       const std::string path = fmt::format("/snapshot?index={}&offset={}", index_, loader_->fed());
-      const Reply reply = api_.send(options_.address, "GET", path.c_str(), "");
+      const Reply reply = api_.send(address_, "GET", path.c_str(), "");
       if (reply.status == 404) {
-        if (is_piped() && loader_->fed() > 0)
-          return fails(
-              "the node dropped the snapshot before it was read. Discard the output, and try again "
-              "with a faster reader or with a file");
-        was_replaced_ = true;
-        return false;
+        const char* const remedy =
+            is_piped()
+                ? "Use a faster reader, or a file"
+                : "Use a faster link, wait until fewer keys change, or give the node more memory";
+        return Setback{std::string("the node dropped the snapshot before it was read. ") + remedy};
       }
       if (reply.status != 200 || !reply.outcome.empty() || reply.body.empty()) {
-        if (!may_go_on("the node did not send a part of the snapshot")) return false;
+        if (!waits_for_member()) return Setback{"the node did not send a part of the snapshot"};
         continue;
       }
       Status fed = loader_->feed(as_bytes(reply.body));
       if (fed.ok() && loader_->is_complete()) fed = loader_->finish();
-      if (!fed.ok()) return fails("the received snapshot is damaged: " + fed.error().message);
-      if (!succeeds(write(reply.body))) return false;
+      if (!fed.ok())
+        return Setback{"the received snapshot is damaged: " + fed.error().message,
+                       /*is_final=*/true};
+      if (Outcome setback = final_unless(write(reply.body))) return setback;
+      has_piped_ = is_piped();
       progress.add(reply.body.size());
       made_progress();
     }
-    return true;
-  }
-
-  bool fails(const std::string& why) const {
-    fail(fmt::format("the backup of {} failed: {}", options_.address, why));
-    return false;
+    return std::nullopt;
   }
 
   int conclude() {
+    Result<Rotation> rotation = Rotation();
+    if (options_.keep > 0) rotation = series_.rotate(options_.keep, loader_->header().last);
     if (options_.next_within) announce_backup(status_, *options_.next_within);
-    Result<std::vector<std::string>> removed = std::vector<std::string>();
-    if (options_.keep > 0) removed = series_.remove_oldest(options_.keep);
-    if (!removed.ok())
-      return fail(path_ + " is complete, but an old backup remains: " + removed.error().message);
-    fmt::print(is_piped() ? stderr : stdout, "{}\n", summary(removed.value()));
+    if (!rotation.ok())
+      return fail(path_ + " is complete, but an old backup remains: " + rotation.error().message);
+    for (const std::string& warning : rotation.value().warnings)
+      fmt::print(stderr, "vesperctl: warning: {}\n", warning);
+    fmt::print(is_piped() ? stderr : stdout, "{}\n", summary(rotation.value()));
     return kSuccess;
   }
 
-  std::string summary(const std::vector<std::string>& removed) {
+  std::string summary(const Rotation& rotation) {
     const storage::SnapshotHeader header = loader_->header();
     const kv::Table& table = loader_->machine().store().keys();
     const std::int64_t keys = loader_->is_whole() ? table.size() : table.loaded().keys;
@@ -219,27 +270,31 @@ class Backup {
       json.add("term", header.last.term)
           .add("keys", keys)
           .add("sessions", machine.sessions().size());
-      return json.add("bytes", header.file_bytes()).add("removed", removed).finish();
+      json.add("bytes", header.file_bytes()).add("removed", rotation.removed);
+      return json.add("protected", rotation.protected_backups).finish();
     }
     std::string text = fmt::format(
         "{}: cluster {} up to entry {} of term {}: {} keys, {} sessions, {} bytes",
         is_piped() ? "standard output" : path_, status_.cluster, header.last.index.value(),
         header.last.term.value(), keys, machine.sessions().size(), header.file_bytes());
-    for (const std::string& path : removed) text += "\nremoved " + path;
+    for (const std::string& path : rotation.removed) text += "\nremoved " + path;
     return text;
   }
 
   const BackupOptions& options_;
+  std::vector<std::string> members_;  // in the order in which the next attempt tries them
+  std::string address_;               // of the current attempt
   Api api_;
   BackupSeries series_;
   std::string path_;  // of the new backup
-  Clock::time_point until_;
+  Clock::time_point progress_at_;
+  int transfers_ = 0;
+  std::set<std::string> said_;  // the reasons for waiting that have been printed
   std::uint64_t index_ = 0;
   std::uint64_t bytes_ = 0;
   NodeStatus status_;
   std::unique_ptr<node::SnapshotLoader> loader_;
-  bool was_replaced_ = false;
-  int exit_status_ = kFail;  // if it fails
+  bool has_piped_ = false;  // standard output has received a part of the snapshot
 };
 
 }  // namespace

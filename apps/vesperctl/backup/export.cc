@@ -128,7 +128,7 @@ int run_export(const ExportOptions& options) {
     if (!path.ok()) return failed(path.error());
     source.path = path.value();
     const int status = run_backup(
-        {options.source, source.path, options.timeout, /*is_quiet=*/true, options.is_local});
+        {{options.source}, source.path, options.timeout, /*is_quiet=*/true, options.is_local});
     if (status != kSuccess) {
       std::filesystem::remove(source.path, ignored);
       return status;

@@ -11,10 +11,40 @@
 #include <filesystem>
 
 #include "core/base/text.h"
+#include "core/storage/snapshot_format.h"
 #include "net/disk/file_io.h"
 #include "net/disk/posix_disk.h"
 
 namespace vesper::ctl {
+
+namespace {
+
+constexpr const char* kProtectedSuffix = ".protected";
+
+// The position of a backup's last entry. Nullopt: the header is damaged, so no restore would accept
+// the file. Errors: kIo, kMismatch (a newer format).
+Result<std::optional<LogPosition>> end_of_backup(const std::string& path) {
+  const net::FileDescriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  struct stat facts {};
+  if (!file.is_open() || ::fstat(file.get(), &facts) != 0) return net::io_error("open", path);
+  const auto bytes = static_cast<std::uint64_t>(facts.st_size);
+  if (bytes == 0) return std::optional<LogPosition>();
+  std::vector<std::byte> block(std::min(bytes, storage::kSnapshotBlockBytes));
+  VESPER_TRY(net::read_at(file.get(), path, block, 0));
+  storage::SnapshotDecoder decoder(bytes);
+  const Status fed = decoder.feed(block);
+  if (fed.ok()) return std::optional(decoder.header().last);
+  if (fed.error().code == ErrorCode::kCorruption) return std::optional<LogPosition>();
+  return fed.error();
+}
+
+Status protect(const std::string& backup) {
+  const std::string marker = backup + kProtectedSuffix;
+  const net::FileDescriptor file(::open(marker.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+  return file.is_open() ? net::sync_parent(marker) : net::io_error("create", marker);
+}
+
+}  // namespace
 
 Status BackupSeries::open(std::string directory) {
   while (directory.size() > 1 && directory.ends_with('/')) directory.pop_back();
@@ -63,17 +93,51 @@ Result<std::string> BackupSeries::begin_next(std::uint64_t cluster) {
                      older_.empty() ? 1 : older_.back().first + 1, fmt::gmtime(std::time(nullptr)));
 }
 
-Result<std::vector<std::string>> BackupSeries::remove_oldest(std::size_t keep) const {
+Result<Rotation> BackupSeries::rotate(std::size_t keep, LogPosition newest) const {
   VESPER_CHECK(keep > 0);
-  std::vector<std::string> removed;
+  Rotation rotation;
+  std::vector<std::string> rotating;
+  // In one history, neither the index nor the term ever decreases. Each backup is compared with all
+  // that follow it, because the first run after a restore may have failed before it wrote markers.
+  LogPosition lowest = newest;
+  for (auto each = older_.rbegin(); each != older_.rend(); ++each) {
+    const std::string& path = each->second;
+    if (::access((path + kProtectedSuffix).c_str(), F_OK) == 0) {
+      rotation.protected_backups.push_back(path);
+      continue;
+    }
+    const Result<std::optional<LogPosition>> end = end_of_backup(path);
+    if (!end.ok()) {
+      rotation.warnings.push_back(fmt::format(
+          "{} is kept, because it cannot be read and may have later writes than the store: {}",
+          path, end.error().message));
+    } else if (const LogPosition last = end.value().value_or(lowest);
+               last.index > lowest.index || last.term > lowest.term) {
+      VESPER_TRY(protect(path));
+      rotation.protected_backups.push_back(path);
+    } else {
+      lowest = last;
+      rotating.push_back(path);
+    }
+  }
+  std::ranges::reverse(rotating);
+  std::ranges::reverse(rotation.protected_backups);
+  if (const auto& kept = rotation.protected_backups; !kept.empty()) {
+    rotation.warnings.push_back(fmt::format(
+        "the store has gone back, for example by a restore. Earlier backups have writes that the "
+        "store lacks, so they are kept: {} in all, the newest of them {}. A restore from one of "
+        "them would lose the writes made since, which only the store and the newer backups have. "
+        "When you no longer need the kept backups, delete them with their files *{}",
+        kept.size(), kept.back(), kProtectedSuffix));
+  }
   Status outcome;  // if one file cannot be removed, still remove the others
-  for (std::size_t i = 0; i + keep <= older_.size(); ++i) {
-    const std::string& path = older_[i].second;
+  for (std::size_t i = 0; i + keep <= rotating.size(); ++i) {
+    const std::string& path = rotating[i];
     if (::unlink(path.c_str()) != 0 && errno != ENOENT) outcome = net::io_error("remove", path);
-    removed.push_back(path);
+    rotation.removed.push_back(path);
   }
   if (!outcome.ok()) return outcome.error();
-  return removed;
+  return rotation;
 }
 
 }  // namespace vesper::ctl

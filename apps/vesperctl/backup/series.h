@@ -1,6 +1,11 @@
 // The backups of one cluster in the directory of `vesperctl backup --keep`. A backup is named
 // vesper-CLUSTER-NUMBER-TIME.backup. The number orders the backups, because the clock may go back.
 // Files with other names, including the backups of other clusters, are never touched.
+//
+// A store can go back, for example if a restore is repeated. An older backup then has writes that
+// the store has lost. Such a backup gets a marker, an empty file BACKUP.protected, and no longer
+// takes part in the rotation. The marker is needed because the store's log soon passes the old
+// position again.
 #pragma once
 
 #include <cstdint>
@@ -8,9 +13,16 @@
 #include <vector>
 
 #include "core/base/result.h"
+#include "core/base/types.h"
 #include "net/loop/file_descriptor.h"
 
 namespace vesper::ctl {
+
+struct Rotation {
+  std::vector<std::string> removed;
+  std::vector<std::string> protected_backups;  // also those that an earlier run has marked
+  std::vector<std::string> warnings;
+};
 
 class BackupSeries {
  public:
@@ -19,9 +31,10 @@ class BackupSeries {
   Status open(std::string directory);
   // Removes the temporary files of killed runs, and returns the path for a new backup. Errors: kIo.
   Result<std::string> begin_next(std::uint64_t cluster);
-  // Removes the oldest backups until `keep` remain, including the new backup. Returns the removed
-  // paths. Requires: the new backup is durable, and keep > 0. Errors: kIo.
-  Result<std::vector<std::string>> remove_oldest(std::size_t keep) const;
+  // Protects the backups with later writes than the new backup, which ends at `newest`. Then
+  // removes the oldest of the others until `keep` remain, including the new backup. Requires: the
+  // new backup is durable, and keep > 0. Errors: kIo.
+  Result<Rotation> rotate(std::size_t keep, LogPosition newest) const;
 
  private:
   std::string directory_;

@@ -73,13 +73,12 @@ Result<Endpoints> read_endpoints() {
                "ADDRESS is missing: give it as http://host:port, or set VESPER_ENDPOINTS"};
 }
 
-std::string choose_endpoint(const Endpoints& endpoints) {
-  const std::string& first = endpoints.addresses.front();
-  if (endpoints.addresses.size() == 1) return first;
+std::optional<std::string> find_endpoint(const std::vector<std::string>& addresses) {
+  if (addresses.size() == 1) return addresses.front();
   Api api(kEndpointTimeout);
   std::string answering;
   std::string with_leader;
-  for (const std::string& address : endpoints.addresses) {
+  for (const std::string& address : addresses) {
     const Reply reply = api.send(address, "GET", "/status", "");
     const bool has_leader = !text_of(reply.body, "leader").empty();
     if (has_leader && !is_impaired(reply.body)) return address;
@@ -88,6 +87,12 @@ std::string choose_endpoint(const Endpoints& endpoints) {
   }
   if (!with_leader.empty()) return with_leader;
   if (!answering.empty()) return answering;
+  return std::nullopt;
+}
+
+std::string choose_endpoint(const Endpoints& endpoints) {
+  if (std::optional<std::string> found = find_endpoint(endpoints.addresses)) return *found;
+  const std::string& first = endpoints.addresses.front();
   fail("no member in " + endpoints.variable + " answers; retrying " + first);
   return first;
 }

@@ -2,6 +2,7 @@
 // command line has no address. Commands that do have an address ignore an invalid variable.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,7 +14,8 @@ inline constexpr const char* kEndpointsUsage =
     "An address may be host:port. That means http://, or https:// with --cacert or --cert.\n"
     "Only import needs https:// to be written out.\n"
     "After a command, you can omit ADDRESS if VESPER_ENDPOINTS, or else ETCDCTL_ENDPOINTS, lists\n"
-    "members, separated by commas. vesperctl uses the first member that knows a leader.";
+    "members, separated by commas. vesperctl uses the first member that knows a leader.\n"
+    "backup, import and undo can go on at another member of the list.";
 
 // Adds a scheme if the address has none. The scheme is https if vesperctl was given TLS files, or
 // if the first address in the environment variable uses https. Otherwise it is http.
@@ -32,8 +34,11 @@ struct Endpoints {
 Result<Endpoints> read_endpoints();
 
 // Returns the first healthy member that knows a leader. The fallbacks are, in order: any member
-// that knows a leader, any member that answers, and the first address. The choice is made before
-// the command sends its request, because not every request is safe to retry at another member.
+// that knows a leader, any member that answers, and nullopt. A single address is not probed.
+std::optional<std::string> find_endpoint(const std::vector<std::string>& addresses);
+// Like find_endpoint, but the last fallback is the first address, with a message. The choice is
+// made before the command sends its request, because not every request is safe to retry at another
+// member.
 std::string choose_endpoint(const Endpoints& endpoints);
 
 }  // namespace vesper::ctl
