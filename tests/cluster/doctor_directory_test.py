@@ -183,9 +183,17 @@ def the_owner_lacks_permissions(programs):
                                              stderr=subprocess.DEVNULL)
 
 
+def a_wrong_address_is_not_taken_for_a_lost_directory(programs):
+    for place, said in (("http://127.0.0.1:1,http://127.0.0.1:2", "give one address, such as http://127.0.0.1:1;"),
+                        ("127.0.0.1:1,127.0.0.1:2", "give one address"), ("https://127.0.0.1:port", "not an address")):
+        done = run([programs.vesperctl, "doctor", place])
+        check(done.returncode == 2 and said in done.stderr and not done.stdout, done)
+
+
 if __name__ == "__main__":
     main([a_wiped_node_was_started_again, the_doctor_refuses_a_directory_in_the_words_of_vesperd,
           the_identity_is_damaged_or_the_disk_is_empty, the_only_node_is_damaged,
           a_backup_was_copied_into_the_directory, the_data_is_one_folder_deeper, a_restore_is_incomplete_or_damaged,
           etcd_has_restored_with_a_wal_directory, etcd_has_restored_with_an_unusable_peer_url,
-          a_later_release_wrote_the_directory, the_owner_lacks_permissions])
+          a_later_release_wrote_the_directory, the_owner_lacks_permissions,
+          a_wrong_address_is_not_taken_for_a_lost_directory])

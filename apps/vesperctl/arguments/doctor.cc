@@ -1,9 +1,28 @@
 // The arguments of vesperctl doctor.
 #include "apps/vesperctl/doctor/doctor.h"
 
+#include <filesystem>
+
 #include "apps/vesperctl/arguments/arguments.h"
+#include "apps/vesperctl/keys/words.h"
 
 namespace vesper::ctl {
+
+namespace {
+
+// A mistyped address must not be examined as a directory, because the doctor would then report that
+// directory as lost, and advise replacing a healthy member.
+std::string check_place(const std::string& place) {
+  const std::string first = place.substr(0, place.find(','));
+  std::error_code ignored;
+  if (!looks_like_address(completed(first)) || Api::is_address(completed(place)) ||
+      std::filesystem::exists(place, ignored))
+    return {};
+  if (first == place) return check_address(place);
+  return "give one address, such as " + first + "; the doctor finds the other members itself";
+}
+
+}  // namespace
 
 void add_doctor(CLI::App& app, Work& work) {
   const auto options = std::make_shared<DoctorOptions>();
@@ -14,6 +33,7 @@ void add_doctor(CLI::App& app, Work& work) {
       .add_option("PLACE", options->place,
                   "Any node, as host:port or a URL, or the data directory of a stopped node")
       ->transform(tidied)
+      ->check(check_place)
       ->required();
   doctor.add_option(
       "--wal-dir", options->wal_directory,
