@@ -96,8 +96,8 @@ def only_builds(_runner, _stage):
     """The stage passes if its builds compile."""
 
 
-SHORT = Stage("short", "", "house rules, most unit tests, all scenarios, a hunt, and one example of each use", short_tests,
-              suites=("short",))
+SHORT = Stage("short", "", "house rules, most unit tests, all scenarios, a hunt, and one example of each use",
+              short_tests, suites=("short",))
 TESTS = Stage("tests", "--ci", "every test program, and a hunt of 1,000 seeds", all_tests,
               packages=("engines", "browser"))
 LINT = Stage("lint", "--ci", "the linters", linters, packages=("lint",))
