@@ -64,6 +64,7 @@ Status Runtime::start() {
   disk_ = std::move(disk.value());
   VESPER_TRY(open_node(random.value()));
   date_addresses();
+  hold_if_formed();
   const auto on_done = [this](storage::DiskDone done) {
     {
       const std::lock_guard lock(done_mutex_);
@@ -127,7 +128,7 @@ std::optional<Error> Runtime::wait_for_end() {
   std::uint64_t count = 0;
   while (::read(ended_.get(), &count, sizeof count) < 0 && errno == EINTR) {
   }
-  return node_->stopped() ? std::optional(node_->stop_reason()) : std::nullopt;
+  return node_->stopped() ? std::optional(node_->stop_reason()) : failure_;
 }
 
 // --- The loop's thread ---
@@ -176,7 +177,7 @@ void Runtime::report(node::MemoryPressure pressure) {
 }
 
 void Runtime::deliver(const SharedBytes& frame, std::string_view caller) {
-  if (has_ended_) return;
+  if (has_ended_ || is_held_) return;
   if (recorder_) recorder_->on_message(frame);
   vitals_.bytes_received += frame.size();
   vitals_.peers.on_received(frame);
@@ -197,8 +198,13 @@ LoopTime Runtime::next_deadline() const {
                                  : turn;
 }
 
-void Runtime::end_round() {
-  if (has_ended_) return;
+void Runtime::hold_if_formed() {
+  if (!options_.on_formed || node_->view().cluster == ClusterId()) return;
+  is_held_ = true;
+  std::exchange(options_.on_formed, {})(*this);
+}
+
+void Runtime::take_disk_completions() {
   {
     const std::lock_guard lock(done_mutex_);
     std::swap(taken_, done_);
@@ -209,6 +215,12 @@ void Runtime::end_round() {
     is_fed_ = true;
   }
   taken_.clear();
+  hold_if_formed();
+}
+
+void Runtime::end_round() {
+  if (has_ended_) return;
+  if (!is_held_) take_disk_completions();
   if (is_fed_ || deadline_ <= clock_.now()) take_turn();
   service_->run();
   if (options_.on_ready && service_->is_ready()) std::exchange(options_.on_ready, {})();
@@ -228,6 +240,12 @@ void Runtime::take_turn() {
     recorder_->seen(node_->view(), deadline_);
     watch_recording();
   }
+}
+
+void Runtime::fail(Error why) {
+  if (has_ended_) return;
+  failure_ = std::move(why);
+  end();
 }
 
 // Reports the end first, because ending a recording may wait for a hanging disk.

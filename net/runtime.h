@@ -59,6 +59,11 @@ class Runtime final : public service::Replica,
     NodeTls* client_tls = nullptr;  // if clients have their own. It must outlive the runtime
     // Called once, on the loop's thread, when a write would first work.
     std::function<void()> on_ready = {};
+    // If set, called once, on the loop's thread, when the directory belongs to a cluster. From then
+    // until release(), the node acknowledges nothing, but still answers probes.
+    std::function<void(Runtime&)> on_formed = {};
+    // When the directory began as an automatic replacement, in seconds since 1970; 0: it did not.
+    std::int64_t substitute_since = 0;
     // If not empty, no peer could connect, and this is the answer to each addition of a member.
     std::string why_alone = {};
   };
@@ -83,6 +88,11 @@ class Runtime final : public service::Replica,
   const node::Clock& clock() const { return clock_; }
   EventLoop& loop() { return loop_; }
   const node::NodeConfig& config() const { return options_.node; }
+  // Ends the node, although the node has not stopped itself.
+  void fail(Error why);
+  // See Options::on_formed.
+  void release() { is_held_ = false; }
+  std::int64_t substitute_since() const { return options_.substitute_since; }
   const Histogram& log_syncs() const { return disk_->syncs(storage::DiskLane::kLog); }
   const Histogram& file_syncs() const { return disk_->syncs(storage::DiskLane::kBackground); }
   const Histogram& snapshot_saves() const { return disk_->snapshot_saves(); }
@@ -91,6 +101,7 @@ class Runtime final : public service::Replica,
   PeerLinks& links() { return peers_; }
   node::NodeCounts counts() const { return node_->counts(); }
   node::ReplacementReport replacements() const { return node_->replacements(); }
+  std::vector<NodeId> foreign_callers() const { return node_->foreign_callers(); }
   const node::ReasonCounts& reasons() const { return node_->reasons(); }
   const Vitals& vitals() const { return vitals_; }
   Vitals& vitals() { return vitals_; }
@@ -130,8 +141,8 @@ class Runtime final : public service::Replica,
   // `caller` is the sender's peer URL.
   void deliver(const SharedBytes& frame, std::string_view caller = {});
   // Whether this empty node takes a call for `member`, even under another id (core/node/forming.h).
-  bool yields_to_call_for(NodeId member) const {
-    return options_.node.yields_to_call_for(member) && view().phase == node::Phase::kForming;
+  bool takes_call_for(NodeId member) const {
+    return options_.node.takes_call_for(member) && view().phase == node::Phase::kForming;
   }
   // The peer URL of the cluster that has ended the node by its call. Empty: none has.
   const std::string& caller() const { return caller_; }
@@ -143,6 +154,8 @@ class Runtime final : public service::Replica,
   void date_addresses();
   void warn_if_misplaced();
   void begin_recording(const node::Environment& environment);
+  void hold_if_formed();
+  void take_disk_completions();
   void take_turn();
   void end();
   void watch_recording();
@@ -182,7 +195,10 @@ class Runtime final : public service::Replica,
   bool is_recording_ = false;
   std::unique_ptr<node::Node> node_;
   bool is_fed_ = false;  // has new input since the last turn
+  // The node gets no frames and no completions of its disk, so no entry can commit here.
+  bool is_held_ = false;
   bool has_ended_ = false;
+  std::optional<Error> failure_;  // the argument of fail()
   std::string caller_;
   std::optional<std::string> known_as_;  // its address in the cluster; none before the start
   Instant deadline_ = Instant::never();  // of the next turn

@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
+#include <sys/stat.h>
 
 #include <array>
 #include <cerrno>
@@ -20,10 +21,12 @@
 #include "apps/vesperd/notify.h"
 #include "apps/vesperd/options.h"
 #include "apps/vesperd/port.h"
+#include "apps/vesperd/removal.h"
 #include "apps/vesperd/start.h"
 #include "apps/vesperd/stop.h"
 #include "apps/vesperd/wal_directory.h"
 #include "core/base/version.h"
+#include "core/storage/notes.h"
 #include "net/api/router.h"
 #include "net/io/threads.h"
 #include "net/loop/thread_pool.h"
@@ -188,17 +191,25 @@ vesper::Status check_before_writing(vesper::VesperdOptions options, vesper::net:
 }
 
 // An empty node asks for a replacement only if it could also run: it can bind its ports, which a
-// living member on this machine would hold, and it has the secret.
-vesper::Result<PeerSecret> secret_for_replacement(vesper::VesperdOptions options,
-                                                  vesper::net::Logger& logger) {
-  if (!options.node.auto_replaces) return PeerSecret();
+// living member on this machine would hold, and it has the secret. A node with --join learns its
+// `address` from the members. Other nodes ignore that argument.
+vesper::Result<vesper::net::Secret> secret_for_replacement(vesper::VesperdOptions options,
+                                                           const std::string& address,
+                                                           vesper::net::Logger& logger) {
+  if (!options.join.empty()) {
+    const auto own = vesper::net::parse_address(address);
+    if (!own.ok()) return own.error();
+    options.addresses.emplace(options.node.id, own.value());
+  }
   const auto ports = vesper::bind_ports(options, logger);
   if (!ports.ok()) return ports.error();
   const auto secret = secret_for(ports.value(), options, logger);
+  if (secret.ok()) return secret.value().secret;
   // A single member may run without a secret. run_node finds out whether this node is alone.
   const bool may_be_alone =
       options.identity && options.identity->initial_cluster.members().size() <= 1;
-  return !secret.ok() && may_be_alone ? PeerSecret() : secret;
+  if (may_be_alone) return vesper::net::Secret();
+  return secret.error();
 }
 
 // 3 tells a supervisor that restarting the node is useless.
@@ -253,36 +264,87 @@ void hand_over(std::vector<vesper::Port>& ports, const Certificates& tls,
   }
 }
 
-// With etcd's flags, scripts and systemd take readiness to mean that a write would work.
-void tell_ready(const vesper::VesperdOptions& options, vesper::net::Logger& logger) {
-  if (!options.identity) return;
+// Only a node with etcd's flags has markers (member_folder.h, wal_directory.h).
+bool lacks_markers(const vesper::VesperdOptions& options) {
+  return options.identity && (!vesper::is_member_folder_marked(options.data_directory) ||
+                              (!options.wal_directory.empty() && !vesper::has_wal_marker(options)));
+}
+
+void create_markers(const vesper::VesperdOptions& options, vesper::net::Logger& logger) {
   vesper::mark_wal_directory(options, logger);
   if (const auto marked = vesper::mark_member_folder(options.data_directory); !marked.ok())
     logger.line(LogLevel::kWarning, marked.error().message);
+}
+
+// With etcd's flags, scripts and systemd take readiness to mean that a write would work.
+void tell_ready(const vesper::VesperdOptions& options, vesper::net::Logger& logger) {
+  if (!options.identity) return;
   logger.line(LogLevel::kInfo, "ready to serve client requests");
   vesper::notify_supervisor("READY=1");
 }
 
-// Returns the exit status.
-int report_end(const std::optional<vesper::Error>& failure, const vesper::VesperdOptions& options,
-               vesper::net::Logger& logger) {
-  if (failure) {
-    logger.line(LogLevel::kError, "ended: " + failure->message);
-    if (options.identity && failure->code == vesper::ErrorCode::kRemoved)
-      logger.line(LogLevel::kError,
-                  "to join as a new member, first delete all of " + options.data_directory + "/*");
-    return exit_status_of(*failure);
-  }
-  logger.line(LogLevel::kInfo, "ended by a signal");
-  return 0;
+std::int64_t substitute_since(const std::string& directory) {
+  struct stat note {};
+  const std::string path = directory + '/' + vesper::storage::kSubstituteFile;
+  return ::stat(path.c_str(), &note) == 0 ? note.st_mtime : 0;
 }
 
-// The exit status; or the peer URL of a cluster that has called this empty node.
-using Ending = std::variant<int, std::string>;
+// Requires: the node has ended, and has been a member.
+vesper::RemovedMember as_removed(const vesper::net::Runtime& runtime) {
+  vesper::RemovedMember member{runtime.view().cluster, runtime.own_address().line, {}};
+  for (const vesper::raft::Member& each : runtime.raft()->configuration().members()) {
+    const std::string line = runtime.addresses().line_of(each.id);
+    if (each.id != runtime.view().id && !line.empty()) member.peers.push_back(line);
+  }
+  return member;
+}
+
+// The process starts its node again, because a cluster has called the empty node from the peer URL
+// `caller`, or because another data directory has appeared.
+struct NewStart {
+  std::string caller = {};
+};
+using Ending = std::variant<int, NewStart>;  // int: the exit status
+
+NewStart start_on_new_directory(const vesper::Error& why, vesper::net::Logger& logger) {
+  logger.line(LogLevel::kWarning, "starts again: " + why.message);
+  return {};
+}
+
+// Waits until the node ends, and stops the loop.
+Ending await_end(vesper::net::Runtime& runtime, vesper::net::Router& router,
+                 const vesper::VesperdOptions& options, vesper::StopWatcher& stop) {
+  vesper::net::Logger& logger = runtime.logger();
+  vesper::net::EventLoop& loop = runtime.loop();
+  if (wait_for_stop(stop.requested(), runtime.ended_descriptor())) {
+    vesper::notify_supervisor("STOPPING=1");
+    loop.post([&] { router.drain(); });
+    runtime.wait_for_end();
+    loop.stop();
+    logger.line(LogLevel::kInfo, "ended by a signal");
+    return 0;
+  }
+  const vesper::Error failure = runtime.wait_for_end().value();
+  const bool starts_again =
+      !runtime.caller().empty() || failure.code == vesper::ErrorCode::kCovered;
+  const bool is_removed = failure.code == vesper::ErrorCode::kRemoved && runtime.raft() != nullptr;
+  if (!starts_again) {
+    vesper::notify_supervisor("STOPPING=1");
+    stop.end_with(exit_status_of(failure), failure.code);
+  }
+  loop.stop();
+  if (!runtime.caller().empty()) return NewStart{runtime.caller()};
+  if (starts_again) return start_on_new_directory(failure, logger);
+  logger.line(LogLevel::kError, "ended: " + failure.message);
+  if (is_removed) vesper::explain_removal(as_removed(runtime), options, logger);
+  return exit_status_of(failure);
+}
 
 Ending run_node(vesper::VesperdOptions options, const vesper::ClusterContact& contact,
                 std::size_t descriptors, vesper::StopWatcher& stop, vesper::net::Logger& logger) {
   const auto place = vesper::bootstrap(options, contact, logger);
+  if (!place.ok() && place.error().code == vesper::ErrorCode::kCovered)
+    return start_on_new_directory(place.error(), logger);
   if (!place.ok()) return cannot_start(place.error(), logger);
   log_start(options, logger);
   if (options.identity && place.value().is_member) drop_outdated_url(options, logger);
@@ -296,24 +358,32 @@ Ending run_node(vesper::VesperdOptions options, const vesper::ClusterContact& co
   log_listeners(options, logger);
   const auto secret = secret_for(ports.value(), options, logger);
   if (!secret.ok()) return cannot_start(secret.error(), logger);
-  vesper::net::ThreadPool markers(1);  // their volume may hang
   vesper::net::EventLoop loop;
+  vesper::net::ThreadPool markers(1);  // their volume may hang
   const vesper::LoopWatchdog watchdog(loop, logger);
   vesper::net::io::Threads io_threads(loop, options.io_threads);
-  const auto on_ready = [&] { markers.post([&] { tell_ready(options, logger); }); };
-  vesper::net::Runtime runtime({.node = options.node,
-                                .addresses = options.addresses,
-                                .secret = secret.value().secret,
-                                .tls = tls.peers.get(),
-                                .disk = {.directory = options.data_directory,
-                                         .syncs = !options.skips_syncs,
-                                         .bytes_max = options.files_max},
-                                .record = options.record,
-                                .sources = std::string(vesper::app::core_source_id()),
-                                .client_tls = tls.clients.get(),
-                                .on_ready = on_ready,
-                                .why_alone = secret.value().why_alone},
-                               loop, logger);
+  const auto mark = [&](vesper::net::Runtime& held) {
+    markers.post([&] {
+      create_markers(options, logger);
+      loop.post([&] { held.release(); });
+    });
+  };
+  vesper::net::Runtime runtime(
+      {.node = options.node,
+       .addresses = options.addresses,
+       .secret = secret.value().secret,
+       .tls = tls.peers.get(),
+       .disk = {.directory = options.data_directory,
+                .syncs = !options.skips_syncs,
+                .bytes_max = options.files_max},
+       .record = options.record,
+       .sources = std::string(vesper::app::core_source_id()),
+       .client_tls = tls.clients.get(),
+       .on_ready = [&] { tell_ready(options, logger); },
+       .on_formed = lacks_markers(options) ? mark : std::function<void(vesper::net::Runtime&)>(),
+       .substitute_since = substitute_since(options.data_directory),
+       .why_alone = secret.value().why_alone},
+      loop, logger);
   options.service.data_directory = options.data_directory;
   vesper::net::Router router(runtime, options.service);
   vesper::net::HttpServer server(loop, within(descriptors, options, logger), router);
@@ -331,18 +401,7 @@ Ending run_node(vesper::VesperdOptions options, const vesper::ClusterContact& co
   if (!started.ok()) return cannot_start(started.error(), logger);
   // Not when there is a leader: the first node of a cluster would wait for the others.
   if (!options.identity) vesper::notify_supervisor("READY=1");
-  const bool by_signal = wait_for_stop(stop.requested(), runtime.ended_descriptor());
-  if (!by_signal && !runtime.caller().empty()) {
-    loop.stop();
-    return runtime.caller();
-  }
-  vesper::notify_supervisor("STOPPING=1");
-  if (by_signal) loop.post([&] { router.drain(); });
-  std::optional<vesper::Error> failure = runtime.wait_for_end();
-  if (by_signal) failure.reset();
-  if (failure) stop.end_with(exit_status_of(*failure), failure->code);
-  loop.stop();
-  return report_end(failure, options, logger);
+  return await_end(runtime, router, options, stop);
 }
 
 int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
@@ -355,11 +414,20 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
   vesper::resolve_own_urls(options);
   if (const auto checked = check_before_writing(options, logger); !checked.ok())
     return cannot_start(checked.error(), logger);
-  const auto secret = secret_for_replacement(options, logger);
-  if (!secret.ok()) return cannot_start(secret.error(), logger);
-  Ending ending = std::string();
-  while (const auto* caller = std::get_if<std::string>(&ending))
-    ending = run_node(options, {*caller, secret.value().secret}, descriptors, stop, logger);
+  std::optional<vesper::net::Secret> known;
+  const auto secret_at = [&](const std::string& address) -> vesper::Result<vesper::net::Secret> {
+    if (known) return *known;
+    const auto secret = secret_for_replacement(options, address, logger);
+    if (secret.ok()) known = secret.value();
+    return secret;
+  };
+  if (options.node.auto_replaces && options.join.empty()) {
+    if (const auto secret = secret_at({}); !secret.ok())
+      return cannot_start(secret.error(), logger);
+  }
+  Ending ending = NewStart();
+  while (const auto* start = std::get_if<NewStart>(&ending))
+    ending = run_node(options, {start->caller, secret_at}, descriptors, stop, logger);
   return std::get<int>(ending);
 }
 

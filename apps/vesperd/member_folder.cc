@@ -33,6 +33,12 @@ Status check_member_folder(const std::filesystem::path& directory) {
           directory.string(), kOuterMarker)};
 }
 
+bool is_member_folder_marked(const std::filesystem::path& directory) {
+  std::error_code ignored;
+  return std::filesystem::exists(directory / kInnerMarker, ignored) &&
+         std::filesystem::exists(directory / kOuterMarker, ignored);
+}
+
 // The inner marker is created first, because check_member_folder() accepts a missing outer marker.
 // So a crash between the two steps is harmless.
 Status mark_member_folder(const std::filesystem::path& directory) {

@@ -355,11 +355,6 @@ Status place(const RawOptions& raw, const Settings& settings, VesperdOptions& op
   if (options.node.auto_replaces && options.node.form)
     return settings.error("auto-replace",
                           "excludes --form, which could bootstrap a second cluster");
-  if (options.node.auto_replaces && !options.join.empty()) {
-    return settings.error("auto-replace",
-                          "excludes --join, because the node must know its own address: "
-                          "give an ip-list-file that has a line for this id");
-  }
   if (!options.join.empty()) {
     if (options.node.form) return settings.error("form", "--form and --join cannot be combined");
     if (!raw.ip_list.empty()) return settings.error("join", "excludes an ip-list-file; remove one");

@@ -1,83 +1,70 @@
 #include "apps/vesperd/start.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
-#include <cstdlib>
+#include <functional>
 #include <thread>
 
 #include "apps/vesperd/directory_check.h"
 #include "apps/vesperd/etcd_restore.h"
 #include "apps/vesperd/foreign_directory.h"
+#include "apps/vesperd/peer_answers.h"
 #include "apps/vesperd/wal_directory.h"
+#include "apps/vesperd/watched_path.h"
 #include "core/bootstrap/bootstrap.h"
 #include "core/storage/disk_plan.h"
 #include "net/api/replace_member.h"
+#include "net/disk/file_io.h"
 #include "net/disk/last_writes.h"
-#include "net/peers/client.h"
-#include "net/peers/member_list.h"
 #include "net/runtime.h"
 
 namespace vesper {
 
 namespace {
 
-std::uint64_t from_hex(const std::string& digits) {
-  return std::strtoull(digits.c_str(), nullptr, 16);
-}
-
-Result<node::PeerAnswer> answer_in(const Result<net::MemberList>& read) {
-  if (!read.ok()) return read.error();
-  const net::MemberList& list = read.value();
-  const net::MemberLine* const leader = list.leader ? list.find(*list.leader) : nullptr;
-  node::PeerAnswer answer{.is_committed = list.is_committed,
-                          .is_of_leader = list.is_of_leader(),
-                          .cluster = ClusterId(from_hex(list.cluster)),
-                          .next_id = NodeId(static_cast<std::uint32_t>(list.next_id)),
-                          .leader_url = leader != nullptr ? leader->address : list.leader_address,
-                          .token = from_hex(list.token_hash),
-                          .record = net::to_file(net::to_json(list))};
-  for (const net::MemberLine& line : list.members) {
-    answer.members.push_back(
-        {.id = line.id,
-         .standing = line.standing == "learner" ? raft::Standing::kLearner : raft::Standing::kVoter,
-         .incarnation = Incarnation(from_hex(line.incarnation)),
-         .address = line.address,
-         .more_addresses = line.more_addresses});
-  }
-  return answer;
-}
-
 // Bootstrap's disk, peers and log. Each operation blocks, because the process has nothing else to
-// do yet.
+// do yet. An empty directory is neither created nor locked before the first write, and is unlocked
+// while the node waits. So a start that waits or fails does not hinder a restore.
 class Machine final : public storage::Disk, public node::BootstrapPeers, public node::BootstrapLog {
  public:
-  Machine(net::PosixDisk::Options directory, net::TlsContext tls, net::Secret secret,
-          net::Logger& logger)
+  Machine(net::PosixDisk::Options directory, WatchedPath& path, net::TlsContext tls,
+          const ClusterContact& contact, net::Logger& logger)
       : directory_(std::move(directory)),
+        path_(path),
         tls_(std::move(tls)),
-        secret_(std::move(secret)),
+        contact_(contact),
         logger_(logger) {}
 
-  // Creates and locks the data directory. A missing directory is opened only for the first write,
-  // so a start that fails earlier leaves no empty directory behind.
-  Status open() {
-    if (disk_) return {};
-    auto disk = net::PosixDisk::open(directory_);
+  enum class Access : std::uint8_t { kNone, kRead, kWrite };
+  Status open(Access access) {
+    if (access == access_) return {};
+    disk_.reset();
+    access_ = Access::kNone;
+    if (access == Access::kNone) return {};
+    net::PosixDisk::Options options = directory_;
+    options.writes = access == Access::kWrite;
+    auto disk = net::PosixDisk::open(std::move(options));
     if (!disk.ok()) return disk.error();
     disk_ = std::move(disk.value());
+    access_ = access;
     return {};
   }
   net::PosixDisk& disk() { return *disk_; }
 
   Result<node::Place> run(node::Bootstrap& bootstrap, const node::Clock& clock) {
+    const bool is_empty = !net::identity_in(directory_.directory).formed();
     for (bootstrap.start(); bootstrap.result() == nullptr;) {
       if (!ops_.empty()) {
-        VESPER_TRY(open());
+        VESPER_TRY(open_for_writing());
         bootstrap.on_disk_done(disk_->run(std::exchange(ops_, {})));
-      } else if (!url_.empty()) {
-        bootstrap.on_answer(members_at(std::exchange(url_, {})));
-      } else if (const auto answer = std::exchange(replacement_answer_, std::nullopt)) {
-        bootstrap.on_replacement_answer(*answer);
+        continue;
+      }
+      if (is_empty) VESPER_TRY(open(Access::kNone));
+      if (!url_.empty()) {
+        bootstrap.on_answer(ask_for_members(std::exchange(url_, {}), tls_));
+      } else if (const auto request = std::exchange(replacement_, nullptr)) {
+        bootstrap.on_replacement_answer(request());
       } else {
         const Duration left = bootstrap.next_deadline() - clock.now();
         std::this_thread::sleep_for(std::chrono::nanoseconds(left.nanoseconds()));
@@ -99,37 +86,47 @@ class Machine final : public storage::Disk, public node::BootstrapPeers, public 
   void ask(const std::string& url) override { url_ = url; }
   void ask_to_replace(const std::string& url, const node::PeerAnswer& members,
                       NodeId lost) override {
-    replacement_answer_ = net::api::ask_to_replace(url, members, lost, secret_, tls_.get());
+    replacement_ = [this, url, members, lost]() -> Status {
+      VESPER_TRY(check_writable(directory_.directory));
+      const auto secret = contact_.secret_at(members.find(lost)->address);
+      if (!secret.ok()) return secret.error();
+      return net::api::ask_to_replace(url, members, lost, secret.value(), tls_.get());
+    };
   }
   Result<node::PeerAnswer> read_record(std::string_view record) const override {
-    return answer_in(net::parse_member_file(record));
+    return read_answer(record);
   }
   void inform(const std::string& text) override { logger_.line(net::LogLevel::kInfo, text); }
   void warn(const std::string& text) override { logger_.line(net::LogLevel::kWarning, text); }
 
  private:
-  // Asks the peer at `url` for its list of members. An error's message has no subject, because
-  // Bootstrap puts the URL in front of it.
-  Result<node::PeerAnswer> members_at(const std::string& url) const {
-    const auto failure = [](std::string why) {
-      return Error{ErrorCode::kUnavailable, std::move(why)};
-    };
-    const net::PeerReply reply = net::ask_peer({.url = url, .target = "/members"}, tls_.get());
-    if (reply.status == 0) return failure(reply.problem);
-    if (reply.status != 200 || reply.body.starts_with(R"({"code":"fail")"))
-      return failure("is not in a cluster at the moment");
-    auto answer = answer_in(net::parse_member_list(reply.body));
-    return answer.ok() ? answer : failure("gives an " + answer.error().message);
+  // A mount may have come since Bootstrap's last look, and the write must not reach that volume.
+  Status open_for_writing() {
+    if (access_ == Access::kWrite) return {};
+    VESPER_TRY(open(Access::kWrite));
+    if (path_.changes() == 0) return {};
+    return Error{ErrorCode::kCovered, "files have appeared in the data directory"};
+  }
+
+  // A mount point is often read-only until its volume is mounted. A substitute could not run there.
+  static Status check_writable(const std::string& directory) {
+    std::error_code ignored;
+    std::filesystem::path existing = std::filesystem::absolute(directory, ignored);
+    while (!std::filesystem::exists(existing, ignored) && existing.has_relative_path())
+      existing = existing.parent_path();
+    return ::access(existing.c_str(), W_OK) == 0 ? Status() : net::io_error("write to", existing);
   }
 
   const net::PosixDisk::Options directory_;
+  WatchedPath& path_;
   std::unique_ptr<net::PosixDisk> disk_;
+  Access access_ = Access::kNone;
   const net::TlsContext tls_;
-  const net::Secret secret_;
+  const ClusterContact& contact_;
   net::Logger& logger_;
   std::vector<storage::DiskOp> ops_;
   std::string url_;
-  std::optional<Status> replacement_answer_;
+  std::function<Status()> replacement_;
 };
 
 // Warns if the data directory has no data, but a sibling directory has a node's data. Only the sole
@@ -159,13 +156,11 @@ Result<std::optional<RestoredWal>> inspect_directory(const VesperdOptions& optio
 
 Result<node::Place> find_place(const VesperdOptions& options, const ClusterContact& contact,
                                net::Logger& logger) {
+  WatchedPath path(options.data_directory);
   const auto restored = inspect_directory(options, logger);
   if (!restored.ok()) return restored.error();
-  Result<net::TlsContext> tls = net::TlsContext();
   const bool asks_peers = options.addresses.empty() || options.node.auto_replaces;
-  if (asks_peers && options.is_tls())
-    tls = net::make_context(options.tls.calling().files, options.tls.calling().rules);
-  if (asks_peers && !options.is_tls()) tls = net::make_context({});
+  const Result<net::TlsContext> tls = asks_peers ? calling_context(options) : net::TlsContext();
   if (!tls.ok()) return tls.error();
   const Result<Random> random = net::seeded_by_the_system();
   if (!random.ok()) return random.error();
@@ -174,14 +169,17 @@ Result<node::Place> find_place(const VesperdOptions& options, const ClusterConta
   Machine machine({.directory = options.data_directory,
                    .syncs = !options.skips_syncs,
                    .bytes_max = options.files_max},
-                  tls.value(), contact.secret, logger);
+                  path, tls.value(), contact, logger);
   std::error_code error;
-  if (std::filesystem::exists(options.data_directory, error) || error) {
-    VESPER_TRY(machine.open());
+  if (restored.value() || has_files_of_a_node(options.data_directory)) {
+    VESPER_TRY(machine.open(Machine::Access::kWrite));
     VESPER_TRY(net::check_last_writes_note(options.data_directory));
     if (net::incarnation_in(options.data_directory))
       VESPER_TRY(net::remove_last_writes_note(options.data_directory));
     EtcdRestore::delete_converted(options.data_directory, machine);
+  } else if (std::filesystem::exists(options.data_directory, error) || error) {
+    VESPER_TRY(machine.open(Machine::Access::kRead));
+    VESPER_TRY(net::check_last_writes_note(options.data_directory));
   }
   std::optional<EtcdRestore> foreign;
   if (const auto& wal = restored.value())
@@ -198,7 +196,7 @@ Result<node::Place> find_place(const VesperdOptions& options, const ClusterConta
        .ip_list = options.node.addresses,
        .auto_replaces = options.node.auto_replaces,
        .had_data = has_wal_marker(options)},
-      {clock, machine, machine, machine, random.value(), foreign ? &*foreign : nullptr});
+      {clock, machine, machine, machine, path, random.value(), foreign ? &*foreign : nullptr});
   return machine.run(bootstrap, clock);
 }
 
@@ -240,16 +238,22 @@ Result<node::Place> bootstrap(VesperdOptions& options, const ClusterContact& con
   auto found = find_place(options, contact, logger);
   if (!found.ok()) return found;
   const node::Place& place = found.value();
+  if (!options.join.empty() && place.id != options.node.id) {
+    logger.line(net::LogLevel::kWarning,
+                fmt::format("runs as {}, not as {}. Put the id {} into this node's command, or the "
+                            "node cannot find its address if it loses its data",
+                            name_of(place.id), name_of(options.node.id), place.id.value()));
+  }
   if (!options.addresses.empty()) {
     options.addresses.insert_or_assign(place.id,
                                        net::NodeAddress(options.addresses.at(options.node.id)));
     node::take_place_at_line(place, options.node);
-    logger.set_node(place.id);
   }
+  options.node.id = place.id;
+  logger.set_node(place.id);
   options.node.join_by = place.join_by;
   if (const auto& own = options.identity) {
     node::take_place(*own, place, options.node);
-    logger.set_node(place.id);
     const char* const peers = place.members.empty() ? "the initial cluster" : "the running cluster";
     logger.line(net::LogLevel::kInfo,
                 fmt::format("{} is {}, according to {}", own->profile.name, name_of(place.id),

@@ -1,6 +1,7 @@
 // Runs Bootstrap (core/bootstrap/bootstrap.h) with the real disk, clock and peers.
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "apps/vesperd/options.h"
@@ -14,7 +15,8 @@ struct ClusterContact {
   // The peer URL of a member whose message made this empty node repeat its start (Runtime::caller).
   // Empty at the first attempt.
   std::string caller;
-  net::Secret secret;  // needed only with --auto-replace
+  // With --auto-replace: returns the peer secret, or why the node could not run at this address.
+  std::function<Result<net::Secret>(const std::string& address)> secret_at;
 };
 
 // Finds the node's id and peers, and stores them in `options` and `logger`. Blocks.

@@ -52,7 +52,8 @@ Status check_wal_directory(const VesperdOptions& options, net::Logger& logger) {
   const char* const meaning =
       is_wal_of_etcd(trace.value())
           ? "is a WAL of etcd, which vesper cannot open. Save a snapshot with etcd, and restore it"
-          : "shows that this member had some. Check --data-dir and its volume";
+          : "shows that this member had some. Check --data-dir and its volume. If the data is lost "
+            "for good, and --initial-cluster lists other members, add --auto-replace";
   return Error{ErrorCode::kMismatch,
                fmt::format("{} has no data, but {} {}. To start empty, empty --wal-dir too", data,
                            trace.value().string(), meaning)};

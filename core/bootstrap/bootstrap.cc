@@ -12,10 +12,8 @@ constexpr FixedWait kAskingPause{WaitKind::kMemberRepeat, Duration::milliseconds
 // The pause between two rounds of asking the peers is longer with --auto-replace, because the node
 // may then wait for hours.
 constexpr FixedWait kLongAskingPause{WaitKind::kMemberRepeat, Duration::milliseconds(500)};
-// Holds the last usable list of members. A node that has joined needs the list to start when no
-// member answers: a new member's Raft log is empty, and --join does not give the node's own
-// address. The file also reminds an empty node that its cluster exists.
-constexpr const char* kMembersFile = "members";
+
+using storage::kMembersFile;
 
 }  // namespace
 
@@ -33,9 +31,8 @@ void Bootstrap::prepare() {
   const bool has_line = !options_.named && options_.join.empty();
   if (has_line && options_.ip_list.empty()) return finish(Place{.id = options_.id});
   if (const Status inspected = inspect(); !inspected.ok()) return finish(inspected.error());
-  const bool has_data = stored_ && stored_->formed();
-  if (options_.named && has_data) return restart_by_name();
-  if (has_line && has_data) return finish(restart_by_line());
+  if (options_.named && has_data()) return restart_by_name();
+  if (has_line && has_data()) return finish(restart_by_line());
   if (has_line && !options_.auto_replaces) return finish(Place{.id = options_.id});
 
   gives_up_at_ =
@@ -61,6 +58,23 @@ Status Bootstrap::inspect() {
                                       kMembersFile, kept.error().message));
   }
   return {};
+}
+
+// If false, the round of asking is over. The node starts again only when two looks have found the
+// same files, because a copy into the directory may still be running.
+bool Bootstrap::is_path_unchanged() {
+  if (has_data()) return true;
+  const std::uint64_t before = std::exchange(path_changes_, environment_.path.changes());
+  if (path_changes_ == 0) return true;
+  to_ask_.clear();
+  asks_leader_ = has_leaders_answer_ = false;
+  if (path_changes_ == before) {
+    finish(Error{ErrorCode::kCovered, "files have appeared in the data directory"});
+  } else {
+    result_ = Error{ErrorCode::kUnavailable, "the data directory is changing"};
+    pause(result_.error().message);
+  }
+  return false;
 }
 
 void Bootstrap::restart_by_name() {
@@ -102,22 +116,42 @@ Place Bootstrap::restart_by_line() const {
 
 void Bootstrap::choose_peers() {
   peers_ = options_.named ? peers_to_ask(*options_.named) : options_.join;
-  if (!options_.finds_id_by_url()) return;
-  const raft::Urls own_urls = options_.own_urls();
-  std::ranges::remove_copy(options_.ip_list, std::back_inserter(peers_), own_urls.front());
-  if (!peers_.empty() && !options_.auto_replaces) return;
+  if (!options_.finds_id_by_url()) {
+    // An earlier start may have got a substitute for the member with the given id.
+    const raft::Member* const own = kept_ && stored_ ? kept_->find(stored_->node) : nullptr;
+    if (own != nullptr && options_.id <= own->id) own_urls_ = own->peer_urls();
+    return;
+  }
+  own_urls_ = options_.own_urls();
+  std::ranges::remove_copy(options_.ip_list, std::back_inserter(peers_), own_urls_.front());
+  is_alone_ = peers_.empty();
+  if (is_alone_ || options_.auto_replaces) weigh_evidence();
+}
 
-  // Look for evidence that the cluster exists. A member's message to this node (options_.caller) is
-  // such evidence, but no member sends one between `member remove` and `member add`. So the
-  // evidence that an earlier start has left on disk counts too.
+// Looks for evidence that the cluster exists. A member's message to this node (options_.caller) is
+// such evidence, but no member sends one between `member remove` and `member add`. So the evidence
+// that an earlier start has left on disk counts too.
+void Bootstrap::weigh_evidence() {
   raft::Urls cluster;
-  if (options_.had_data) cluster = peers_;
-  if (kept_ && !is_of_other_cluster(*kept_)) cluster = peers_in(*kept_, own_urls);
-  if (!options_.caller.empty()) cluster = {options_.caller};
+  std::string reasons;
+  std::string remedy = "stop its members";
+  const auto add = [&](const raft::Urls& urls, const char* reason, const char* step) {
+    if (urls.empty()) return;
+    cluster = urls;
+    reasons += (reasons.empty() ? "" : "; ") + std::string(reason);
+    remedy += step;
+  };
+  if (options_.had_data) add(peers_, "--wal-dir has a member's marker", ", empty --wal-dir too");
+  if (kept_ && !is_of_other_cluster(*kept_)) {
+    add(peers_in(*kept_, own_urls_), "the file `members` lists it", ", empty the data directory");
+  }
+  if (!options_.caller.empty()) add({options_.caller}, "a member has called", "");
   is_called_ = !cluster.empty();
   if (!is_called_) return;
-  environment_.log.warn("founds no cluster, because one exists at " + raft::joined(cluster) +
-                        ". To begin a new one, stop its members and empty the data directory");
+  environment_.log.warn(fmt::format(
+      "founds no cluster, because one exists at {} ({}). Check --data-dir, and that its volume is "
+      "mounted. To give up that cluster and begin a new one, {}, and restart this node",
+      raft::joined(cluster), reasons, remedy));
   add_peers(cluster);
 }
 
@@ -152,6 +186,7 @@ void Bootstrap::ask_next() {
 
 void Bootstrap::on_answer(Result<PeerAnswer> answer) {
   VESPER_CHECK(step_ == Step::kAsking);
+  if (!is_path_unchanged()) return;
   const bool was_leader_asked = std::exchange(asks_leader_, false);
   if (!answer.ok()) {
     if (!was_leader_asked) why_ = asked_ + " " + answer.error().message;
@@ -167,14 +202,19 @@ void Bootstrap::on_answer(Result<PeerAnswer> answer) {
 
 void Bootstrap::take(PeerAnswer answer) {
   if (!options_.finds_id_by_url() && kept_ && kept_->cluster != answer.cluster) {
-    why_ = asked_ +
-           " belongs to another cluster than this data directory; to join it, use an "
-           "empty one";
-    return;
+    if (has_data()) {
+      why_ = asked_ +
+             " belongs to another cluster than this data directory; to join it, use an empty one";
+      return;
+    }
+    kept_.reset();
+    own_urls_.clear();
   }
+  if (const raft::Member* const given = options_.join.empty() ? nullptr : answer.find(options_.id))
+    own_urls_ = given->peer_urls();
   // In later rounds, also ask the members that this answer lists. The configured list of peers may
   // be out of date, and the answering peer may be about to leave the cluster.
-  if (options_.finds_id_by_url()) add_peers(peers_in(answer, options_.own_urls()));
+  if (options_.finds_id_by_url()) add_peers(peers_in(answer, own_urls_));
   // Ignore a list of members from before this node got its id, because such a list could make the
   // node give up that id.
   if (options_.auto_replaces && kept_ && answer.cluster == kept_->cluster && stored_ &&
@@ -199,12 +239,12 @@ void Bootstrap::take(PeerAnswer answer) {
 
 void Bootstrap::end_round() {
   has_leaders_answer_ = false;
-  if (options_.auto_replaces && answer_ && !is_of_other_cluster(*answer_)) {
+  if (options_.auto_replaces && !has_data() && answer_ && !is_of_other_cluster(*answer_)) {
     if (answered_by_.empty()) return keep(Error{ErrorCode::kUnavailable, why_});
-    if (const auto lost = lost_member(*answer_, options_.own_urls(), stored_)) {
+    if (const auto lost = lost_member(*answer_, own_urls_, stored_)) {
       step_ = Step::kReplacing;
-      lost_ = *lost;
-      return environment_.peers.ask_to_replace(answered_by_, *answer_, lost_);
+      lost_ = lost;
+      return environment_.peers.ask_to_replace(answered_by_, *answer_, *lost);
     }
   }
   keep(options_.named          ? choose_by_name()
@@ -216,17 +256,18 @@ void Bootstrap::end_round() {
 // members, which also works if this answer is lost.
 void Bootstrap::on_replacement_answer(const Status& answer) {
   VESPER_CHECK(step_ == Step::kReplacing);
+  if (!is_path_unchanged()) return;
   if (!answer.ok()) {
     return keep(Error{ErrorCode::kUnavailable,
-                      "waits to replace " + name_of(lost_) + ": " + answer.error().message});
+                      "waits to replace " + name_of(*lost_) + ": " + answer.error().message});
   }
-  environment_.log.warn("the data directory is empty, so this node replaces " + name_of(lost_) +
+  environment_.log.warn("the data directory is empty, so this node replaces " + name_of(*lost_) +
                         " under a new id (--auto-replace)");
   begin_round();
 }
 
 Result<Place> Bootstrap::choose_by_line() const {
-  if (answer_) return place_at_line(options_.id, options_.own_urls().front(), stored_, *answer_);
+  if (answer_) return place_at_line(options_.id, own_urls_.front(), stored_, *answer_);
   if (is_called_) return Error{ErrorCode::kUnavailable, why_};
   return Place{.id = options_.id};
 }
@@ -249,17 +290,31 @@ Result<Place> Bootstrap::choose_by_name() {
   return is_silent ? Error{ErrorCode::kUnavailable, why_} : place;
 }
 
+// The id of a node with --join is normally the given one. The node's command stays valid after a
+// substitute or a restore has given the node's machine another id.
+NodeId Bootstrap::id_in(const PeerAnswer& list) const {
+  if (has_data()) return id_of_directory(options_.id, *stored_, list);
+  const raft::Member* const own =
+      options_.auto_replaces ? own_member(list, own_urls_, stored_) : nullptr;
+  return own != nullptr ? own->id : options_.id;
+}
+
 Result<Place> Bootstrap::choose_by_id() {
-  const bool is_known = kept_ && kept_->find(options_.id) != nullptr;
-  Result<Place> place = answer_ ? place_of_id(options_.id, *answer_, options_.join.front())
+  // With --auto-replace, an empty node that the cluster refuses comes back here, and needs news.
+  const bool is_known =
+      kept_ && kept_->find(id_in(*kept_)) != nullptr && (has_data() || !options_.auto_replaces);
+  Result<Place> place = answer_ ? place_of_id(id_in(*answer_), *answer_, options_.join.front())
                                 : Error{ErrorCode::kUnavailable, why_};
+  // An addition that is not committed may be undone, and its id given to another node.
+  if (place.ok() && !has_data() && place.value().id != options_.id && !answer_->is_committed)
+    return Error{ErrorCode::kUnavailable, "a change of the members is in progress"};
   if (!place.ok() && is_known) {
     // Fall back to the stored list of members. A removed node then starts too, and learns of its
     // removal from the members.
     environment_.log.warn("no list of members yet: " + place.error().message);
     environment_.log.inform("starts with the stored list of members");
     answer_.reset();
-    place = place_of_id(options_.id, *kept_, options_.join.front());
+    place = place_of_id(id_in(*kept_), *kept_, options_.join.front());
   }
   if (place.ok()) place.value().is_member = is_known;
   if (place.ok() || (answer_ && answer_->is_of_leader && answer_->is_committed)) {
@@ -276,8 +331,10 @@ void Bootstrap::keep(Result<Place> result) {
   step_ = Step::kKeeping;
   std::vector<storage::DiskOp> ops;
   // If the directory belongs to another node, do not write to it. This node will refuse it later.
-  const bool is_own = options_.finds_id_by_url() || !stored_ || stored_->node == options_.id;
-  if (answer_ && is_own && (result_.ok() || ((is_called_ || options_.auto_replaces) && !kept_))) {
+  const bool is_own = !has_data() || (result_.ok() && result_.value().id == stored_->node);
+  // A node that waits writes nothing, so that etcdutl can restore into its directory. But a node
+  // that knows no peer must remember its cluster, or its next start would bootstrap another.
+  if (answer_ && is_own && (result_.ok() || (is_alone_ && is_called_ && !kept_))) {
     kept_ = answer_;
     ops = storage::replace_file(kMembersFile, as_bytes(answer_->record));
   } else if (options_.named && result_.ok() && kept_) {
@@ -292,7 +349,19 @@ void Bootstrap::keep(Result<Place> result) {
                         : storage::remove_file(kFoundingFile),
                     ops);
   }
+  if (result_.ok() && is_substitute(result_.value().id))
+    storage::append(storage::replace_file(storage::kSubstituteFile, as_bytes("1\n")), ops);
   ops.empty() ? on_disk_done({}) : submit(std::move(ops));
+}
+
+// A lost learner leaves the list when its substitute is added, and a lost voter stays at first.
+bool Bootstrap::is_substitute(NodeId id) const {
+  if (has_data() || !answer_) return false;
+  const auto is_lost = [&](const raft::Member& each) {
+    return each.id < id && each.address == answer_->find(id)->address;
+  };
+  return (lost_ && *lost_ < id) ||
+         (answer_->find(id) != nullptr && std::ranges::any_of(answer_->members, is_lost));
 }
 
 void Bootstrap::submit(std::vector<storage::DiskOp> ops) {
@@ -329,7 +398,7 @@ void Bootstrap::pause(const std::string& why) {
 }
 
 void Bootstrap::on_time() {
-  if (environment_.clock.now() >= next_deadline()) begin_round();
+  if (environment_.clock.now() >= next_deadline() && is_path_unchanged()) begin_round();
 }
 
 void Bootstrap::finish(Result<Place> result) {

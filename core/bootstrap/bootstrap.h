@@ -10,6 +10,9 @@
 //   kKeeping     saves in the data directory what a later start will need
 //   kDone
 //
+// An empty directory is only a suspicion: its volume may be mounted late. So after each answer and
+// each pause, an empty node looks at its path, and ends with kCovered if data has appeared there.
+//
 // Answers may be stale or missing, and the process may end at any point. So the resulting member id
 // is only a proposal: Forming (core/node/forming.h) makes sure that the cluster agrees.
 #pragma once
@@ -38,7 +41,7 @@ class Bootstrap {
   Instant next_deadline() const { return step_ == Step::kPausing ? asks_at_ : Instant::never(); }
 
   // Returns null until Bootstrap is done. Errors: kUnavailable (no answer in time), kRemoved,
-  // kMismatch (the operator must act), and any error of the disk.
+  // kMismatch (the operator must act), kCovered (start again), and any error of the disk.
   const Result<Place>* result() const { return step_ == Step::kDone ? &result_ : nullptr; }
 
   void verify() const;
@@ -48,9 +51,12 @@ class Bootstrap {
 
   void prepare();
   Status inspect();
+  bool has_data() const { return stored_ && stored_->formed(); }
+  bool is_path_unchanged();
   void restart_by_name();
   Place restart_by_line() const;
   void choose_peers();
+  void weigh_evidence();
   void add_peers(const raft::Urls& urls);
   void begin_round();
   void ask_next();
@@ -59,9 +65,11 @@ class Bootstrap {
   bool is_of_other_cluster(const PeerAnswer& answer) const;
   Result<Place> choose_by_name();
   Result<Place> choose_by_line() const;
+  NodeId id_in(const PeerAnswer& list) const;
   Result<Place> choose_by_id();
   void pause(const std::string& why);
   void keep(Result<Place> result);
+  bool is_substitute(NodeId id) const;
   void submit(std::vector<storage::DiskOp> ops);
   void finish(Result<Place> result);
 
@@ -72,17 +80,21 @@ class Bootstrap {
   std::optional<storage::Identity> stored_;
   std::optional<PeerAnswer> kept_;  // the peer's answer that is saved in the data directory
 
+  std::uint64_t path_changes_ = 0;  // DataPath::changes at the last look
+
+  raft::Urls own_urls_;  // with --join, empty until a list of members has given them
   raft::Urls peers_;
+  bool is_alone_ = false;   // the node's options name no peer
   bool is_called_ = false;  // a cluster is known to exist, so the node must not bootstrap one
   std::deque<std::string> to_ask_;
   std::string asked_;
   bool asks_leader_ = false;          // `asked_` is the leader that another peer has named
   std::optional<PeerAnswer> answer_;  // the leader's answer if there is one, else the latest
   bool has_leaders_answer_ = false;   // the leader has answered in this round of asking the peers
-  std::string answered_by_;  // the source of `answer_`; empty until a peer answers this round
-  std::string why_;          // why no peer has given a usable answer
-  std::string said_;         // the last warning
-  NodeId lost_;              // the member that this node has asked to replace
+  std::string answered_by_;     // the source of `answer_`; empty until a peer answers this round
+  std::string why_;             // why no peer has given a usable answer
+  std::string said_;            // the last warning
+  std::optional<NodeId> lost_;  // the member that this node has asked to replace
   Instant asks_at_;
   Instant gives_up_at_;
 

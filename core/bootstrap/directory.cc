@@ -13,9 +13,7 @@ namespace {
 
 using DiskOps = std::vector<storage::DiskOp>;
 
-// A start with --force-new-cluster creates this file, and a start without the flag removes it. The
-// flag is ignored while the file exists, so repeated starts with the flag force only one cluster.
-constexpr const char* kForcedFile = "forced";
+using storage::kForcedFile;
 
 bool is_part_of_restore(const storage::FileInfo& file) {
   // Release 0.2.0 did not use kRestoringSnapshot: its restore began by writing an ordinary
@@ -85,10 +83,12 @@ DirectoryPreparer::Batch DirectoryPreparer::next_batch() {
 }
 
 // Converts the backup that etcdutl has restored into this directory. Existing files of a node are
-// replaced only if kRestoredPlan shows that the node has never run. An interrupted conversion can
-// leave such files.
+// replaced only if the node has never run in a cluster. A refused start or an interrupted
+// conversion (kRestoredPlan) can leave such files.
 DirectoryPreparer::Batch DirectoryPreparer::convert() {
-  if (has(storage::kIdentityFile) && !has(kRestoredPlan)) {
+  const auto stored = storage::read_identity(environment_.disk);
+  const bool is_empty = stored.ok() && !stored.value().value_or(storage::Identity()).formed();
+  if (has(storage::kIdentityFile) && !is_empty && !has(kRestoredPlan)) {
     return Error{ErrorCode::kMismatch,
                  "the data directory has both the files of a node and a folder `member` that "
                  "etcdutl has restored. To start from the backup, move all else away; to keep the "
@@ -169,6 +169,15 @@ DirectoryPreparer::Batch DirectoryPreparer::force() {
       "Never start the other members on their old directories",
       plan.identity.cluster.value(), survivor.last.index.value(),
       survivor.identity.cluster.value()));
+  if (const std::string newer =
+          where_newer_data_may_be(survivor.configuration, {members.members().front().id});
+      !newer.empty())
+    environment_.log.warn(newer);
+  if (has(storage::kRemovedFile)) {
+    environment_.log.warn(
+        "the old cluster had removed this member, so this data is outdated. If a later member ran "
+        "on this machine, its data directory is newer");
+  }
   backup_ = std::make_unique<Backup>(Backup{std::move(survivor.machine), survivor.end()});
   const auto end = restore_state(backup_->header, backup_->machine, plan.identity, 0);
   return begin({backup_->machine, end, {plan, members, options_.wal, files_}});

@@ -26,11 +26,11 @@ struct BootstrapOptions {
   kv::SessionBounds sessions;  // must equal the node's own setting
   WaitScales waits = {};
   raft::Urls ip_list = {};     // the addresses by id; if empty, a node without a name keeps `id`
-  bool auto_replaces = false;  // needs `named` or `ip_list`
+  bool auto_replaces = false;  // needs `named`, `ip_list` or `join`
   bool had_data = false;       // a marker file in --wal-dir shows that the cluster exists
 
-  // Whether an empty node finds its id by looking for its own peer URLs among the members.
-  bool finds_id_by_url() const { return named || auto_replaces; }
+  // Whether the node knows its own peer URLs, and finds its id by them while it is empty.
+  bool finds_id_by_url() const { return named || (auto_replaces && join.empty()); }
   // Requires: `named` or `ip_list` is set.
   raft::Urls own_urls() const { return named ? named->peer_urls : raft::Urls{ip_list[id.value()]}; }
 };
@@ -63,6 +63,15 @@ class ForeignRestore {
   virtual Status remove() = 0;
 };
 
+// The path of the data directory. A late mount, a copy or a restore can change what it shows.
+class DataPath {
+ public:
+  virtual ~DataPath() = default;
+  // Returns 0 if the path shows what it showed when this start began, and otherwise a hash of what
+  // it shows now. Notes (core/storage/notes.h) do not count. Blocks.
+  virtual std::uint64_t changes() = 0;
+};
+
 class BootstrapLog {
  public:
   virtual ~BootstrapLog() = default;
@@ -75,6 +84,7 @@ struct BootstrapEnvironment {
   storage::Disk& disk;
   BootstrapPeers& peers;
   BootstrapLog& log;
+  DataPath& path;
   Random random;                      // the source of new cluster ids and data directory ids
   ForeignRestore* foreign = nullptr;  // null if etcdutl has restored nothing here
 };

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "core/base/text.h"
+#include "core/node/api/advice.h"
 #include "core/node/node.h"
 
 namespace vesper::node {
@@ -50,19 +51,6 @@ bool has_directory(const raft::Member& member, const std::optional<storage::Iden
   return stored && member.incarnation == stored->incarnation;
 }
 
-// Returns the member for which the cluster has recorded the `stored` directory. Such a member
-// exists if this node stopped after the cluster had accepted it, but before the reply arrived.
-// Otherwise returns the newest member at `own_urls`, or nullptr.
-const raft::Member* own_member(const PeerAnswer& answer, const raft::Urls& own_urls,
-                               const std::optional<storage::Identity>& stored) {
-  const raft::Member* newest = nullptr;
-  for (const raft::Member& each : answer.members) {
-    if (has_directory(each, stored)) return &each;
-    if (share_a_url(each.peer_urls(), own_urls)) newest = &each;
-  }
-  return newest;
-}
-
 Result<Place> place_among(const PeerAnswer& answer, const MemberIdentity& own,
                           const std::optional<storage::Identity>& stored) {
   const raft::Member* const at_own_url = own_member(answer, own.peer_urls, stored);
@@ -89,9 +77,9 @@ Result<Place> place_among(const PeerAnswer& answer, const MemberIdentity& own,
   }
   return Error{
       code, fmt::format("the member at {} has another data directory, and an empty one cannot "
-                        "replace it. If that is lost, run `etcdctl member remove {:x}` and `{}`, "
-                        "and start this node again",
-                        urls, at_own_url->id.next().value(), add)};
+                        "replace it. {}. Without that flag, run `etcdctl member remove {:x}` and "
+                        "`{}`, and start this node again",
+                        urls, kRepairOfLostDisk, at_own_url->id.next().value(), add)};
 }
 
 }  // namespace
@@ -99,6 +87,16 @@ Result<Place> place_among(const PeerAnswer& answer, const MemberIdentity& own,
 const raft::Member* PeerAnswer::find(NodeId id) const {
   const auto found = std::ranges::find(members, id, &raft::Member::id);
   return found == members.end() ? nullptr : &*found;
+}
+
+const raft::Member* own_member(const PeerAnswer& answer, const raft::Urls& own_urls,
+                               const std::optional<storage::Identity>& stored) {
+  const raft::Member* newest = nullptr;
+  for (const raft::Member& each : answer.members) {
+    if (has_directory(each, stored)) return &each;
+    if (share_a_url(each.peer_urls(), own_urls)) newest = &each;
+  }
+  return newest;
 }
 
 std::optional<NodeId> lost_member(const PeerAnswer& answer, const raft::Urls& own_urls,
@@ -213,13 +211,26 @@ void take_place_at_line(const Place& place, NodeConfig& config) {
   config.addresses.clear();
 }
 
+NodeId id_of_directory(NodeId given, const storage::Identity& stored, const PeerAnswer& list) {
+  const raft::Member* const own = list.cluster == stored.cluster ? list.find(stored.node) : nullptr;
+  const raft::Member* const named = list.find(given);
+  // A substitute has a higher id than the member that it replaces. A restore makes founders.
+  const bool may_succeed = given < stored.node || stored.node.value() < stored.founders.size();
+  const bool is_elsewhere = own != nullptr && named != nullptr && named->address != own->address;
+  return own != nullptr && may_succeed && !is_elsewhere ? own->id : given;
+}
+
 Result<Place> place_of_id(NodeId id, const PeerAnswer& answer, const std::string& asked) {
   if (answer.find(id) != nullptr) return joining_as(id, answer);
-  const std::string add = "vesperctl member add " + asked + " http://<this host>:<port>";
+  const std::string add = "vesperctl member add " + asked + " " +
+                          (asked.starts_with("https:") ? "https" : "http") +
+                          "://<this host>:<port>";
   if (id < answer.next_id) {
     return Error{ErrorCode::kRemoved,
                  name_of(id) + " was removed from the cluster, and ids are never used again. " +
-                     "Get a new id with: " + add};
+                     "If vesperctl member list shows a later member at this node's address, start "
+                     "the node with that id. Otherwise get a new id with: " +
+                     add};
   }
   return Error{ErrorCode::kUnavailable,
                name_of(id) + " is not a member of the cluster. Get an id with: " + add};

@@ -40,6 +40,11 @@ struct Place {
 
 // The peer URLs of the other members in an answer.
 raft::Urls peers_in(const PeerAnswer& answer, const raft::Urls& own_urls);
+// Returns the member for which the cluster has recorded the `stored` directory. Such a member
+// exists if this node stopped after the cluster had accepted it, but before the reply arrived.
+// Otherwise returns the newest member at `own_urls`, or nullptr.
+const raft::Member* own_member(const PeerAnswer& answer, const raft::Urls& own_urls,
+                               const std::optional<storage::Identity>& stored);
 // Returns the member at this node's address, if that member has joined the cluster with a data
 // directory other than the `stored` one.
 std::optional<NodeId> lost_member(const PeerAnswer& answer, const raft::Urls& own_urls,
@@ -76,6 +81,9 @@ void take_place_at_line(const Place& place, NodeConfig& config);
 
 // --- For a node that is started with its id and the addresses of some members ---
 
+// Returns the id of the `stored` directory's member, unless `list` has the `given` id at another
+// address, or does not have the directory's member. Otherwise returns `given`.
+NodeId id_of_directory(NodeId given, const storage::Identity& stored, const PeerAnswer& list);
 // `asked` is a member's URL, and is used only in error messages.
 // Errors: kRemoved, kUnavailable (no member with this id has been added yet).
 Result<Place> place_of_id(NodeId id, const PeerAnswer& answer, const std::string& asked);

@@ -10,8 +10,9 @@ void Bootstrap::verify() const {
   VESPER_CHECK(!has_leaders_answer_ || (answer_ && answer_->is_of_leader));
   VESPER_CHECK(!is_called_ || (options_.finds_id_by_url() && !peers_.empty()));
   // A node whose directory has data never asks for a new id.
-  VESPER_CHECK(step_ != Step::kReplacing ||
-               (options_.auto_replaces && !(stored_ && stored_->formed())));
+  VESPER_CHECK(step_ != Step::kReplacing || (options_.auto_replaces && !has_data()));
+  // A node asks its peers only while its path shows the directory that it has inspected.
+  VESPER_CHECK(path_changes_ == 0 || step_ == Step::kPausing || step_ == Step::kDone);
   VESPER_CHECK(!is_final_ || step_ == Step::kKeeping || step_ == Step::kDone);
   if (step_ != Step::kPausing) return;
   // The node asks again only if a later answer can help, and only before its timeout.

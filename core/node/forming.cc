@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/node/api/advice.h"
 #include "core/node/members/membership.h"
 #include "core/node/node.h"
 #include "core/storage/disk_plan.h"
@@ -12,6 +13,8 @@ namespace {
 
 // How long a Hello proves that its sender is up, in Hello intervals.
 constexpr std::int64_t kHelloFreshIntervals = 10;
+// How often a node that waits touches its disk, in Hello intervals.
+constexpr std::int64_t kLookIntervals = 10;
 
 }  // namespace
 
@@ -56,6 +59,7 @@ std::vector<Incarnation> Formation::founders() const {
 Status Forming::begin(bool has_identity) {
   const NodeConfig& config = node_->config();
   next_hello_ = node_->now();
+  next_look_ = node_->now() + config.hello_interval * kLookIntervals;
   is_stored_ = has_identity;
   version_ = config.highest_version;
   if (!has_identity) {
@@ -88,11 +92,12 @@ std::uint64_t Forming::draw_identity() {
 
 void Forming::run_turn(Instant now) {
   if (is_stored_ && now >= next_hello_ && intervals_to_listen_ > 0) --intervals_to_listen_;
-  if (!in_flight_) {
+  if (!in_flight_ && !is_looking_) {
     // The identity without a cluster is written first, so that a crash never leaves a log without
     // an identity. A node that has just been told of a cluster does not form another one.
     if (is_stored_ && !to_write_ && formation_) decide_to_form(now);
     if (to_write_) submit_identity();
+    if (is_stored_ && !in_flight_ && now >= next_look_) look_at_directory(now);
   }
   if (now < next_hello_) return;
   next_hello_ = now + node_->config().hello_interval;
@@ -139,8 +144,17 @@ void Forming::submit_identity() {
   node_->environment().disk.submit(std::move(batch));
 }
 
-void Forming::on_identity_written(const Status& status) {
+// The disk reports a late mount only with a batch, and a node that waits has nothing to write.
+void Forming::look_at_directory(Instant now) {
+  is_looking_ = true;
+  next_look_ = now + node_->config().hello_interval * kLookIntervals;
+  node_->environment().disk.submit(
+      {storage::DiskLane::kLog, ++ticket_, {storage::MeasureVolume()}});
+}
+
+void Forming::on_disk_done(const Status& status) {
   if (!status.ok()) return node_->stop(status.error());
+  if (std::exchange(is_looking_, false)) return;
   VESPER_CHECK(in_flight_.has_value());
   node_->identity() = *std::exchange(in_flight_, std::nullopt);
   is_stored_ = true;
@@ -181,8 +195,15 @@ bool Forming::is_overheard(const Frame& frame) {
   const auto is_formed = [](const auto& identity) { return identity && identity->formed(); };
   const bool has_decided =
       node_->identity().formed() || is_formed(to_write_) || is_formed(in_flight_);
-  if (!config.yields_to_call_for(frame.to) || has_decided) return false;
-  yield_to(frame.from);
+  if (!config.takes_call_for(frame.to) || has_decided) return false;
+  if (config.is_lone_founder() || config.auto_replaces) {
+    yield_to(frame.from);
+    return true;
+  }
+  listen_longer();
+  node_->ignore(name_of(frame.from) + " calls " + name_of(frame.to) +
+                " at this address, so a cluster exists, and this empty node forms none. " +
+                kRepairOfLostDisk);
   return true;
 }
 
@@ -205,14 +226,20 @@ void Forming::on_frame(const Frame& frame) {
     later_member_ = frame.from;
 }
 
-// A cluster exists that takes this address for a member. The caller answers a Hello with a Form. If
-// that never arrives, this node waits for as long as the calls go on: the slowest ones are the
-// campaigns of a voter and the Hellos of a learner.
-void Forming::on_called(const Frame& frame) {
+// The node waits for as long as a cluster's calls go on. The slowest calls are the campaigns of a
+// voter and the Hellos of a learner.
+void Forming::listen_longer() {
   const NodeConfig& config = node_->config();
   const std::int64_t election = config.raft.election_timeout_max.nanoseconds() /
                                 std::max<std::int64_t>(config.hello_interval.nanoseconds(), 1);
   intervals_to_listen_ = std::max(intervals_to_listen_, 2 * election + kHelloFreshIntervals);
+}
+
+// A cluster exists that takes this address for a member. The caller answers a Hello with a Form,
+// which may never arrive.
+void Forming::on_called(const Frame& frame) {
+  const NodeConfig& config = node_->config();
+  listen_longer();
   version_ = std::min(version_, frame.version);
   if (frame.from.value() < config.cluster_size) return;
   later_member_ = frame.from;
@@ -260,10 +287,8 @@ void Forming::on_form(const Frame& frame, const Form& form_message) {
          "this data directory is empty, but " + name_of(frame.from) +
              " says that the cluster is formed, with another data directory of " +
              name_of(config.id) +
-             ": an empty node may have forgotten a vote, so it does not take part. Start it "
-             "with its old data directory; if that is lost for good, replace the member "
-             "(vesperctl member replace). That needs a quorum of the other members; without one, "
-             "ask vesperctl doctor"});
+             ": an empty node may have forgotten a vote, so it does not take part. " +
+             kRepairOfLostDisk});
   }
   version_ = frame.version;
   form(frame.cluster, form_message, Formed{.told_by = frame.from});
@@ -283,7 +308,12 @@ void Forming::on_refusal(const Frame& frame, const Refusal& refusal) {
       return node_->stop(other_directory(config.id, says));
     return node_->ignore("a refusal of another data directory of this node");
   }
-  if (!config.profile.is_named()) return node_->stop(removed(config.id, says));
+  if (!config.profile.is_named()) {
+    return node_->stop(
+        {ErrorCode::kRemoved, removed(config.id, says).message +
+                                  ". If a later member has this address, its data is missing. " +
+                                  kRepairOfLostDisk});
+  }
   // Not kRemoved, after which a supervisor gives up: the next start looks for its id again.
   node_->stop({ErrorCode::kUnavailable, says + name_of(config.id) +
                                             " was removed from the cluster. Add a member with "
@@ -292,6 +322,7 @@ void Forming::on_refusal(const Frame& frame, const Refusal& refusal) {
 
 void Forming::verify() const {
   VESPER_CHECK(version_ <= node_->config().highest_version);
+  VESPER_CHECK(!(is_looking_ && in_flight_));  // a completion must belong to one of them
   for (const auto* next : {&to_write_, &in_flight_}) {
     if (!*next) continue;
     // Other nodes may have heard of the incarnation already.

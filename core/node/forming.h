@@ -2,8 +2,9 @@
 // its cluster exists, and if not, forms it when every node in the list is up and empty.
 //
 // The list does not name members that were added later. If all founders have lost their disks, only
-// those members know of the cluster, and they call the founders (Membership::call_founders). So a
-// founder listens first, and neither forms a cluster nor agrees to one while it is called.
+// those members know of the cluster, and they call (Membership::call_members). So a
+// founder listens first, and neither forms a cluster nor agrees to one while it is called, even
+// under the id of a member that has taken over its address.
 // A lone founder that is started by name may be such a member under another id, so it takes calls
 // for any id, and then stops to look for its own (core/bootstrap/bootstrap.h). With --auto-replace,
 // every empty node does so, and also when the cluster refuses its id.
@@ -77,7 +78,7 @@ class Forming {
   bool is_overheard(const Frame& frame);
   bool was_called() const { return was_called_; }
   void on_frame(const Frame& frame);
-  void on_identity_written(const Status& status);
+  void on_disk_done(const Status& status);
   void run_turn(Instant now);
   Instant next_deadline() const { return next_hello_; }
   // How the cluster in the identity was formed.
@@ -91,7 +92,9 @@ class Forming {
   void decide_to_form(Instant now);
   void form(ClusterId cluster, Form founding, const Formed& how);
   void submit_identity();
+  void look_at_directory(Instant now);
   void say_hello(Instant now);
+  void listen_longer();
   void on_called(const Frame& frame);
   void yield_to(NodeId caller);
   void on_hello(const Frame& frame, const Hello& hello);
@@ -106,6 +109,8 @@ class Forming {
   std::optional<storage::Identity> to_write_;
   std::optional<storage::Identity> in_flight_;
   storage::Founders lineage_;  // of the cluster that it joins
+  bool is_looking_ = false;    // the batch of look_at_directory is in flight
+  Instant next_look_;
   bool was_called_ = false;
   bool is_stored_ = false;  // the identity is on disk
   std::uint64_t ticket_ = 0;

@@ -71,8 +71,7 @@ Status Node::open() {
   auto stored = storage::read_identity(environment_.disk);
   if (!stored.ok()) return stored.error();
   // An earlier start has tried another id, and was not taken. So it has promised nothing.
-  if (auto& tried = stored.value(); tried && !tried->formed() && tried->node != config_.id &&
-                                    (config_.profile.is_named() || config_.auto_replaces))
+  if (auto& tried = stored.value(); tried && !tried->formed() && tried->node != config_.id)
     tried.reset();
   const bool has_identity = stored.value().has_value();
   if (has_identity) {
@@ -89,7 +88,9 @@ Status Node::open() {
 Status Node::check_identity() const {
   if (identity_.node != config_.id) {
     return Error{ErrorCode::kMismatch, "the data directory belongs to " + name_of(identity_.node) +
-                                           ", this node is " + name_of(config_.id)};
+                                           ", this node is " + name_of(config_.id) +
+                                           ". Check --data-dir. If the directory is right, start "
+                                           "the node with the directory's id"};
   }
   return {};
 }
@@ -154,16 +155,30 @@ void Node::on_request(RequestId id, const Request& request) {
 void Node::on_disk_done(storage::DiskDone done) {
   if (stopped()) return;
   disk_.on_done(done.batch);
-  if (!done.status.ok() && done.status.error().code == ErrorCode::kVanished) {
-    stop(done.status.error());
-    if (running_) running_->end_requests();
-    return;
-  }
+  if (!done.status.ok() && (done.status.error().code == ErrorCode::kVanished ||
+                            done.status.error().code == ErrorCode::kCovered))
+    return on_files_gone(done.status.error());
   if (running_) {
     running_->replication().on_disk_done(std::move(done));
   } else {
-    forming_.on_identity_written(done.status);
+    forming_.on_disk_done(done.status);
   }
+}
+
+// Whether this node may hold writes that no quorum can do without. A learner is in no quorum, and a
+// cluster that has bootstrapped on unmounted volumes may have no writes yet.
+bool Node::has_data_to_save() const {
+  if (!running_ || !raft()->configuration().is_voter(config_.id)) return false;
+  const kv::Store& store = machine()->store();
+  return running_->replication().is_reloading() || view().applied < view().last ||
+         store.keys().revision() > 1 || store.lease_count() > 0 || !store.users().users().empty() ||
+         !store.users().roles().empty();
+}
+
+void Node::on_files_gone(Error error) {
+  if (error.code == ErrorCode::kCovered && has_data_to_save()) error.code = ErrorCode::kVanished;
+  stop(std::move(error));
+  if (running_) running_->end_requests();
 }
 
 void Node::on_pressure(MemoryPressure pressure) {
@@ -266,6 +281,10 @@ NodeCounts Node::counts() const {
 
 ReplacementReport Node::replacements() const {
   return running_ ? running_->replication().replacements() : ReplacementReport();
+}
+
+std::vector<NodeId> Node::foreign_callers() const {
+  return running_ ? running_->replication().foreign_callers() : std::vector<NodeId>();
 }
 
 kv::Revision Node::compaction_horizon() const {

@@ -77,10 +77,11 @@ struct NodeConfig {
   bool is_joining() const { return cluster_size == 0; }
   // While it is empty, such a node has nobody to ask whether its cluster exists.
   bool is_lone_founder() const { return cluster_size == 1 && profile.is_named(); }
-  // Whether an empty node stops bootstrapping when a running cluster sends a frame for `member` to
-  // this node's address.
-  bool yields_to_call_for(NodeId member) const {
-    return is_lone_founder() || (auto_replaces && !is_joining() && member != id);
+  // Whether an empty node listens to a running cluster that calls `member` at this node's address.
+  // Any other id shows that two lists of addresses differ.
+  bool takes_call_for(NodeId member) const {
+    if (is_lone_founder()) return true;
+    return !is_joining() && member != id && (auto_replaces || member.value() >= cluster_size);
   }
 };
 
@@ -127,6 +128,7 @@ class Node final : public FrameSink, public Reporter {
   const Error& stop_reason() const { return *stop_reason_; }
   // It has stopped because its files are gone, so its memory may be the last copy of the data. Its
   // owner keeps it alive, and it still answers the requests of a local backup.
+  // A node that has nothing to save stops with kCovered instead, and its owner starts again.
   bool is_stranded() const;
   // Whether an empty node has stopped because a cluster has called it. Its owner starts again, and
   // gives the caller's address to Bootstrap.
@@ -144,6 +146,8 @@ class Node final : public FrameSink, public Reporter {
   DiskUse disk_use() const;
   NodeCounts counts() const;
   ReplacementReport replacements() const;
+  // The nodes of another cluster that have recently sent a frame, by their ids in that cluster.
+  std::vector<NodeId> foreign_callers() const;
   const ReasonCounts& reasons() const { return reasons_; }
   // Earlier revisions may soon be compacted automatically. Requires: machine().
   kv::Revision compaction_horizon() const;
@@ -173,6 +177,8 @@ class Node final : public FrameSink, public Reporter {
  private:
   Status check_identity() const;
   Status start_running();
+  bool has_data_to_save() const;
+  void on_files_gone(Error error);
   void count_refusal(Overload why, Instant now);
   void begin_running(Instant now);
   bool is_of_this_list(const Frame& frame);

@@ -554,8 +554,10 @@ void Replication::stop_contradicted() {
       text(found.committed) + " is committed here, and n" + std::to_string(found.leader.value()) +
       ", leader of term " + std::to_string(raft_.term().value()) + ", has " + text(found.offered) +
       " in its place: nodes that voted for it had lost acknowledged entries. Nothing was "
-      "overwritten; this directory may hold the only copy. Keep it, compare the logs with "
-      "`vesperctl wal dump`, and replace this node");
+      "overwritten; this directory may hold the only copy. Keep it: `vesperctl wal dump DIR` "
+      "prints its entries, from which you can repeat the lost writes. To replace this node, start "
+      "it "
+      "on an empty directory with --auto-replace");
 }
 
 }  // namespace vesper::node

@@ -95,6 +95,7 @@ class Replication {
   const raft::Raft& raft() const { return raft_; }
   ClusterId frame_cluster() const { return members_.frame_cluster(); }
   ReplacementReport replacements() const { return members_.replacements(); }
+  std::vector<NodeId> foreign_callers() const { return members_.foreign_callers(); }
   // Tells the node `to` in the next turn that the cluster is formed.
   void tell_formed(NodeId to) { members_.tell_formed(to); }
   ClusterVersion format() const { return upgrade_.format(); }

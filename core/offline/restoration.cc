@@ -15,8 +15,7 @@ constexpr std::size_t kRestoredPieceBytes = 512 * storage::kSnapshotBlockBytes;
 
 bool is_of_old_cluster(const std::string& name) {
   return storage::format::segment_of(name) || storage::snapshot_of(name) || name == "doubt" ||
-         name == "members" || name == "addresses" || name == kFoundingFile ||
-         name == storage::kLineageFile;
+         name == storage::kLineageFile || (storage::is_note(name) && name != storage::kForcedFile);
 }
 
 // Members that were restored to different states must not form one cluster.

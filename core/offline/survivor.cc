@@ -1,5 +1,7 @@
 #include "core/offline/survivor.h"
 
+#include "core/node/api/advice.h"
+
 #include "core/node/log/divergence_note.h"
 
 namespace vesper::node {
@@ -50,6 +52,24 @@ Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged,
     survivor.damage = applied.error().message;
   }
   return survivor;
+}
+
+std::string where_newer_data_may_be(const raft::Configuration& members,
+                                    const std::vector<NodeId>& used) {
+  std::string missing;
+  for (const raft::Member& each : members.members()) {
+    // A substitute may have become a voter in entries that this log lacks.
+    if (raft::has(used, each.id) || !(members.is_voter(each.id) || each.becomes_voter)) continue;
+    missing += (missing.empty() ? "" : ", ") + name_of(each.id) +
+               (each.address.empty() ? "" : " at " + each.address);
+  }
+  if (missing.empty()) return {};
+  return "newer data may exist in the data directories of " + missing +
+         ". Before clients use the new cluster, look for those directories on their machines. " +
+         kWhereDirectoriesHide +
+         ". If you find one, back up and stop the new cluster, whose writes cannot be merged. If "
+         "the old members have a quorum, use their cluster. Otherwise stop them, and give their "
+         "directories to vesperctl recover-with-data-loss";
 }
 
 }  // namespace vesper::node

@@ -18,6 +18,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "core/node/log/stored_state.h"
 
@@ -42,5 +43,10 @@ struct Survivor {
 // directory belongs to no cluster), kMismatch, kIo.
 Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged,
                                kv::SessionBounds sessions = {});
+
+// Warns of the voters in `members` whose directories a recovery has not `used`, and says where to
+// look for those directories. Empty if the recovery has used the directories of all voters.
+std::string where_newer_data_may_be(const raft::Configuration& members,
+                                    const std::vector<NodeId>& used);
 
 }  // namespace vesper::node

@@ -479,7 +479,7 @@ Status decode_status(ByteReader& in, Status& decoded) {
   const std::uint64_t code = in.varint();
   if (in.ok() && code == 0) return {};
   const std::string_view message = as_text(in.sized());
-  if (!in.ok() || code > 1 + static_cast<std::uint64_t>(ErrorCode::kVanished)) {
+  if (!in.ok() || code > 1 + static_cast<std::uint64_t>(ErrorCode::kCovered)) {
     return Error{ErrorCode::kInvalid, "a status is invalid"};
   }
   decoded = Error{static_cast<ErrorCode>(code - 1), std::string(message)};

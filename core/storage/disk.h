@@ -89,7 +89,8 @@ struct DiskBatch {
 // bytes are written, or the file is shorter than requested.
 //
 // Within a second after somebody else has deleted, renamed or replaced the files, all batches fail
-// with kVanished: a restart would not find what they write.
+// with kVanished: a restart would not find what they write. The error is kCovered instead if the
+// path now leads to another directory, and that one has a member's data or the old one had none.
 struct DiskDone {
   DiskBatch batch;
   Status status;

@@ -137,7 +137,10 @@ void add_node_metrics(const Runtime& runtime, MetricsText& to) {
             "Consistency checks in which another member's state differed from this node's.");
 }
 
-void add_replacement_metrics(const node::ReplacementReport& replacements, MetricsText& to) {
+void add_replacement_metrics(const Runtime& runtime, MetricsText& to) {
+  const node::ReplacementReport replacements = runtime.replacements();
+  to.number("vesper_substitute_timestamp_seconds", runtime.substitute_since(),
+            "When this node's data directory began as an automatic replacement; 0: it did not.");
   to.number("vesper_replacements_total", replacements.completed,
             "Automatic replacements of a member that this node has seen complete.");
   to.number("vesper_replacements_pending",
@@ -365,7 +368,7 @@ HttpReply metrics_reply(const Runtime& runtime, const etcd::Calls::Totals& calls
                         const ThreadLoads& threads) {
   MetricsText to;
   add_node_metrics(runtime, to);
-  add_replacement_metrics(runtime.replacements(), to);
+  add_replacement_metrics(runtime, to);
   add_latency_metrics(runtime, to);
   add_activity_metrics(runtime, to);
   add_peer_metrics(runtime, to);

@@ -26,7 +26,7 @@ const char* purpose_of_port(Audience audience) {
 
 bool yields_to(const HttpRequest& peer_call, const Runtime& runtime) {
   const auto call = parse_peer_target(peer_call.target);
-  return call.ok() && runtime.yields_to_call_for(call.value().to);
+  return call.ok() && runtime.takes_call_for(call.value().to);
 }
 
 HttpReply page_reply() {
@@ -301,11 +301,11 @@ HttpReply Router::on_peer(const HttpRequest& request) {
   }
   const auto call = parse_peer_target(request.target);
   if (!call.ok()) return error_reply(400, call.error().message);
-  if (runtime_.yields_to_call_for(call.value().to)) {
+  if (runtime_.takes_call_for(call.value().to)) {
     OwnIdentity called = runtime_.own();
     called.id = call.value().to;
     const auto deliver = [this, by = call.value()](const SharedBytes& frame) {
-      if (runtime_.yields_to_call_for(by.to)) runtime_.deliver(frame, by.at);
+      if (runtime_.takes_call_for(by.to)) runtime_.deliver(frame, by.at);
     };
     return answer_call(called, request, {.meet = [](const PeerCall&) {}, .deliver = deliver});
   }

@@ -2,6 +2,8 @@
 
 #include <unistd.h>
 
+#include <ctime>
+
 #include "core/base/version.h"
 #include "core/service/health.h"
 #include "net/disk/room.h"
@@ -148,7 +150,12 @@ HttpReply status_reply(const StatusFacts& facts) {
   for (const node::PeerClaim& each : facts.runtime.links().ignored_callers())
     json.object().add("id", each.id).add("address", each.url).end();
   json.end();
+  json.array("foreign_callers");
+  for (const NodeId each : facts.runtime.foreign_callers()) json.element(each.value());
+  json.end();
   add_replacements(facts.runtime.replacements(), json);
+  if (const std::int64_t since = facts.runtime.substitute_since(); since != 0)
+    json.add("substitute_age", std::max<std::int64_t>(std::time(nullptr) - since, 0));
   add_machine(facts.runtime, json);
   add_memory(facts.memory, json);
   add_disk(facts.runtime.disk_use(), json);

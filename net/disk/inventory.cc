@@ -5,6 +5,7 @@
 
 #include <cerrno>
 
+#include "core/storage/identity.h"
 #include "core/storage/snapshot_format.h"
 #include "core/storage/wal_format.h"
 #include "net/disk/file_io.h"
@@ -25,6 +26,10 @@ bool is_missing_file(int error) {
   return error == ENOENT || error == ENOTDIR || error == ESTALE;
 }
 
+Error vanished(std::string how) {
+  return {ErrorCode::kVanished, std::move(how)};
+}
+
 }  // namespace
 
 void Inventory::add(const std::string& name) {
@@ -32,10 +37,12 @@ void Inventory::add(const std::string& name) {
     return;
   struct statx found {};
   if (!look_up_file(directory_, name, found) && !is_missing_file(errno)) return;
-  const auto incarnation = name == "identity" ? incarnation_in(path_) : std::nullopt;
+  const storage::Identity identity = name == "identity" ? identity_in(path_) : storage::Identity();
   const std::lock_guard lock(mutex_);
   writes_.files[name] = {found.stx_size};
-  if (incarnation) writes_.incarnation = incarnation;
+  if (identity.incarnation == Incarnation()) return;
+  writes_.incarnation = identity.incarnation;
+  cluster_ = identity.cluster;
 }
 
 void Inventory::remove(const std::string& name) {
@@ -74,39 +81,53 @@ void Inventory::after_write(const storage::WriteFile& write, int file) {
 Status Inventory::check(std::chrono::milliseconds age_max) {
   const std::lock_guard lock(mutex_);
   const auto now = std::chrono::steady_clock::now();
-  if (change_.empty() && now - checked_at_ >= age_max) {
+  if (change_.ok() && now - checked_at_ >= age_max) {
     checked_at_ = now;
     change_ = find_change();
     checked_ = newest_;
   }
-  return change_.empty() ? Status() : Error{ErrorCode::kVanished, change_};
+  return change_;
 }
 
 std::optional<LastWrites> Inventory::lost_writes() {
   const std::lock_guard lock(mutex_);
-  return change_.empty() ? std::nullopt : std::optional(writes_);
+  return change_.ok() ? std::nullopt : std::optional(writes_);
 }
 
-std::string Inventory::find_change() const {
+// The path leads to another directory than the open one.
+Error Inventory::describe_other_directory() const {
+  const storage::Identity other = identity_in(path_);
+  if (cluster_ == ClusterId())
+    return {ErrorCode::kCovered, "the data directory was replaced before it had any data"};
+  if (!other.formed() || other.incarnation == writes_.incarnation)
+    return vanished("the data directory was replaced, or its volume was unmounted");
+  const bool is_foreign = other.cluster != cluster_;
+  return {ErrorCode::kCovered, "the data directory was replaced by that of " + name_of(other.node) +
+                                   (is_foreign ? kOfAnotherCluster : "") +
+                                   ", as happens if a volume is mounted late"};
+}
+
+Status Inventory::find_change() const {
   struct statx opened {};
   struct statx named {};
   if (!look_up_file(AT_FDCWD, path_, named)) {
-    if (is_missing_file(errno)) return "the data directory was deleted or renamed";
+    if (is_missing_file(errno)) return vanished("the data directory was deleted or renamed");
   } else if (look_up_file(directory_, "", opened) &&
              (named.stx_ino != opened.stx_ino || named.stx_dev_major != opened.stx_dev_major ||
               named.stx_dev_minor != opened.stx_dev_minor)) {
-    return "the data directory was replaced, or its volume was unmounted";
+    return describe_other_directory();
   }
   for (const auto& [name, file] : writes_.files) {
     if (!look_up_file(directory_, name, named)) {
-      if (is_missing_file(errno)) return "the file " + name + " was deleted or renamed";
+      if (is_missing_file(errno)) return vanished("the file " + name + " was deleted or renamed");
     } else if (named.stx_size != file.size ||
                (newest_ && newest_->name == name && named.stx_ino != inode_)) {
-      return "the file " + name + " was replaced or truncated";
+      return vanished("the file " + name + " was replaced or truncated");
     }
   }
   for (const Sample* const each : {&checked_, &newest_}) {
-    if (*each && is_overwritten(**each)) return "the file " + (*each)->name + " was overwritten";
+    if (*each && is_overwritten(**each))
+      return vanished("the file " + (*each)->name + " was overwritten");
   }
   return {};
 }

@@ -8,10 +8,14 @@
 #include <optional>
 #include <string>
 
+#include "core/base/types.h"
 #include "core/storage/disk.h"
 #include "net/disk/last_writes.h"
 
 namespace vesper::net {
+
+// Part of the error if a member of another cluster has taken the path. vesperctl doctor reads it.
+inline constexpr const char* kOfAnotherCluster = " of another cluster";
 
 class Inventory {
  public:
@@ -27,7 +31,7 @@ class Inventory {
   void after_write(const storage::WriteFile& write, int file);
 
   // Compares the directory with the list, unless the last comparison is less than `age_max` old.
-  // Errors: kVanished; after that error, every later call fails too.
+  // Errors: kVanished, kCovered (storage::DiskDone); after an error, every later call fails too.
   Status check(std::chrono::milliseconds age_max);
   // The sizes and checksums of the vanished files. Nullopt: check() has not failed.
   std::optional<LastWrites> lost_writes();
@@ -37,8 +41,9 @@ class Inventory {
   // size stay the same, so only these bytes reveal the change.
   using Sample = std::optional<storage::WriteFile>;
 
-  // Describes what has happened to the files. Empty: nothing has changed.
-  std::string find_change() const;
+  // The error describes what has happened to the files.
+  Status find_change() const;
+  Error describe_other_directory() const;
   bool is_overwritten(const storage::WriteFile& sample) const;
 
   const int directory_;
@@ -51,7 +56,8 @@ class Inventory {
   // because some file systems renumber files that are not open.
   std::uint64_t inode_ = 0;
   std::chrono::steady_clock::time_point checked_at_;
-  std::string change_;
+  ClusterId cluster_;
+  Status change_;
 };
 
 }  // namespace vesper::net

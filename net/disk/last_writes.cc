@@ -105,11 +105,16 @@ Status LastWrites::leave_note_in(const std::string& directory) const {
   return replace_text_file(directory + kLastWritesNote, text());
 }
 
-std::optional<Incarnation> incarnation_in(const std::string& directory) {
+storage::Identity identity_in(const std::string& directory) {
   const auto bytes = read_input_file(directory + '/' + storage::kIdentityFile);
-  if (!bytes.ok()) return std::nullopt;
+  if (!bytes.ok()) return {};
   const auto identity = storage::decode_identity(as_bytes(bytes.value()));
-  return identity.ok() ? std::optional(identity.value().incarnation) : std::nullopt;
+  return identity.ok() ? identity.value() : storage::Identity();
+}
+
+std::optional<Incarnation> incarnation_in(const std::string& directory) {
+  const Incarnation incarnation = identity_in(directory).incarnation;
+  return incarnation == Incarnation() ? std::nullopt : std::optional(incarnation);
 }
 
 Status check_last_writes_note(const std::string& directory) {
@@ -127,8 +132,9 @@ Status check_last_writes_note(const std::string& directory) {
   }
   return Error{ErrorCode::kMismatch,
                problem +
-                   ". Replace the member, or restore a backup. In a cluster of one without "
-                   "a backup, you can accept the loss by deleting " +
+                   ". If other members have a quorum, start the node on an empty directory with "
+                   "--auto-replace. Otherwise restore a backup. In a cluster of one without a "
+                   "backup, you can accept the loss by deleting " +
                    path};
 }
 

@@ -12,6 +12,7 @@
 
 #include "core/base/types.h"
 #include "core/storage/disk.h"
+#include "core/storage/identity.h"
 
 namespace vesper::net {
 
@@ -41,6 +42,8 @@ struct LastWrites {
   Status leave_note_in(const std::string& directory) const;
 };
 
+// The directory's identity. If the file cannot be read, the identity belongs to no cluster.
+storage::Identity identity_in(const std::string& directory);
 // The incarnation (the random id of a data directory) in the directory's identity file. Nullopt:
 // that file cannot be read.
 std::optional<Incarnation> incarnation_in(const std::string& directory);

@@ -1,5 +1,6 @@
 #include "net/peers/address_formats.h"
 
+#include "core/storage/notes.h"
 #include "core/storage/small_file.h"
 
 namespace vesper::net {
@@ -8,7 +9,7 @@ namespace {
 
 constexpr std::uint32_t kAddressRecordMagic = 0x41505356;        // "VSPA"
 constexpr std::uint64_t kAddressFileMagic = 0x5352444441505356;  // "VSPADDRS"
-constexpr const char* kAddressFile = "addresses";
+using storage::kAddressFile;
 
 // Each line of the ip list is encoded as: u32 node id, the URL, u32 count, and `count` earlier
 // addresses that the URL replaces.

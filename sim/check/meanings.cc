@@ -42,6 +42,12 @@ constexpr Meaning kMeanings[] = {
     {Area::kLiveness, "service-rate",
      "After the faults, a healthy quorum must regain a quarter of its earlier rate of successes. "
      "The cluster works, but stays too slow."},
+    {Area::kLiveness, "late-mount",
+     "A node must notice within 5 s that its volume was mounted, and start again on that volume "
+     "unless it votes. The cluster would lack a member whose data is there."},
+    {Area::kLiveness, "worse-than-manual",
+     "A cluster with automatic replacement must recover from whatever the same run recovers from "
+     "without it. An operator would do better to leave the option off."},
     {Area::kLiveness, "worse-than-dead",
      "Beside a sick minority, clients must get a quarter of the successes that they get if those "
      "machines crash instead, and a stock client must get nine tenths. An operator would do better "

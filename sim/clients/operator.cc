@@ -61,14 +61,17 @@ void Operator::change_members_in(Duration delay) {
 void Operator::start_spares() {
   for (const raft::Member& each : world_.members().members()) {
     if (each.id.value() >= world_.config().all_nodes()) continue;  // added by a real client
+    if (world_.origin_of(each) != each.id) continue;               // a substitute starts by itself
     if (!world_.has_begun(each.id)) world_.restart(each.id, ProcessFault::Kind::kStarted);
   }
 }
 
-// A named machine takes the peer URLs of a founder that was removed.
+// A named machine takes the peer URLs of a founder that was removed. With `auto_replace`, it does
+// not: the founder's own machine could then take the new member's place.
 std::string Operator::address_for_next(const raft::Configuration& latest) const {
   const WorldConfig& config = world_.config();
-  for (std::uint32_t id = 0; config.named && config.version >= kVersion3 && id < config.nodes;
+  for (std::uint32_t id = 0; config.named && !config.node.auto_replaces &&
+                             config.version >= kVersion3 && id < config.nodes;
        ++id) {
     const raft::Urls urls = founder_urls(NodeId(id));
     const auto uses = [&](const raft::Member& each) {
@@ -86,14 +89,21 @@ bool Operator::go_on_with_members() {
   const raft::Configurations& known = world_.node(*leader).raft()->configurations();
   const raft::Configuration& latest = known.latest();
   if (latest.is_joint() || known.latest_index() > world_.view(*leader).commit) return false;
+  // The operator means machines, so a substitute counts as the member that it has replaced.
+  const auto stands_for = [&](const raft::Member& each, NodeId node) {
+    return each.id == node || world_.origin_of(each) == node;
+  };
+  const auto is_listed = [&](NodeId node) {
+    return std::ranges::any_of(latest.members(),
+                               [&](const auto& each) { return stands_for(each, node); });
+  };
   // A removed node never comes back.
-  std::erase_if(wanted_.voters, [&](NodeId node) {
-    return latest.find(node) == nullptr && node < latest.next_id();
-  });
+  std::erase_if(wanted_.voters,
+                [&](NodeId node) { return !is_listed(node) && node < latest.next_id(); });
   if (wanted_.voters.empty()) return true;
 
   for (const NodeId node : wanted_.voters) {
-    if (latest.find(node) != nullptr) continue;
+    if (is_listed(node)) continue;
     if (latest.next_id().value() >= world_.config().all_nodes()) return true;
     const std::string address = address_for_next(latest);
     const bool becomes_voter =
@@ -103,7 +113,8 @@ bool Operator::go_on_with_members() {
   }
   raft::Configuration::Change change;
   for (const raft::Member& each : latest.members()) {
-    const bool is_wanted = raft::has(wanted_.voters, each.id);
+    const bool is_wanted =
+        std::ranges::any_of(wanted_.voters, [&](NodeId node) { return stands_for(each, node); });
     if (is_wanted && each.becomes_voter) return false;
     if (!is_wanted) change.remove.push_back(each.id);
     if (is_wanted && each.standing == raft::Standing::kLearner) change.promote.push_back(each.id);

@@ -1,5 +1,5 @@
 // The scenario actions that affect a whole machine: they clone it, move it to another address, take
-// away its volume, or let an impostor ask to replace its member.
+// away or delay its volume, or let an impostor ask to replace its member.
 #pragma once
 
 #include "sim/faults/action.h"
@@ -51,6 +51,40 @@ struct LoseVolume : OnNodes {
   void undo(Stage& stage, NodeId node) const { stage.world.return_volume(node); }
   // Only `for` returns the old volume. After `calm`, a lost volume stays lost.
   static void calm(Stage& /*stage*/, NodeId /*node*/) {}
+};
+
+struct LateMount : OnNodes {
+  static constexpr ActionWord kWord{
+      "late-mount",
+      "the process at a node's address restarts before its volume is mounted. After `for`, or at "
+      "`calm`, the mount covers the directory that the process uses",
+      "node = \"n1\"\nfor = \"5s\""};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kTargets, InNemesis::kNever, Sends::kLater, EndedBy());
+
+  void strike(Stage& stage, NodeId node) const {
+    stage.world.leave_volume(node, VolumeReturn::kByMount);
+  }
+  void undo(Stage& stage, NodeId node) const {
+    stage.world.regain_volume(node, VolumeReturn::kByMount);
+  }
+};
+
+struct WrongDirectory : OnNodes {
+  static constexpr ActionWord kWord{
+      "wrong-directory",
+      "the process at a node's address restarts on another directory. After `for`, or at `calm`, "
+      "it restarts on its own. Both directories survive",
+      "node = \"n1\"\nfor = \"5s\""};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kTargets, InNemesis::kNever, Sends::kLater, EndedBy());
+
+  void strike(Stage& stage, NodeId node) const {
+    stage.world.leave_volume(node, VolumeReturn::kByRestart);
+  }
+  void undo(Stage& stage, NodeId node) const {
+    stage.world.regain_volume(node, VolumeReturn::kByRestart);
+  }
 };
 
 struct Impostor : OnNodes {

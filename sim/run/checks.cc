@@ -65,7 +65,9 @@ Observers FullChecks::observers() {
   Observers all{&safety_, &reads_, &promotions_, &room_, &history_};
   all.add_all(nodes_->observers());
   all.add(revisions_);
-  if (scenario_.cluster.auto_replace) all.add(replacements_);
+  if (scenario_.cluster.auto_replace || has_step<actions::LateMount>(scenario_) ||
+      has_step<actions::WrongDirectory>(scenario_))
+    all.add(replacements_);
   if (has_disaster(scenario_)) all.add_all(Observers{&lineages_, &lineage_clients_});
   all.add_all(liveness_.observers(has_disaster(scenario_)));
   // Only if it is needed: the model's memory grows with the length of the run.

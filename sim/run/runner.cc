@@ -36,6 +36,33 @@ class ControlRun final : public Run {
   Served served_;
 };
 
+// Repeats a run whose cluster has not recovered, without `auto_replace`.
+class ManualRun final : public Run {
+ public:
+  using Run::Run;
+
+  // Whether the cluster has a leader at the end, and the machines in `sound` are a working quorum.
+  // False if other addresses vote than `voting`: the quorums of the two runs then differ.
+  bool serves_among(const std::vector<NodeId>& sound, const std::set<NodeId>& voting) {
+    run();
+    const Works works = [&](NodeId a, NodeId b) {
+      return raft::has(sound, a) && raft::has(sound, b) && at_least(world_, Reach::kFair)(a, b);
+    };
+    return !failed() && world_.leader() && voting_addresses(world_) == voting &&
+           has_quorum(whole_cluster(world_), works);
+  }
+
+ private:
+  void judge_end() override {
+    script_.stop_crashing();
+    world_.retransmit_losses();
+    const Instant end =
+        world_.now() + kTimeToNoticeMount + scenario_.cluster.election_timeout_max.value() * 10;
+    while (world_.next_at() <= end && take_event()) {
+    }
+  }
+};
+
 // At its end, every step must have run, and the cluster must serve again.
 class CheckedRun final : public Run {
  public:
@@ -106,7 +133,8 @@ class CheckedRun final : public Run {
     constexpr Duration kLongest = Duration::seconds(200);
     const Instant end = world_.now() + kLongest;
     while (!is_broken() &&
-           (full_.is_recovering(world_) || awaits_members() || awaits_replacement()) &&
+           (full_.is_recovering(world_) || awaits_members() || awaits_mount() ||
+            awaits_replacement(world_.last_fault_at(), /*has_load=*/true)) &&
            world_.next_at() < end)
       world_.step();
   }
@@ -126,15 +154,49 @@ class CheckedRun final : public Run {
     return false;
   }
 
-  bool awaits_replacement() {
+  bool awaits_mount() {
+    const std::optional<NodeId> node = node_beneath_mount(world_);
+    if (!node) return false;
+    if (world_.now() - world_.last_fault_at() <= kTimeToNoticeMount) return true;
+    fail("late-mount", name_of(*node) + " does not notice that its volume was mounted");
+    return false;
+  }
+
+  // If the clients keep the substitute behind, the replacement must complete after they stop.
+  bool awaits_replacement(Instant since, bool has_load) {
     if (!is_replacement_due(world_)) return false;
-    const Instant since = world_.last_fault_at();
+    since = std::max(since, world_.last_fault_at());
     if (world_.now() - since <=
         full_.liveness().deadline(since) + longest_replacement_backoff(world_))
       return true;
+    is_substitute_outrun_ = has_load && is_substitute_behind(world_);
+    if (is_substitute_outrun_) return false;
     fail("progress",
          "nothing hinders the automatic replacement of a member, but it does not complete");
     return false;
+  }
+
+  void await_replacement_without_load() {
+    result_.marks.hit("replacement waited for the load to end");
+    const Instant since = world_.now();
+    while (awaits_replacement(since, /*has_load=*/false) && take_event()) {
+    }
+  }
+
+  // The cluster has no quorum. The same run without `auto_replace` must not have one either, among
+  // the machines that are sound in this run.
+  void compare_with_manual_replacement() {
+    std::vector<NodeId> sound = sound_addresses(world_);
+    if (std::erase_if(sound, [&](NodeId each) { return is_voter_displaced(world_, each); }) > 0)
+      result_.marks.hit("excused: hidden substitute");
+    Scenario manual = scenario_;
+    manual.cluster.auto_replace = false;
+    FullChecks checks(manual);
+    result_.marks.hit("control run without automatic replacement");
+    if (ManualRun(manual, checks, {.observers = of_control_})
+            .serves_among(sound, voting_addresses(world_)))
+      fail("worse-than-manual",
+           "the same run recovers without auto_replace, but this cluster " + result_.stuck);
   }
 
   void compare_with_dead() {
@@ -176,6 +238,10 @@ class CheckedRun final : public Run {
           !leads_quorum(whole_cluster(world_), at_least(world_, Reach::kImpaired), *leader))
         result_.stuck = std::move(probed.stuck);
       if (!result_.stuck.empty()) result_.marks.hit("excused: no quorum");
+      if (!failed() && is_substitute_outrun_) await_replacement_without_load();
+      if (!failed() && !result_.stuck.empty() && wanted.recovery &&
+          scenario_.cluster.auto_replace && !world_.had_disaster() && !driver_)
+        compare_with_manual_replacement();
     }
     if (!failed()) judge_values();
     if (failed()) return;
@@ -216,6 +282,7 @@ class CheckedRun final : public Run {
   }
 
   const FullChecks& full_;
+  bool is_substitute_outrun_ = false;
   const Observers of_control_;
   const FaultLedger& faults_ = full_.liveness().faults();
 };

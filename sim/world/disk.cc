@@ -149,8 +149,9 @@ storage::DiskDone SimDisk::finish(storage::DiskLane where) {
 // --- Operations ---
 
 Status SimDisk::carry_out(storage::DiskOp& op, storage::DiskLane where) {
-  if (is_unlinked_) {
+  if (is_unlinked_ || is_covered_) {
     misdeeds_.errors.push_back(DiskOperation::kWrite);
+    if (is_covered_) return Error{ErrorCode::kCovered, "a volume was mounted over the files"};
     return Error{ErrorCode::kVanished, "the files were deleted"};
   }
   if (const auto* create_file = std::get_if<storage::CreateFile>(&op)) return create(*create_file);

@@ -107,6 +107,10 @@ class SimDisk final : public storage::Disk {
   // The same under a running node. Its operations fail, and the disk is to be wiped when it ends.
   void unlink_all() { is_unlinked_ = true; }
   bool is_unlinked() const { return is_unlinked_; }
+  // A volume is mounted over the directory of a running node. Its operations fail, but the files
+  // stay, and the node's next start is on that volume.
+  void set_covered(bool is_covered) { is_covered_ = is_covered; }
+  bool is_covered() const { return is_covered_; }
   // Makes the sector at this offset unreadable until it is written again.
   void lose_sector(const std::string& name, std::uint64_t offset);
 
@@ -219,6 +223,7 @@ class SimDisk final : public storage::Disk {
   std::uint32_t next_file_ = 1;
   bool is_closed_ = false;
   bool is_unlinked_ = false;
+  bool is_covered_ = false;
   std::optional<std::uint64_t> capacity_;    // for all files that have a name
   std::optional<std::uint64_t> for_writes_;  // space left for writes inside files
 

@@ -115,6 +115,7 @@ struct ProcessFault {
     kDetached,  // its volume is gone, and may return
     kReattached,
     kImpersonated,  // an empty node elsewhere asks to replace it
+    kMounted,       // its volume appears over the directory of its running process
   };
   Kind kind = Kind::kCrashed;
   NodeId node;
@@ -164,6 +165,8 @@ inline FaultRow row_of(ProcessFault::Kind kind) {
       return {"return the old volume of {}"};
     case kImpersonated:
       return {"an impostor asks to replace {}"};
+    case kMounted:
+      return {"mount the volume over the directory of {}", Mark("volume mounted late")};
   }
   VESPER_UNREACHABLE();
 }

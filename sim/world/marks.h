@@ -203,6 +203,11 @@ inline constexpr MarkRow kMarkRows[] = {
     {"excused: memory shortage"},
     {"excused: full disk"},
     {"excused: frozen member"},
+    {"volume mounted late", mark_use::kFault},
+    {"node noticed a late mount"},
+    {"replacement waited for the load to end"},
+    {"control run without automatic replacement"},
+    {"excused: hidden substitute"},
 };
 inline constexpr std::size_t kMarks = std::size(kMarkRows);
 

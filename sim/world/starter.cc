@@ -17,14 +17,14 @@ bool is_initial_member(const WorldImpl& world, NodeId machine) {
   return machine.value() < world.config.nodes;
 }
 
+}  // namespace
+
 bool has_data(const SimDisk& disk) {
   const auto file = disk.look_at(storage::kIdentityFile);
   if (!file.ok()) return false;
   const auto identity = storage::decode_identity(file.value().view());
   return identity.ok() && identity.value().formed();
 }
-
-}  // namespace
 
 Starter::Starter(WorldImpl& world, Member& member, node::NodeConfig config, Random random)
     : world_(world),
@@ -53,7 +53,11 @@ Starter::Starter(WorldImpl& world, Member& member, node::NodeConfig config, Rand
     if (!is_initial_member(world, member.origin) && !is_old) use_printed_command();
   } else if (!is_initial_member(world, member.origin)) {
     for (const raft::Member& each : world.members_now.members()) {
-      if (each.id != member.id) options_.join.push_back(name_of(each.id));
+      if (world.origin_of(each) != member.origin) {
+        options_.join.push_back(name_of(world.origin_of(each)));
+      } else if (!has_data(member.disk)) {
+        options_.id = each.id;  // the operator has put the substitute's id into the command
+      }
     }
     if (options_.join.empty()) options_.join = {name_of(NodeId(0))};
   } else if (options_.auto_replaces) {
@@ -70,8 +74,9 @@ Starter::Starter(WorldImpl& world, Member& member, node::NodeConfig config, Rand
 void Starter::begin() {
   node::BootstrapPeers& peers = *this;
   node::BootstrapLog& log = *this;
+  node::DataPath& path = *this;
   bootstrap_ = std::make_unique<node::Bootstrap>(
-      options_, node::BootstrapEnvironment{member_.clock, member_.disk, peers, log, random_});
+      options_, node::BootstrapEnvironment{member_.clock, member_.disk, peers, log, path, random_});
   bootstrap_->start();
 }
 
@@ -115,13 +120,17 @@ std::optional<Result<node::NodeConfig>> Starter::run_turn() {
   bootstrap_->verify();
   const Result<node::Place>* const place = bootstrap_->result();
   if (place == nullptr) return std::nullopt;
+  if (!place->ok() && place->error().code == ErrorCode::kCovered) return place->error();
+  // The checkers know one directory for each id, so no empty node may join under the id of a volume
+  // that has not joined itself.
+  const bool is_id_reserved = member_.is_off_volume() && !has_data(*member_.detached_volume);
   if (place->ok() && options_.auto_replaces &&
-      (place->value().id != member_.id || member_.detached_volume)) {
+      (place->value().id != member_.id || is_id_reserved)) {
     if (has_data(member_.disk)) return invalid("gives up its data directory for another id");
     other_place_ = place->value();
     return Error{ErrorCode::kUnavailable, "continues as " + name_of(place->value().id)};
   }
-  if (member_.detached_volume) return Error{ErrorCode::kMismatch, "its volume is empty"};
+  if (is_id_reserved) return Error{ErrorCode::kMismatch, "its volume is empty"};
   if (!place->ok() || place->value().id == member_.id) return outcome(*place);
 
   // The bootstrap has chosen another id, but a simulated machine can run only under its own id. For
@@ -230,6 +239,10 @@ Result<node::PeerAnswer> Starter::read_record(std::string_view record) const {
   std::from_chars(record.data(), record.data() + record.size(), position);
   if (position < answers.size()) return answers[position];
   return Error{ErrorCode::kCorruption, "the file is damaged"};
+}
+
+std::uint64_t Starter::changes() {
+  return member_.disk.is_covered() ? 1 : 0;
 }
 
 void Starter::inform(const std::string& text) {

@@ -14,7 +14,11 @@
 namespace vesper::sim {
 
 class Member;
+class SimDisk;
 class WorldImpl;
+
+// Whether the disk has a directory that belongs to a cluster.
+bool has_data(const SimDisk& disk);
 
 // The state that the simulator keeps from one start of a machine to the next.
 struct StartHistory {
@@ -26,7 +30,9 @@ struct StartHistory {
   std::optional<node::Place> place;
 };
 
-class Starter final : private node::BootstrapPeers, private node::BootstrapLog {
+class Starter final : private node::BootstrapPeers,
+                      private node::BootstrapLog,
+                      private node::DataPath {
  public:
   // `config` has the node's settings. run_turn() adds those that depend on the bootstrap's result.
   Starter(WorldImpl& world, Member& member, node::NodeConfig config, Random random);
@@ -56,6 +62,7 @@ class Starter final : private node::BootstrapPeers, private node::BootstrapLog {
   void ask_to_replace(const std::string& url, const node::PeerAnswer& members,
                       NodeId lost) override;
   Result<node::PeerAnswer> read_record(std::string_view record) const override;
+  std::uint64_t changes() override;
   void inform(const std::string& text) override;
   void warn(const std::string& text) override { inform(text); }
 

@@ -175,8 +175,9 @@ void World::fire_timer(NodeId node) {
   if (member.node == nullptr || member.is_paused || member.has_stopped) return;
   tell(ProcessFault{ProcessFault::Kind::kTimerFired, node});
   const Instant before = member.clock.now();
-  // The timer with which a later member calls the founders does not count.
-  const raft::Raft* const joined = node.value() < config().nodes ? nullptr : member.node->raft();
+  // The timer with which a later or named member calls the others does not count.
+  const raft::Raft* const joined =
+      node.value() < config().nodes && !config().named ? nullptr : member.node->raft();
   member.clock.jump_to(joined != nullptr ? joined->next_deadline() : member.node->next_deadline());
   observers.tell<&WorldObserver::on_clock_jumped>(now(), member.clock.now() - before);
   take_turn(member);

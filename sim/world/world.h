@@ -155,6 +155,16 @@ class World : private WorldImpl {
   void lose_volume(NodeId node, bool may_return);
   // Restarts the process on a volume that it has lost. The volume that it has now is lost for good.
   void return_volume(NodeId node);
+  // Restarts the process on the directory beside or beneath its volume. That directory is empty,
+  // unless a substitute has used it during an earlier such fault.
+  void leave_volume(NodeId node, VolumeReturn how);
+  // Ends a leave_volume with the same `how`. The other directory survives. A mount covers the
+  // directory of the running process, and leaves it to the node to notice that.
+  void regain_volume(NodeId node, VolumeReturn how);
+  // Whether the node's process has not started again since a mount has covered its directory.
+  bool is_covered(NodeId node) const { return member(node).disk.is_covered(); }
+  // The first machine at the address of a member. A substitute may not have started yet.
+  using WorldImpl::origin_of;
   // An empty node at another address asks every running node to replace the member.
   void impersonate(NodeId node, bool has_credentials);
 

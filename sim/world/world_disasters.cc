@@ -69,7 +69,8 @@ void WorldImpl::follow_cluster(ClusterId cluster, raft::Configuration first_memb
 void World::restore(NodeId node, const RestoreOrder& order) {
   crash(occupant_of(node));
   member(node).occupant = node;
-  member(node).detached_volume.reset();
+  while (Member* const owner = volume_owner(node)) owner->detached_volume.reset();
+  member(node).beside_volume.reset();
   mend_disk(node);
   set_disk_room(node, std::nullopt);
   begin_disaster({ProcessFault::Kind::kRestored, node});

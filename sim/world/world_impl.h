@@ -109,6 +109,9 @@ class DiskWatcher {
   virtual DiskStop on_disk_op(NodeId node, storage::DiskLane lane, const storage::DiskOp& op) = 0;
 };
 
+// How a process that runs beside its volume gets back to it.
+enum class VolumeReturn : std::uint8_t { kByMount, kByRestart };
+
 class Clone;
 class WorldImpl;
 
@@ -138,6 +141,8 @@ class Member final : public node::Network,
   // Of the node and its frontend. Requires: it is up.
   Instant next_deadline() const;
   bool runs() const { return node && !starter && !has_stopped; }
+  // Whether its process runs on an empty directory, although its member's directory survives.
+  bool is_off_volume() const { return detached_volume != nullptr; }
   bool has_one_site() const { return !clone && left_urls.empty(); }
 
   // Inputs that arrived while the process was paused.
@@ -199,8 +204,11 @@ class Member final : public node::Network,
   NodeId origin = id;
   NodeId occupant = id;  // of an origin: the machine that has its address now
   std::unique_ptr<SimDisk> detached_volume;
-  bool forces_new_cluster = false;  // at its next start
-  Standing standing;                // after its last turn
+  // Of an origin: the machine whose directory lies beside or beneath the volume, and is not in use.
+  std::optional<NodeId> beside_volume;
+  std::optional<VolumeReturn> volume_return;  // of an origin, while World::leave_volume lasts
+  bool forces_new_cluster = false;            // at its next start
+  Standing standing;                          // after its last turn
   std::uint32_t life = 0;
   bool is_paused = false;
   bool has_stopped = false;
@@ -317,8 +325,15 @@ class WorldImpl {
 
   // world_replacements.cc
   Member& occupant(NodeId node) const;
+  NodeId origin_of(const raft::Member& listed) const;
   // Starts a stopped empty node again, as vesperd does. With `place`, it continues under that id.
   void restart_bootstrap(Member& stopped, const std::optional<node::Place>& place);
+  void detach_volume(Member& machine);
+  // The machine whose volume is detached from the address of `node`; nullptr: none is.
+  Member* volume_owner(NodeId node) const;
+  // Gives the address back to the owner. Requires: no process runs at the address.
+  void attach_volume(Member& owner);
+  void uncover(Member& stopped);
   void ask_to_replace(NodeId peer, NodeId lost, bool has_credentials,
                       const std::function<void(const node::Answer&)>& then);
 

@@ -152,7 +152,6 @@ void WorldImpl::start_node(Member& member) {
 
   node::NodeConfig node_config = config.node;
   node_config.id = member.id;
-  node_config.auto_replaces &= member.origin.value() < config.nodes;
   if (config.node.store.memory_limit != 0)
     node_config.store.memory_limit +=
         config.memory_step * member.id.value() + config.extra_memory(member.life);
@@ -194,7 +193,8 @@ void WorldImpl::go_on_starting(Member& member) {
     const bool is_found = member.node->view().doubt.has_value();
     member.damage = is_found ? Member::Damage::kFound : Member::Damage::kNone;
   }
-  observers.tell<&WorldObserver::on_opened>(now, *member.node);
+  // The checkers go on remembering the log on the volume.
+  if (!member.is_off_volume()) observers.tell<&WorldObserver::on_opened>(now, *member.node);
   if (member.frontend != nullptr) member.frontend->on_start();
   // Replaying the log is an event of its own, so a scenario also sees the state that was loaded.
   const raft::Raft* const raft = member.node->raft();
@@ -208,7 +208,8 @@ void WorldImpl::go_on_starting(Member& member) {
 void WorldImpl::note_stop(Member& member, const Error& reason) {
   note_roles_changed();
   member.has_stopped = true;
-  if (member.node->config().auto_replaces && member.node->was_called())
+  const bool is_called = member.node->config().auto_replaces && member.node->was_called();
+  if (is_called || (member.disk.is_covered() && !member.node->is_stranded()))
     restart_bootstrap(member, std::nullopt);
   stir(static_cast<std::uint64_t>(reason.code));
   if (member.frontend != nullptr && !member.is_silenced) member.frontend->on_stop();
@@ -236,12 +237,15 @@ void WorldImpl::crash(Member& member, CrashLoss loss, ProcessFault::Kind kind) {
   if (direct_clients != nullptr) direct_clients->on_disconnect(member.id);
   observers.tell<&WorldObserver::on_crash>(now, member.id);
   if (member.disk.is_unlinked()) wipe_disk(member);
+  if (member.disk.is_covered()) uncover(member);
 }
 
 void WorldImpl::wipe_disk(Member& member) {
   member.disk.wipe();
   member.is_wiped = true;
   member.detached_volume.reset();
+  if (this->member(member.origin).beside_volume == member.id)
+    this->member(member.origin).beside_volume.reset();
   tell(ProcessFault{ProcessFault::Kind::kWiped, member.id});
   observers.tell<&WorldObserver::on_wipe>(now, member.id);
 }
@@ -339,7 +343,7 @@ void WorldImpl::take_turn(Member& member) {
     if (!member.has_stopped) note_stop(member, member.node->stop_reason());
     return;
   }
-  if (!member.is_silenced)
+  if (!member.is_silenced && !member.is_off_volume())
     observers.tell<&WorldObserver::on_turn_end>(now, *member.node, member.disk);
   if (member.cpu.is_limited()) charge_turn(member);
   if (member.frontend != nullptr && !member.is_silenced) member.frontend->after_turn();

@@ -1,4 +1,4 @@
-// The part of World that simulates lost volumes, and nodes that run with --auto-replace.
+// The part of World that simulates lost and late volumes, and nodes that run with --auto-replace.
 //
 // A real machine gets a new id when it replaces its member, but a simulated machine has one id for
 // the whole run. So the process moves with its files to the spare machine that has the new id. All
@@ -19,14 +19,26 @@ Member& WorldImpl::occupant(NodeId node) const {
   return member(member(member(node).origin).occupant);
 }
 
+NodeId WorldImpl::origin_of(const raft::Member& listed) const {
+  if (listed.id.value() >= members.size()) return listed.id;
+  if (member(listed.id).life > 0 || !config.node.auto_replaces) return member(listed.id).origin;
+  for (const auto& each : members) {
+    if (listed.address == name_of(each->id) || listed.address == founder_urls(each->id).front())
+      return each->origin;
+  }
+  return listed.id;
+}
+
 void WorldImpl::restart_bootstrap(Member& stopped, const std::optional<node::Place>& place) {
   after(kSupervisorDelay, [this, &stopped, place, life = stopped.life] {
     if (stopped.life != life) return;
+    const bool is_covered = stopped.disk.is_covered();
     crash(stopped, CrashLoss::kKeep, ProcessFault::Kind::kExited);
+    if (is_covered) return;  // the crash has planned a start on the volume
     // No empty node may run under the id of a member whose volume is only detached, because the
     // checkers still remember that member's log.
     const bool can_move = place && place->id.value() < members.size() && !member(place->id).node &&
-                          !member(place->id).detached_volume;
+                          !member(place->id).detached_volume && !has_data(member(place->id).disk);
     Member& next = can_move ? member(place->id) : stopped;
     if (&next != &stopped) {
       next.origin = stopped.origin;
@@ -62,37 +74,97 @@ void World::impersonate(NodeId node, bool has_credentials) {
     ask_to_replace(each->id, lost, has_credentials, [](const node::Answer&) {});
 }
 
-void World::lose_volume(NodeId node, bool may_return) {
-  Member& machine = occupant(node);
-  if (!has_begun(machine.id)) return;
-  crash(machine.id);
-  if (may_return && !machine.is_wiped) {
-    machine.detached_volume = std::make_unique<SimDisk>(
-        SimDisk::Options{machine.id, Random(config().seed), DiskSpec()}, machine);
-    machine.detached_volume->take_files(machine.disk);
-    machine.is_wiped = true;
-    tell(ProcessFault{ProcessFault::Kind::kDetached, machine.id});
-  } else {
-    wipe_disk(machine);
+// --- Volumes ---
+
+void WorldImpl::detach_volume(Member& machine) {
+  machine.detached_volume = std::make_unique<SimDisk>(
+      SimDisk::Options{machine.id, Random(config.seed), DiskSpec()}, machine);
+  machine.detached_volume->take_files(machine.disk);
+  machine.is_wiped = true;
+  tell(ProcessFault{ProcessFault::Kind::kDetached, machine.id});
+}
+
+Member* WorldImpl::volume_owner(NodeId node) const {
+  const auto owner = std::ranges::find_if(members, [&](const auto& each) {
+    return each->origin == member(node).origin && each->detached_volume;
+  });
+  return owner == members.end() ? nullptr : owner->get();
+}
+
+void WorldImpl::attach_volume(Member& owner) {
+  Member& present = occupant(owner.id);
+  Member& origin = member(owner.origin);
+  if (&present != &owner) {
+    // The simulator keeps only a directory that has joined the cluster.
+    if (has_data(present.disk)) {
+      origin.beside_volume = present.id;
+    } else {
+      wipe_disk(present);
+    }
   }
+  owner.disk.take_files(*std::exchange(owner.detached_volume, nullptr));
+  owner.is_wiped = false;
+  origin.volume_return.reset();
+  origin.occupant = owner.id;
+  marks.hit("old volume returned");
+}
+
+// The supervisor starts the process again, and the path now leads to the volume.
+void WorldImpl::uncover(Member& stopped) {
+  stopped.disk.set_covered(false);
+  if (Member* const owner = volume_owner(stopped.id)) attach_volume(*owner);
+  after(kSupervisorDelay, [this, &next = occupant(stopped.id), life = occupant(stopped.id).life] {
+    if (next.life != life || &occupant(next.id) != &next) return;
+    tell(ProcessFault{ProcessFault::Kind::kReattached, next.id});
+    start_node(next);
+  });
+}
+
+void World::lose_volume(NodeId node, bool may_return) {
+  if (!has_begun(occupant_of(node))) return;
+  crash(occupant_of(node));
+  Member& machine = occupant(node);  // after a late mount, the crash has changed the occupant
+  may_return && !machine.is_wiped ? detach_volume(machine) : wipe_disk(machine);
   restart(machine.id);
 }
 
 void World::return_volume(NodeId node) {
-  const auto owner = std::ranges::find_if(WorldImpl::members, [&](const auto& each) {
-    return each->origin == member(node).origin && each->detached_volume;
-  });
-  if (owner == WorldImpl::members.end()) return;
-  Member& machine = **owner;
+  if (volume_owner(node) == nullptr) return;
+  crash(occupant_of(node));
+  if (Member* const owner = volume_owner(node)) {  // a `wipe` may have taken effect with the crash
+    if (owner != &occupant(node)) wipe_disk(occupant(node));
+    attach_volume(*owner);
+  }
+  restart(occupant_of(node), ProcessFault::Kind::kReattached);
+}
+
+void World::leave_volume(NodeId node, VolumeReturn how) {
+  if (volume_owner(node) != nullptr || !has_data(occupant(node).disk)) return;
+  crash(occupant_of(node));
+  if (has_data(occupant(node).disk)) {  // a `wipe` may have taken effect with the crash
+    detach_volume(occupant(node));
+    Member& origin = member(member(node).origin);
+    origin.volume_return = how;
+    origin.occupant = std::exchange(origin.beside_volume, std::nullopt).value_or(origin.occupant);
+  }
+  restart(occupant_of(node));
+}
+
+void World::regain_volume(NodeId node, VolumeReturn how) {
   Member& present = occupant(node);
-  crash(present.id);
-  if (&present != &machine) wipe_disk(present);
-  if (!machine.detached_volume) return restart(machine.id);  // a `wipe` took effect with the crash
-  machine.disk.take_files(*std::exchange(machine.detached_volume, nullptr));
-  machine.is_wiped = false;
-  member(machine.origin).occupant = machine.id;
-  WorldImpl::marks.hit("old volume returned");
-  restart(machine.id, ProcessFault::Kind::kReattached);
+  if (member(present.origin).volume_return != how) return;
+  member(present.origin).volume_return.reset();
+  if (volume_owner(node) == nullptr) return;
+  if (how == VolumeReturn::kByRestart) {
+    crash(present.id);
+    if (Member* const owner = volume_owner(node)) attach_volume(*owner);
+    return restart(occupant_of(node), ProcessFault::Kind::kReattached);
+  }
+  tell(ProcessFault{ProcessFault::Kind::kMounted, present.id});
+  present.disk.set_covered(true);
+  if (present.node == nullptr) return uncover(present);
+  // A supervisor restarts a process that has exited, and a stranded node does not exit.
+  if (present.has_stopped && !present.node->is_stranded()) restart_bootstrap(present, std::nullopt);
 }
 
 }  // namespace vesper::sim

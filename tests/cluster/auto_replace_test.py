@@ -13,6 +13,8 @@ from support.harness import ETCDCTL, PATIENCE, ask, check, check_equal, main, ru
 from support.load import Load
 from support.members import caught_up
 
+MAJORITY_REPLACED = "voters have replaced a member"
+
 
 class Replacing:
     """A mixin that starts the initial members with --auto-replace. The tests refer to a node by its index in
@@ -81,7 +83,8 @@ def lose_each_volume_in_turn(cluster):
     check_equal(cluster.ids(cluster.wait_settled()), [5, 6, 7, 8, 9], "the members after a restart of all nodes")
     load.read_every_key()
     load.judge()
-    is_healthy(cluster)
+    is_healthy(cluster, despite=MAJORITY_REPLACED)
+    advises(cluster, "5 of the 5 voters have replaced a member", "--data-dir")
 
 
 def five_nodes_with_an_ip_list_lose_their_volumes_under_load(programs):
@@ -226,7 +229,7 @@ def replaced_members_move_with_lines_for_their_new_ids(programs):
         pathlib.Path(cluster.ip_list).write_text("\n".join(cluster.addresses))
         for old, new in enumerate((0, 3, 4)):
             cluster.start(new, data_dir=cluster.data_dir(old))
-        is_healthy(cluster)
+        is_healthy(cluster, despite=MAJORITY_REPLACED)
         cluster.kill(4)
         cluster.start(4)
         cluster.await_vote(4, 5)
@@ -234,9 +237,8 @@ def replaced_members_move_with_lines_for_their_new_ids(programs):
 
 def flags_that_do_not_fit_are_refused(programs):
     with Listed(programs, 1) as cluster:
-        for words in ([cluster.ip_list, "--form"], ["--join", cluster.addresses[0]]):
-            done = run([programs.vesperd, "0", *words, "--auto-replace"], cwd=cluster.dir)
-            check(done.returncode == 2 and "excludes --" in done.stderr, done.stderr)
+        done = run([programs.vesperd, "0", cluster.ip_list, "--form", "--auto-replace"], cwd=cluster.dir)
+        check(done.returncode == 2 and "excludes --" in done.stderr, done.stderr)
 
 
 main([five_nodes_with_an_ip_list_lose_their_volumes_under_load,

@@ -67,7 +67,17 @@ def a_node_of_another_cluster_has_a_members_address(programs):
         cluster.terminate(node)
         alone = pathlib.Path(cluster.dir, "alone.txt")
         alone.write_text(cluster.addresses[node])
-        stranger = cluster.spawn([programs.vesperd, 0, alone, "--data-dir", f"{cluster.dir}/stranger"], stderr=subprocess.DEVNULL)
+
+        def start_stranger(*options):
+            """The members must not call meanwhile, or the empty node would not bootstrap."""
+            for each in cluster.up():
+                cluster.pause(each)
+            process = cluster.spawn([programs.vesperd, 0, alone, *options], stderr=subprocess.DEVNULL)
+            wait_until(lambda: list(pathlib.Path(options[-1]).glob("*.log")), "it bootstraps")
+            for each in list(cluster.paused):
+                cluster.resume(each)
+            return process
+        stranger = start_stranger("--data-dir", f"{cluster.dir}/stranger")
         remedy = advises(cluster, f"{cluster.addresses[node]} belongs to another cluster", "vesperctl backup")
         advises(cluster, "One more failure", "Mend")
         obey(cluster, remedy, "backup", FILE="stranger.backup")
@@ -75,8 +85,7 @@ def a_node_of_another_cluster_has_a_members_address(programs):
         stranger.wait()
         # Without its quorum, the other cluster cannot be backed up.
         alone.write_text(f"{cluster.addresses[node]}\n{cluster.spare[0]}")
-        stranger = cluster.spawn([programs.vesperd, 0, alone, "--form", "--data-dir", f"{cluster.dir}/half"],
-                                 stderr=subprocess.DEVNULL)
+        stranger = start_stranger("--form", "--data-dir", f"{cluster.dir}/half")
         advises(cluster, "belongs to another cluster", f"--data-dir of n{node}", without="vesperctl backup")
         stranger.terminate()
         stranger.wait()

@@ -5,7 +5,7 @@ import re
 import tempfile
 
 from support.etcd_deployment import Deployment
-from support.harness import Cluster, ask, check, check_equal, main, wait_until
+from support.harness import Cluster, ask, check, check_equal, main, put, wait_until
 
 
 def faulty(cluster, *faults):
@@ -27,14 +27,16 @@ def monitoring_does_not_wait_for_a_volume_that_hangs(programs):
         check(cluster.status(0)["disk_free"] > 0, "the last measurement is lost")
 
 
-def no_request_waits_for_a_marker_file(programs):
+def writes_wait_for_the_marker_files_but_probes_do_not(programs):
     with Deployment(programs) as cluster:
-        cluster.serve(environment=faulty(cluster, "stuck-marker"))
-        cluster.put_done("key", 1)
-        marker = pathlib.Path(cluster.data_dir(0), "has-member-folder")
-        check(not marker.exists(), "the fault has no effect")
+        cluster.launch(0, cluster.words(0), faulty(cluster, "stuck-marker"))
+        wait_until(lambda: (cluster.status(0) or {}).get("phase") == "running", "the cluster has formed")
+        for path in "/metrics", "/livez":
+            check_equal(ask(cluster.addresses[0], "GET", path).status, 200, path)
+        check(put(cluster.addresses[0], "key", 1).code != "success", "a put is acknowledged without the markers")
         pathlib.Path(cluster.dir, "stuck-marker").unlink()
-        wait_until(marker.exists, "the marker is created")
+        cluster.put_until_done("key", 2)
+        check(pathlib.Path(cluster.data_dir(0), "has-member-folder").exists(), "the marker is missing")
 
 
 def free_space_is_measured_while_the_cluster_forms(programs):
@@ -73,7 +75,7 @@ def memory_and_files_on_tmpfs_fit_together(programs):
 if __name__ == "__main__":
     main([
         monitoring_does_not_wait_for_a_volume_that_hangs,
-        no_request_waits_for_a_marker_file,
+        writes_wait_for_the_marker_files_but_probes_do_not,
         free_space_is_measured_while_the_cluster_forms,
         the_default_quota_bounds_the_history_but_not_the_keys,
         memory_and_files_on_tmpfs_fit_together,

@@ -57,6 +57,8 @@ GRANT = client("grant", "lease='l', ttl='9s', keep_alive=true")
 IDLE = [
     [on("crash"), on("clone")],
     twice(on("move")),
+    twice(on("late-mount")),
+    twice(on("wrong-directory")),
     twice(step("partition", "groups=[['n1'], ['rest']]")),
     twice(link("cut")),
     twice(link("clog")),

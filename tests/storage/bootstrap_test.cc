@@ -8,6 +8,7 @@
 #include <map>
 
 #include "core/offline/survivor.h"
+#include "core/storage/small_file.h"
 #include "core/store/command.h"
 #include "tests/storage/log_history.h"
 
@@ -27,14 +28,14 @@ BootstrapOptions as_b(const InitialCluster& cluster = three()) {
           .wal = testing::small_segments()};
 }
 
-class Start final : Clock, BootstrapPeers, BootstrapLog {
+class Start final : Clock, BootstrapPeers, BootstrapLog, DataPath {
  public:
   explicit Start(MemoryDisk directory = {}) : disk(std::move(directory)) {}
 
   // Runs the bootstrap. Returns nullopt, to simulate a crash, if the bootstrap needs more disk
   // operations than `operations`.
   std::optional<Result<Place>> run(const BootstrapOptions& options, int operations = INT32_MAX) {
-    Bootstrap bootstrap(options, {*this, disk, *this, *this, Random(++lives_)});
+    Bootstrap bootstrap(options, {*this, disk, *this, *this, *this, Random(++lives_)});
     for (bootstrap.start(); bootstrap.result() == nullptr;) {
       if (disk.has_work(DiskLane::kLog)) {
         if (operations-- == 0) return std::nullopt;
@@ -63,11 +64,13 @@ class Start final : Clock, BootstrapPeers, BootstrapLog {
   MemoryDisk disk;
   std::map<std::string, PeerAnswer, std::less<>> answers;  // by URL
   std::string warnings;
+  std::uint64_t path_changes = 0;
   std::function<Status(NodeId lost)> on_replace;
   std::function<void()> on_pause = [] {};
 
  private:
   Instant now() const override { return now_; }
+  std::uint64_t changes() override { return path_changes; }
   void ask(const std::string& url) override { asked_ = url; }
   void ask_to_replace(const std::string& /*url*/, const PeerAnswer& /*members*/,
                       NodeId lost) override {
@@ -298,6 +301,69 @@ TEST_CASE("with --auto-replace, a node that a cluster has called never takes its
   CHECK(start.finish(options).value().id == NodeId(1));
   options.caller = "u9";
   CHECK(start.finish(options).value().id == NodeId(3));
+}
+
+BootstrapOptions replacing_b() {
+  BootstrapOptions options = as_b();
+  options.auto_replaces = true;
+  return options;
+}
+
+TEST_CASE("a waiting node writes nothing, and starts again once a copy into its path has ended") {
+  Start start;
+  start.answers["u0"] = leader_of(three_at_urls());
+  int requests = 0;
+  start.on_replace = [&](NodeId) -> Status {
+    ++requests;
+    return Error{ErrorCode::kUnavailable, "no quorum"};
+  };
+  int pauses = 0;
+  start.on_pause = [&] {
+    if (++pauses >= 3 && pauses <= 6) ++start.path_changes;
+  };
+  CHECK(start.finish(replacing_b()).error().code == ErrorCode::kCovered);
+  CHECK(pauses == 7);
+  CHECK(requests == 3);
+  CHECK(start.disk.list().value().empty());
+}
+
+TEST_CASE("the marker in --wal-dir is named as the reason not to bootstrap") {
+  BootstrapOptions options = replacing_b();
+  options.had_data = true;
+  Start start;
+  start.on_pause = [&] { start.path_changes = 1; };
+  CHECK(!start.finish(options).ok());
+  CHECK(start.warnings.find("empty --wal-dir too") != std::string::npos);
+}
+
+TEST_CASE("with --join and --auto-replace, an empty node succeeds the learner with its id") {
+  const auto joined = three_at_urls().with_learner("u3").value();
+  const auto members = joined.with_incarnation(NodeId(3), Incarnation(5)).value();
+  Start start;
+  start.answers["u0"] = leader_of(members);
+  start.on_replace = [&](NodeId lost) -> Status {
+    start.answers["u0"] = leader_of(members.with_substitute(lost, "u3").value());
+    return {};
+  };
+  CHECK(start.finish({.id = NodeId(3), .join = {"u0"}, .auto_replaces = true}).value().id ==
+        NodeId(4));
+  CHECK(storage::read_if_there(start.disk, storage::kSubstituteFile).value());
+}
+
+TEST_CASE("a node with --join takes its directory's id only if the given id is not elsewhere") {
+  const storage::Identity of_n1{
+      NodeId(1), Incarnation(8), ClusterId(9), {Incarnation(7), Incarnation(8), Incarnation(9)}};
+  const PeerAnswer list = leader_of(three_at_urls());
+  CHECK(id_of_directory(NodeId(5), of_n1, list) == NodeId(1));
+  CHECK(id_of_directory(NodeId(2), of_n1, list) == NodeId(2));
+  CHECK(id_of_directory(NodeId(5), {NodeId(1), Incarnation(8), ClusterId(7)}, list) == NodeId(5));
+}
+
+TEST_CASE("a recovery names each voter and substitute whose directory it lacks") {
+  const auto members = three_at_urls().with_substitute(NodeId(1), "u1").value();
+  CHECK(where_newer_data_may_be(members, {NodeId(0), NodeId(1)}).find("of n2 at u2, n3 at u1.") !=
+        std::string::npos);
+  CHECK(where_newer_data_may_be(three_at_urls(), {NodeId(0), NodeId(1), NodeId(2)}).empty());
 }
 
 TEST_CASE("a substitute that loses its data is succeeded at the address of the same voter") {

@@ -107,10 +107,11 @@ class RecordingCluster(Cluster):
         self.acknowledged[key] = value
 
 
-def is_healthy(cluster, expected=None):
+def is_healthy(cluster, expected=None, despite=None):
     def is_clean(found):
         # The doctor rightly warns that a single node has no spare voter.
-        return all(REAL_FAULT.match(each) or "takes 1 of the 1 voters" in each for each in found)
+        return all(REAL_FAULT.match(each) or "takes 1 of the 1 voters" in each or (despite and despite in each)
+                   for each in found)
     cluster.wait_settled()
     await_findings(cluster, None, is_clean, "the doctor finds nothing after the remedy")
     cluster.put_until_done("after the remedy", 1)

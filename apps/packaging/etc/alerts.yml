@@ -34,6 +34,11 @@ groups:
         expr: vesper_files_lost == 1
         for: 0s
         annotations: {summary: "{{ $labels.instance }} has lost its files: make a local backup before you restart it"}
+      # Disks do not fail on most machines within hours, but a rollout can give each node a wrong path.
+      - alert: VesperMajorityReplaced
+        expr: 2 * count by (job) (time() - vesper_substitute_timestamp_seconds < 6 * 3600) > count by (job) (up{job="vesper"})
+        for: 0s
+        annotations: {summary: "most members of {{ $labels.job }} were replaced within six hours: check their data directories and mounts"}
       - alert: VesperSecondProcess
         expr: vesper_ignored_callers > 0
         for: 1m

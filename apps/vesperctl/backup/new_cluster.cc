@@ -11,6 +11,8 @@
 #include "apps/vesperctl/progress.h"
 #include "core/snapshot/loader.h"
 #include "core/storage/disk_plan.h"
+#include "core/storage/notes.h"
+#include "net/disk/last_writes.h"
 #include "net/disk/posix_disk.h"
 #include "net/json/json.h"
 
@@ -112,18 +114,28 @@ std::vector<std::filesystem::path> files_in(const std::string& directory, std::e
   return paths;
 }
 
+// Whether a start that waited or was refused may have left this file. Such a file holds no data.
+bool is_left_by_a_start(const std::filesystem::path& path) {
+  const std::string name = path.filename();
+  if (name != storage::kIdentityFile) return storage::is_note(name) || name == "identity.tmp";
+  const storage::Identity identity = net::identity_in(path.parent_path());
+  return identity.incarnation != Incarnation() && !identity.formed();
+}
+
 Status refuse_used(const std::string& directory) {
   const auto is_leftover = [](const std::filesystem::path& path) {
     const std::string name = path.filename();
-    return name == "lock" || name.starts_with(std::string(node::kRestoringPlan) + ".");
+    return name == "lock" || name.starts_with(std::string(node::kRestoringPlan) + ".") ||
+           is_left_by_a_start(path);
   };
   std::error_code error;
   const bool is_empty = std::ranges::all_of(files_in(directory, error), is_leftover);
   if (error && error != std::errc::no_such_file_or_directory)
     return Error{ErrorCode::kInvalid, directory + ": " + error.message()};
   if (is_empty) return {};
-  return Error{ErrorCode::kInvalid,
-               directory + " is not empty: move it away, or choose another --data-dir"};
+  return Error{ErrorCode::kInvalid, directory +
+                                        " is not empty, and may have newer data than the backup: "
+                                        "move it away and keep it, or choose another --data-dir"};
 }
 
 Status restore_into(net::PosixDisk& disk, const NewMember& member,
@@ -207,6 +219,9 @@ Status make_member(const NewMember& member, const std::function<Result<VerifiedB
   auto disk = net::PosixDisk::open({.directory = member.directory});
   if (!disk.ok()) return disk.error();
   VESPER_TRY(refuse_used(member.directory));  // another process may have had the lock
+  for (const auto& file : files_in(member.directory, ignored)) {
+    if (is_left_by_a_start(file)) std::filesystem::remove(file, ignored);
+  }
   const Status made = restore_into(*disk.value(), member, read);
   if (made.ok()) return made;
   for (const auto& file : files_in(member.directory, ignored))

@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include <filesystem>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -7,6 +8,7 @@
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
 #include "core/offline/survivor.h"
+#include "core/storage/notes.h"
 #include "net/disk/last_writes.h"
 #include "net/disk/posix_disk.h"
 
@@ -31,6 +33,11 @@ std::string text_of(LogPosition position) {
   return fmt::format("entry {} of term {}", position.index.value(), position.term.value());
 }
 
+bool is_marked_as_removed(const std::string& directory) {
+  std::error_code ignored;
+  return std::filesystem::exists(directory + '/' + storage::kRemovedFile, ignored);
+}
+
 class Recovery {
  public:
   explicit Recovery(const RecoverOptions& options) : options_(options) {}
@@ -46,7 +53,9 @@ class Recovery {
       return Error{ErrorCode::kIo, found_[best_at_].path + " has changed while it was read"};
     }
     const storage::SnapshotHeader end = taken.value().end();
-    return make_cluster(options_.cluster, {std::move(taken.value().machine), end});
+    VESPER_TRY(make_cluster(options_.cluster, {std::move(taken.value().machine), end}));
+    warn_of_newer_data(taken.value().configuration);
+    return {};
   }
 
  private:
@@ -90,6 +99,21 @@ class Recovery {
     }
     fmt::print(text_output(), "{}: this directory cannot be used\n", named.message);
     return {};
+  }
+
+  // `members` are those of the newest directory.
+  void warn_of_newer_data(const raft::Configuration& members) const {
+    std::vector<NodeId> used;
+    for (const Found& each : found_) {
+      used.push_back(each.node);
+      if (members.find(each.node) != nullptr && !is_marked_as_removed(each.path)) continue;
+      fmt::print(stderr,
+                 "vesperctl: warning: the cluster had removed {}, the member of {}. If a later "
+                 "member ran on that machine, its data directory is newer\n",
+                 name_of(each.node), each.path);
+    }
+    if (const std::string newer = node::where_newer_data_may_be(members, used); !newer.empty())
+      fmt::print(stderr, "vesperctl: warning: {}\n", newer);
   }
 
   // With --json, standard output has only the summary of the new cluster.

@@ -1,3 +1,5 @@
+#include <cstdio>
+
 #include "apps/vesperctl/backup/backup_file.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
@@ -43,7 +45,12 @@ Status restore_member(const RestoreOptions& options) {
 int run_restore(const RestoreOptions& options) {
   const bool is_member = options.cluster.directory.empty();
   const Status restored = is_member ? restore_member(options) : restore_cluster(options);
-  return restored.ok() ? kSuccess : fail("the restore failed: " + restored.error().message);
+  if (!restored.ok()) return fail("the restore failed: " + restored.error().message);
+  std::fputs(
+      "vesperctl: writes after the backup are missing. If a data directory of the old cluster "
+      "survives, keep it: vesperctl recover-with-data-loss can use its newer data\n",
+      stderr);
+  return kSuccess;
 }
 
 }  // namespace vesper::ctl

@@ -164,12 +164,19 @@ Status wait_until_joined(Operator& cluster, const std::vector<std::uint32_t>& id
   }
 }
 
+// The leader promotes some learners by itself, such as a substitute. Then it refuses the request,
+// although the result is what the operator has asked for.
 Status promote(Operator& cluster, const std::vector<std::uint32_t>& ids,
                const std::vector<std::uint32_t>& remove) {
   VESPER_TRY(wait_until_joined(cluster, ids));
-  return cluster.change(
-      JsonObject().add("promote", ids).add("remove", remove).finish(),
-      [&](const MemberList& list) { return are_voters(list, ids) && is_gone(list, remove); });
+  const auto is_made = [&](const MemberList& list) {
+    return are_voters(list, ids) && is_gone(list, remove);
+  };
+  const Status changed =
+      cluster.change(JsonObject().add("promote", ids).add("remove", remove).finish(), is_made);
+  if (changed.ok() || changed.error().code != ErrorCode::kInvalid) return changed;
+  const auto list = cluster.settled_list();
+  return list.ok() && is_made(list.value()) ? Status() : changed;
 }
 
 Status remove(Operator& cluster, const std::vector<std::uint32_t>& ids) {

@@ -156,11 +156,16 @@ NodeStatus node_status_in(const rapidjson::Value& value, const std::string& addr
   if (value.HasMember("time_ms")) status.machine = machine_in(json, asked_at);
   for (const JsonFields each : json.list("ignored_callers"))
     status.ignored_callers.emplace_back(each.whole("id"), each.text("address"));
+  for (const rapidjson::Value& each : json.list("foreign_callers")) {
+    if (each.IsUint64()) status.foreign_callers.push_back(each.GetUint64());
+  }
   for (const JsonFields each : json.list("replacements")) {
     if (!each.text("waits").empty())
       status.waiting_replacements[each.whole("lost")] = each.text("waits");
   }
   status.completed_replacements = json.whole("replaced");
+  if (json["substitute_age"].IsUint64())
+    status.substitute_age = std::chrono::seconds(json.whole("substitute_age"));
   for (const rapidjson::Value& node : json.list("nodes")) {
     if (node.IsString()) status.nodes.emplace_back(node.GetString());
   }

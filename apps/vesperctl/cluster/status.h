@@ -41,8 +41,11 @@ struct NodeStatus {
   bool is_learner = false;
   std::vector<std::string> nodes;  // addresses of the members, as it knows them
   std::vector<std::pair<std::uint64_t, std::string>> ignored_callers;  // their ids and addresses
+  std::vector<std::uint64_t> foreign_callers;  // ids of the nodes of another cluster that call it
   std::map<std::uint64_t, std::string> waiting_replacements;  // the reasons, by lost member
   std::uint64_t completed_replacements = 0;
+  // How long ago its data directory began as an automatic replacement, if it did.
+  std::optional<std::chrono::seconds> substitute_age;
   std::string version;
   // Cluster versions: the one that is applied, that of its data directory, and the highest that its
   // program reads. Programs of version 2 tell none.

@@ -1,9 +1,13 @@
 // Findings about the quorum, and about members that do not take part in replication.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
+#include <cstdlib>
 #include <set>
 
 #include "apps/vesperctl/doctor/examination.h"
+#include "core/node/api/advice.h"
+#include "net/disk/inventory.h"
 
 namespace vesper::ctl {
 
@@ -18,33 +22,37 @@ constexpr const char* kAskTheLeader =
     "Check the firewall and the leader's advertised client URL. Before you act on other findings, "
     "run this on the leader's machine, with an address at which the leader listens: vesperctl "
     "doctor ADDRESS";
+constexpr const char* kMayBeNewer =
+    "If this cluster was restored or forced from the other one, the other one may have newer data, "
+    "and the writes of two clusters cannot be merged: decide first which cluster to keep. "
+    "`vesperctl recover-with-data-loss` makes a kept data directory readable as a separate "
+    "cluster.";
 constexpr const char* kCheckFounders =
     "Check that all these nodes run and can reach each other's ports, that they have the same list "
     "and the same secret or authority, and that none has the data directory of an earlier cluster. "
     "Their logs name the cause.";
 
+bool is_covered_by_other_cluster(const Patient& node) {
+  return node.now.lost_files.find(net::kOfAnotherCluster) != std::string::npos;
+}
+
 // Returns the finding for a member that does not answer. `leader_at` is the leader's address, or
-// empty if the cluster cannot commit a membership change. `shown_id` is the id to print in the
-// command `member replace`. It may be the placeholder "ID", so that several members get the same
-// remedy.
+// empty if the cluster cannot commit a membership change. `repair` says how to replace the member.
 Finding explain_silence(const Patient& node, const std::string& leader_at,
-                        const std::string& shown_id) {
+                        const std::string& repair) {
   const NodeStatus& now = node.now;
   const auto id = node.member.id.value();
-  const std::string replace =
-      leader_at.empty()
-          ? ""
-          : fmt::format(" If the node's data is lost: vesperctl member replace {} {} NEW_ADDRESS",
-                        leader_at, shown_id);
+  const std::string replace = leader_at.empty() ? "" : " If the node's data is lost, " + repair;
   if (node.is_foreign) {
     const std::string save =
         node.has_foreign_leader
             ? fmt::format("first: vesperctl backup {} FILE. Then stop", now.address)
             : "keep its data directory. Stop";
     return {fmt::format("The node at {} belongs to another cluster.", now.address),
-            fmt::format("Clients may have written to it, so {} that node, and start it with the "
-                        "options and the --data-dir of n{}.{}",
-                        save, id, replace)};
+            fmt::format(
+                "{} Clients may have written to that node, so {} that node, and start it with the "
+                "options and the --data-dir of n{}.{}",
+                kMayBeNewer, save, id, replace)};
   }
   if (!now.tls_problem.empty()) return tls_fails(now);
   if (now.is_overloaded) {
@@ -57,7 +65,8 @@ Finding explain_silence(const Patient& node, const std::string& leader_at,
                 "Start it with an empty --data-dir and the other options of the members: vesperd "
                 "{0} --join {1}{2}, "
                 "or, if the members use etcd's flags, with this peer URL and "
-                "--initial-cluster-state existing. Or remove it: "
+                "--initial-cluster-state existing. If the node already runs, restart it in that "
+                "way. Or remove it: "
                 "vesperctl member remove {1} {0}",
                 id, leader_at,
                 leader_at.starts_with("https:") ? " --cacert FILE --cert FILE --key FILE" : "")};
@@ -88,6 +97,17 @@ std::string Examination::replace_command(const std::string& id) const {
                      leader_ ? leader_->member.client_address() : "ADDRESS", id);
 }
 
+// `id` may be the placeholder "ID", so that several members get the same remedy.
+std::string Examination::how_to_replace(const std::string& id) const {
+  // Releases before 0.5.0 do not replace a member automatically.
+  if (leader_ != nullptr && leader_->now.version.starts_with("0.") &&
+      std::atoi(leader_->now.version.c_str() + 2) < 5)
+    return "run this, where NEW_ADDRESS may be the node's old address: " + replace_command(id);
+  return "start the node on an empty data directory, and add --auto-replace to its usual command. "
+         "To give the member's place to another address instead: " +
+         replace_command(id);
+}
+
 std::string Examination::restore_command() const {
   return fmt::format("vesperctl restore FILE NEWDIR --nodes {}", voter_count());
 }
@@ -97,7 +117,7 @@ void Examination::report_missing_data(const Patient& node) {
       "Read the log of each such node. A node that is new needs links to the members, and their "
       "secret or authority. Stop any other, check that its volume is mounted, and start the node "
       "with its old --data-dir." +
-          (can_commit() ? " If the node's data is lost: " + replace_command("ID") : ""));
+          (can_commit() ? " If the node's data is lost, " + how_to_replace("ID") : ""));
 }
 
 void Examination::report_silence(const Patient& node) {
@@ -108,8 +128,9 @@ void Examination::report_silence(const Patient& node) {
                kAskTheLeader);
   }
   const bool is_one = count([](auto& each) { return !each.now.is_reachable; }) == 1;
-  findings_.push_back(explain_silence(node, can_commit() ? leader_->member.client_address() : "",
-                                      is_one ? std::to_string(node.member.id.value()) : "ID"));
+  findings_.push_back(
+      explain_silence(node, can_commit() ? leader_->member.client_address() : "",
+                      how_to_replace(is_one ? std::to_string(node.member.id.value()) : "ID")));
 }
 
 void Examination::check_files(const Patient& node) {
@@ -117,7 +138,7 @@ void Examination::check_files(const Patient& node) {
   const std::string restore = "restore the backup: " + restore_command();
   const std::string rebuild =
       can_commit() || has_hidden_leader()
-          ? "replace the member: " + replace_command(std::to_string(node.member.id.value()))
+          ? "replace the member: " + how_to_replace(std::to_string(node.member.id.value()))
       : patients_.size() == 1
           ? restore
           : "replace the member if the other members have a quorum, or else " + restore;
@@ -131,6 +152,11 @@ void Examination::check_files(const Patient& node) {
   if (node.now.returned_files == "outdated")
     next = "The files in its data directory lack its last writes, so do not use them. Instead, " +
            rebuild;
+  if (is_covered_by_other_cluster(node))
+    next =
+        "Keep the files that are in its data directory now. If the nodes have started before "
+        "their volumes were mounted, those files are the real cluster's, and only the backup "
+        "has what clients have written since. To use those files, restart the node.";
   add(fmt::format("{} has stopped serving: {}. Its memory has all entries up to {}.", node.name(),
                   node.now.lost_files, node.now.applied),
       fmt::format("Before you stop it: vesperctl backup --local {} FILE. {}", node.now.address,
@@ -154,6 +180,36 @@ void Examination::check_callers() {
   }
 }
 
+// Reports the callers that are not among this cluster's members, as after --force-new-cluster.
+void Examination::check_foreign_callers() {
+  std::set<std::uint64_t> callers;
+  for (const Patient& each : patients_)
+    callers.insert(each.now.foreign_callers.begin(), each.now.foreign_callers.end());
+  for (const Patient& each : patients_) callers.erase(each.member.id.value());
+  if (callers.empty()) return;
+  add(fmt::format("Nodes of another cluster take this cluster's nodes for their members: n{}.",
+                  fmt::join(callers, ", n")),
+      fmt::format(
+          "If those nodes have a quorum, clients may write to both clusters: run the doctor "
+          "with the address of one of them. {} Back up the cluster that you give up, stop "
+          "its nodes, and keep their data directories.",
+          kMayBeNewer));
+}
+
+void Examination::report_vanished_quorum(std::size_t missing_votes) {
+  const std::size_t complete =
+      count([](auto& each) { return each.is_voter() && each.now.returned_files == "complete"; });
+  std::string remedy =
+      "Unless a quorum gets complete files back, back up each member with vesperctl backup --local "
+      "ADDRESS FILE, stop all nodes, and restore the backup with the highest entry: " +
+      restore_command();
+  if (complete > 0 && complete >= missing_votes)
+    remedy = "Restart the nodes whose files are complete.";
+  if (count(is_covered_by_other_cluster) > 0)
+    remedy = "Follow the remedies above. Restore no backup over the other cluster's files.";
+  add("Without these nodes there is no leader. Reads and writes fail.", remedy);
+}
+
 void Examination::check_majority() {
   const std::size_t voters = voter_count();
   const std::size_t needed = voters / 2 + 1;
@@ -175,24 +231,25 @@ void Examination::check_majority() {
         "vesperctl recover-with-data-loss DIR... --accept-damaged --into NEWDIR --nodes " +
             std::to_string(voters));
   } else if (!leader_ && count([](auto& each) { return !each.now.lost_files.empty(); }) > 0) {
-    const std::size_t complete =
-        count([](auto& each) { return each.is_voter() && each.now.returned_files == "complete"; });
-    add("Without these nodes there is no leader. Reads and writes fail.",
-        complete > 0 && able + complete >= needed
-            ? "Restart the nodes whose files are complete."
-            : "Unless a quorum gets complete files back, back up each member with vesperctl "
-              "backup --local ADDRESS FILE, stop all nodes, and restore the backup with the "
-              "highest entry: " +
-                  restore_command());
+    report_vanished_quorum(needed - std::min(able, needed));
+  } else if (!leader_ &&
+             count([](auto& each) { return each.is_voter() && each.is_foreign; }) >= needed) {
+    add("Most of the members' addresses belong to another cluster, so this one has no leader.",
+        "Run the doctor with the client address of one of those nodes. If their cluster works, it "
+        "probably has the newest data: follow that doctor's remedies instead of those below, and "
+        "restore nothing over its data. To join that cluster, keep this node's data directory, and "
+        "start the node on an empty one with --auto-replace.");
   } else if (!leader_ && able < needed) {
     add(fmt::format("There is no majority: it takes {} of the {} voters, and {} can vote. Reads "
                     "and writes fail.",
                     needed, voters, able),
-        fmt::format("Bring back the nodes that are named below; nothing is lost then. Only if "
-                    "their data is gone for good, stop all nodes, and make a new cluster from the "
-                    "remaining data directories. Writes that only the lost nodes had are then "
-                    "gone: vesperctl recover-with-data-loss DIR... --into NEWDIR --nodes {}",
-                    voters));
+        fmt::format("Bring back the nodes that are named below; nothing is lost then. A member's "
+                    "data may be in another directory than you expect, and newer than all others. "
+                    "{}. Only if their data is gone for good, stop all nodes, and make a new "
+                    "cluster from the remaining data directories. Writes that only the lost nodes "
+                    "had are then gone: vesperctl recover-with-data-loss DIR... --into NEWDIR "
+                    "--nodes {}",
+                    node::kWhereDirectoriesHide, voters));
   } else if (!leader_) {
     add("A majority answers the doctor, but it has no leader. Reads and writes fail.", kCheckLinks);
   } else if (able <= needed) {
@@ -237,7 +294,7 @@ void Examination::check_service(const Patient& node) {
                     now.disk_wait_ms / 1000),
         std::string("Check its volume and the kernel's log.") +
             (can_commit() ? " If the disk has failed, stop the node and replace the member: " +
-                                replace_command(std::to_string(node.member.id.value()))
+                                how_to_replace(std::to_string(node.member.id.value()))
                           : ""));
   } else if (!now.ailment.empty()) {
     add(fmt::format("{} sends its clients away: {}.", node.name(), now.ailment),

@@ -23,8 +23,8 @@ bool Examination::report_replacement(const Patient& node) {
     add(fmt::format(
             "The node of {} has an empty data directory, and waits to replace that member: {}.",
             node.name(), why),
-        std::string("If its volume is merely not mounted, stop the node, mount the volume, and "
-                    "start the node again. ") +
+        std::string("If its volume is merely not mounted, mount the volume: the node then starts "
+                    "on it. ") +
             (leader_ != nullptr || has_hidden_leader()
                  ? "Otherwise leave the node running: it asks again by itself. Check that its data "
                    "directory is on a persistent volume."
@@ -66,7 +66,29 @@ bool Examination::report_replacement(const Patient& node) {
   return true;
 }
 
-void Examination::note_completed_replacements() {
+// Disks do not fail on most machines within hours, but a rollout can give each a wrong path. The
+// alert VesperMajorityReplaced has the same rule.
+void Examination::check_completed_replacements() {
+  constexpr std::chrono::hours kRecent{6};
+  const auto is_recent = [&](const Patient& each) {
+    return each.is_voter() && each.now.substitute_age && *each.now.substitute_age < kRecent;
+  };
+  if (const std::size_t replaced = count(is_recent); 2 * replaced > voter_count()) {
+    return add(
+        fmt::format("{} of the {} voters have replaced a member within {} hours, because their "
+                    "data directories were empty.",
+                    replaced, voter_count(), kRecent.count()),
+        "Unless you have changed their machines or disks, check each node's --data-dir, and that "
+        "its volume is mounted there. The directories that are in use now have the newest data, so "
+        "first save a backup: vesperctl backup " +
+            address_ +
+            " FILE. Then correct one node at a "
+            "time: stop it, correct its path or mount, and start it. If it exits with status 3, "
+            "follow "
+            "its log. Go on with the next node only when this one votes. If all paths are right, "
+            "this "
+            "finding ends by itself.");
+  }
   std::uint64_t most = 0;
   for (const Patient& each : patients_) most = std::max(most, each.now.completed_replacements);
   if (most == 0) return;

@@ -40,6 +40,16 @@ void look(std::vector<Patient>& patients, const net::MemberList& list, const Nod
   for (Patient& each : patients) threads.post([look_at, &each] { look_at(each); });
 }
 
+// A restored node knows only its peers' peer URLs, at which the doctor gets no status.
+void mark_foreign_callers(std::vector<Patient>& patients) {
+  for (Patient& node : patients) {
+    const auto is_called = [&](const Patient& each) {
+      return std::ranges::count(each.now.foreign_callers, node.member.id.value()) > 0;
+    };
+    node.is_foreign |= !node.now.is_reachable && std::ranges::any_of(patients, is_called);
+  }
+}
+
 bool has_same_leader(const std::vector<Patient>& patients) {
   return std::any_of(patients.begin(), patients.end(), [](const Patient& each) {
     return each.now.role == "leader" && each.before.role == "leader";
@@ -75,6 +85,7 @@ Diagnosis Examination::run() {
   check_majority();
   check_commits();
   check_callers();
+  check_foreign_callers();
   for (const Patient& each : patients_) {
     if (!each.now.lost_files.empty() || report_replacement(each)) continue;
     if (!each.now.is_reachable) {
@@ -97,7 +108,7 @@ Diagnosis Examination::run() {
   check_releases();
   check_backups();
   check_cluster_version();
-  note_completed_replacements();
+  check_completed_replacements();
   const auto mentions = [this](std::string_view word) {
     return std::ranges::any_of(findings_, [word](const Finding& each) {
       return each.remedy.find(word) != std::string::npos;
@@ -146,6 +157,7 @@ Result<Diagnosis> examine_cluster(const std::string& address) {
     std::this_thread::sleep_for(kBetweenLooks);
     look(patients, *list, first);
   }
+  mark_foreign_callers(patients);
   return Examination(address, std::move(patients)).run();
 }
 

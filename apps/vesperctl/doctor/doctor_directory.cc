@@ -11,8 +11,10 @@
 #include "apps/vesperctl/doctor/dry_start.h"
 #include "apps/vesperd/foreign_directory.h"
 #include "core/bootstrap/directory.h"
+#include "core/node/api/advice.h"
 #include "core/node/log/divergence_note.h"
 #include "core/node/log/stored_state.h"
+#include "core/storage/notes.h"
 #include "net/api/status.h"
 #include "net/disk/last_writes.h"
 #include "net/disk/posix_disk.h"
@@ -36,9 +38,11 @@ std::string how_to_permit(const std::string& path) {
 
 std::string how_to_replace(const std::string& id) {
   return fmt::format(
-      "Keep this directory, and replace the node: vesperctl member replace ADDRESS {} NEW_ADDRESS, "
-      "with an empty data directory for the new node. If no majority of the others is left, see "
-      "vesperctl restore --help and vesperctl recover-with-data-loss --help.",
+      "Keep this directory. If other members have a quorum, start the node on an empty one with "
+      "--auto-replace. To give the "
+      "member's place to another address instead: vesperctl member replace ADDRESS {} NEW_ADDRESS. "
+      "If no majority of the others is left, see vesperctl restore --help and vesperctl "
+      "recover-with-data-loss --help.",
       id);
 }
 
@@ -138,11 +142,21 @@ void examine_node(storage::Disk& disk, const storage::Identity& identity, const 
   const auto stored = node::read_stored_state(disk, identity, {.wal = storage::kBoundedCache},
                                               node::IfDamaged::kGoOnWithOthers);
   if (!stored.ok()) return found.findings.push_back(unusable(path, stored.error(), id));
+  if (directory_has(path, storage::kRemovedFile)) {
+    found.findings.push_back(
+        {fmt::format("The cluster has removed n{}, so this directory is outdated.", id),
+         fmt::format("If a later member has run on this machine, its data directory is newer. {}. "
+                     "Keep both directories until the cluster has a leader: vesperctl doctor "
+                     "ADDRESS",
+                     node::kWhereDirectoriesHide)});
+  }
   const storage::RecoveredLog& log = stored.value().log;
   if (log.doubt) {
     found.findings.push_back(
         {"The disk has lost a part of the log: " + storage::describe(*log.doubt) + '.',
-         "Start the node: the leader repairs it, and it does not vote until then. Check the disk, "
+         "If the other members have no leader, first copy this directory, because a start discards "
+         "the intact entries after the damage. Start the node: the leader repairs it, and it does "
+         "not vote until then. Check the disk, "
          "because it may lose more."});
   }
   found.subject += fmt::format(", up to entry {}", log.last_index().value());

@@ -8,8 +8,11 @@ namespace vesper::ctl {
 
 namespace {
 
-// Stubs for the clock, the peers and the log. DirectoryPreparer needs neither the time nor a peer.
-class Offline final : public node::Clock, public node::BootstrapPeers, public node::BootstrapLog {
+// Stubs for the clock, peers, log and path. DirectoryPreparer needs neither the time nor a peer.
+class Offline final : public node::Clock,
+                      public node::BootstrapPeers,
+                      public node::BootstrapLog,
+                      public node::DataPath {
  public:
   Instant now() const override { return Instant(); }
   void ask(const std::string& /*url*/) override {}
@@ -18,6 +21,7 @@ class Offline final : public node::Clock, public node::BootstrapPeers, public no
   Result<node::PeerAnswer> read_record(std::string_view /*record*/) const override {
     return Error{ErrorCode::kUnavailable, "a dry start has no peers"};
   }
+  std::uint64_t changes() override { return 0; }
   void inform(const std::string& /*text*/) override {}
   void warn(const std::string& /*text*/) override {}
 };
@@ -33,8 +37,8 @@ Result<FirstStep> dry_start(const std::string& path, const std::string& wal_dire
   std::optional<EtcdRestore> foreign;
   if (const auto& wal = restored.value()) foreign.emplace(path, *wal, disk, offline);
   const node::BootstrapOptions options{};
-  node::BootstrapEnvironment environment{offline, disk,      offline,
-                                         offline, Random(0), foreign ? &*foreign : nullptr};
+  node::BootstrapEnvironment environment{
+      offline, disk, offline, offline, offline, Random(0), foreign ? &*foreign : nullptr};
   const auto writes = node::DirectoryPreparer(options, environment).next_batch();
   if (!writes.ok()) return writes.error();
   if (foreign) return FirstStep::kConvert;

@@ -84,13 +84,16 @@ class Examination {
   bool can_commit() const;
   std::size_t voter_count() const;
   std::string replace_command(const std::string& id) const;
+  std::string how_to_replace(const std::string& id) const;
   std::string restore_command() const;
   void report_silence(const Patient& node);
   void report_missing_data(const Patient& node);
   void report_no_spare_voter(std::size_t able, std::size_t needed);
   void check_files(const Patient& node);
   void check_callers();
+  void check_foreign_callers();
   void check_majority();
+  void report_vanished_quorum(std::size_t missing_votes);
   void check_commits();
   void check_service(const Patient& node);
   void check_membership(const Patient& node);
@@ -100,7 +103,7 @@ class Examination {
   std::string why_replacement_waits(const Patient& lost) const;
   // Returns whether a replacement explains the member's state, so that no other check applies.
   bool report_replacement(const Patient& node);
-  void note_completed_replacements();
+  void check_completed_replacements();
 
   // In check_resources.cc.
   void check_disk(const Patient& node);

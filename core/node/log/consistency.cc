@@ -106,7 +106,7 @@ void StateCheck::run_turn(Instant now) {
     return in_.reporter.stop_for_good(
         "its state after entry " + std::to_string(index->value()) +
         " differs from that of a majority. Do not use this data directory again: "
-        "replace this node (vesperctl member replace)");
+        "start the node on an empty one with --auto-replace, or use vesperctl member replace");
   }
   if (now >= next_scrub_) {
     next_scrub_ = now + in_.raft.config().waits.of(kScrubPause);

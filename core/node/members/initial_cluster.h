@@ -10,6 +10,7 @@
 
 #include "core/raft/configuration.h"
 #include "core/storage/identity.h"
+#include "core/storage/notes.h"
 
 namespace vesper::node {
 
@@ -57,7 +58,7 @@ class InitialCluster {
 // An initial member stores InitialCluster::digest in this file, as a line of text. If the file is
 // missing, ids must not be derived from the initial cluster: the cluster may have begun with an ip
 // list, whose line order defines the ids.
-inline constexpr const char* kFoundingFile = "initial-cluster";
+using storage::kFoundingFile;
 std::string founding_line(std::uint64_t digest);
 
 enum class ClusterState : std::uint8_t { kNew, kExisting };

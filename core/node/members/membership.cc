@@ -1,13 +1,17 @@
 #include "core/node/members/membership.h"
 
+#include "core/node/api/advice.h"
+
 namespace vesper::node {
 
 namespace {
 
 // How often a learner without a leader says Hello, in Hello intervals.
 constexpr std::int64_t kLearnerHelloIntervals = 10;
-// How often a later member that hears no founder calls them, in Hello intervals.
+// How often a member that hears no founder calls the members, in Hello intervals.
 constexpr std::int64_t kCallIntervals = 2;
+// How long the status reports a node of another cluster after that node's last frame.
+constexpr Duration kForeignCallLifetime = Duration::seconds(5);
 
 // A leader that removes itself may announce that commit before it hands over.
 bool is_handover(const Frame& frame, const raft::Raft& raft) {
@@ -19,12 +23,18 @@ bool is_handover(const Frame& frame, const raft::Raft& raft) {
 }  // namespace
 
 Error other_directory(NodeId id, const std::string& says) {
-  return {
-      ErrorCode::kMismatch,
-      says + name_of(id) +
-          " has another data directory, and an empty one cannot replace "
-          "it. Remove the member and add a new one (vesperctl member "
-          "replace). That needs a quorum of the other members; without one, ask vesperctl doctor"};
+  return {ErrorCode::kMismatch,
+          says + name_of(id) + " has another data directory, and an empty one cannot replace it. " +
+              kRepairOfLostDisk};
+}
+
+Error superseded_directory(NodeId id, const std::string& says) {
+  return {ErrorCode::kMismatch,
+          says + name_of(id) +
+              " has another data directory. Check --data-dir, and that its volume is mounted. If "
+              "the other directory is lost for good, keep this one, and start the node on an empty "
+              "one with --auto-replace. That needs a quorum of the other members; without one, ask "
+              "vesperctl doctor"};
 }
 
 Error removed(NodeId id, const std::string& says) {
@@ -256,6 +266,8 @@ void Membership::meet_members() {
   const AddressRecord::Version known{raft.log().last().term, latest, latest <= raft.commit()};
   if (met_ == known) return;
   met_ = known;
+  if (is_caller())
+    next_call_ = std::min(next_call_, in_.clock.now() + in_.hello_interval * kCallIntervals);
   replacements_.follow(in_.clock.now(), committed_members());
   raft::Configuration members = committed_members();
   members.take_addresses(raft.configuration());
@@ -282,12 +294,10 @@ void Membership::stop_if_removed() {
   const raft::Member* own = members.find(id);
   if (own != nullptr && own->incarnation != Incarnation() &&
       own->incarnation != in_.identity.incarnation) {
-    return in_.reporter.stop(other_directory(id, "the log says that "));
+    return in_.reporter.stop(superseded_directory(id, "the log says that "));
   }
   if (own != nullptr || id >= members.next_id()) return;
-  in_.reporter.stop(
-      {ErrorCode::kRemoved,
-       name_of(id) + " was removed from the cluster; its data directory is not needed any more"});
+  in_.reporter.stop({ErrorCode::kRemoved, name_of(id) + " was removed from the cluster"});
 }
 
 // The latest members that are certainly committed. After a restart the commit index may be low. But
@@ -371,6 +381,7 @@ void Membership::on_publish(const Frame& frame, const Publish& publish) {
 void Membership::on_other_cluster(const Frame& frame) {
   if (frame.cluster == ClusterId()) return;
   if (!lineage_.founders().empty()) return tell_formed(frame.from);
+  note_foreign_caller(frame.from);
   if (in_.raft.configuration().find(frame.from) != nullptr) {
     strangers_.insert(frame.from);
     if (std::holds_alternative<raft::Message>(frame.body)) tell_formed(frame.from);
@@ -387,14 +398,17 @@ void Membership::on_form(const Frame& frame, const Form& form) {
     strangers_.erase(frame.from);
     return;
   }
+  note_foreign_caller(frame.from);
   const raft::Raft& raft = in_.raft;
   const bool is_other_restore = frame.cluster == in_.identity.cluster;
   const std::string other = is_other_restore ? "another restore of the backup" : "another cluster";
   const bool is_just_restored =
       !lineage_.founders().empty() && raft.log().last_index() == raft.log().base().index;
   if (is_just_restored && !is_other_restore) {
-    return in_.reporter.ignore(name_of(frame.from) +
-                               " belongs to another cluster: waits until it is restored too");
+    return in_.reporter.ignore(
+        name_of(frame.from) +
+        " belongs to another cluster: waits until it is restored too. If that cluster still works, "
+        "it has newer data: restore no further member, and ask vesperctl doctor");
   }
   if (raft.configuration().find(frame.from) != nullptr) strangers_.insert(frame.from);
   if (has_known_leader_ || raft.leader() || !is_outnumbered_by(strangers_))
@@ -408,6 +422,22 @@ void Membership::on_form(const Frame& frame, const Form& form) {
   in_.reporter.stop({ErrorCode::kMismatch, why});
 }
 
+void Membership::note_foreign_caller(NodeId caller) {
+  const Instant now = in_.clock.now();
+  std::erase_if(foreign_calls_,
+                [now](const auto& each) { return now - each.second > kForeignCallLifetime; });
+  if (foreign_calls_.size() < limits::kNodes || foreign_calls_.contains(caller))
+    foreign_calls_[caller] = now;
+}
+
+std::vector<NodeId> Membership::foreign_callers() const {
+  std::vector<NodeId> callers;
+  for (const auto& [caller, at] : foreign_calls_) {
+    if (in_.clock.now() - at <= kForeignCallLifetime) callers.push_back(caller);
+  }
+  return callers;
+}
+
 // Without a lineage, the sender may be a stale member of an earlier restore.
 void Membership::on_refusal(const Frame& frame, const Refusal& refusal) {
   const raft::Member* const sender = committed_members().find(frame.from);
@@ -419,7 +449,7 @@ void Membership::on_refusal(const Frame& frame, const Refusal& refusal) {
   const std::string says = name_of(frame.from) + " says that ";
   if (refusal.reason == Refusal::Reason::kRemoved) return in_.reporter.stop(removed(id, says));
   refusers_.insert(frame.from);
-  const Error why = other_directory(id, says);
+  const Error why = superseded_directory(id, says);
   is_outnumbered_by(refusers_) ? in_.reporter.stop(why) : in_.reporter.ignore(why.message);
 }
 
@@ -466,7 +496,7 @@ void Membership::speak(Instant now) {
   }
   publisher_.tell_leader(now);
   if (!in_force_.is_voter) say_hello_as_learner(now);
-  if (now >= next_call_) call_founders(now);
+  if (now >= next_call_) call_members(now);
 }
 
 // An unconfirmed change has the leader's heartbeats.
@@ -478,14 +508,22 @@ bool Membership::is_founder(NodeId id) const {
   return id.value() < in_.identity.founders.size();
 }
 
-// All founders may have lost their disks, and be about to form a second cluster (forming.h). Raft's
-// messages are not enough: followers send none until their election timeout. The call is a Hello,
-// not a Form, because a Form can stop a running node of another cluster.
-void Membership::call_founders(Instant now) {
+// An empty node forms a cluster only with all nodes of its list. So an empty node with an ip list
+// needs the consent of each founder that still has data, and such a founder need not call. But the
+// initial cluster of a named node may list that node alone.
+bool Membership::is_caller() const {
+  return !is_founder(in_.raft.id()) || publisher_.is_named();
+}
+
+// Members may have lost their disks, and be about to form a second cluster (forming.h). After a
+// replacement, any member may run with a founder's command. Raft's messages are not enough:
+// followers send none until their election timeout. The call is a Hello, not a Form, because a Form
+// can stop a running node of another cluster.
+void Membership::call_members(Instant now) {
   next_call_ = Instant::never();
-  if (is_founder(in_.raft.id())) return;
+  if (!is_caller()) return;
   for (const raft::Member& member : committed_members().members()) {
-    if (!is_founder(member.id)) continue;
+    if (member.id == in_.raft.id()) continue;
     in_.peers.send_frame(member.id, Hello());
     next_call_ = now + in_.hello_interval * kCallIntervals;
   }
@@ -507,6 +545,7 @@ void Membership::say_hello_as_learner(Instant now) {
 void Membership::verify() const {
   lineage_.verify();
   replacements_.verify();
+  VESPER_CHECK(foreign_calls_.size() <= limits::kNodes);
   VESPER_CHECK(!in_.waiters.has(Pending::kChange) || change_.begins.index != Index());
   VESPER_CHECK(!unconfirmed_ || unconfirmed_->term <= in_.raft.term());
 }

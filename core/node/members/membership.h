@@ -8,6 +8,7 @@
 // is, and receives entries like every follower.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -26,6 +27,8 @@ namespace vesper::node {
 
 // An empty directory cannot use a member's id. The message starts with `says` ("n1 says that ").
 Error other_directory(NodeId id, const std::string& says);
+// The same for a directory that has data.
+Error superseded_directory(NodeId id, const std::string& says);
 Error removed(NodeId id, const std::string& says);
 
 class Membership {
@@ -93,6 +96,7 @@ class Membership {
 
   void look(NodeView& view) const;
   ReplacementReport replacements() const { return replacements_.report(); }
+  std::vector<NodeId> foreign_callers() const;
   void verify() const;
 
  private:
@@ -107,9 +111,11 @@ class Membership {
   const raft::Configuration& committed_members() const;
   void refuse(const Frame& frame, Refusal::Reason reason);
   bool is_outnumbered_by(const std::set<NodeId>& nodes) const;
+  void note_foreign_caller(NodeId caller);
   void announce_lineage(Instant now);
   bool is_founder(NodeId id) const;
-  void call_founders(Instant now);
+  bool is_caller() const;
+  void call_members(Instant now);
   void say_hello_as_learner(Instant now);
 
   // The membership change that a request waits for.
@@ -147,12 +153,13 @@ class Membership {
   std::optional<Index> judged_commit_;         // the commit index that stop_if_removed last checked
   std::set<NodeId> strangers_;                 // members that belong to another cluster
   std::set<NodeId> refusers_;                  // members that know another directory of this node
+  std::map<NodeId, Instant> foreign_calls_;    // the last frame of each node of another cluster
   bool has_known_leader_ = false;
   std::vector<NodeId> tell_formed_;                   // to be told in the next turn
   std::vector<std::pair<NodeId, Refusal>> refusals_;  // to be sent in the next turn
   Instant next_hello_;
   Instant next_announcement_ = lineage_.is_open() ? Instant() : Instant::never();
-  Instant next_call_;  // to the founders; never: this node is one, or none is left
+  Instant next_call_;  // of call_members; never: this node need not call, or is alone
 };
 
 }  // namespace vesper::node

@@ -28,6 +28,7 @@ class Publisher {
   explicit Publisher(const Inputs& inputs) : in_(inputs) {}
 
   const InitialCluster& initial_cluster() const { return in_.initial_cluster; }
+  bool is_named() const { return in_.profile.is_named(); }
   // Whether configurations may have profiles, and several addresses for a member.
   bool is_allowed() const { return features_of(in_.machine.version()).has_profiles; }
   // Queues a member's profile at the leader. Requires: if the configuration has no incarnation for

@@ -150,6 +150,8 @@ void Marker::on_stopped(Instant, NodeId node, const Error& reason) {
       return marks_.hit("damaged directory refused");
     case ErrorCode::kVanished:
       return marks_.hit("node missed its files");
+    case ErrorCode::kCovered:
+      return marks_.hit("node noticed a late mount");
     case ErrorCode::kRemoved:
       return marks_.hit("removed node stopped");
     case ErrorCode::kMismatch:

@@ -52,6 +52,7 @@ bool FaultLedger::follows_fault(const Node& of, ErrorCode reason) const {
   switch (reason) {
     case ErrorCode::kRemoved:
     case ErrorCode::kUnavailable:  // removed before it joined
+    case ErrorCode::kCovered:      // only a late mount causes that
       return true;
     case ErrorCode::kIo:
     case ErrorCode::kVanished:

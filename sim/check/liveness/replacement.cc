@@ -11,11 +11,10 @@ bool is_replacement_due(const World& world) {
   const std::optional<NodeId> leader = world.leader();
   if (!config.node.auto_replaces || !leader || world.had_disaster()) return false;
   const raft::Configuration& members = world.members();
-  // No replacement is demanded if an operator has changed the number of members.
-  if (members.members().size() - (members.replacement() ? 1 : 0) != config.nodes) return false;
   bool is_needed = members.replacement().has_value();
-  for (NodeId initial; initial.value() < config.nodes; initial = initial.next()) {
-    const NodeId node = world.occupant_of(initial);
+  for (const raft::Member& each : members.members()) {
+    if (each.id.value() >= config.all_nodes()) return false;
+    const NodeId node = world.occupant_of(world.origin_of(each));
     const bool needs_id = world.is_wiped(node) || members.find(node) == nullptr;
     if (!world.is_up(node) || world.is_paused(node) || reach_of(world, node) != Reach::kClear ||
         reach_between(world, node, *leader) != Reach::kClear)
@@ -23,11 +22,72 @@ bool is_replacement_due(const World& world) {
     // A stopped node excuses the replacement, because a fault may have stopped the node. The
     // exception is a node with a wiped and undamaged disk, which has no reason to stop.
     if (world.has_stopped(node) && (!world.is_wiped(node) || world.is_struck(node))) return false;
+    if (world.is_covered(node)) return false;
     if (needs_id && members.next_id().value() >= config.all_nodes()) return false;
     is_needed |= needs_id;
   }
   return is_needed && !Capacity(config).is_limited() &&
          has_quorum(whole_cluster(world), at_least(world, Reach::kFair));
+}
+
+bool is_substitute_behind(const World& world) {
+  const auto running = world.members().replacement();
+  return running && world.leader() && takes_part(world, running->substitute) &&
+         world.view(running->substitute).last < world.view(*world.leader()).commit;
+}
+
+std::optional<NodeId> node_beneath_mount(const World& world) {
+  for (const NodeId node : all_machines(world.config())) {
+    if (!world.is_covered(node)) continue;
+    // A member measures its volume periodically only if that has a size, as real volumes do.
+    const bool uses_disk = world.node(node).raft() == nullptr || world.disk(node).size();
+    if (uses_disk && !world.has_stopped(node) && !world.is_paused(node) &&
+        !has_broken_disk(world, node) && !why_too_slow(world, node) &&
+        world.is_clock_as_usual(node))
+      return node;
+  }
+  return std::nullopt;
+}
+
+std::vector<NodeId> sound_addresses(const World& world) {
+  std::vector<NodeId> sound;
+  for (const raft::Member& each : world.members().members()) {
+    if (each.id.value() >= world.config().all_nodes()) continue;
+    const NodeId origin = world.origin_of(each);
+    const NodeId node = world.occupant_of(origin);
+    if (!world.is_up(node) || world.is_paused(node) || world.is_wiped(node) ||
+        world.is_struck(node) || world.view(node).doubt || has_broken_disk(world, node) ||
+        why_too_slow(world, node) || raft::has(sound, origin))
+      continue;
+    const auto is_linked = [&](NodeId other) {
+      return world.is_connected(node, world.occupant_of(other)) &&
+             obstacles_between(world, node, world.occupant_of(other)).empty();
+    };
+    if (std::ranges::all_of(sound, is_linked)) sound.push_back(origin);
+  }
+  return sound;
+}
+
+std::set<NodeId> voting_addresses(const World& world) {
+  std::set<NodeId> voting;
+  for (const raft::Configuration& members : world.configurations_in_force()) {
+    for (const raft::Member& each : members.members()) {
+      if (members.is_voter(each.id)) voting.insert(world.origin_of(each));
+    }
+  }
+  return voting;
+}
+
+bool is_voter_displaced(const World& world, NodeId origin) {
+  const NodeId present = world.occupant_of(origin);
+  for (const raft::Configuration& members : world.configurations_in_force()) {
+    for (const raft::Member& each : members.members()) {
+      if (members.is_voter(each.id) && each.id != origin && world.origin_of(each) == origin &&
+          (present < each.id || world.is_covered(each.id)))
+        return true;
+    }
+  }
+  return false;
 }
 
 Duration longest_replacement_backoff(const World& world) {

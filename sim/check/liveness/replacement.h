@@ -1,6 +1,9 @@
-// Decides whether a run with `auto_replace` must still wait for a lost member to be replaced, and
-// for how long.
+// Decides what a run must still achieve after a volume was lost or mounted late, and by when.
 #pragma once
+
+#include <optional>
+#include <set>
+#include <vector>
 
 #include "sim/world/world.h"
 
@@ -8,9 +11,25 @@ namespace vesper::sim {
 
 // True if a replacement is needed or unfinished, and nothing in the world hinders it: a quorum
 // works, an unused member id is left (WorldConfig::spares), and a healthy process runs at every
-// initial member's address.
+// member's address.
 bool is_replacement_due(const World& world);
+// Whether the substitute of the running replacement lacks committed entries. The leader promotes
+// only a substitute that has caught up, and clients can write as fast as its link carries entries.
+bool is_substitute_behind(const World& world);
 // An upper bound for how long the leader waits between two replacements at the same address.
 Duration longest_replacement_backoff(const World& world);
+
+// A healthy process that has not noticed yet that a volume was mounted over its directory.
+std::optional<NodeId> node_beneath_mount(const World& world);
+// How long such a process may need to notice.
+inline constexpr Duration kTimeToNoticeMount = Duration::seconds(5);
+
+// The addresses (as Member::origin) whose machines could serve, because no fault lasts there.
+std::vector<NodeId> sound_addresses(const World& world);
+// The addresses at which a member votes.
+std::set<NodeId> voting_addresses(const World& world);
+// Whether an old volume has returned to this address after a substitute has become a voter there.
+// The volume's own member is then removed, so only an operator can bring the machine back.
+bool is_voter_displaced(const World& world, NodeId origin);
 
 }  // namespace vesper::sim

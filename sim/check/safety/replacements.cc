@@ -21,6 +21,22 @@ void ReplacementChecker::on_node_event(Instant at, const node::NodeEvent& event)
   }
 }
 
+void ReplacementChecker::on_fault(Instant /*at*/, const Fault& fault) {
+  const auto* const process = std::get_if<ProcessFault>(&fault);
+  if (process != nullptr && process->kind == ProcessFault::Kind::kMounted) {
+    Process& covered = machines_[process->node.value()].process;
+    covered.is_covered = covered.node != nullptr;
+  }
+}
+
+void ReplacementChecker::on_stopped(Instant at, NodeId node, const Error& /*reason*/) {
+  violations_.set_now(at);
+  const Process& process = machines_[node.value()].process;
+  if (process.is_covered && process.node->is_stranded() &&
+      !process.node->raft()->configuration().is_voter(node))
+    violations_.blame({node}, "late-mount", " does not vote, but stays beneath its volume");
+}
+
 void ReplacementChecker::check_directory(const node::NodeView& view) {
   const auto has_other_cluster = [&](const Machine& each) {
     return each.has_data && each.cluster != view.cluster;

@@ -123,7 +123,8 @@ void draw_ending(StepChain& chain) {
       chain.percent(50))
     return;
   chain.begin(scenario.duration);
-  outgrow_and_wipe(chain);
+  const bool may_replace = chain.nodes == 1 && scenario.service->operators.value() == 0;
+  may_replace&& chain.percent(60) ? replace_first_member(chain) : outgrow_and_wipe(chain);
   scenario.duration = chain.end();
 }
 
@@ -149,8 +150,8 @@ Scenario hunt_scenario(std::uint64_t seed) {
     upgrade(chain, ready);
   } else if (chain.nodes >= 3 && scenario.cluster.spares.value() == 0 &&
              scenario.service->operators.value() == 0 &&
-             Dice(stream(seed, kReplacements)).percent(20)) {
-    replace_lost_members(chain, ready);
+             Dice(stream(seed, kReplacements)).percent(26)) {
+    chain.percent(88) ? replace_lost_members(chain, ready) : mount_volumes_late(chain, ready);
   }
   draw_chaos(chain, ready);
   draw_ending(chain);

@@ -57,5 +57,10 @@ void outgrow_and_wipe(StepChain& chain);
 // hunt_replacements.cc. Turns on `auto_replace`, and adds chains that begin at `from` or later.
 // Requires: the cluster has at least three nodes.
 void replace_lost_members(StepChain& chain, Duration from);
+// The same late volumes without `auto_replace`.
+void mount_volumes_late(StepChain& chain, Duration from);
+// A cluster of one grows, as under kubeadm. Then its first machine loses its volume repeatedly.
+// Requires: all faults have ended, because an empty node that nobody reaches rightly bootstraps.
+void replace_first_member(StepChain& chain);
 
 }  // namespace vesper::sim::hunt

@@ -12,6 +12,45 @@ void lose_volume(StepChain& chain, const Selector& who) {
   if (chain.percent(35)) chain.lasts(chain.percent_of(chain.election, 50, 400));
 }
 
+// The volume returns before, during or after the replacement of its member.
+void leave_volume(StepChain& chain, const Selector& who) {
+  if (chain.percent(70)) {
+    chain.on<actions::LateMount>(who);
+  } else {
+    chain.on<actions::WrongDirectory>(who);
+  }
+  if (chain.percent(85)) chain.lasts(chain.percent_of(chain.election, 20, 500));
+}
+
+// Several machines boot at once, often so many that no quorum is left. Sometimes n0 is down
+// meanwhile, so that no member answers the empty nodes.
+void boot_with_late_volumes(StepChain& chain, std::uint64_t machines) {
+  if (chain.percent(30)) {
+    chain.on<actions::Crash>(node_number(0));
+    if (chain.percent(50)) chain.lasts(chain.percent_of(chain.election, 100, 900));
+  }
+  for (std::uint64_t id = 1; id < machines; ++id) {
+    if (chain.percent(75)) leave_volume(chain, node_number(id));
+  }
+}
+
+// The cluster grows, and often the new member loses its volume while it is still a learner. Returns
+// the number of machines.
+std::uint64_t grow(StepChain& chain, std::uint64_t more) {
+  const std::uint64_t machines = chain.nodes + more;
+  chain.scenario.cluster.spares = chain.scenario.cluster.spares.value() + more;
+  auto& members = chain.when<actions::Members>("leader exists");
+  for (std::uint64_t id = 0; id < machines; ++id) members.nodes.push_back(node_number(id));
+  members.leader_promotes = chain.percent(50);
+  if (chain.nodes > 1 && chain.percent(50)) {
+    chain.when<actions::Note>(fmt::format("n{}.commit > 0", machines - 1));
+    lose_volume(chain, node_number(machines - 1));
+  }
+  chain.when<actions::Note>("changes == 1");
+  chain.expect_to_wait(chain.election * 4);
+  return machines;
+}
+
 // An impostor asks to replace a member that still has its data. Often that member or the leader is
 // first crashed, isolated or paused for a while. To a leader that was paused, the member seems
 // silent, but the leader has not heard from a quorum either.
@@ -48,11 +87,7 @@ Selector await_replacement_step(StepChain& chain) {
   return chain.percent(50) ? who : chain.pin(follower(chain.nodes - 2));
 }
 
-}  // namespace
-
-void replace_lost_members(StepChain& chain, Duration from) {
-  static constexpr FaultKind kInterruptions[] = {
-      {"crash", crash, 4}, {"cut", isolate, 3}, {"pause", pause_process}, {"transfer", hand_over}};
+void turn_on_replacement(StepChain& chain) {
   ClusterSpec& cluster = chain.scenario.cluster;
   cluster.auto_replace = true;
   cluster.spares = 5;
@@ -64,20 +99,37 @@ void replace_lost_members(StepChain& chain, Duration from) {
   const auto knob = std::ranges::find_if(all_knobs(), is_backoff);
   cluster.knobs[static_cast<std::size_t>(knob - all_knobs().begin())] =
       chain.between(knob->least, knob->most);
+}
 
+}  // namespace
+
+void replace_lost_members(StepChain& chain, Duration from) {
+  static constexpr FaultKind kInterruptions[] = {
+      {"crash", crash, 4}, {"cut", isolate, 3}, {"pause", pause_process}, {"transfer", hand_over}};
+  turn_on_replacement(chain);
+  std::uint64_t machines = chain.nodes;
+  if (chain.percent(30)) {
+    chain.begin(from);
+    machines = grow(chain, 1);
+    from = chain.end();
+  }
   // n0 keeps its volume: if every member lost its data, the nodes would rightly bootstrap again.
-  const auto any_victim = [&] { return node_number(chain.between(1, chain.nodes - 1)); };
+  const auto any_victim = [&] { return node_number(chain.between(1, machines - 1)); };
   Selector victim = any_victim();
   for (std::uint64_t round = chain.between(1, 3); round > 0; --round) {
     chain.begin(from);
     from = from + chain.percent_of(chain.election, 100, 600);
     chain.when<actions::Note>("leader exists");
     if (chain.percent(20)) chain.on<actions::CloneMachine>(victim).beside = chain.any_node();
-    const auto fault = chain.percent(30) ? impersonate : lose_volume;
-    fault(chain, victim);
+    if (chain.percent(20)) {
+      boot_with_late_volumes(chain, machines);
+      continue;
+    }
+    chain.one_of<decltype(&crash)>({impersonate, lose_volume, lose_volume, leave_volume})(chain,
+                                                                                          victim);
     if (chain.percent(25)) {
       // The first substitute loses its volume too, as soon as it has joined.
-      chain.when<actions::Note>(fmt::format("n{}.commit > 0", chain.nodes));
+      chain.when<actions::Note>(fmt::format("n{}.commit > 0", machines));
       chain.expect_to_wait(chain.election * 4);
       lose_volume(chain, victim);
     }
@@ -87,6 +139,24 @@ void replace_lost_members(StepChain& chain, Duration from) {
     if (chain.percent(50)) strike(chain, kInterruptions, who);
     if (chain.percent(40)) strike(chain, all_faults(), who);
     if (chain.percent(40)) victim = any_victim();
+  }
+}
+
+void mount_volumes_late(StepChain& chain, Duration from) {
+  chain.begin(from);
+  chain.when<actions::Note>("leader exists");
+  boot_with_late_volumes(chain, chain.nodes);
+}
+
+void replace_first_member(StepChain& chain) {
+  turn_on_replacement(chain);
+  const std::uint64_t machines = grow(chain, 2);
+  for (std::uint64_t id = machines, end = id + chain.between(1, 3); id < end; ++id) {
+    const Selector present = node_number(id == machines ? 0 : id - 1);
+    if (chain.percent(70)) chain.then<actions::Transfer>(chain.election).to = present;
+    chain.on<actions::LoseVolume>(present, chain.election);
+    chain.when<actions::Note>(fmt::format("n{}.voting == 1", id));
+    chain.expect_to_wait(chain.election * 8);
   }
 }
 

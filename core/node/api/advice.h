@@ -1,0 +1,19 @@
+// Sentences of advice that the node's errors and the tools share, so that an operator reads the
+// same repair everywhere. None ends with a full stop.
+#pragma once
+
+namespace vesper::node {
+
+// Follows the statement that a member's node has an empty data directory.
+inline constexpr const char* kRepairOfLostDisk =
+    "Check --data-dir, and that its volume is mounted. If the data is lost for good, add "
+    "--auto-replace to this node's command (or use vesperctl member replace). That needs a quorum "
+    "of the other members; without one, ask vesperctl doctor";
+
+// A node that has started beside its volume has left its data where nobody expects any.
+inline constexpr const char* kWhereDirectoriesHide =
+    "A node logs its data directory at each start: look at every such path, and beneath its mount "
+    "point (mount --bind / /mnt shows what a mount hides). vesperctl doctor DIR says whose "
+    "directory DIR is";
+
+}  // namespace vesper::node

@@ -1,0 +1,31 @@
+// The small files that a start leaves in a data directory, beside the identity. None of them holds
+// data or a promise, so a directory that has only these files counts as empty.
+#pragma once
+
+#include <string_view>
+
+namespace vesper::storage {
+
+// The last usable list of members. A node that has joined needs the list to start when no member
+// answers: a new member's Raft log is empty, and --join does not give the node's own address.
+inline constexpr const char* kMembersFile = "members";
+// The ip list of the last start (net/peers/address_formats.h).
+inline constexpr const char* kAddressFile = "addresses";
+// A hash of the initial cluster (core/node/members/initial_cluster.h).
+inline constexpr const char* kFoundingFile = "initial-cluster";
+// A start with --force-new-cluster creates this file, and a start without the flag removes it. The
+// flag is ignored while the file exists, so repeated starts with the flag force only one cluster.
+inline constexpr const char* kForcedFile = "forced";
+// The directory began as an automatic replacement. The file's modification time says when.
+inline constexpr const char* kSubstituteFile = "substitute";
+// The node has learnt that the cluster has removed the directory's member.
+inline constexpr const char* kRemovedFile = "removed";
+
+// Also true for the temporary file of a note.
+inline bool is_note(std::string_view name) {
+  if (name.ends_with(".tmp")) name.remove_suffix(4);
+  return name == kMembersFile || name == kAddressFile || name == kFoundingFile ||
+         name == kForcedFile || name == kSubstituteFile || name == kRemovedFile;
+}
+
+}  // namespace vesper::storage
