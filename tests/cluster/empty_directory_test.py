@@ -177,6 +177,22 @@ def the_doctor_sees_both_sides_of_a_split(programs):
         advises(pods, "Most of the members' addresses", REPLACE, pods.addresses[2], without="There is no majority")
 
 
+def a_recovery_names_the_newer_snapshot_of_an_unusable_directory(programs):
+    with Mounted(programs, 3) as cluster:
+        cluster.start_on_volumes("--snapshot-entries", "10")
+        cluster.kill(2)
+        for number in range(30):
+            cluster.put_until_done(f"key{number}", number)
+        wait_until(lambda: cluster.status(0)["snapshot"] > 20, "n0 has a snapshot")
+        for node in 0, 1:
+            cluster.kill(node)
+        for segment in pathlib.Path(cluster.data_dir(0)).glob("segment-*.log"):
+            segment.unlink()
+        recovered = run([programs.vesperctl, "recover-with-data-loss", cluster.data_dir(0), cluster.data_dir(2),
+                         "--accept-damaged", "--into", "new", "--nodes", "1"], cwd=cluster.dir)
+        check(f"vesperctl restore {cluster.data_dir(0)}/snapshot-" in recovered.stderr, recovered.stderr)
+
+
 def a_refused_start_does_not_block_a_restore(programs):
     with Mounted(programs, 3) as cluster:
         cluster.start_on_volumes()
@@ -212,5 +228,6 @@ main([waiting_nodes_leave_no_files_and_start_when_their_volumes_appear,
       no_advice_hides_the_newer_data_of_a_wrong_directory,
       the_command_of_member_replace_outlives_a_loss_and_a_restore,
       the_doctor_sees_both_sides_of_a_split,
+      a_recovery_names_the_newer_snapshot_of_an_unusable_directory,
       a_refused_start_does_not_block_a_restore,
       a_replaced_first_member_bootstraps_no_second_cluster_without_the_flag])

@@ -248,8 +248,8 @@ void add_recover(CLI::App& app, Work& work) {
   add_new_cluster(recover, "--into", options->cluster);
   recover.add_flag(
       "--accept-damaged", options->accepts_damaged,
-      "Use a corrupt directory up to the corruption, instead of refusing it. More writes "
-      "may be lost");
+      "Use a corrupt directory up to the corruption, instead of refusing it. That never "
+      "loses more writes than leaving the directory out");
 }
 
 }  // namespace vesper::ctl

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "apps/shell_word.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
 #include "core/offline/survivor.h"
@@ -45,6 +46,7 @@ class Recovery {
   Status run() {
     VESPER_TRY(refuse_existing(options_.cluster.directory));
     for (const std::string& path : options_.survivors) VESPER_TRY(look_at(path));
+    report_newer_snapshots();
     if (!best_) return Error{ErrorCode::kUnavailable, "none of the directories contains an entry"};
     report();
     auto taken = node::read_survivor(*found_[best_at_].disk, if_damaged());
@@ -93,9 +95,9 @@ class Recovery {
     const Error named{why.code, path + ": " + why.message};
     if (why.code != ErrorCode::kCorruption) return named;
     if (!options_.accepts_damaged) {
-      return Error{why.code,
-                   named.message +
-                       "; leave this directory out, or use its intact part with --accept-damaged"};
+      return Error{why.code, named.message +
+                                 ". Add --accept-damaged: the recovery then uses this directory's "
+                                 "intact part only if that is newer than the other directories"};
     }
     fmt::print(text_output(), "{}: this directory cannot be used\n", named.message);
     return {};
@@ -114,6 +116,23 @@ class Recovery {
     }
     if (const std::string newer = node::where_newer_data_may_be(members, used); !newer.empty())
       fmt::print(stderr, "vesperctl: warning: {}\n", newer);
+  }
+
+  // A snapshot is a backup, even if the rest of its directory is unusable.
+  void report_newer_snapshots() const {
+    for (const std::string& path : options_.survivors) {
+      std::error_code error;
+      for (std::filesystem::directory_iterator at(path, error), end; at != end;
+           at.increment(error)) {
+        const std::optional<Index> last = storage::snapshot_of(at->path().filename());
+        if (!last || *last <= best_.value_or(LogPosition()).index) continue;
+        fmt::print(stderr,
+                   "vesperctl: warning: {0} ends with entry {1}, so it is newer than the usable "
+                   "logs. If that file is intact, you lose less with: vesperctl restore {0} NEWDIR "
+                   "--nodes {2}\n",
+                   app::shell_word(at->path()), last->value(), options_.cluster.nodes);
+      }
+    }
   }
 
   // With --json, standard output has only the summary of the new cluster.

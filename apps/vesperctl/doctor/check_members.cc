@@ -23,10 +23,11 @@ constexpr const char* kAskTheLeader =
     "run this on the leader's machine, with an address at which the leader listens: vesperctl "
     "doctor ADDRESS";
 constexpr const char* kMayBeNewer =
-    "If this cluster was restored or forced from the other one, the other one may have newer data, "
-    "and the writes of two clusters cannot be merged: decide first which cluster to keep. "
-    "`vesperctl recover-with-data-loss` makes a kept data directory readable as a separate "
-    "cluster.";
+    "Either cluster may have newer data, and their writes cannot be merged, so decide first which "
+    "cluster to keep. A second cluster comes from a restore, from --force-new-cluster, or from "
+    "nodes that have started on empty directories: check --data-dir and the mounts on all nodes, "
+    "also on the majority. `vesperctl recover-with-data-loss` makes a kept data directory readable "
+    "as a separate cluster.";
 constexpr const char* kCheckFounders =
     "Check that all these nodes run and can reach each other's ports, that they have the same list "
     "and the same secret or authority, and that none has the data directory of an earlier cluster. "
@@ -42,7 +43,10 @@ Finding explain_silence(const Patient& node, const std::string& leader_at,
                         const std::string& repair) {
   const NodeStatus& now = node.now;
   const auto id = node.member.id.value();
-  const std::string replace = leader_at.empty() ? "" : " If the node's data is lost, " + repair;
+  const char* const lost =
+      node.is_foreign ? " If that directory is lost, or is the one that was restored or forced, "
+                      : " If the node's data is lost, ";
+  const std::string replace = leader_at.empty() ? "" : lost + repair;
   if (node.is_foreign) {
     const std::string save =
         node.has_foreign_leader
@@ -171,12 +175,13 @@ void Examination::check_callers() {
     add(fmt::format("A second process calls as n{} from {}. It is ignored, because it does not "
                     "answer at that member's address.",
                     id, url),
-        fmt::format(
-            "If it is a copy of the machine, stop it. If two machines have each other's "
-            "volume, swap them back. If the member has moved: etcdctl --endpoints {} "
-            "member update {:x} --peer-urls {}, and change its line in each ip list. If that is "
-            "its address, check that the others can reach it there.",
-            leader_ ? leader_->now.address : "ITS_NEW_CLIENT_URL", id + 1, url));
+        fmt::format("If it is a copy of the machine, stop it. If two machines have each other's "
+                    "volume, swap them back. If the member has moved: etcdctl --endpoints {} "
+                    "member update {:x} --peer-urls {}, and change its line in each ip list. If "
+                    "the cluster has no leader, give every member the line with its id's number in "
+                    "each ip list, and start it with that id, as in `vesperd {} LIST`. If that is "
+                    "its address, check that the others can reach it there.",
+                    leader_ ? leader_->now.address : "ITS_NEW_CLIENT_URL", id + 1, url, id));
   }
 }
 
@@ -235,10 +240,10 @@ void Examination::check_majority() {
   } else if (!leader_ &&
              count([](auto& each) { return each.is_voter() && each.is_foreign; }) >= needed) {
     add("Most of the members' addresses belong to another cluster, so this one has no leader.",
-        "Run the doctor with the client address of one of those nodes. If their cluster works, it "
-        "probably has the newest data: follow that doctor's remedies instead of those below, and "
-        "restore nothing over its data. To join that cluster, keep this node's data directory, and "
-        "start the node on an empty one with --auto-replace.");
+        std::string(kMayBeNewer) +
+            " Run the doctor with the client address of one of those nodes too. To join their "
+            "cluster, keep this node's data directory, which may have writes that their cluster "
+            "lacks, and start the node on an empty one with --auto-replace.");
   } else if (!leader_ && able < needed) {
     add(fmt::format("There is no majority: it takes {} of the {} voters, and {} can vote. Reads "
                     "and writes fail.",

@@ -419,6 +419,9 @@ void Membership::on_form(const Frame& frame, const Form& form) {
            " or a peer has another data directory. Remove this member and add it again, or "
            "restore all members with a new token";
   }
+  why +=
+      ". Keep this directory, which may have writes that the other cluster lacks. Check --data-dir "
+      "and the mounts of all nodes: the others may have bootstrapped on empty directories";
   in_.reporter.stop({ErrorCode::kMismatch, why});
 }
 

@@ -52,7 +52,7 @@ std::optional<NodeId> node_beneath_mount(const World& world) {
 std::vector<NodeId> sound_addresses(const World& world) {
   std::vector<NodeId> sound;
   for (const raft::Member& each : world.members().members()) {
-    if (each.id.value() >= world.config().all_nodes()) continue;
+    if (!world.members().is_voter(each.id) || world.is_wiped(each.id)) continue;
     const NodeId origin = world.origin_of(each);
     const NodeId node = world.occupant_of(origin);
     if (!world.is_up(node) || world.is_paused(node) || world.is_wiped(node) ||

@@ -24,7 +24,7 @@ std::optional<NodeId> node_beneath_mount(const World& world);
 // How long such a process may need to notice.
 inline constexpr Duration kTimeToNoticeMount = Duration::seconds(5);
 
-// The addresses (as Member::origin) whose machines could serve, because no fault lasts there.
+// The addresses (as Member::origin) whose voters have their data, and at which no fault lasts.
 std::vector<NodeId> sound_addresses(const World& world);
 // The addresses at which a member votes.
 std::set<NodeId> voting_addresses(const World& world);
