@@ -278,6 +278,7 @@ void create_markers(const vesper::VesperdOptions& options, vesper::net::Logger& 
 
 // With etcd's flags, scripts and systemd take readiness to mean that a write would work.
 void tell_ready(const vesper::VesperdOptions& options, vesper::net::Logger& logger) {
+  vesper::forget_removal(options.data_directory);
   if (!options.identity) return;
   logger.line(LogLevel::kInfo, "ready to serve client requests");
   vesper::notify_supervisor("READY=1");
@@ -379,7 +380,7 @@ Ending run_node(vesper::VesperdOptions options, const vesper::ClusterContact& co
        .record = options.record,
        .sources = std::string(vesper::app::core_source_id()),
        .client_tls = tls.clients.get(),
-       .on_ready = [&] { tell_ready(options, logger); },
+       .on_ready = [&] { markers.post([&] { tell_ready(options, logger); }); },
        .on_formed = lacks_markers(options) ? mark : std::function<void(vesper::net::Runtime&)>(),
        .substitute_since = substitute_since(options.data_directory),
        .why_alone = secret.value().why_alone},

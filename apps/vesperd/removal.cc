@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <filesystem>
 #include <set>
 
 #include "apps/vesperd/peer_answers.h"
@@ -86,6 +87,11 @@ void explain_removal(const RemovedMember& member, const VesperdOptions& options,
   // The note only improves the doctor's advice, so a failure does not matter.
   static_cast<void>(net::create_marker(options.data_directory + '/' + storage::kRemovedFile));
   logger.line(net::LogLevel::kError, advice_for(member, options));
+}
+
+void forget_removal(const std::string& directory) {
+  std::error_code ignored;
+  std::filesystem::remove(directory + '/' + storage::kRemovedFile, ignored);
 }
 
 }  // namespace vesper

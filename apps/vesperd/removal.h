@@ -21,5 +21,7 @@ struct RemovedMember {
 // Also leaves a note in the data directory for `vesperctl doctor`.
 void explain_removal(const RemovedMember& member, const VesperdOptions& options,
                      net::Logger& logger);
+// Deletes that note, because the node serves in a cluster after all.
+void forget_removal(const std::string& directory);
 
 }  // namespace vesper

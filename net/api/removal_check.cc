@@ -31,22 +31,25 @@ void RemovalCheck::end_round() {
   const std::string url = runtime_.addresses().line_of(asked);
   if (asked == runtime_.view().id || url.empty()) return;
   ask_at_ = kNever;
-  client_.ask({.url = url, .target = "/members"}, [this, url](const PeerReply& reply) {
+  client_.ask({.url = url, .target = "/members"}, [this, asked, url](const PeerReply& reply) {
     ask_at_ = runtime_.loop().now() + kRemovalCheckPause;
-    if (lacks_leader()) judge(url, reply);
+    if (lacks_leader()) judge(asked, url, reply);
   });
 }
 
-// Two restores of one backup share a cluster id. So the absence of this member proves too little,
-// and a later member must have its address.
-void RemovalCheck::judge(const std::string& url, const PeerReply& reply) {
+// Two restores of one backup share a cluster id. So the list counts only if a later member has this
+// node's address, and the asked member is gone too. Otherwise that member answers in frames, which
+// name its restore. A node that has just been restored waits for the others in any case.
+void RemovalCheck::judge(NodeId asked, const std::string& url, const PeerReply& reply) {
+  if (runtime_.view().last == runtime_.view().base || !runtime_.foreign_callers().empty()) return;
   const auto read = parse_member_list(reply.body);
   if (!read.ok()) return;
   const MemberList& list = read.value();
   const NodeId id = runtime_.view().id;
   const MemberLine* const later = list.find_at(runtime_.addresses().line_of(id));
   if (list.cluster != fmt::format("{:016x}", runtime_.view().cluster.value()) ||
-      !list.is_committed || list.find(id) != nullptr || later == nullptr || later->id < id)
+      !list.is_committed || list.find(id) != nullptr || list.find(asked) != nullptr ||
+      later == nullptr || later->id < id)
     return;
   runtime_.fail(node::removed(id, url + " says that "));
 }

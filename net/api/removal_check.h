@@ -21,7 +21,7 @@ class RemovalCheck : private Reactor::User {
   LoopTime next_deadline() const override { return ask_at_; }
   void on_stop() override {}
   bool lacks_leader() const;
-  void judge(const std::string& url, const PeerReply& reply);
+  void judge(NodeId asked, const std::string& url, const PeerReply& reply);
 
   Runtime& runtime_;
   PeerClient& client_;

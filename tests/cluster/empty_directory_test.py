@@ -179,10 +179,11 @@ def the_doctor_sees_both_sides_of_a_split(programs):
 
 def a_recovery_names_the_newer_snapshot_of_an_unusable_directory(programs):
     with Mounted(programs, 3) as cluster:
-        cluster.start_on_volumes("--snapshot-entries", "10")
+        cluster.start_on_volumes()
         cluster.kill(2)
         for number in range(30):
             cluster.put_until_done(f"key{number}", number)
+        ask(cluster.addresses[0], "POST", "/snapshot")
         wait_until(lambda: cluster.status(0)["snapshot"] > 20, "n0 has a snapshot")
         for node in 0, 1:
             cluster.kill(node)

@@ -109,10 +109,11 @@ class Recovery {
     for (const Found& each : found_) {
       used.push_back(each.node);
       if (members.find(each.node) != nullptr && !is_marked_as_removed(each.path)) continue;
-      fmt::print(stderr,
-                 "vesperctl: warning: the cluster had removed {}, the member of {}. If a later "
-                 "member ran on that machine, its data directory is newer\n",
-                 name_of(each.node), each.path);
+      fmt::print(
+          stderr,
+          "vesperctl: warning: the cluster had removed {}, the member of {}. If a later "
+          "member ran on that machine, make sure that its newer data directory is among these\n",
+          name_of(each.node), each.path);
     }
     if (const std::string newer = node::where_newer_data_may_be(members, used); !newer.empty())
       fmt::print(stderr, "vesperctl: warning: {}\n", newer);

@@ -206,7 +206,8 @@ void Liveness::judge_stops(const World& world) {
                (a != b ||
                 stop->at - faults_.node(a).changed_at > config_.node.raft.election_timeout_min);
       };
-      lineage_groups_.judge_stop(node, *stop, is_explained, is_known);
+      if (!world.is_wiped(node))  // otherwise the process has not run on the known directory
+        lineage_groups_.judge_stop(node, *stop, is_explained, is_known);
       continue;
     }
     lineage_groups_.on_crash(stop->at, node);
