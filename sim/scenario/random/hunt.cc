@@ -71,6 +71,10 @@ std::vector<Selector> draw_lasting_faults(StepChain& chain) {
     chain.on<actions::DiskFull>(everybody()).room = 1024 * chain.between(150, 250);
     return {everybody()};
   }
+  if (has_step<actions::LateMount>(scenario) && chain.percent(15)) {
+    chain.begin(std::max(at, chain.end()));
+    return {mount_beside_dead_member(chain)};
+  }
   if (chain.nodes < 3 || chain.percent(has_step<actions::Clients>(scenario) ? 85 : 50)) return {};
   chain.begin(at);
   chain.await_bootstrap();

@@ -59,6 +59,9 @@ void outgrow_and_wipe(StepChain& chain);
 void replace_lost_members(StepChain& chain, Duration from);
 // The same late volumes without `auto_replace`.
 void mount_volumes_late(StepChain& chain, Duration from);
+// All machines boot with late volumes, except the returned one, which stays down. So no member
+// tells the empty nodes that a cluster exists.
+Selector mount_beside_dead_member(StepChain& chain);
 // A cluster of one grows, as under kubeadm. Then its first machine loses its volume repeatedly.
 // Requires: all faults have ended, because an empty node that nobody reaches rightly bootstraps.
 void replace_first_member(StepChain& chain);

@@ -148,6 +148,15 @@ void mount_volumes_late(StepChain& chain, Duration from) {
   boot_with_late_volumes(chain, chain.nodes);
 }
 
+Selector mount_beside_dead_member(StepChain& chain) {
+  chain.on<actions::Crash>(node_number(0));
+  for (std::uint64_t id = 1; id < chain.nodes; ++id) {
+    chain.on<actions::LateMount>(node_number(id));
+    chain.lasts(chain.percent_of(chain.election, 20, 200));
+  }
+  return node_number(0);
+}
+
 void replace_first_member(StepChain& chain) {
   turn_on_replacement(chain);
   const std::uint64_t machines = grow(chain, 2);
