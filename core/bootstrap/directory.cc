@@ -119,8 +119,9 @@ DirectoryPreparer::Batch DirectoryPreparer::adopt() {
   if (own->initial_cluster.members().size() != initial_size) {
     return Error{
         ErrorCode::kMismatch,
-        fmt::format("the data directory was restored for {} nodes, but the initial cluster "
-                    "has {}: name all members in --initial-cluster",
+        fmt::format("the data directory was restored for {0} nodes, but the initial cluster "
+                    "has {1}: name exactly {0} members in --initial-cluster, or make the "
+                    "directories again with --nodes {1}",
                     initial_size, own->initial_cluster.members().size())};
   }
   const Result<NodeId> id = own->initial_cluster.id_of({own->profile.name, own->peer_urls});

@@ -79,8 +79,11 @@ class Recovery {
     if (!found_.empty() && survivor.identity.cluster != found_[0].cluster) {
       return Error{
           ErrorCode::kMismatch,
-          fmt::format("{} belongs to cluster {:016x}, but {} to cluster {:016x}", found_[0].path,
-                      found_[0].cluster.value(), path, survivor.identity.cluster.value())};
+          fmt::format("{} belongs to cluster {:016x}, but {} to cluster {:016x}. Name the "
+                      "directories of one cluster only. A restored directory has only the writes "
+                      "of its backup, so the cluster from before the restore may have newer data",
+                      found_[0].path, found_[0].cluster.value(), path,
+                      survivor.identity.cluster.value())};
     }
     found_.push_back({path, survivor.identity.node, survivor.last, survivor.damage,
                       survivor.identity.cluster, std::move(directory.value())});

@@ -28,7 +28,8 @@ Finding tls_fails(const NodeStatus& node) {
   return {fmt::format("TLS fails: {} {}.", node.address, node.tls_problem),
           fmt::format("Check the doctor's own --cacert, --cert and --key; vesperctl certs client "
                       "makes a certificate. If those are right, the node needs a new "
-                      "certificate. {}",
+                      "certificate. {} If the node's certificate is from another authority, also "
+                      "copy the new .key and ca.crt.",
                       kRenew)};
 }
 

@@ -43,16 +43,17 @@ Finding explain_silence(const Patient& node, const std::string& leader_at,
                         const std::string& repair) {
   const NodeStatus& now = node.now;
   const auto id = node.member.id.value();
-  const char* const lost =
-      node.is_foreign ? " If that directory is lost, or is the one that was restored or forced, "
-                      : " If the node's data is lost, ";
+  const char* const lost = node.is_foreign
+                               ? " If that directory is lost, or the node already runs on it, "
+                               : " If the node's data is lost, ";
   const std::string replace = leader_at.empty() ? "" : lost + repair;
   if (node.is_foreign) {
     const std::string save =
         node.has_foreign_leader
             ? fmt::format("first: vesperctl backup {} FILE. Then stop", now.address)
             : "keep its data directory. Stop";
-    return {fmt::format("The node at {} belongs to another cluster.", now.address),
+    return {fmt::format("The node at {} belongs to another cluster.",
+                        now.address.empty() ? node.member.address : now.address),
             fmt::format(
                 "{} Clients may have written to that node, so {} that node, and start it with the "
                 "options and the --data-dir of n{}.{}",
