@@ -52,7 +52,8 @@ bool write_page(const sim::Scenario& scenario, const sim::RunResult& known,
   write_aborted = [&] {
     dup2(errors, STDERR_FILENO);
     sim::RunResult aborted = known;
-    if (messages && std::fseek(messages.get(), 0, SEEK_SET) == 0) {
+    const bool names_check = known.detail != kAborted.detail;
+    if (!names_check && messages && std::fseek(messages.get(), 0, SEEK_SET) == 0) {
       aborted.detail += ". " + read_line(messages.get());
     }
     return write_json(file, picture.json(scenario.name, aborted));

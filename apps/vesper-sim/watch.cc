@@ -14,6 +14,7 @@
 #include <new>
 
 #include "sim/check/meanings.h"
+#include "sim/run/failed_check.h"
 
 namespace vesper::app {
 
@@ -67,6 +68,27 @@ const char* text_of_exception() {
   }
 }
 
+// Cuts the text if it is too long, and ends it with a zero.
+template <std::size_t kSize>
+void copy_text(std::string_view text, std::array<char, kSize>& to) {
+  to[text.copy(to.data(), kSize - 1)] = '\0';
+}
+
+// What is known about a failed VESPER_CHECK, as in RunResult. Each text may be empty.
+struct CheckReport {
+  void fill(const FailedCheck& check) {
+    std::snprintf(detail.data(), detail.size(), ": %s at %s:%d", check.condition, check.file,
+                  check.line);
+    copy_text(check.values, found);
+    sim::PlayedRun::explain_failed_check(
+        [this](const std::string& text) { copy_text(text, explanation); });
+  }
+
+  std::array<char, 1'000> detail{};  // without the values, so that it identifies the failure
+  std::array<char, 100> found{};
+  std::array<char, 16'000> explanation{};
+};
+
 std::string describe_end(int wait_status) {
   if (WIFEXITED(wait_status)) {
     return fmt::format("the process exited with status {}; a sanitizer may have printed why",
@@ -110,6 +132,7 @@ struct WatchedProcess::State {
   std::optional<int> returned;
   const Ended* ended = nullptr;  // a constant, which has the same address in the parent
   bool has_thrown = false;       // the message is the exception's
+  CheckReport check;
 };
 
 WatchedProcess::WatchedProcess(const std::function<int(Shared&)>& work) {
@@ -138,8 +161,12 @@ void WatchedProcess::run_child(const std::function<int(Shared&)>& work) {
     _exit(EXIT_FAILURE);
   });
   watch_run(own->shared.last, [](const Ended& why) {
-    own->ended = &why;
+    if (own->ended == nullptr) own->ended = &why;
     _exit(EXIT_FAILURE);
+  });
+  set_check_listener([](const FailedCheck& check) {
+    own->ended = &kAborted;  // first, because explaining a broken state may crash or hang
+    own->check.fill(check);
   });
   // Ends the run before a library can swallow the exception, as a stream does.
   std::set_new_handler([] { report_the_end(kOutOfMemory); });
@@ -177,13 +204,18 @@ sim::RunResult WatchedProcess::failure() const {
   if (ended != nullptr) {
     result.violation = ended->violation;
     result.detail = ended->detail;
-    if (is_undecided(result)) result.detail += kMemoryAdvice;
+    result.detail += is_undecided(result) ? kMemoryAdvice : state_->check.detail.data();
+    result.found = state_->check.found.data();
+    result.explanation = state_->check.explanation.data();
   } else if (state_->has_thrown) {
     result.detail = fmt::format("an exception was not caught: {}", shared().message.data());
   } else {
     result.detail = describe_end(status);
   }
-  if (!is_undecided(result)) result.explanation = sim::rule_line(result.violation);
+  if (!is_undecided(result) && !result.explanation.ends_with('\n')) {
+    const bool is_cut = !result.explanation.empty();
+    result.explanation += is_cut ? "...\n" : sim::rule_line(result.violation);
+  }
   return result;
 }
 

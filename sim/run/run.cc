@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/run/failed_check.h"
 #include "sim/scenario/text.h"
 #include "sim/service/cluster.h"
 
@@ -71,6 +72,7 @@ RunResult Run::run() {
 }
 
 void Run::play(const std::function<bool()>& is_enough) {
+  const PlayedRun played(world_, explainer_, checks_.calls().leases());
   world_.start();
   service_.start_clients();
   script_.start();

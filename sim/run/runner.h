@@ -37,7 +37,7 @@ struct RunResult {
   // An id from sim/check, "expectation", "answer", "step", "final", "strict" or "hang"; or empty.
   std::string violation;
   std::string detail;
-  // For a failed condition: the values that it compared (Condition::values).
+  // For a failed condition: the values that it compared (Condition::values). Likewise for a check.
   std::string found;
   Evidence evidence;        // of a checker
   Instant at;               // of the violation, or the end

@@ -1,6 +1,7 @@
 #include "sim/service/server.h"
 
 #include "sim/service/converter.h"
+#include "sim/world/acting_node.h"
 
 namespace vesper::sim {
 
@@ -32,6 +33,7 @@ void Server::post(Duration delay, Input input) {
   world_.after(delay, [this, life = life_, input = std::move(input)] {
     if (life != life_) return;
     if (world_.is_paused(id_)) return held_.push_back(input);
+    const ActingNode acting(id_);
     input(*service_);
     world_.wake(id_);
   });

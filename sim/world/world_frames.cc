@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/world/acting_node.h"
 #include "sim/world/clone.h"
 #include "sim/world/draws.h"
 #include "sim/world/tamper.h"
@@ -163,6 +164,7 @@ void WorldImpl::on_deliver(const Event& event) {
 }
 
 void WorldImpl::hand_frame(Member& member, const Frame& frame) {
+  const ActingNode acting(member.id);
   if (member.starter) return lose(FrameStep::Kind::kNotRunning, member.id, frame);
   const Member& sender = *members[frame.from.value()];
   if (!sender.has_one_site() && !admits(member, sender.site, sender.roster.own_record()))

@@ -5,6 +5,7 @@
 
 #include "core/storage/small_file.h"
 #include "core/store/command.h"
+#include "sim/world/acting_node.h"
 #include "sim/world/named.h"
 #include "sim/world/world.h"
 
@@ -176,6 +177,7 @@ void WorldImpl::make_node(Member& member, const node::NodeConfig& node_config) {
 }
 
 void WorldImpl::go_on_starting(Member& member) {
+  const ActingNode acting(member.id);
   const std::optional<Result<node::NodeConfig>> started = member.starter->run_turn();
   note_misdeeds(member);
   if (!started) return arm_timer(member);
@@ -218,6 +220,7 @@ void WorldImpl::note_stop(Member& member, const Error& reason) {
 }
 
 void WorldImpl::crash(Member& member, CrashLoss loss, ProcessFault::Kind kind) {
+  const ActingNode acting(member.id);
   tell(ProcessFault{kind, member.id});
   crash_frontend(member);
   for (const std::uint64_t ticket : member.disk.crash(loss)) {
@@ -288,6 +291,7 @@ void WorldImpl::lose_inbox(Member& member) {
 
 // Gives the node one input, without a turn.
 void WorldImpl::feed(Member& member, Member::Input input) {
+  const ActingNode acting(member.id);
   if (member.has_stopped) return;
   if (auto* frame = std::get_if<Member::Frame>(&input)) {
     hand_frame(member, *frame);
@@ -330,6 +334,7 @@ void WorldImpl::note_standing(Member& member) {
 }
 
 void WorldImpl::take_turn(Member& member) {
+  const ActingNode acting(member.id);
   if (now < member.cpu.free_at()) return plan_turn(member);
   member.node->run_turn();
   if (member.starter) return go_on_starting(member);
@@ -423,6 +428,7 @@ void WorldImpl::on_disk_done(const Event& event) {
 }
 
 void WorldImpl::hand_completion(Member& member, storage::DiskDone done) {
+  const ActingNode acting(member.id);
   if (member.starter) return member.starter->on_disk_done(done.status);
   member.cpu.count_input();
   member.node->on_disk_done(std::move(done));

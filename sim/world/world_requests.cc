@@ -1,6 +1,7 @@
 // The part of World that passes requests to nodes, routes the answers, and stops nodes gracefully.
 #include <utility>
 
+#include "sim/world/acting_node.h"
 #include "sim/world/answers.h"
 #include "sim/world/world.h"
 
@@ -14,6 +15,7 @@ constexpr std::uint64_t kOfFrontend = std::uint64_t{1} << 62;
 // --- Requests ---
 
 void WorldImpl::receive(NodeId at, std::function<void()> take) {
+  const ActingNode acting(at);
   Member& asked = member(at);
   if (asked.is_paused) return void(put_in_inbox(asked, std::move(take)));
   take();
@@ -22,6 +24,7 @@ void WorldImpl::receive(NodeId at, std::function<void()> take) {
 
 void WorldImpl::hand_request(NodeId to, RequestId id, const node::Request& request,
                              OperationId operation) {
+  const ActingNode acting(to);
   observers.tell<&WorldObserver::on_request_taken>(now, to, id);
   observers.tell<&WorldObserver::on_submitted>(now, to, id, request, operation);
   member(to).cpu.count_input();

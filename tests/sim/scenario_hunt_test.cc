@@ -203,5 +203,43 @@ TEST_CASE("a run that ends its process fails with its cause and event, and the o
   }
 }
 
+// Fails a check in the first turn that n1 ends after a crash.
+class FailsAfterCrash final : public WorldObserver {
+ public:
+  void on_crash(Instant /*at*/, NodeId /*node*/) override { has_crashed_ = true; }
+  void on_turn_end(Instant /*at*/, const node::Node& node, const SimDisk& /*disk*/) override {
+    if (has_crashed_) VESPER_CHECK(node.config().id != NodeId(1));
+  }
+
+ private:
+  bool has_crashed_ = false;
+};
+
+TEST_CASE("a failed check names its node, its values and the last faults") {
+  const Scenario scenario = parse_scenario(
+                                "version = 1\nname = 'a'\nduration = '5s'\n[[step]]\nat = '3s'\ndo "
+                                "= 'crash'\nnode = 'n2'",
+                                "a")
+                                .value();
+  const auto run = [&](std::size_t /*item*/, app::LastEvent& last) {
+    FailsAfterCrash fails;
+    return run_scenario(scenario, {.observers = {&fails, &last}});
+  };
+  RunResult failed;
+  app::run_jobs({.items = 1}, run, [&](std::size_t /*item*/, const RunResult& result) {
+    failed = result;
+    return true;
+  });
+
+  CAPTURE(failed.explanation);
+  CHECK(failed.violation == "check");
+  CHECK(failed.detail.find("failed: node.config().id != NodeId(1) at ") != std::string::npos);
+  CHECK(failed.detail.find("left") == std::string::npos);
+  CHECK(failed.found == "left = 1, right = 1");
+  CHECK(failed.explanation.starts_with("rule: "));
+  for (const char* part : {"\nnode: n1: ", ", applied ", "\nnodes: ", "\nfaults: crash"})
+    CHECK(failed.explanation.find(part) != std::string::npos);
+}
+
 }  // namespace
 }  // namespace vesper::sim::scenario_hunt_test

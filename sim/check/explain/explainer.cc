@@ -110,4 +110,19 @@ std::string Explainer::explain(std::string_view violation, const World& world,
          sim::explain::lines_of({world, ledger_, chronicle_, refusals_}, leases);
 }
 
+std::string Explainer::explain_faults(const World& world) const {
+  return explain::line_of("faults", explain::last_faults({world, ledger_, chronicle_, refusals_}));
+}
+
+std::string Explainer::explain_acting(NodeId node, const World& world) {
+  if (!world.is_up(node)) return fmt::format("node: {}: down\n", name_of(node));
+  if (world.node(node).raft() == nullptr)
+    return fmt::format("node: {}: starting, or in no cluster yet\n", name_of(node));
+  const node::NodeView& view = world.view(node);
+  return fmt::format(
+      "node: {}: {}, term {}, log {}, durable {}, commit {}, applied {}, snapshot {}\n",
+      name_of(node), node::role_name(view.role), view.term.value(), view.last.value(),
+      view.durable.value(), view.commit.value(), view.applied.value(), view.snapshot.value());
+}
+
 }  // namespace vesper::sim

@@ -20,9 +20,13 @@ class Explainer {
   explicit Explainer(std::size_t machines) : ledger_(machines) {}
 
   Observers observers() { return {&ledger_, &chronicle_, &refusals_}; }
-  // Returns lines of the form "TOPIC: text\n". Call it only between two events of the simulation.
+  // Returns lines of the form "TOPIC: text\n". During an event, a node may be half updated.
   std::string explain(std::string_view violation, const World& world,
                       const LeaseChecker& leases) const;
+  // The line "faults:" alone. It reads no node, so it may be called at any time.
+  std::string explain_faults(const World& world) const;
+  // The line "node:", about the node whose code was running. Reads that node.
+  static std::string explain_acting(NodeId node, const World& world);
 
  private:
   // Explainer needs its own ledger: under `vesper-sim serve`, the checkers' ledger gets no events.
