@@ -57,7 +57,7 @@ sim_check_sources = files(
 sim_cold_sources = files(
   # These run once for a step or a failure.
   'check/explain/consensus.cc', 'check/explain/explainer.cc', 'check/explain/machines.cc', 'check/explain/network.cc',
-  'run/failed_check.cc',
+  'run/failed_check.cc', 'picture/turn_words.cc',
   'check/meanings.cc', 'faults/by_name.cc', 'faults/disasters.cc', 'faults/links.cc', 'faults/nodes.cc',
   'faults/verbs/by_client.cc', 'faults/verbs/clients.cc',
   # These read, draw, shrink and write scenarios.

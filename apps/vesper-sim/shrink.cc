@@ -21,6 +21,7 @@
 #include "apps/vesper-sim/picture.h"
 #include "apps/vesper-sim/progress.h"
 #include "apps/vesper-sim/scenario_files.h"
+#include "apps/vesper-sim/turn_comments.h"
 #include "apps/vesper-sim/verdict_lines.h"
 #include "sim/picture/operation_log.h"
 #include "sim/scenario/parser.h"
@@ -193,7 +194,11 @@ class Shrinking {
     // The text that was written has other line numbers than the original.
     const Result<std::string> text = read_file(job_.file);
     const auto saved = sim::parse_scenario(text.ok() ? text.value() : "", job_.file);
-    if (saved.ok()) small = saved.value();
+    if (saved.ok()) {
+      small = saved.value();
+      const std::string explained = explain_turns(text.value(), small);
+      if (explained != text.value() && !write_file(job_.file, explained)) return kExitBadInput;
+    }
     const auto twice = run_all({small, small}, job_.processes, always, run_explained);
     fmt::print("after:  {}{}{} (of {} smaller ones tried, in {:.1f} s)\n", size_of(small),
                twice.empty() ? "" : deliveries_of(twice[0]), listed_turns_of(small), shrunk.tried,

@@ -2,6 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "sim/picture/operation_log.h"
+#include "sim/picture/turn_words.h"
 #include "sim/scenario/parser.h"
 #include "sim/scenario/serializer.h"
 #include "sim/shrink/shrink.h"
@@ -56,6 +57,36 @@ TEST_CASE("a file that lists all turns has the same operations at the same times
 
   CHECK(count_listed(read, Grain::kClient) == 9);
   CHECK(operations_of(read) == operations_of(random));
+}
+
+TEST_CASE("a comment says what each listed turn does") {
+  const Scenario scenario = with_tables(R"(
+    [[clients]]
+    rate = "10/s"
+    only = [{ client = 0, at = "2s", draw = 1 }, { client = 0, at = "9s", draw = 2 }]
+    [service]
+    writers = 1
+    only = [{ client = 100, at = "3s", draw = 0 }])")
+                                .value();
+  std::vector<TurnDeed> deeds;
+  TurnWords words(scenario, [&](const TurnDeed& deed) { deeds.push_back(deed); });
+  OperationLog log(0);
+  run_scenario(scenario, {.seed = scenario.seed, .observers = {&words, &log}});
+
+  const std::string text = with_turn_comments(serialize_scenario(scenario), scenario, deeds);
+
+  CAPTURE(text);
+  const auto asked_at = [&](std::int64_t seconds) {
+    const auto found = std::ranges::find(log.operations(), Instant() + Duration::seconds(seconds),
+                                         [](const auto& each) { return each.start.at; });
+    REQUIRE(found != log.operations().end());
+    return found->asked.text;
+  };
+  CHECK(text.find("draw = 1 },  # does: " + asked_at(2) + " at n0\n") != std::string::npos);
+  CHECK(text.find("draw = 0 },  # does: " + asked_at(3)) != std::string::npos);
+  CHECK(text.find("draw = 2 },  # does: sends no request\n") != std::string::npos);
+  CHECK(parse_scenario(text, "commented").value() == scenario);
+  CHECK(with_turn_comments(text, scenario, deeds) == text);
 }
 
 TEST_CASE("shrinking leaves only the operations that a failure needs") {
