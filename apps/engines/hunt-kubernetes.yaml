@@ -57,7 +57,7 @@ spec:
             - sh
             - -c
             - |
-              vesper-sim hunt --seeds "$SEEDS" --shard "$JOB_COMPLETION_INDEX/$SHARDS" --out /results/ ||
+              vesper-sim hunt --seeds "$SEEDS" --shard "$JOB_COMPLETION_INDEX/$SHARDS" --out /results/ --jobs 1 ||
                 case $? in 1 | 3) ;; *) exit 2 ;; esac
           resources:
             requests:

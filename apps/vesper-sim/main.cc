@@ -1,6 +1,7 @@
 // vesper-sim: runs scenarios, hunts with random ones, explores small clusters, measures the
 // simulator, replays recordings of nodes, checks histories, serves other programs.
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <functional>
 #include <memory>
 
@@ -11,6 +12,7 @@
 #include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/unit_options.h"
+#include "apps/vesperd/cgroup.h"
 #include "sim/scenario/text.h"
 
 namespace vesper::app {
@@ -21,9 +23,13 @@ using Work = std::function<int()>;
 
 const CLI::Range kSeeds(std::uint64_t{0}, std::uint64_t{INT64_MAX});
 
-void add_jobs(CLI::App& app, std::size_t& jobs,
-              const char* what = "Number of processes that run at the same time") {
-  app.add_option("--jobs", jobs, what)->capture_default_str()->check(CLI::Range(1, 256));
+constexpr int kJobsMost = 256;
+
+CLI::Option& add_jobs(CLI::App& app, std::size_t& jobs,
+                      const char* what = "Number of processes that run at the same time") {
+  return *app.add_option("--jobs", jobs, what)
+              ->capture_default_str()
+              ->check(CLI::Range(1, kJobsMost));
 }
 
 CLI::Option& add_junit(CLI::App& app, std::string& file) {
@@ -85,7 +91,9 @@ void add_hunt(CLI::App& app, Work& work) {
       ->type_name("TIME")
       ->excludes(&seeds);
   add_strict(hunt, command->strict);
-  add_jobs(hunt, command->report.jobs);
+  command->report.jobs = std::clamp<std::uint64_t>(usable_cores(), 1, kJobsMost);
+  add_jobs(hunt, command->report.jobs, "Number of processes (default: one for each usable core)")
+      .default_str("");
   hunt.add_flag("--json", command->report.json, "Prints the last line as JSON");
   add_matrix(hunt, command->report.matrix);
   hunt.add_flag("--stop-at-first", command->stop_at_first,

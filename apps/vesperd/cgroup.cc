@@ -1,9 +1,12 @@
 #include "apps/vesperd/cgroup.h"
 
+#include <sched.h>
+
 #include <algorithm>
 #include <fstream>
 #include <iterator>
 #include <sstream>
+#include <thread>
 #include <vector>
 
 namespace vesper {
@@ -86,6 +89,14 @@ std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root) {
 
 std::optional<std::uint64_t> cgroup_cpu_limit(const std::string& root) {
   return least_limit(root, "cpu", cpu_limit_in);
+}
+
+std::uint64_t usable_cores() {
+  cpu_set_t allowed;
+  const std::uint64_t cores = ::sched_getaffinity(0, sizeof allowed, &allowed) == 0
+                                  ? static_cast<unsigned>(CPU_COUNT(&allowed))
+                                  : std::thread::hardware_concurrency();
+  return std::min(cores, cgroup_cpu_limit().value_or(cores));
 }
 
 }  // namespace vesper

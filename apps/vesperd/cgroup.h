@@ -12,5 +12,8 @@ namespace vesper {
 std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root = "");
 // The CPU quota in cores, rounded down.
 std::optional<std::uint64_t> cgroup_cpu_limit(const std::string& root = "");
+// How many cores this process may use, according to its CPU affinity and that quota. It is 0 if the
+// quota is less than one core.
+std::uint64_t usable_cores();
 
 }  // namespace vesper

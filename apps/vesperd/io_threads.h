@@ -1,24 +1,11 @@
 // Chooses the default of --io-threads.
 #pragma once
 
-#include <sched.h>
-
 #include <algorithm>
-#include <thread>
-
-#include "apps/vesperd/cgroup.h"
+#include <cstddef>
+#include <cstdint>
 
 namespace vesper {
-
-// Returns how many cores this process may use, according to its CPU affinity and its cgroup's
-// quota.
-inline std::uint64_t usable_cores() {
-  cpu_set_t allowed;
-  const std::uint64_t cores = ::sched_getaffinity(0, sizeof allowed, &allowed) == 0
-                                  ? static_cast<unsigned>(CPU_COUNT(&allowed))
-                                  : std::thread::hardware_concurrency();
-  return std::min(cores, cgroup_cpu_limit().value_or(cores));
-}
 
 // I/O threads get at most half of the cores, which leaves the rest to the event loop, the disk's
 // threads and the kernel. On one or two cores, an I/O thread would only compete with the event

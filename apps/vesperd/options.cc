@@ -12,6 +12,7 @@
 #include "apps/typed_address.h"
 #include "apps/version.h"
 #include "apps/vesperd/allocator.h"
+#include "apps/vesperd/cgroup.h"
 #include "apps/vesperd/etcd/adapter.h"
 #include "apps/vesperd/etcd/auth_token.h"
 #include "apps/vesperd/etcd/invocation.h"

@@ -37,6 +37,12 @@ def children_of(process):
     return pathlib.Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()
 
 
+def has_cpu_quota():
+    root = pathlib.Path("/sys/fs/cgroup")
+    files = [*root.rglob("cpu.max"), *root.rglob("cpu.cfs_quota_us")]
+    return any(file.read_text().split()[0] not in ("max", "-1") for file in files)
+
+
 def catches_signals(process):
     status = pathlib.Path(f"/proc/{process.pid}/status").read_text()
     return int(re.search(r"SigCgt:\s*(\w+)", status)[1], 16) >> (signal.SIGTERM - 1) & 1
@@ -253,6 +259,19 @@ class Files(Case):
                 cases = self.junit()
                 self.assertEqual((cases["serve seed 1: one"] == "failure", cases["serve seed 1: two"]),
                                  ("post fail" in script, expected))
+
+
+class Jobs(Case):
+    def test_a_hunt_has_one_worker_for_each_core_that_it_may_use(self):
+        allowed = sorted(os.sched_getaffinity(0))
+        self.addCleanup(os.sched_setaffinity, 0, allowed)
+        for cores in allowed[:1], allowed[:2]:
+            os.sched_setaffinity(0, cores)
+            hunt = self.start("hunt", "bad.toml", "endless.toml", "--seeds", "1..4")
+            self.read_until(hunt, "FAIL")  # all workers start before the first result is printed
+            workers = len(children_of(hunt))
+            self.interrupt(hunt, 1)
+            self.assertIn(workers, (1,) if len(cores) == 1 else (1, 2) if has_cpu_quota() else (2,))
 
 
 class Hints(Case):
