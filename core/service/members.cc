@@ -14,12 +14,14 @@ class MembersHandler : public ClusterHandler {
   void list(const Step& then) {
     ask<node::MembersListed>(node::ListMembers(), [this, then](const node::MembersListed& seen) {
       members_ = seen->configuration.members();
+      are_committed_ = seen->is_committed;
       for (raft::Member& each : members_) each.address = context_.peers.address_of(each);
       then();
     });
   }
 
   std::vector<raft::Member> members_;
+  bool are_committed_ = false;
 };
 
 class ListMembersHandler final : public MembersHandler {
@@ -82,7 +84,9 @@ class ChangeMembersHandler final : public MembersHandler {
   void begin(UpdateMember& update) {
     raft::Member* const member = find(update.id);
     if (member == nullptr || !take_address(update.address, update.id)) return;
-    if (raft::joined(member->peer_urls()) == update.address) return reply(0, MemberList{members_});
+    // An election may undo an uncommitted address, so the leader must decide on that.
+    if (are_committed_ && raft::joined(member->peer_urls()) == update.address)
+      return reply(0, MemberList{members_});
     member->set_peer_urls(raft::split_urls(update.address));
     change(node::MoveMember{update.id, update.address});
   }

@@ -43,7 +43,7 @@ struct LoneService final : node::Clock, WallClock, Cryptography, PasswordHasher,
   const raft::Raft* raft() const override { return nullptr; }
   ClusterVersion version() const override { return kNewestVersion; }
   std::string address_of(const raft::Member& member) const override { return member.address; }
-  Result<std::string> normalize(std::string_view) const override { return Error(); }
+  Result<std::string> normalize(std::string_view url) const override { return std::string(url); }
   RequestId relay(NodeId, const node::Request& change, const Authorization&) override {
     return submit(change);
   }
@@ -98,6 +98,27 @@ TEST_CASE("at its deadline a write is cancelled, and its end tells whether it ma
     CHECK(seen.ending.value().effect == Effect::kPossible);
   }
   CHECK(seen.ending.value().error == deadline_exceeded());
+}
+
+TEST_CASE("an update that a member already shows succeeds only if that is committed") {
+  LoneService lone;
+  Seen seen;
+  lone.open(seen, UpdateMember{NodeId(1), "moved"});
+  lone.answer(1, node::Called{std::make_shared<kv::Outcome>()});  // the read barrier
+  REQUIRE(is_any_of<node::ListMembers>(lone.asked.back()));
+  auto listed = std::make_shared<node::MembersView>();
+  listed->configuration = raft::Configuration::of_founders({Incarnation(1), Incarnation(2)});
+  listed->configuration.fill_addresses({"first", "moved"});
+  SUBCASE("it is") {
+    listed->is_committed = true;
+    lone.answer(lone.asked.size(), node::MembersListed(listed));
+    CHECK(seen.replies.size() == 1);
+  }
+  SUBCASE("an election may undo it") {
+    lone.answer(lone.asked.size(), node::MembersListed(listed));
+    CHECK(seen.replies.empty());
+    CHECK(is_any_of<node::MoveMember>(lone.asked.back()));
+  }
 }
 
 // The service of an unproven follower: one that has not completed a linearizable read yet

@@ -24,8 +24,11 @@ class MembersJudge final : public Judge {
     const raft::Configuration& now = facts_.world.members();
     // The committed membership must show the change, unless another call has changed the membership
     // meanwhile, or this call had nothing to change.
-    expect(shows_change(now.members(), *said) || now != before_ ||
-               has_answer_of<node::MembersListed>(),
+    const auto is_committed_list = [](const Exchange& each) {
+      const auto* seen = std::get_if<node::MembersListed>(&each.answer);
+      return seen != nullptr && (*seen)->is_committed;
+    };
+    expect(shows_change(now.members(), *said) || now != before_ || has_answer(is_committed_list),
            reply, "but the change is not committed");
     const auto* add = call_.as<service::AddMember>();
     const raft::Member* const added = add ? now.find(said->members.back().id) : nullptr;
