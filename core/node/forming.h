@@ -77,6 +77,8 @@ class Forming {
   // True: the frame of a cluster, for any id, was handled or is to be dropped.
   bool is_overheard(const Frame& frame);
   bool was_called() const { return was_called_; }
+  // Whether the node's incarnation is durable.
+  bool is_stored() const { return is_stored_; }
   void on_frame(const Frame& frame);
   void on_disk_done(const Status& status);
   void run_turn(Instant now);

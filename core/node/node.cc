@@ -352,6 +352,8 @@ void Node::stop_for_good(const std::string& why) {
 }
 
 void Node::send_frame(NodeId to, FrameBody body) {
+  // The receiver may bind this node's id to the incarnation in the frame, for good.
+  VESPER_CHECK(identity_.formed() || forming_.is_stored());
   scratch_.clear();
   const bool is_plain = !running_ || std::holds_alternative<Form>(body);
   encode_frame({.cluster = is_plain ? identity_.cluster : running_->replication().frame_cluster(),

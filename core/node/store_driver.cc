@@ -292,7 +292,7 @@ void StoreDriver::apply_slice() {
 // Returns false if the entry is not fully applied yet: `work` is used up, the entry waits for a
 // sweep, a backup or memory, or the entry is unreadable.
 bool StoreDriver::apply(const raft::Entry& entry, kv::Work& work) {
-  VESPER_CHECK(entry.index() == applied_.next());
+  VESPER_CHECK(entry.index() == applied_.next() && entry.index() <= raft_.commit());
   const auto& [origin, lease, compacts, began_at] = machine_.last_call();
   if (!machine_.is_busy() && !machine_.is_settled() &&
       (replication_.is_snapshot_postponed() || !machine_.may_begin(entry.payload()))) {

@@ -72,6 +72,7 @@ void Raft::start_pre_vote() {
 // Paper section 5.2: "a follower increments its current term and transitions to candidate state".
 // Its own vote counts, and its requests are sent, once term and vote are durable (see persisted).
 void Raft::start_election(Cause cause) {
+  VESPER_CHECK(!doubt_);
   durability_.set_hard_state({term().next(), config_.id});
   role_ = Candidate{.pre_vote = false, .granted = {}, .refused = {}};
   heard_from_leader_.reset();

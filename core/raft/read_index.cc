@@ -125,6 +125,7 @@ void Raft::grant_confirmed_reads() {
     if (read.round > confirmed && !is_confirmed(read.round)) return;
     confirmed = read.round;
     leader.reads.pop_front();
+    VESPER_CHECK(leader.first_of_term <= read.index && read.index <= commit_);
     if (read.asker) {
       send_now(*read.asker, term(),
                ReadIndexReply{.granted = true, .batch = read.batch, .index = read.index});

@@ -210,6 +210,8 @@ void Raft::advance_commit() {
 
 void Raft::commit_to(Index index) {
   VESPER_CHECK(index <= log_.last_index());
+  // A later leader may replace an entry of an earlier term, however many copies it has.
+  VESPER_CHECK(!is_leader() || index <= commit_ || log_.term_at(index) == term());
   commit_ = std::max(commit_, index);
   snapshots_.drop_up_to(commit_);
 }

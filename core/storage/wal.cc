@@ -340,6 +340,7 @@ void Wal::flush() {
 void Wal::submit_group(DiskBatch batch) {
   batch.lane = DiskLane::kLog;
   batch.ticket = ++last_ticket_;
+  VESPER_CHECK(groups_.front().format <= identity_.format);
   Group group = std::move(groups_.front());
   groups_.pop_front();
   seal({.place = {at_.segment, at_.sequence},

@@ -193,13 +193,23 @@ void Membership::follow_change() {
   const raft::Raft& raft = in_.raft;
   if (!raft.log().contains(change_.begins)) {
     // Another leader's entry replaced it. Until that entry is committed, ours may still come back.
-    if (raft.commit() >= change_.begins.index) in_.waiters.end(Pending::kChange, Rejected());
+    if (raft.commit() >= change_.begins.index) answer_change(Rejected());
     return;
   }
   const Index latest = raft.configurations().latest_index();
   if (change_.begins.index > raft.commit() || latest > raft.commit()) return;
   if (raft.configuration().is_joint()) return;
-  in_.waiters.end(Pending::kChange, MembersChanged{change_.added});
+  answer_change(MembersChanged{change_.added});
+}
+
+// Tells the operator for certain whether the change was made. Only a commit settles that.
+void Membership::answer_change(Answer verdict) {
+  const raft::Raft& raft = in_.raft;
+  const bool is_made = is_any_of<MembersChanged>(verdict);
+  VESPER_CHECK(change_.begins.index <= raft.commit());
+  VESPER_CHECK(is_made == raft.log().contains(change_.begins));
+  VESPER_CHECK(!is_made || !raft.configurations().at(raft.commit()).is_joint());
+  in_.waiters.end(Pending::kChange, std::move(verdict));
 }
 
 void Membership::publish_profiles(Instant now) {

@@ -106,6 +106,7 @@ class Membership {
                     std::optional<Instant> arrived = std::nullopt);
   void confirm(raft::Configuration::Change change, std::optional<RequestId> request);
   void follow_change();
+  void answer_change(Answer verdict);
   void follow_configuration();
   void meet_members();
   const raft::Configuration& committed_members() const;
