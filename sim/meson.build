@@ -52,6 +52,7 @@ sim_check_sources = files(
   'check/node/admission.cc', 'check/node/answers.cc', 'check/node/backups.cc', 'check/node/checker.cc',
   'check/node/compaction.cc', 'check/node/disk.cc', 'check/node/facts.cc', 'check/node/forwarding.cc',
   'check/node/health.cc', 'check/node/leases.cc', 'check/node/memory.cc', 'check/node/snapshots.cc',
+  'check/node/ballots.cc', 'check/node/promises.cc', 'check/node/records.cc',
   'check/node/replicas.cc', 'check/node/upkeep.cc', 'check/node/verifier.cc', 'check/node/versions.cc',
 )
 sim_cold_sources = files(

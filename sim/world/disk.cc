@@ -91,6 +91,21 @@ std::vector<storage::FileInfo> SimDisk::files() const {
   return files;
 }
 
+std::vector<std::string> SimDisk::unsynced_files() const {
+  std::vector<std::string> unsynced;
+  for (const NameChange& change : name_changes_) {
+    if (!change.added.empty()) unsynced.push_back(change.added);
+    if (!change.removed.empty()) unsynced.push_back(change.removed);
+  }
+  for (const auto& [number, file] : files_) {
+    if (file.unsynced.empty()) continue;
+    for (const auto& [name, named] : names_) {
+      if (named == number) unsynced.push_back(name);
+    }
+  }
+  return unsynced;
+}
+
 Result<SharedBytes> SimDisk::read(const std::string& name) {
   return read_range(name, {0, SIZE_MAX});
 }

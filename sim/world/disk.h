@@ -78,6 +78,8 @@ class SimDisk final : public storage::Disk {
                               storage::FileRange range = {0, SIZE_MAX}) const;
   std::vector<storage::FileInfo> files() const;
   bool has_file(const std::string& name) const { return names_.contains(name); }
+  // The files whose creation, contents, renaming or removal a crash could still undo.
+  std::vector<std::string> unsynced_files() const;
   bool is_idle() const { return lanes_[0].batches.empty() && lanes_[1].batches.empty(); }
   bool is_idle(storage::DiskLane of) const { return lanes_[index(of)].batches.empty(); }
   void set_config(const DiskSpec& config);

@@ -17,6 +17,15 @@ namespace {
 // Acknowledgements of older rounds are ignored.
 constexpr std::size_t kRoundsKept = 4096;
 
+bool needs_confirmed_leader(const node::Request& request) {
+  if (const auto* snapshot = std::get_if<node::MakeSnapshot>(&request)) return !snapshot->is_local;
+  const auto* call = std::get_if<node::Call>(&request);
+  if (call == nullptr) return node::is_any_of<node::KeepAlive>(request);
+  kv::Operation operation;
+  return !kv::decode_operation(as_bytes(call->operation), operation, RequestLimits::widest()) &&
+         kv::access_of(operation) == kv::Access::kRead;
+}
+
 }  // namespace
 
 // --- What nodes do ---
@@ -92,17 +101,48 @@ void ReadChecker::on_answer(Instant at, OperationId id, const node::Answer& answ
   const bool is_read = get.is_get && is_done(answer);
   end(id);
   if (!is_read) return;
-  if (is_confirmed(at, get.node, get)) return;
+  const std::optional<NodeId> leader = unconfirmed_leader(at, get);
+  if (!leader) return;
+  violations_.set_now(at);
+  violations_.report("read-confirmed", why_unconfirmed(id, get, *leader),
+                     {.nodes = {get.node}, .operations = {id}});
+}
+
+void ReadChecker::on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
+                               OperationId /*operation*/) {
+  if (needs_confirmed_leader(request))
+    nodes_[node.value()].requests[id] = {.node = node, .invoked = at, .newest = newest_};
+}
+
+void ReadChecker::on_request_answered(Instant at, NodeId node, RequestId id,
+                                      const node::Answer& answer) {
+  const auto asked = nodes_[node.value()].requests.extract(id);
+  if (!asked || !node::is_any_of<node::Called, node::SnapshotPromised, node::LeaseTime>(answer))
+    return;
+  if (!unconfirmed_leader(at, asked.mapped())) return;
+  // A member passes a keep-alive on instead of asking for a read index, so any leader will do.
+  const bool is_keep_alive = node::is_any_of<node::LeaseTime>(answer);
+  for (std::uint32_t other = 0; is_keep_alive && other < nodes_.size(); ++other) {
+    if (is_confirmed(at, NodeId(other), asked.mapped())) return;
+  }
+  violations_.set_now(at);
+  violations_.report(
+      "read-confirmed",
+      fmt::format("{} answers a {}, but no majority has confirmed the leader since it arrived",
+                  name_of(node), is_keep_alive ? "keep-alive" : "read"),
+      {.nodes = {node}, .witnesses = {{id, "gets an unconfirmed answer"}}});
+}
+
+std::optional<NodeId> ReadChecker::unconfirmed_leader(Instant at, const Asked& get) {
+  if (is_confirmed(at, get.node, get)) return std::nullopt;
   const Node& node = nodes_[get.node.value()];
   NodeId leader = get.node;
   for (std::uint32_t other = 0; other < nodes_.size(); ++other) {
     if (node.asked_at[other] < get.invoked) continue;
     leader = NodeId(other);
-    if (is_confirmed(at, leader, get)) return;
+    if (is_confirmed(at, leader, get)) return std::nullopt;
   }
-  violations_.set_now(at);
-  violations_.report("read-confirmed", why_unconfirmed(id, get, leader),
-                     {.nodes = {get.node}, .operations = {id}});
+  return leader;
 }
 
 // `leader` is the node that answered, or the one that it asked for a read index.

@@ -5,10 +5,12 @@
 //                   heartbeats after the get was invoked, and a quorum has acknowledged that round
 //                   or a later one (dissertation section 6.4); or leases are on, and no leader of a
 //                   later term had been elected when the get was invoked (6.4.1)
+// The same holds for a linearizable Call or MakeSnapshot, and for the answer to a KeepAlive.
 // An acknowledgement counts when it is sent: the leader may receive it at any time after that.
 #pragma once
 
 #include <deque>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -36,20 +38,13 @@ class ReadChecker final : public Checker {
   void on_invoke(Instant at, const Operation& operation) override;
   void on_answer(Instant at, OperationId id, const node::Answer& answer) override;
   void on_give_up(Instant, OperationId id) override { end(id); }
+  void on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
+                    OperationId operation) override;
+  void on_request_answered(Instant at, NodeId node, RequestId id,
+                           const node::Answer& answer) override;
+  void on_crash(Instant /*at*/, NodeId node) override { nodes_[node.value()].requests.clear(); }
 
  private:
-  struct Node {
-    raft::Configuration configuration;
-    // As a leader.
-    Term term;
-    Round first_round;  // the first one in round_sent_at
-    std::deque<Instant> round_sent_at;
-    std::vector<Instant> acked;  // by member: when its newest acknowledged round was sent
-    Instant confirmed;           // the highest such time for a quorum, in any term
-    // When it last asked each other node for its read index.
-    std::vector<Instant> asked_at;
-    std::optional<raft::ReadIndexRequest> last_request;
-  };
   struct Elected {
     NodeId leader;
     Term term;
@@ -62,10 +57,25 @@ class ReadChecker final : public Checker {
     bool is_get = false;
     bool is_over = false;
   };
+  struct Node {
+    raft::Configuration configuration;
+    // As a leader.
+    Term term;
+    Round first_round;  // the first one in round_sent_at
+    std::deque<Instant> round_sent_at;
+    std::vector<Instant> acked;  // by member: when its newest acknowledged round was sent
+    Instant confirmed;           // the highest such time for a quorum, in any term
+    // When it last asked each other node for its read index.
+    std::vector<Instant> asked_at;
+    std::optional<raft::ReadIndexRequest> last_request;
+    std::map<RequestId, Asked> requests;  // open ones that need a confirmed leader, except gets
+  };
   void note_round(Instant at, Node& leader, const raft::Message& message, Round round);
   void note_acknowledgement(Instant at, const raft::Message& message, Round round);
   void confirm(Instant at, NodeId leader);
   bool is_confirmed(Instant at, NodeId leader, const Asked& get);
+  // Nullopt if the read is confirmed. Otherwise the leader on which the node has relied.
+  std::optional<NodeId> unconfirmed_leader(Instant at, const Asked& get);
   std::string why_unconfirmed(OperationId id, const Asked& get, NodeId leader) const;
   void end(OperationId id);
 

@@ -4,8 +4,11 @@
 //   wakeup          a message that waits for a batch leaves within 20 ms
 #include "sim/check/node/checker.h"
 
+#include "sim/check/node/ballots.h"
 #include "sim/check/node/facts.h"
 #include "sim/check/node/leases.h"
+#include "sim/check/node/promises.h"
+#include "sim/check/node/records.h"
 #include "sim/check/node/replicas.h"
 #include "sim/check/node/verifier.h"
 
@@ -23,11 +26,17 @@ bool is_raft_frame(ByteView frame, ClusterId cluster) {
 class NodeDispatcher final : public NodeChecker {
  public:
   explicit NodeDispatcher(std::size_t nodes)
-      : lives_(nodes), directories_(nodes), verifier_(nodes) {}
+      : lives_(nodes), directories_(nodes), fences_(nodes), verifier_(nodes) {}
 
   Observers observers() override { return {this, &verifier_}; }
 
-  void on_crash(Instant /*at*/, NodeId node) override { lives_[node.value()].reset(); }
+  void on_opened(Instant /*at*/, const node::Node& node) override {
+    commits_.on_opened(node.view());
+  }
+  void on_crash(Instant /*at*/, NodeId node) override {
+    const std::unique_ptr<Life> life = std::move(lives_[node.value()]);
+    fences_[node.value()] = life ? life->records->certain_fence() : std::nullopt;
+  }
   void on_wipe(Instant at, NodeId node) override { on_damage(at, node); }
   void on_altered(Instant at, NodeId node) override { on_damage(at, node); }
   void on_damage(Instant /*at*/, NodeId node) override {
@@ -77,9 +86,13 @@ class NodeDispatcher final : public NodeChecker {
     for (const auto& each : life->invariants) each->on_answer(asked, answer);
   }
 
-  void on_send(Instant /*at*/, const node::NodeView& view,
-               const raft::Message& /*message*/) override {
-    if (const auto& life = lives_[view.id.value()]) ++life->batched_messages;
+  void on_send(Instant at, const node::NodeView& view, const raft::Message& message) override {
+    violations_.set_now(at);
+    ballots_.on_send(message);
+    if (const auto& life = lives_[view.id.value()]) {
+      ++life->batched_messages;
+      life->records->on_send(message);
+    }
   }
 
   void on_frame(Instant at, const FrameStep& step) override {
@@ -104,10 +117,14 @@ class NodeDispatcher final : public NodeChecker {
 
   void on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) override {
     highest_commit_ = std::max(highest_commit_, view.commit);
+    violations_.set_now(at);
+    commits_.on_ready(view, violations_);
+    if (const auto& known = lives_[view.id.value()]) known->committed.note_members(known->raft);
     if (ready.write == WriteId() && ready.chunks_received.empty()) return;
     Life* const life = enter(at, view.id);
     if (life == nullptr) return;
     life->idle_writes = 0;
+    ballots_.on_ready(*life, ready);
     if (view.role == node::Role::kLeader && !ready.entries.empty()) {
       for (const raft::Entry& entry : ready.entries) {
         if (entry.term() == view.term) tell_proposed(*life, entry);
@@ -125,6 +142,7 @@ class NodeDispatcher final : public NodeChecker {
     constexpr int kIdleWritesMax = 8;
     Life* const life = enter(at, view.id);
     if (life == nullptr) return;
+    life->records->on_log_submitted();
     const std::pair state(view.commit, last);
     const bool has_work = view.durable < view.last || view.doubt || view.disk_full;
     if (std::exchange(life->written, state) != state || has_work) life->idle_writes = 0;
@@ -135,6 +153,10 @@ class NodeDispatcher final : public NodeChecker {
       life->idle_writes = 0;
     life->require(++life->idle_writes <= kIdleWritesMax, "needless-write",
                   "keeps writing its WAL, although nothing changes");
+  }
+
+  void on_log_durable(Instant /*at*/, NodeId node, std::uint64_t ticket) override {
+    if (const auto& life = lives_[node.value()]) life->records->on_log_durable(ticket);
   }
 
   void on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
@@ -155,6 +177,11 @@ class NodeDispatcher final : public NodeChecker {
   }
 
   void on_node_event(Instant at, const node::NodeEvent& event) override {
+    if (const auto& last = lives_[event.view.id.value()];
+        last && is_any_of<node::Stopped>(event.body)) {
+      violations_.set_now(at);
+      judge_stop(*last, last->committed);
+    }
     Life* const life = enter(at, event.view.id);
     if (life == nullptr) return;
     for (const auto& each : life->invariants) each->on_event(event);
@@ -165,6 +192,7 @@ class NodeDispatcher final : public NodeChecker {
     if (!lives_[node.config().id.value()]) begin_life(node, disk);
     Life& life = *enter(at, node.config().id);
     life.last_turn = life.now();
+    commits_.on_turn_end(life);
     Index& highest = life.directory.highest_entry;
     highest = std::max(highest, life.raft.log().last_index());
     life.require(life.batched_messages == 0 ||
@@ -180,7 +208,10 @@ class NodeDispatcher final : public NodeChecker {
 
  private:
   struct Life : NodeFacts {
-    explicit Life(NodeFacts facts) : NodeFacts(std::move(facts)) {}
+    Life(NodeFacts facts, CommitLedgers& ledgers)
+        : NodeFacts(std::move(facts)), committed(ledgers.of(cluster)) {}
+    CommitLedger& committed;
+    RecordInvariants* records = nullptr;  // one of `invariants`
 
     std::vector<std::unique_ptr<NodeInvariants>> invariants;
     Instant next_sample;
@@ -193,13 +224,19 @@ class NodeDispatcher final : public NodeChecker {
   void begin_life(const node::Node& node, const SimDisk& disk) {
     const std::size_t id = node.config().id.value();
     lives_[id] = std::make_unique<Life>(NodeFacts{node, disk, directories_[id], highest_format_,
-                                                  highest_commit_, violations_, marks_});
+                                                  highest_commit_, violations_, marks_},
+                                        commits_);
     for (const auto make :
          {admission_invariants, answer_invariants, backup_invariants, compaction_invariants,
           disk_invariants, forwarding_invariants, health_invariants, memory_invariants,
           snapshot_invariants, upkeep_invariants, version_invariants})
       lives_[id]->invariants.push_back(make(*lives_[id]));
     lives_[id]->invariants.push_back(lease_invariants(*lives_[id], leases_));
+    Life& life = *lives_[id];
+    life.invariants.push_back(promise_invariants(life, life.committed));
+    auto records = std::make_unique<RecordInvariants>(life, std::move(fences_[id]));
+    life.records = records.get();
+    life.invariants.push_back(std::move(records));
   }
 
   // Prepares the node's facts for an event. Returns nullptr if the node does not run as a member.
@@ -224,9 +261,12 @@ class NodeDispatcher final : public NodeChecker {
 
   std::vector<std::unique_ptr<Life>> lives_;
   std::vector<DirectoryFacts> directories_;
+  std::vector<std::optional<RecordInvariants::Fence>> fences_;  // that the last crashes have left
   ClusterVersion highest_format_;
   Index highest_commit_;
   LeaseLedger leases_;
+  CommitLedgers commits_;
+  Ballots ballots_;
   Replicas replicas_;
   Verifier verifier_;
 };

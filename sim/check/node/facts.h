@@ -48,6 +48,9 @@ struct DirectoryFacts {
   Index highest_entry;
   // After a restart, the node must serve the state at this index without a quorum.
   std::optional<Index> fence;
+  // The highest entry that the node has applied with the directory `incarnation`.
+  Index applied;
+  Incarnation incarnation;
 };
 
 struct NodeFacts {

@@ -19,6 +19,11 @@ class LeaseInvariants final : public NodeInvariants {
     Round round;                                      // the heartbeat round at the last sample
     Index last;                                       // the log's last index at the last sample
     std::map<kv::Revision, Instant> checkpointed_at;  // by kv::Lease::serial
+    std::map<kv::Revision, Instant> promised_until;   // the same
+    std::set<kv::Revision> ended;                     // serials whose end is in the log
+    std::map<Index, kv::LeaseCheckpoint> unapplied;
+    // The keep-alives that members have passed on, by member and batch.
+    std::map<std::pair<NodeId, std::uint64_t>, std::vector<node::KeepAlive>> questions;
   };
 
   const kv::Store& store() const { return facts_.machine.store(); }
@@ -30,19 +35,69 @@ class LeaseInvariants final : public NodeInvariants {
   void on_request(OpenRequest& asked) override {
     touch(std::get_if<node::KeepAlive>(&asked.request));
   }
-  void on_answer(const OpenRequest& asked, const node::Answer& /*answer*/) override {
-    touch(std::get_if<node::KeepAlive>(&asked.request));
+  void on_answer(const OpenRequest& asked, const node::Answer& answer) override {
+    const auto* keep_alive = std::get_if<node::KeepAlive>(&asked.request);
+    touch(keep_alive);
+    // After a change of leader, the answer may be an earlier leader's.
+    const auto* time = std::get_if<node::LeaseTime>(&answer);
+    if (time != nullptr && leads() && asked.epoch == facts_.epoch)
+      judge_promise(keep_alive->lease, *time);
   }
   void on_received(const node::Frame& frame) override {
     if (const auto* request = std::get_if<node::LeaseRequest>(&frame.body)) {
       for (const node::KeepAlive& each : request->questions) touch(&each);
+      if (leads()) leadership_.questions[{frame.from, request->batch}] = request->questions;
     }
+  }
+
+  void on_sent(const node::Frame& frame) override {
+    const auto* reply = std::get_if<node::LeaseReply>(&frame.body);
+    if (reply == nullptr || !leads()) return;
+    const auto asked = leadership_.questions.extract({frame.to, reply->batch});
+    if (!asked || asked.mapped().size() != reply->times.size()) return;
+    for (std::size_t i = 0; i < reply->times.size(); ++i) {
+      if (const auto& time = reply->times[i]) judge_promise(asked.mapped()[i].lease, *time);
+    }
+  }
+
+  // The next leader may begin with any part of this leader's unapplied entries. It gives a lease
+  // the time from the stored lease clock to the stored deadline.
+  void judge_promise(kv::LeaseId id, node::LeaseTime time) {
+    constexpr std::int64_t kLongestSeconds = 1'000'000;  // avoids an overflow
+    const auto lease = store().lease(id);
+    if (!lease || time.left == 0) return;
+    const Duration left = Duration::seconds(std::min(time.left, kLongestSeconds));
+    Instant& until = leadership_.promised_until[lease->serial];
+    until = std::max(until, facts_.last_turn + left);
+    Duration clock = store().lease_clock();
+    Duration deadline = lease->deadline;
+    const auto is_kept = [&] { return deadline == Duration() || deadline - clock >= left; };
+    bool holds = is_kept() && !leadership_.ended.contains(lease->serial);
+    for (const auto& [index, checkpoint] : leadership_.unapplied) {
+      clock = std::max(clock, checkpoint.clock);
+      for (const kv::LeaseDeadline& each : checkpoint.deadlines) {
+        if (each.serial == lease->serial) deadline = each.at;
+      }
+      holds = holds && is_kept();
+    }
+    facts_.require(holds, "lease-time",
+                   "promises lease {} another {} s, but the next leader could end it earlier", id,
+                   time.left);
+  }
+
+  // The leader has appended an entry by which the lease ends after `left`.
+  void judge_end(kv::LeaseId id, kv::Revision serial, Duration left) const {
+    const auto promised = leadership_.promised_until.find(serial);
+    if (promised == leadership_.promised_until.end()) return;
+    facts_.require(promised->second - facts_.now() <= left, "lease-time",
+                   "appends an end for lease {} before the time that it has promised", id);
   }
 
   void on_applied(const raft::Entry& entry, kv::Verdict /*verdict*/) override {
     if (facts_.raft.is_leader() && entry.term() == facts_.raft.term() && !leads())
       leadership_ = {
           .term = entry.term(), .began = facts_.last_turn, .clock = store().lease_clock()};
+    leadership_.unapplied.erase(entry.index());
   }
 
   void on_proposed(const raft::Entry& entry, const kv::DecodedCall* call) override {
@@ -52,6 +107,10 @@ class LeaseInvariants final : public NodeInvariants {
       if (lease && lease->deadline != Duration() &&
           !leadership_.checkpointed_at.contains(lease->serial))
         facts_.marks.hit("lease ended at an inherited deadline");
+      if (end != nullptr) {
+        judge_end(end->lease, end->serial, {});
+        leadership_.ended.insert(end->serial);
+      }
     }
     const auto checkpoint = kv::decode_lease_checkpoint(entry.payload());
     if (entry.kind() != raft::EntryKind::kCommand || !checkpoint) return;
@@ -64,7 +123,11 @@ class LeaseInvariants final : public NodeInvariants {
     facts_.require(
         !checkpoint->deadlines.empty() || std::ranges::any_of(store().all_leases(), has_deadline),
         "needless-entry", "stores the lease clock, although no lease has a deadline");
-    for (const kv::LeaseDeadline& each : checkpoint->deadlines) judge(each);
+    for (const kv::LeaseDeadline& each : checkpoint->deadlines) {
+      judge(each);
+      if (each.at != Duration()) judge_end(each.lease, each.serial, each.at - checkpoint->clock);
+    }
+    leadership_.unapplied.emplace(entry.index(), *checkpoint);
   }
 
   void judge(const kv::LeaseDeadline& deadline) {

@@ -3,6 +3,8 @@
 // on the replicated lease clock (core/store/lease_checkpoint.h).
 //   lease-abandoned  a lease that nobody renews ends, however often the leader changes
 //   lease-clock      the lease clock runs only while a node leads
+//   lease-time       a leader promises a lease no time that an entry in its log would take away,
+//                    and appends no deadline or end that takes away time that it has promised
 //   needless-entry   a leader stores no deadline for a lease that is being renewed, and stores the
 //                    lease clock only while some lease has a deadline
 #pragma once
