@@ -68,7 +68,9 @@ int hunt_all(const HuntCommand& command, const HuntPlan& plan, Junit& junit) {
                if (command.minutes && report.runs() != first + item) return false;
                result.seed = plan.seed_of(first + item);
                report.take(first + item, result);
-               is_stopped = !result.passed && command.stop_at_first;
+               const bool is_tolerated = result.passed || (plan.is_poorly_served(result) &&
+                                                           !report.poor_service().is_too_common());
+               is_stopped = command.stop_at_first && !is_tolerated;
                return !is_stopped;
              });
   }

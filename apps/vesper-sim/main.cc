@@ -97,7 +97,7 @@ void add_hunt(CLI::App& app, Work& work) {
   hunt.add_flag("--json", command->report.json, "Prints the last line as JSON");
   add_matrix(hunt, command->report.matrix);
   hunt.add_flag("--stop-at-first", command->stop_at_first,
-                "Stops at the first failed or undecided seed");
+                "Stops at the first failed or undecided seed, or once too many are poorly served");
   hunt.add_option("--write-failures", command->report.write_failures,
                   "Folder to which the scenario of each failed seed is written");
   hunt.add_flag("--shrink", command->report.shrink,

@@ -22,7 +22,7 @@ FaultMatrix::FaultMatrix() {
   for (const sim::Mark fault : sim::Mark::all_with(sim::mark_use::kFault)) rows_.push_back({fault});
 }
 
-void FaultMatrix::add(const sim::RunResult& run) {
+void FaultMatrix::add(const sim::RunResult& run, bool has_failed) {
   const bool has_repaired = has_mark_with(sim::mark_use::kRepair, run);
   const bool has_refused = has_mark_with(sim::mark_use::kRefusal, run);
   const bool has_stopped = has_mark_with(sim::mark_use::kStop, run) || !run.stuck.empty();
@@ -34,7 +34,7 @@ void FaultMatrix::add(const sim::RunResult& run) {
     if (has_repaired) ++row.repaired;
     if (has_refused) ++row.refused;
     if (has_stopped) ++row.stopped;
-    if (!run.passed && !is_undecided(run)) ++row.failed;
+    if (has_failed) ++row.failed;
   }
 }
 

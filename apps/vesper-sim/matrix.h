@@ -15,7 +15,8 @@ class FaultMatrix {
  public:
   FaultMatrix();
 
-  void add(const sim::RunResult& run);
+  // `has_failed` is false also for a run that is undecided or poorly served.
+  void add(const sim::RunResult& run, bool has_failed);
   std::string report() const;
   // {"faults": {NAME: {"times": N, "runs": N, "masked": N, ...}, ...}}
   std::string json() const;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "apps/vesper-sim/jobs.h"
+#include "apps/vesper-sim/poor_service.h"
 #include "core/base/result.h"
 #include "sim/scenario/scenario.h"
 
@@ -56,6 +57,16 @@ class HuntPlan {
 
   std::size_t size() const { return groups() * seeds_.count(); }
   bool is_strict() const { return is_strict_; }
+  // Whether each seed draws its own scenario.
+  bool is_random() const { return names_.empty(); }
+  // Whether the run has not passed, but counts only together with others (poor_service.h).
+  bool is_poorly_served(const sim::RunResult& result) const {
+    return is_random() && PoorService::is_poor(result);
+  }
+  // Whether the run is a failure by itself.
+  bool is_failure(const sim::RunResult& result) const {
+    return !result.passed && !is_undecided(result) && !is_poorly_served(result);
+  }
   const Seeds& seeds() const { return seeds_; }
   const std::vector<NamedScenario>& scenarios() const { return names_; }
 

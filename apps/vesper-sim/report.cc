@@ -1,6 +1,7 @@
 #include "apps/vesper-sim/report.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cmath>
@@ -29,6 +30,10 @@ constexpr std::size_t kFailedSeedsNamed = 100;
 constexpr std::size_t kShrunkMost = 10;
 // At most this many stuck runs are listed.
 constexpr std::size_t kStuckRunsNamed = 20;
+// At most this many poorly served seeds are listed and saved.
+constexpr std::size_t kPoorSeedsNamed = 20;
+// Within the folder of failures. --known-failures does not look into subfolders.
+constexpr const char* kPoorFolder = "poorly-served";
 
 }  // namespace
 
@@ -42,7 +47,7 @@ void HuntReport::count(std::size_t run, const sim::RunResult& result) {
   ++runs_;
   if (is_undecided(result)) {
     ++undecided_;
-  } else if (!result.passed) {
+  } else if (plan_.is_failure(result)) {
     ++failures_;
     ++violations_[result.violation];
   }
@@ -51,7 +56,8 @@ void HuntReport::count(std::size_t run, const sim::RunResult& result) {
   operations_ += result.counts.operations;
   simulated_us_ += static_cast<std::uint64_t>(result.at.nanoseconds() / 1000);
   coverage_.add(result.marks);
-  matrix_.add(result);
+  matrix_.add(result, plan_.is_failure(result));
+  if (plan_.is_random()) poor_service_.add(result);
   recoveries_.add(result.recovery);
   for (const sim::Remark& remark : result.remarks) {
     Remarked& known = remarks_[{plan_.group_of(run), remark.line, remark.kind}];
@@ -68,6 +74,19 @@ void HuntReport::add_hash(std::uint64_t hash) {
 }
 
 void HuntReport::add_unpassed(std::size_t run, const sim::RunResult& result) {
+  if (plan_.is_poorly_served(result)) return add_poor(run, result);
+  announce(run, result);
+  if (plan_.is_failure(result)) {
+    const std::string base =
+        options_.write_failures.empty() ? failure_base(run) : write_failure(run, result);
+    // Shrinking would itself make steps idle.
+    if (result.violation != sim::kStrict && bases_to_shrink_.size() < kShrunkMost)
+      bases_to_shrink_.emplace(run, base);
+  }
+  std::fflush(stdout);
+}
+
+void HuntReport::announce(std::size_t run, const sim::RunResult& result) {
   const std::string text =
       fmt::format("{}\nreplay: {}", fail_line(plan_.stem_of(run), result), plan_.replay_of(run));
   const bool has_failed = !is_undecided(result);
@@ -80,14 +99,58 @@ void HuntReport::add_unpassed(std::size_t run, const sim::RunResult& result) {
   }
   progress_.clear();
   fmt::print("{}\n", text);
-  if (has_failed) {
-    const std::string base =
-        options_.write_failures.empty() ? failure_base(run) : write_failure(run, result);
-    // Shrinking would itself make steps idle.
-    if (result.violation != sim::kStrict && bases_to_shrink_.size() < kShrunkMost)
-      bases_to_shrink_.emplace(run, base);
-  }
+}
+
+void HuntReport::add_poor(std::size_t run, const sim::RunResult& result) {
+  if (!first_poor_) first_poor_ = result;
+  if (poor_runs_.size() == kPoorSeedsNamed) return;
+  poor_runs_.push_back(run);
+  if (options_.write_failures.empty()) return;
+  std::error_code ignored;  // writing the file will report any error
+  std::filesystem::create_directories(poor_folder(), ignored);
+  const std::string text = scenario_text(run, result);
+  const std::string path = failure_file(poor_base(run), text);
+  if (write_file(path, text)) poor_files_.push_back(path);
+}
+
+// The first poorly served seed stands for all. It may be poor with correct code too, so it does not
+// become a known failure.
+void HuntReport::judge_poor_service() {
+  if (!poor_service_.is_too_common()) return;
+  const std::size_t run = poor_runs_.front();
+  sim::RunResult result = *first_poor_;
+  result.detail = fmt::format(
+      "{} of {} compared seeds are poorly served, which is over {} %. In the first: {}",
+      poor_service_.poor(), poor_service_.compared(), PoorService::kPercentAllowed, result.detail);
+  ++failures_;
+  announce(run, result);
+  if (bases_to_shrink_.size() < kShrunkMost) bases_to_shrink_.emplace(run, poor_base(run));
   std::fflush(stdout);
+}
+
+// Empty without --write-failures.
+std::string HuntReport::poor_folder() const {
+  if (options_.write_failures.empty()) return {};
+  return std::filesystem::path(options_.write_failures) / kPoorFolder;
+}
+
+std::string HuntReport::poor_base(std::size_t run) const {
+  return std::filesystem::path(poor_folder()) /
+         failure_stem(plan_.name_of(run), plan_.seed_of(run));
+}
+
+std::string HuntReport::poor_report() const {
+  if (poor_service_.compared() == 0) return {};
+  const std::string count = fmt::format("poorly served: {} of {} seeds with a sick minority",
+                                        poor_service_.poor(), poor_service_.compared());
+  if (poor_runs_.empty()) return count + '\n';
+  std::vector<std::uint64_t> seeds;
+  for (const std::size_t run : poor_runs_) seeds.push_back(plan_.seed_of(run));
+  std::string where = poor_files_.empty() ? "not saved" : "saved in " + poor_folder();
+  if (options_.write_failures.empty()) where = "--write-failures saves them";
+  return fmt::format("{}: {}{}; {}\n", count,
+                     poor_service_.poor() > seeds.size() ? "the first are " : "",
+                     fmt::join(seeds, ", "), where);
 }
 
 std::string HuntReport::failure_base(std::size_t run) const {
@@ -95,14 +158,18 @@ std::string HuntReport::failure_base(std::size_t run) const {
          failure_stem(plan_.name_of(run), plan_.seed_of(run));
 }
 
-std::string HuntReport::write_failure(std::size_t run, const sim::RunResult& result) const {
+std::string HuntReport::scenario_text(std::size_t run, const sim::RunResult& result) const {
   sim::Scenario scenario = plan_.scenario_of(run);
   if (!plan_.scenarios().empty())
     scenario.description += fmt::format(" From {:?}.", plan_.name_of(run));
   scenario.description += fmt::format(" Found: {}: {}", result.violation, result.detail);
+  return scenario_file_text(scenario);
+}
+
+std::string HuntReport::write_failure(std::size_t run, const sim::RunResult& result) const {
   std::error_code error;
   std::filesystem::create_directories(options_.write_failures, error);
-  const std::string text = scenario_file_text(scenario);
+  const std::string text = scenario_text(run, result);
   const std::string path = failure_file(failure_base(run), text);
   if (write_file(path, text)) {
     fmt::print("scenario: {}\n", path);
@@ -178,6 +245,11 @@ void HuntReport::add_details(JsonObject& json) const {
     json.add("seeds", each.runs).add("first_seed", plan_.seed_of(each.first_run)).end();
   }
   json.end();
+  json.object("poorly_served").add("runs", poor_service_.poor());
+  json.add("compared", poor_service_.compared()).add("too_many", poor_service_.is_too_common());
+  json.array("seeds");
+  for (const std::size_t run : poor_runs_) json.element(plan_.seed_of(run));
+  json.end().add("files", poor_files_).end();
   if (options_.matrix) json.add("matrix", RawJson{matrix_.json()});
 }
 
@@ -223,6 +295,7 @@ void HuntReport::set_interrupted(std::string_view advice) {
 
 int HuntReport::finish(double wall) {
   progress_.clear();
+  judge_poor_service();
   if (options_.shrink) shrink_failed();
   // Only random scenarios are meant to reach everything.
   using Unreached = sim::Coverage::Unreached;
@@ -230,10 +303,12 @@ int HuntReport::finish(double wall) {
   if (!options_.json) fmt::print("{}", coverage_.report(unreached));
   if (!options_.json && options_.matrix) fmt::print("{}", matrix_.report());
   if (!options_.json)
-    fmt::print("{}{}{}{}", recoveries_.report(), stuck_report(), remark_report(), rate_report());
+    fmt::print("{}{}{}{}{}", recoveries_.report(), stuck_report(), remark_report(), poor_report(),
+               rate_report());
   const std::uint64_t passed = runs_ - failures_ - undecided_;
   if (options_.junit != nullptr && passed > 0)
-    options_.junit->add_passed(fmt::format("{} seeds", passed), wall, remark_report());
+    options_.junit->add_passed(fmt::format("{} seeds", passed), wall,
+                               remark_report() + poor_report());
   if (!interruption_.empty()) {
     if (options_.junit != nullptr) options_.junit->add_undecided("interrupted", 0, interruption_);
     if (!options_.json) fmt::print("{}\n", interruption_);

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -15,6 +16,7 @@
 #include "apps/vesper-sim/junit.h"
 #include "apps/vesper-sim/matrix.h"
 #include "apps/vesper-sim/plan.h"
+#include "apps/vesper-sim/poor_service.h"
 #include "apps/vesper-sim/progress.h"
 #include "core/base/json_object.h"
 #include "sim/check/coverage/coverage.h"
@@ -29,7 +31,8 @@ class HuntReport {
   HuntReport(const HuntPlan& plan, const ReportOptions& options, const Progress& progress)
       : plan_(plan), options_(options), progress_(progress) {}
 
-  // Adds a result, and prints it unless it passed. Requires: calls in the order of runs.
+  // Adds a result, and prints it if it has failed or is undecided.
+  // Requires: calls in the order of runs.
   void take(std::size_t run, const sim::RunResult& result);
   // The parts of take, for results in another order. count may be called in any order; the others
   // need the order of runs.
@@ -38,7 +41,9 @@ class HuntReport {
   void add_hash(std::uint64_t hash);
 
   std::uint64_t runs() const { return runs_; }
+  // Too many poorly served seeds are one failure, which only `finish` adds.
   std::uint64_t failures() const { return failures_; }
+  const PoorService& poor_service() const { return poor_service_; }
   std::uint64_t hash() const { return hash_; }
 
   // The summary will say that a signal has ended the hunt early. `advice` follows that.
@@ -47,12 +52,20 @@ class HuntReport {
   int finish(double wall);
 
  private:
+  // Prints a failed or undecided run, and lists it for the summary.
+  void announce(std::size_t run, const sim::RunResult& result);
+  void add_poor(std::size_t run, const sim::RunResult& result);
+  void judge_poor_service();
+  std::string poor_folder() const;
+  std::string poor_base(std::size_t run) const;
+  std::string poor_report() const;
   std::string last_line(double wall) const;
   std::string rate_report() const;
   std::string remark_report() const;
   std::string stuck_report() const;
   void add_details(JsonObject& json) const;
   std::string failure_base(std::size_t run) const;
+  std::string scenario_text(std::size_t run, const sim::RunResult& result) const;
   // Returns the file's path without its extension.
   std::string write_failure(std::size_t run, const sim::RunResult& result) const;
   void shrink_failed() const;
@@ -78,6 +91,10 @@ class HuntReport {
   std::vector<std::size_t> failed_runs_;                // the first ones
   std::vector<std::size_t> undecided_runs_;             // the first ones
   std::map<std::size_t, std::string> bases_to_shrink_;  // by run: the small file's name begins so
+  PoorService poor_service_;
+  std::vector<std::size_t> poor_runs_;  // the first ones
+  std::optional<sim::RunResult> first_poor_;
+  std::vector<std::string> poor_files_;
   struct Remarked {
     std::uint64_t runs = 0;
     std::size_t first_run = 0;

@@ -123,6 +123,7 @@ std::string run_line(const HuntPlan& part, std::size_t run, const sim::RunResult
   JsonObject json;
   add_result(result, json.add("run", run));
   if (!result.passed) json.add("replay", part.replay_of(run));
+  if (part.is_poorly_served(result)) json.add("poorly_served", true);
   return sealed(json.add("wall", with_decimals(wall, 3)));
 }
 
@@ -197,7 +198,7 @@ Status ShardReader::take_run(JsonMembers& in, const TakeRun& take) {
                              result.seed, so_far_.runs, seed));
   }
   take(so_far_.runs++, result);
-  if (!result.passed && !is_undecided(result)) ++so_far_.failures;
+  if (part_->is_failure(result)) ++so_far_.failures;
   so_far_.hash = mix64(so_far_.hash, result.hash);
   return {};
 }

@@ -8,7 +8,7 @@ names = ['altered', 'blame', 'check_damage', 'check_lineages', 'check_members', 
          'event_queue', 'explanation', 'explore', 'history', 'history_checker', 'limits', 'linearizability', 'links', 'liveness', 'meanings',
          'inputs', 'memory_budget', 'observers',
          'overload', 'progress', 'reach', 'recovery', 'replay', 'scenario_files', 'scenario_keys', 'scenario_language', 'scenario_links',
-         'planner', 'random_steps', 'rewriter', 'same_failure', 'scenario_time',
+         'planner', 'poor_service', 'random_steps', 'rewriter', 'same_failure', 'scenario_time',
          'scenario_meaning', 'scenario_refusals', 'scenario_steps', 'serve_plan', 'service', 'shrink', 'sparse_bytes',
          'scenario_hunt', 'store', 'thresholds', 'turns', 'waits', 'witnesses', 'world', 'world_nodes']
 sources = [playground_source, '../../apps/vesper-sim/jobs.cc', '../../apps/vesper-sim/result.cc',

@@ -86,6 +86,37 @@ class Shards(unittest.TestCase):
                     self.assertEqual(without_times(merged.stdout), without_times(whole.stdout))
                     self.assertEqual((merged.returncode, merged.stderr), (whole.returncode, ""))
 
+    def test_poorly_served_seeds_fail_a_random_hunt_only_if_they_are_many(self):
+        hunt = ["hunt", "--seeds", "1..5", "--shard", "0/1", "--out", "a.jsonl"]
+        self.expect(0, "failures=0", *hunt)
+        header, *runs, end = self.lines("a.jsonl")
+        verdict = '"passed":false,"violation":"worse-than-dead","detail":"slow","found":""'
+        poor = [sealed(run, '"passed":true', verdict) for run in runs]
+
+        self.write("a.jsonl", [header, runs[0], *poor[1:], end])
+        done = self.expect(0, ": 2, 3, 4, 5; saved in found/poorly-served\n", "merge", "a.jsonl",
+                           "--write-failures", "found")
+        self.assertNotIn("FAIL", done.stdout)
+        saved = sorted(str(path.relative_to(self.folder)) for path in self.folder.glob("found/**/*.toml"))
+        self.assertEqual(saved, [f"found/poorly-served/hunt_{seed}.toml" for seed in range(2, 6)])
+        self.expect(0, "poorly served: 4 of ", *hunt)
+
+        self.write("a.jsonl", [header, *poor, end])
+        self.expect(1, "FAIL scenario=hunt seed=1 violation=worse-than-dead ", *hunt)
+        done = self.expect(1, "5 of 5 compared seeds are poorly served", "merge", "a.jsonl", "--json")
+        told = json.loads(done.stdout.splitlines()[-1])
+        self.assertEqual((told["failures"], told["failed_seeds"]), (1, [1]))
+        self.assertEqual(told["poorly_served"],
+                         {"runs": 5, "compared": 5, "too_many": True, "seeds": [1, 2, 3, 4, 5], "files": []})
+
+    def test_worse_than_dead_fails_the_hunt_of_a_scenario_at_once(self):
+        self.shards("r", 1, "small.toml", "--seeds", "1..1")
+        header, run, end = self.lines("r/shard_0_of_1.jsonl")
+        verdict = '"passed":false,"violation":"worse-than-dead","detail":"slow","found":""'
+        self.write("a.jsonl", [header, sealed(run, '"passed":true', verdict),
+                               sealed(end, '"failures":0', '"failures":1')])
+        self.expect(1, "FAIL scenario=small seed=1 violation=worse-than-dead ", "merge", "a.jsonl")
+
     def test_failures_are_told_by_every_shard_and_by_merge(self):
         self.shards("r", 2, "luck.toml", "--seeds", "1..12")
         merged = self.expect(1, "replay: vesper-sim run luck.toml --seed ", "merge", "r")
