@@ -9,6 +9,7 @@ sys.dont_write_bytecode = True
 HERE = pathlib.Path(__file__).resolve().parent
 
 import planted_incidents
+import planted_invariants
 import planted_patches
 import planted_table
 
@@ -32,8 +33,28 @@ BROKEN = [
     ("# seeds: 20", "# seeds: 0", "is not a number of seeds"),
     ("# seeds: 20", "# seeds: many", "is not a number of seeds"),
     ("# seeds: 20", "# scenario: some.toml", "is not the name of a scenario"),
+    ("# seeds: 20", "# seeds: 20\n# invariants: progress", "is not '# KEY: VALUE'"),
+    ("# seeds: 20", "# test: some\n# invariant: progress", "only a bug with"),
+    ("# seeds: 20", "# verify: some\n# invariant: progress", "only a bug with"),
     (BODY, "", "has no patch after its header"),
     ("-    b)", "     b)", "come the old text"),
+]
+# The body of a test case, and whether it demands the violation a-b.
+CASES = [
+    ('CHECK(invariant(violations) == "a-b");', True),
+    ('REQUIRE(checker.violation()->invariant ==\n  (is_late ? "a-b" : "none"));', True),
+    ('expected = "a-b"; CHECK(broken() == expected);', True),
+    ('rows[] = {{{1, 2}, f(3, 4), "a-b", "why; or why not"}}; CHECK(result.violation == row.rule);', True),
+    ('rows[] = {{1, "a-b"}}; CHECK(name_of(row.number) == row.name);', False),
+    ('rows[] = {{1, "a-b"}}; CHECK(result.violation == "none");', False),
+    ('rows[] = {{1, step("a-b", 2)}}; CHECK(result.violation == row.rule);', False),
+    ('rows[] = {{1, "a-b"}}; } TEST_CASE("next") { CHECK(result.violation == row.rule);', False),
+    ('names[] = {"a-b", "c-d"}; CHECK(result.violation == other.violation);', False),
+    ('run(R"(rule = "a-b";)"); CHECK(result.violation == expected);', False),
+    ('CHECK(result.violation != "a-b");', False),
+    ('CHECK_FALSE(result.violation == "a-b");', False),
+    ('CHECK((result.passed || result.violation == "a-b"));', False),
+    ('// CHECK(result.violation == "a-b");', False),
 ]
 
 
@@ -46,7 +67,29 @@ def planted_in(bug, source):
             return str(problem)
 
 
+def check_invariants() -> None:
+    root = HERE.parents[1]
+    once = planted_patches.with_invariant(GOOD, "no-such-rule")
+    twice = planted_patches.with_invariant(once, "way-out")
+    assert twice == GOOD.replace(BODY, "# invariant: way-out\n" + BODY)
+    unknown, known = (planted_patches.planted_from(pathlib.Path("some.bug"), text) for text in (once, twice))
+    planted_invariants.check_names([known], root)
+    try:
+        planted_invariants.check_names([unknown], root)
+    except planted_patches.BadPatch as problem:
+        assert "has no violation 'no-such-rule'" in str(problem)
+    else:
+        raise AssertionError("an unknown invariant is not refused")
+    assert set(planted_invariants.unproven([], root)) - set(planted_invariants.unproven([known], root)) == {"way-out"}
+    for body, is_demanded in CASES:
+        demanded = planted_invariants.demanded_in_cpp(f'TEST_CASE("some") {{\n{body}\n}}')
+        assert ("a-b" in demanded) == is_demanded, body
+    assert planted_invariants.demanded_in_python('self.assertIn("FAIL violation=a-b at=", text)') == {"a-b"}
+    assert not planted_invariants.demanded_in_python('self.assertNotIn("violation=a-b", text)')
+
+
 def main():
+    check_invariants()
     here = pathlib.Path("some.patch")
     good = planted_patches.planted_from(here, GOOD)
     assert (good.name, good.what, good.kind) == ("some", "What it is, in two lines.", "election")

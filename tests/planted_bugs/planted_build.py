@@ -17,11 +17,11 @@ from support.linker import Linker
 from support.timed_runs import must
 
 OBJECTS = WORK / "objects"
-CHANGED = WORK / "changed"  # holds the files with the planted bug; precedes COPY on the include path
 PRECOMPILED = '#include <fmt/format.h>\n#include "core/node/node.h"\n'
 # A bug whose limit is at most this many seeds is compiled without optimisation. Most such bugs are found within 100
 # seeds, so optimising would take more time than it saves.
 SHORT_SEARCH = 3000
+QUICK_LINKER = [f"-fuse-ld={name}" for name in ("mold", "lld") if shutil.which(f"ld.{name}")][:1]
 
 
 @functools.cache
@@ -45,7 +45,6 @@ class Builder:
         """Ensures: PROGRAM has no bug."""
         self.linker = Linker(build, PROGRAM)
         self.sources = sorted(path.relative_to(COPY).as_posix() for path in (COPY / "core").rglob("*.cc"))
-        shutil.rmtree(CHANGED, ignore_errors=True)
         OBJECTS.mkdir(exist_ok=True)
         early = ["-fpch-instantiate-templates"] if "clang" in self.linker.compiler else []
         for level in (0, 1):
@@ -56,29 +55,32 @@ class Builder:
         with concurrent.futures.ThreadPoolExecutor(int(planted_runs.JOBS)) as pool:
             list(pool.map(lambda source: self.compile(["-O1", "-include", "O1.h"], COPY / source, object_of(source)),
                           stale))
-        self.linker.link([object_of(source) for source in self.sources])
+        self.linker.link([object_of(source) for source in self.sources], *QUICK_LINKER)
 
     def compile(self, flags: list[str], source: Path, output: Path) -> float:
-        command = [self.linker.compiler, "-std=c++20", f"-I{CHANGED}", f"-I{COPY}", *flags, "-c", source, "-o", output]
+        command = [self.linker.compiler, "-std=c++20", *flags, f"-I{COPY}", "-c", source, "-o", output]
         return float(must(command, f"compiling {source}", cwd=OBJECTS).cpu)
 
-    def plant(self, planted: planted_patches.Planted) -> float:
-        """Builds the program with the bug `planted`. Returns the CPU seconds for compiling and linking."""
+    def plant(self, planted: planted_patches.Planted, program: Path = PROGRAM) -> float:
+        """Builds `program` with the bug: vesper-sim, or the unit tests if one of them must find it. Returns the CPU
+        seconds for compiling and linking. Threads may build programs in different folders at once."""
         texts = planted_patches.changed_files(planted, COPY)
-        shutil.rmtree(CHANGED, ignore_errors=True)
+        changed = program.parent / "changed"  # holds the files with the bug; precedes COPY on the include path
+        shutil.rmtree(changed, ignore_errors=True)
         for file, text in texts.items():
-            (CHANGED / file).parent.mkdir(parents=True, exist_ok=True)
-            (CHANGED / file).write_text(text)
+            (changed / file).parent.mkdir(parents=True, exist_ok=True)
+            (changed / file).write_text(text)
         affected = [source for source in self.sources if not inputs_of(source).isdisjoint(texts)]
-        unit, output = CHANGED / "unit.cc", CHANGED / "unit.o"
+        unit, output = changed / "unit.cc", changed / "unit.o"
         unit.write_text("".join(f'#include "{source}"\n' for source in affected))
         kept = [object_of(source) for source in self.sources if source not in affected]
-        linker = self.linker
-        if planted.test:
-            linker = Linker(linker.build, planted_runs.TESTS, planted_runs.TESTS_TARGET)
+        linker = Linker(self.linker.build, program, planted_runs.TESTS_TARGET) if planted.test else self.linker
         level = 1 if planted.seeds > SHORT_SEARCH else 0
+        flags = [f"-O{level}", f"-I{changed}"]
         # The linker keeps the first copy of an inline function. If the bug changes a header, the new object goes first,
         # so that the changed copy wins. Otherwise it goes last, so that an optimised copy from `kept` wins.
+        # Linkers take the members of archives in different orders, so a changed header gets the build's own linker.
         if any(file.endswith(".h") for file in texts):
-            return self.compile([f"-O{level}"], unit, output) + linker.link([output, *kept])
-        return self.compile([f"-O{level}", "-include", f"O{level}.h"], unit, output) + linker.link([*kept, output])
+            return self.compile(flags, unit, output) + linker.link([output, *kept], output=program)
+        return (self.compile([*flags, "-include", f"O{level}.h"], unit, output)
+                + linker.link([*kept, output], *QUICK_LINKER, output=program))

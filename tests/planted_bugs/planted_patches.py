@@ -8,6 +8,7 @@
     or scenario: S   scenario S, written for the broken rule, must fail,
     or verify: S     two runs of scenario S must differ,
     or test: T       the bug only moves a threshold, and the unit test tests/sim/T_test.cc must fail
+    invariant: NAME  the violation that last found it, with `seeds` or `scenario`; `run --record` writes this line
 
 One or more replacements follow. The old text must be in its file exactly once; line breaks and indentation do not count.
 
@@ -27,9 +28,9 @@ KINDS = ("election", "replication", "commit", "persistence", "snapshot", "member
 # A source begins with a report that anyone can look up.
 REFERENCE = re.compile(r"[\w.-]+/[\w.-]+ (?:issue|pull request) #\d+|https://[^\s:]+")
 FINDERS = ("seeds", "scenario", "verify", "test")
-KEYS = ("kind", "source", *FINDERS)
+KEYS = ("kind", "source", *FINDERS, "invariant")
 # Matches a misspelled key.
-LIKE_A_KEY = re.compile(r"#\s*(kind|source|seeds?|scenario|verify|test)s?\s*:", re.IGNORECASE)
+LIKE_A_KEY = re.compile(r"#\s*(kind|source|seeds?|scenario|verify|test|invariant)s?\s*:", re.IGNORECASE)
 
 
 class BadPatch(Exception):
@@ -47,10 +48,16 @@ class Planted:
     verify: str  # a scenario
     replacements: list  # of (file, old text, new text)
     test: str = ""
+    invariant: str = ""  # empty: not recorded
 
     @property
     def name(self):
         return self.path.stem
+
+    @property
+    def ends_in_violation(self) -> bool:
+        """Whether a hunt or a scenario finds it. Only those name a violation."""
+        return not (self.verify or self.test)
 
     @property
     def reference(self):
@@ -103,7 +110,7 @@ def planted_from(path, text):
     source = values.get("source", "our own")
     return Planted(path, " ".join(what), values["kind"], "" if source == "our own" else source,
                    int(values.get("seeds", 0)), values.get("scenario", ""), values.get("verify", ""),
-                   list(replacements_in(path.name, text)), values.get("test", ""))
+                   list(replacements_in(path.name, text)), values.get("test", ""), values.get("invariant", ""))
 
 
 def check_values(name, text, values, what):
@@ -120,9 +127,17 @@ def check_values(name, text, values, what):
     for key in ("scenario", "verify"):
         if not re.fullmatch(r"\w+", values.get(key, "some")):
             raise BadPatch(f"{name}: '{values[key]}' is not the name of a scenario")
+    if "invariant" in values and ("verify" in values or "test" in values):
+        raise BadPatch(f"{name}: only a bug with '# seeds:' or '# scenario:' has an invariant")
     source = values.get("source", "our own")
     if source != "our own" and not (REFERENCE.match(source) and ": " in source):
         raise BadPatch(f"{name}: a source is 'OWNER/NAME issue #N: what happened there' (or pull request), or 'our own'")
+
+
+def with_invariant(text: str, invariant: str) -> str:
+    """The text of a patch whose header ends with this invariant, and names no other."""
+    head = [line for line in head_of(text) if not line.startswith("# invariant: ")]
+    return "\n".join([*head, f"# invariant: {invariant}"]) + text[text.index("\n@ "):]
 
 
 def all_planted(folder):

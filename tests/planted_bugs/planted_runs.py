@@ -8,7 +8,7 @@ import shutil
 import sys
 
 from support import browser
-from support.timed_runs import must, run
+from support.timed_runs import Done, must, run
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 WORK = ROOT / "build-planted"
@@ -22,6 +22,7 @@ TESTS = WORK / "sim_test"
 TESTS_TARGET = "tests/sim/sim_test"
 FOLDERS = ("core", "sim", "net", "apps", "tests", "scenarios")
 JOBS = str(os.cpu_count() or 1)
+SEEDS_BETWEEN_LOOKS = 100  # how often a hunt with a limit looks at its CPU time
 STEPS = re.compile(r"^(before|after): +steps=(\d+) ", re.MULTILINE)
 
 
@@ -61,24 +62,33 @@ def build(*more_targets):
          env={**os.environ, "CCACHE_BASEDIR": str(COPY)})
 
 
-def simulate(*arguments):
+def simulate(*arguments, program=PROGRAM):
     """Runs vesper-sim. Exits if it neither passes nor finds a violation."""
-    done = run([PROGRAM, *arguments], cwd=COPY)
+    done = run([program, *arguments], cwd=COPY)
     if done.status not in (0, 1):
         sys.exit(f"vesper-sim {' '.join(arguments)} ended with status {done.status}:\n{done.output[-2000:]}")
     return done
 
 
-def hunt(seeds):
-    return simulate("hunt", "--seeds", f"1..{seeds}", "--jobs", JOBS, "--stop-at-first")
+def hunt(seeds: int, jobs: int, program: pathlib.Path = PROGRAM, cpu_limit: float | None = None) -> tuple[Done, bool]:
+    """Hunts in seeds 1..`seeds`. Also returns whether it gave up early, because it had used `cpu_limit` seconds."""
+    step = seeds if cpu_limit is None else SEEDS_BETWEEN_LOOKS
+    cpu = 0.0
+    for first in range(1, seeds + 1, step):
+        last = min(first + step - 1, seeds)
+        done = simulate("hunt", "--seeds", f"{first}..{last}", "--jobs", str(jobs), "--stop-at-first", program=program)
+        cpu += done.cpu
+        if done.failed or (cpu_limit is not None and cpu >= cpu_limit):
+            break
+    return dataclasses.replace(done, cpu=cpu), not done.failed and last < seeds
 
 
-def play(scenario):
-    return simulate("run", f"scenarios/{scenario}.toml")
+def play(scenario, program):
+    return simulate("run", f"scenarios/{scenario}.toml", program=program)
 
 
-def verify(scenario):
-    return simulate("verify", f"scenarios/{scenario}.toml")
+def verify(scenario, program):
+    return simulate("verify", f"scenarios/{scenario}.toml", program=program)
 
 
 def broken_scenarios():

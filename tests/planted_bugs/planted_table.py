@@ -16,6 +16,7 @@ class Row:
     build_cpu: float
     cpu: float
     shrunk: typing.Optional[planted_runs.Shrunk]
+    why_missed: str = "NOT FOUND"
 
     @property
     def finder(self):
@@ -31,7 +32,7 @@ class Row:
         return f"{self.shrunk.before} -> {self.shrunk.after} in {self.shrunk.seconds:.1f} s{end}"
 
     def cells(self, with_shrink):
-        found = "found" if self.invariant else "NOT FOUND"
+        found = "found" if self.invariant else self.why_missed
         cells = [self.planted.name, self.planted.kind, self.planted.reference or "our own", found, self.invariant or "-",
                  self.seed if self.invariant else "-", self.finder, f"{self.build_cpu:.2f}", f"{self.cpu:.2f}"]
         return cells + [self.small()] if with_shrink else cells

@@ -15,8 +15,9 @@ class Linker:
         self.words = shlex.split(commands.splitlines()[-1])
         self.compiler = self.words[0]
 
-    def link(self, core: list[Path], *flags: str) -> float:
-        instead = {self.target: [self.program], "core/libvesper_core.a": core, "core/libvesper_service.a": []}
+    def link(self, core: list[Path], *flags: str, output: Path | None = None) -> float:
+        instead = {self.target: [output or self.program], "core/libvesper_core.a": core,
+                   "core/libvesper_service.a": []}
         words = [word for place, word in enumerate(self.words) if word not in instead or word not in self.words[:place]]
         command = [each for word in words for each in map(str, instead.get(word, [word]))]
         return float(must([*command, *flags], "linking", cwd=self.build).cpu)

@@ -1,7 +1,7 @@
 """Runs a command, and measures its CPU time."""
 
 import dataclasses
-import resource
+import os
 import subprocess
 import sys
 
@@ -18,11 +18,12 @@ class Done:
 
 
 def run(command, **options):
-    before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    done = subprocess.run(command, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, **options)
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    cpu = after.ru_utime - before.ru_utime + after.ru_stime - before.ru_stime
-    return Done(done.stdout, done.returncode, cpu)
+    """The time is that of this command alone, even if other threads run commands too."""
+    with subprocess.Popen(command, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, **options) as process:
+        output = process.stdout.read()
+        _, status, usage = os.wait4(process.pid, 0)
+        process.returncode = os.waitstatus_to_exitcode(status)
+    return Done(output, process.returncode, usage.ru_utime + usage.ru_stime)
 
 
 def must(command, what, **options):
