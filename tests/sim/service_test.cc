@@ -7,6 +7,7 @@
 #include "sim/clients/retries.h"
 #include "sim/run/runner.h"
 #include "sim/scenario/parser.h"
+#include "sim/service/crypto.h"
 #include "sim/service/server.h"
 
 namespace vesper::sim::service_test {
@@ -27,6 +28,18 @@ struct Single {
     Attempt attempt{1000, std::make_shared<ClientCall>(ClientCall{1000, request}), options};
     rules->on_open(attempt);
     return attempt;
+  }
+  // Tells the checker of a stream with watcher 0, which watches "k" from revision 2 on.
+  Attempt pretend_watcher() {
+    Attempt stream = pretend(service::OpenWatchStream());
+    rules->on_long_lived(stream);
+    rules->on_message(stream, service::CreateWatch{"k"});
+    rules->on_reply(stream, {1, service::WatchCreated()});
+    return stream;
+  }
+  void write(const kv::Operation& operation) {
+    client.call(service::Execute(operation), {});
+    run(100);
   }
 
   Violations violations;
@@ -150,6 +163,86 @@ TEST_CASE_FIXTURE(Single, "a new watcher's time counts from its own request") {
   CHECK(broken() == "");
   run(60'000);
   CHECK(broken() == "watch-stalls");
+}
+
+TEST_CASE_FIXTURE(Single, "a stream is charged for each of its watchers") {
+  const Attempt stream = pretend_watcher();
+  rules->on_account(stream, 4096 + 514);
+  CHECK(broken() == "");
+  rules->on_account(stream, 4096);
+  CHECK(broken() == "watch-account");
+}
+
+TEST_CASE("unsent events are read again as they were") {
+  for (const std::string_view reread_key : {"k", "other"}) {
+    Single one;
+    const Attempt stream = one.pretend_watcher();
+    one.write({kv::Put{"k"}});
+    const std::vector<kv::Event> events = one.calls.model().events({{"k", {}}}, 2, 2);
+    const auto unread = std::make_shared<service::UnreadEvents>(
+        one.world.node({}).machine()->store().keys(),
+        std::make_shared<kv::Interest>(kv::Interest{{reread_key, {}}}), events,
+        std::make_shared<service::EventCache>());
+    one.rules->on_reply(stream, {2, service::WatchEvents{.events = events, .unread = unread}});
+    CHECK(one.broken() == (reread_key == "k" ? "" : "watch-position"));
+  }
+}
+
+TEST_CASE("compaction may end a watcher only if its client has stalled") {
+  for (const bool has_stalled : {true, false}) {
+    Single one;
+    const Attempt stream = one.pretend_watcher();
+    if (has_stalled) one.rules->on_unsent(stream, 1000);
+    one.run(2000);
+    for (int i = 0; i < 2; ++i) one.write({kv::Put{"k"}});
+    one.write({kv::Compact{3}});
+    one.rules->on_reply(stream, {3, service::WatchEnded{.compacted = 3}});
+    CHECK(one.broken() == (has_stalled ? "" : "watch-steady"));
+  }
+}
+
+TEST_CASE("only the present candidacy may proclaim") {
+  for (const kv::Revision created : {2, 1}) {
+    Single one;
+    one.write({kv::Put{"election/1", "value"}});
+    one.rules->on_reply(one.pretend(service::Proclaim{"election/1", created, "value"}),
+                        {2, service::Done()});
+    CHECK(one.broken() == (created == 2 ? "" : "lock-fencing"));
+  }
+}
+
+TEST_CASE("a candidate waits only while another is before it") {
+  for (const bool is_held : {true, false}) {
+    Single one;
+    for (const kv::LeaseId lease : {1, 2}) one.write({kv::Grant{lease, 1000}});
+    if (is_held) one.write({kv::Put{"lock/2", "", 2}});
+    one.write({kv::Put{"lock/1", "", 1}});
+    one.rules->on_long_lived(one.pretend(service::Campaign{"lock", 1, "", true}));
+    one.run(60'000);
+    CHECK(one.broken() == (is_held ? "" : "lock-waiter"));
+  }
+}
+
+TEST_CASE_FIXTURE(Single, "a member hashes a correct password three times at most") {
+  const std::string salt(16, 's');
+  const std::string verifier = verifier_for("secret", salt);
+  write({kv::ChangeRules{kv::SetUser{"user", verifier}}});
+  for (int i = 0; i < 3; ++i) rules->on_hash({}, "secret", salt);
+  CHECK(broken() == "");
+  rules->on_hash({}, "secret", salt);
+  CHECK(broken() == "needless-work");
+}
+
+TEST_CASE("without access rules, no get is denied") {
+  for (const bool is_denied : {false, true}) {
+    Single one;
+    const RequestId id(1000);
+    one.calls.on_submitted({}, {}, id, node::Get{.key = "k", .caller = {"user"}}, {});
+    one.calls.on_request_answered(
+        {}, {}, id,
+        is_denied ? node::Answer(node::Failed{.why = kv::Failure::kDenied}) : node::Got());
+    CHECK(one.calls.violation().value_or(Violation()).invariant == (is_denied ? "rights" : ""));
+  }
 }
 
 TEST_CASE("the workloads reach what the rules are about") {
