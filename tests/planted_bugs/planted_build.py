@@ -79,8 +79,7 @@ class Builder:
         flags = [f"-O{level}", f"-I{changed}"]
         # The linker keeps the first copy of an inline function. If the bug changes a header, the new object goes first,
         # so that the changed copy wins. Otherwise it goes last, so that an optimised copy from `kept` wins.
-        # Linkers take the members of archives in different orders, so a changed header gets the build's own linker.
         if any(file.endswith(".h") for file in texts):
-            return self.compile(flags, unit, output) + linker.link([output, *kept], output=program)
+            return self.compile(flags, unit, output) + linker.link([output, *kept], *QUICK_LINKER, output=program)
         return (self.compile([*flags, "-include", f"O{level}.h"], unit, output)
                 + linker.link([*kept, output], *QUICK_LINKER, output=program))
