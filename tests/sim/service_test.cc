@@ -201,6 +201,15 @@ TEST_CASE("compaction may end a watcher only if its client has stalled") {
   }
 }
 
+TEST_CASE_FIXTURE(Single, "a member does not answer a keep-alive in its leader's place") {
+  const Attempt stream = pretend(service::OpenKeepAliveStream());
+  rules->on_long_lived(stream);
+  rules->on_message(stream, service::RenewLease{1});
+  CHECK(broken() == "");
+  rules->on_reply(stream, {1, service::LeaseRenewed{1, 10}});
+  CHECK(broken() == "renewal");
+}
+
 TEST_CASE("only the present candidacy may proclaim") {
   for (const kv::Revision created : {2, 1}) {
     Single one;
