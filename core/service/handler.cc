@@ -94,8 +94,16 @@ node::Requester Handler::requester() const {
 
 // --- The call's budgets and state ---
 
+// Calls that wait for a sick or unproven member use up its budget. After "too many requests", a
+// client that rotates would try no other member.
 bool Handler::count_request(bool is_waiting) {
-  if (!ticket_.requests.resize(is_waiting || !is_long_lived_ ? 1 : 0)) finish(too_many_requests());
+  if (!ticket_.requests.resize(is_waiting || !is_long_lived_ ? 1 : 0)) {
+    // Fitness learns only after this turn that the member has become the leader.
+    const bool is_unproven = context_.fitness.is_unproven() && view().leader != view().id;
+    const bool goes_elsewhere =
+        options_.rotates && effect_ == Effect::kNone && (context_.fitness.is_sick() || is_unproven);
+    finish(goes_elsewhere ? try_elsewhere() : too_many_requests());
+  }
   return !is_over_;
 }
 

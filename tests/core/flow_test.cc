@@ -264,6 +264,31 @@ TEST_CASE("a disk hangs after four long election timeouts, and a slow write coun
                 });
 }
 
+TEST_CASE("a disk is judged by its typical write") {
+  struct Row {
+    const char* why;
+    std::vector<int> milliseconds;
+    bool is_quick;  // the expected result of writes_within(50 ms)
+    int pause = 0;  // between two writes, in milliseconds
+  };
+  each_row<Row>({{"one spike among quick writes", {1, 1, 1, 101}, true},
+                 {"the disk has become slow", {1, 1, 1, 300, 300}, false},
+                 {"one very long write", {1, 1, 1, 900, 1}, false},
+                 {"the disk has recovered", {100, 1, 1, 1, 1, 1, 1, 1}, true},
+                 {"a spike fades with time, even among few writes", {3000, 1, 1, 1}, true, 1500}},
+                [](const Row& row) {
+                  NodeBench node;
+                  Instant now = node.time;
+                  for (const int each : row.milliseconds) {
+                    now = now + ms(row.pause);
+                    node.disk_health.on_log_moved(now);
+                    now = now + ms(each);
+                    node.disk_health.on_log_written(now);
+                  }
+                  CHECK(node.disk_health.writes_within(ms(50), now) == row.is_quick);
+                });
+}
+
 TEST_CASE("a window of writes holds what the cluster completes in 300 ms") {
   struct Row {
     const char* why;

@@ -110,8 +110,8 @@ inline constexpr RelativeWait kDiskRetry{WaitKind::kDiskRetry, kLongElections};
 // How long a leader waits for a hanging disk before it looks for a successor. The wait is long,
 // because a transfer delays the clients, and is not worth it for a disk that is merely slow.
 inline constexpr RelativeWait kHungDisk{WaitKind::kHungDisk, kLongElections, {4}};
-// How long a voter remembers its slowest disk write. The voter uses that write to judge whether its
-// disk is fast enough for a leader.
+// How long a voter remembers the typical time of its disk writes after the last one. The voter uses
+// that time to judge whether its disk is fast enough for a leader.
 inline constexpr RelativeWait kSlowWriteMemory{WaitKind::kSlowWrite, kLongElections, {2}};
 
 // --- A slow leader (health/commit_latency.h) ---

@@ -44,7 +44,7 @@ std::optional<Ailment> DiskHealth::ailment(Instant now) const {
 bool DiskHealth::writes_within(Duration time, Instant now) const {
   if (is_disk_full() || now < refuses_until_ || in_.intake.is_reloading() || ailment(now))
     return false;
-  return log_wait(now) <= time && (now >= slowest_until_ || slowest_write_ <= time);
+  return log_wait(now) <= time && (now >= typical_until_ || typical_write_ <= time);
 }
 
 // --- Full ---
@@ -133,10 +133,16 @@ void DiskHealth::on_log_written(Instant now) {
   note_write(now - log_moved_at_, now);
 }
 
+// A moving average, so that one latency spike does not make a healthy disk look slow. The earlier
+// writes weigh seven eighths, and less the longer ago the last of them was.
 void DiskHealth::note_write(Duration took, Instant now) {
-  if (took < slowest_write_ && now < slowest_until_) return;
-  slowest_write_ = took;
-  slowest_until_ = now + policy::kSlowWriteMemory.in(in_.raft.config());
+  constexpr std::int64_t kWhole = 64;
+  const Duration memory = policy::kSlowWriteMemory.in(in_.raft.config());
+  const Duration left = std::clamp(typical_until_ - now, Duration(), memory);
+  const std::int64_t weight =
+      kWhole * 7 / 8 * left.nanoseconds() / std::max<std::int64_t>(memory.nanoseconds(), 1);
+  typical_write_ = typical_write_ / kWhole * weight + took - took / kWhole * weight;
+  typical_until_ = now + memory;
 }
 
 // Without a batch in flight, the log may still wait for its next segment. On a full disk, waiting
@@ -152,7 +158,7 @@ bool DiskHealth::background_hangs(Instant now) const {
 }
 
 void DiskHealth::verify() const {
-  VESPER_CHECK(slowest_write_ >= Duration());
+  VESPER_CHECK(typical_write_ >= Duration());
 }
 
 }  // namespace vesper::node

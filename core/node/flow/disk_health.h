@@ -88,8 +88,8 @@ class DiskHealth {
   Instant log_moved_at_;                // when it last submitted a batch or had nothing to write
   std::optional<Instant> waits_since_;  // for the background lane
   bool lacks_room_ = false;
-  Duration slowest_write_;  // of the recent batches
-  Instant slowest_until_;   // then it is forgotten
+  Duration typical_write_;  // of the recent batches
+  Instant typical_until_;   // then it is forgotten
   IndexLag unwritten_{1};   // an entry whose way to the disk is being timed
   Instant refuses_until_;   // it has just had no room for a leader's entries
 };

@@ -52,6 +52,7 @@ void CommitLatency::run_turn(Instant now) {
   } else if (in_.raft.is_leader()) {
     sample_.age = sample_.age + step;
     if (std::exchange(sample_.commit, in_.raft.commit()) != in_.raft.commit()) ++sample_.commits;
+    if (is_slow(measured())) slow_time_ = slow_time_ + std::exchange(sample_.credit, Duration());
     if (is_complete()) {
       completed_ = measured();
       is_slow_without_load_ =
@@ -67,7 +68,11 @@ void CommitLatency::run_turn(Instant now) {
     const Duration more = step * (is_severe(worst_) ? policy::kSevereWeight : 1);
     slow_time_ = std::min(slow_time_ + more, patience() + election_ / 2);
   } else {
-    slow_time_ = std::clamp(slow_time_ - step, Duration(), patience());
+    const Duration before = std::min(slow_time_, patience() + step);
+    slow_time_ = std::max(before - step, Duration());
+    // The step that ends a sample belongs to that sample, and not to the new one.
+    if (in_.raft.is_leader() && sample_.age > Duration())
+      sample_.credit = sample_.credit + (before - slow_time_) + step;
     probation_ = std::max(probation_ - step, Duration());
   }
 }

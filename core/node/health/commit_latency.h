@@ -3,9 +3,9 @@
 //
 // The leader takes one sample after another. A sample ends when the entries that the log had at the
 // sample's start can be applied, and a quorum has answered the next heartbeat. The leader's **slow
-// time** grows while samples are slow, and shrinks while they are fast. So a single delay has no
-// effect, and a link that works now and then does not hide its fault. Succession (succession.h)
-// decides whether another voter would do better.
+// time** grows while samples are slow, and shrinks while they are fast. A slow sample counts from
+// its start. So a single delay has no effect, and a link that works now and then does not hide its
+// fault. Succession (succession.h) decides whether another voter would do better.
 #pragma once
 
 #include <functional>
@@ -66,6 +66,8 @@ class CommitLatency {
     Index last;
     Round round;
     Duration age;
+    // What the slow time gains if this sample turns out slow: its start has counted as fast.
+    Duration credit;
     bool began_idle = false;
     std::uint64_t bytes = 0;        // sent to all peers in the sample, or in flight at its start
     std::uint64_t turn_effort = 0;  // the work for clients in the busiest turn, converted to bytes

@@ -383,7 +383,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
       return facts_.report("reply", attempt.member, describe(attempt) + ", ends twice",
                            {witness_of(attempt, "ends twice")});
     judge->on_end(ending);
-    if (ending.error == service::too_many_requests()) check_limits(attempt);
+    if (judge->claims_limit(ending)) check_limits(attempt);
     if (ending.error) linger(attempt);
     if (!ending.error) note_proof(life_of(attempt.member), *judge);
     effects_.on_end(attempt, ending);

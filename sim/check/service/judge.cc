@@ -199,16 +199,25 @@ void Judge::judge_error(const service::RpcError& error) const {
 
 // Checks an error that sends the client to another member. Only clients that rotate among members
 // may get it, and only from a follower that has tried to serve the call for a while, or from a
-// member that is sick or stopping.
+// member that is sick or stopping. An unproven follower may also give it when a limit is reached.
 void Judge::judge_sent_away() const {
   facts_.marks.hit("call sent to another member");
+  const bool is_unproven = facts_.world.view(member_.id).leader != member_.id && !member_.is_proven;
+  if (!attempt_.options.rotates || !(has_cause_to_send_away() || is_unproven))
+    report("call-error", "is sent to another member, without a cause");
+}
+
+bool Judge::has_cause_to_send_away() const {
   const node::NodeView& view = facts_.world.view(member_.id);
   const bool has_tried =
       view.leader != view.id && facts_.now(member_.id) - opened_.at >= Duration::milliseconds(70);
-  const bool has_cause = has_tried || view.ailment || member_.drained_at || member_.is_stopping ||
-                         view.phase == node::Phase::kStopped;
-  if (!attempt_.options.rotates || !has_cause)
-    report("call-error", "is sent to another member, without a cause");
+  return has_tried || view.ailment || member_.drained_at || member_.is_stopping ||
+         view.phase == node::Phase::kStopped;
+}
+
+bool Judge::claims_limit(const service::Ending& ending) const {
+  return ending.error == service::too_many_requests() ||
+         (ending.error == service::try_elsewhere() && !has_cause_to_send_away());
 }
 
 void Judge::judge_no_leader() const {

@@ -46,6 +46,8 @@ class Judge {
   const Arrival& opened() const { return opened_; }
   // An upper bound for the bytes that the service may charge to this call (Config::stream_bytes).
   virtual std::uint64_t memory() const { return std::uint64_t{5} * 1024; }
+  // Whether only a limit of the member can explain this end of the call.
+  bool claims_limit(const service::Ending& ending) const;
 
  protected:
   virtual void judge(const service::Reply& reply) = 0;
@@ -111,6 +113,7 @@ class Judge {
   void judge_error(const service::RpcError& error) const;
   void judge_no_leader() const;
   void judge_sent_away() const;
+  bool has_cause_to_send_away() const;
   void judge_refusal(const service::RpcError& error) const;
   bool has_node_failed() const;
 
