@@ -17,7 +17,7 @@ sim_world_sources = files(
   'service/faults/injector.cc', 'service/faults/injector_cluster.cc', 'service/server.cc', 'service/faults/target.cc',
   # What drives a run.
   'run/checks.cc', 'scenario/condition.cc', 'run/effects.cc', 'run/expectations.cc',
-  'run/named_clients.cc', 'run/progress_probe.cc', 'scenario/quantity.cc', 'run/runner.cc',
+  'run/named_clients.cc', 'run/features.cc', 'run/members_probe.cc', 'run/progress_probe.cc', 'scenario/quantity.cc', 'run/runner.cc',
   'run/script.cc', 'run/service_run.cc', 'scenario/text.cc', 'scenario/text_guard.cc', 'run/trace.cc',
   'run/trail.cc', 'run/run.cc', 'run/live_run.cc', 'run/sick_or_dead.cc',
   'explore/catalog.cc', 'explore/explorer.cc', 'explore/ledger.cc', 'explore/machine.cc',
@@ -26,11 +26,11 @@ sim_world_sources = files(
 sim_check_sources = files(
   # Safety of Raft and its disks.
   'check/safety/altered.cc', 'check/safety/applied.cc', 'check/safety/lineages.cc', 'check/safety/logs.cc',
-  'check/safety/replacements.cc', 'check/liveness/replacement.cc',
+  'check/safety/replacements.cc', 'check/liveness/replacement.cc', 'check/liveness/stability.cc',
   'check/safety/memberships.cc', 'check/safety/promotions.cc', 'check/liveness/recovery.cc', 'check/safety/room.cc',
   'check/safety/safety.cc', 'check/safety/terms.cc',
   # What a run has reached.
-  'check/coverage/coverage.cc', 'check/clients/evidence.cc', 'check/coverage/marker.cc', 'check/clients/witness.cc',
+  'check/coverage/coverage.cc', 'check/coverage/features.cc', 'check/clients/evidence.cc', 'check/coverage/marker.cc', 'check/clients/witness.cc',
   'check/explain/chronicle.cc', 'check/explain/refusals.cc', 'check/coverage/inputs.cc',
   # Pictures. Unoptimised, a large one takes twice as long.
   'picture/client_words.cc', 'picture/operation_log.cc', 'picture/pack.cc', 'picture/picture.cc',
@@ -68,7 +68,7 @@ sim_cold_sources = files(
   'scenario/world_config.cc', 'scenario/random/hunt_episodes.cc', 'scenario/random/hunt_faults.cc',
   'scenario/random/hunt_operations.cc', 'scenario/random/hunt_replacements.cc', 'scenario/random/hunt_sequences.cc',
   'scenario/random/nemesis.cc', 'scenario/random/repetition.cc', 'scenario/random/hunt.cc',
-  'scenario/random/hunt_machines.cc', 'scenario/random/hunt_pressure.cc', 'scenario/random/hunt_workloads.cc',
+  'scenario/random/hunt_layers.cc', 'scenario/random/hunt_machines.cc', 'scenario/random/hunt_pressure.cc', 'scenario/random/hunt_workloads.cc',
   'shrink/controls.cc', 'shrink/edits.cc', 'shrink/same_failure.cc', 'shrink/shrink.cc', 'shrink/shrink_own_rule.cc',
   'shrink/shrink_settings.cc', 'shrink/shrink_steps.cc', 'shrink/shrink_turns.cc', 'explore/to_scenario.cc',
   # These plan the faults and the invalid requests of a search.

@@ -37,8 +37,9 @@ constexpr Meaning kMeanings[] = {
      "A run must have enough memory, and `vesper-sim check` must finish its search for an order of "
      "the operations. Otherwise there is no verdict, and nothing is known to be wrong."},
     {Area::kLiveness, "progress",
-     "While a healthy quorum exists, it must elect a leader, serve puts and gets, and bring its "
-     "members to the same state. The cluster was unavailable, and no fault excuses that."},
+     "A healthy quorum must elect a leader and serve puts and gets, in time unless a member is "
+     "sick, and in the end bring its members to the same state. The cluster was unavailable, and "
+     "no fault excuses that."},
     {Area::kLiveness, "service-rate",
      "After the faults, a healthy quorum must regain a quarter of its earlier rate of successes. "
      "The cluster works, but stays too slow."},
@@ -58,9 +59,11 @@ constexpr Meaning kMeanings[] = {
     {Area::kLiveness, "explained-stop",
      "A node may stop itself, or refuse to start, only because of a fault or its removal. The "
      "cluster has lost a member without a cause."},
-    {Area::kLoad, "load-election",
-     "Load alone must not depose a leader. Heartbeats or their replies waited behind other work "
-     "for an election timeout."},
+    {Area::kLoad, "stability",
+     "A healthy leader of a healthy quorum must keep its term, under any load and whatever ails "
+     "the other nodes. Clients would wait for a needless election."},
+    {Area::kRetired, "load-election",
+     "Load alone must not depose a leader. The violation `stability` reports that."},
     {Area::kLoad, "load-lease",
      "A lease that is renewed within each half of its TTL must not expire, and a renewal must be "
      "answered within each TTL. Load alone would cost a client its lease."},

@@ -37,12 +37,24 @@ bool Operator::raise_version(std::uint64_t to) {
 
 // --- Members ---
 
-void Operator::want_members(std::vector<NodeId> voters, bool leader_promotes) {
+void Operator::want_members(std::vector<NodeId> voters, bool leader_promotes,
+                            const std::vector<NodeId>& learners) {
   world_.tell(MembersWanted{voters});
-  wanted_ = {.voters = std::move(voters),
+  std::vector<NodeId> others = learners;
+  std::erase_if(others, [&](NodeId node) { return raft::has(voters, node); });
+  voters.insert(voters.end(), others.begin(), others.end());
+  wanted_ = {.members = std::move(voters),
+             .learners = std::move(others),
              .until = world_.now() + kOperatorPatience,
              .leader_promotes = leader_promotes,
              .disasters = world_.disaster_count()};
+  ++generation_;
+  change_members_in({});
+}
+
+void Operator::insist_on_members() {
+  if (wanted_members().empty()) return;
+  wanted_.until = Instant::never();
   ++generation_;
   change_members_in({});
 }
@@ -53,13 +65,18 @@ void Operator::change_members_in(Duration delay) {
     if (world_.disaster_count() != wanted_.disasters) return;
     start_spares();
     if (!go_on_with_members()) return change_members_in(kOperatorPause);
-    wanted_.voters.clear();
+    wanted_.members.clear();
   });
 }
 
 // Starts each new machine after the cluster has given it its id.
 void Operator::start_spares() {
-  for (const raft::Member& each : world_.members().members()) {
+  // Two restores may share a cluster id, and then World::members() may belong to the other one.
+  const std::optional<NodeId> leader = world_.had_disaster() ? world_.leader() : std::nullopt;
+  const raft::Configuration members =
+      leader ? world_.node(*leader).raft()->configurations().at(world_.view(*leader).commit)
+             : world_.members();
+  for (const raft::Member& each : members.members()) {
     if (each.id.value() >= world_.config().all_nodes()) continue;  // added by a real client
     if (world_.origin_of(each) != each.id) continue;               // a substitute starts by itself
     if (!world_.has_begun(each.id)) world_.restart(each.id, ProcessFault::Kind::kStarted);
@@ -98,26 +115,30 @@ bool Operator::go_on_with_members() {
                                [&](const auto& each) { return stands_for(each, node); });
   };
   // A removed node never comes back.
-  std::erase_if(wanted_.voters,
+  std::erase_if(wanted_.members,
                 [&](NodeId node) { return !is_listed(node) && node < latest.next_id(); });
-  if (wanted_.voters.empty()) return true;
+  const auto is_learner = [&](NodeId node) { return raft::has(wanted_.learners, node); };
+  if (std::ranges::all_of(wanted_.members, is_learner)) return true;
 
-  for (const NodeId node : wanted_.voters) {
+  for (const NodeId node : wanted_.members) {
     if (is_listed(node)) continue;
     if (latest.next_id().value() >= world_.config().all_nodes()) return true;
     const std::string address = address_for_next(latest);
-    const bool becomes_voter =
-        wanted_.leader_promotes && raft::has(wanted_.voters, latest.next_id());
+    const bool becomes_voter = wanted_.leader_promotes &&
+                               raft::has(wanted_.members, latest.next_id()) &&
+                               !is_learner(latest.next_id());
     world_.ask(*leader, node::AddMember{address, becomes_voter});
     return false;
   }
   raft::Configuration::Change change;
   for (const raft::Member& each : latest.members()) {
     const bool is_wanted =
-        std::ranges::any_of(wanted_.voters, [&](NodeId node) { return stands_for(each, node); });
+        std::ranges::any_of(wanted_.members, [&](NodeId node) { return stands_for(each, node); });
     if (is_wanted && each.becomes_voter) return false;
     if (!is_wanted) change.remove.push_back(each.id);
-    if (is_wanted && each.standing == raft::Standing::kLearner) change.promote.push_back(each.id);
+    if (is_wanted && each.standing == raft::Standing::kLearner && !is_learner(each.id) &&
+        !is_learner(world_.origin_of(each)))
+      change.promote.push_back(each.id);
   }
   if (change.remove.empty() && change.promote.empty()) {
     ++world_.counts().changes;

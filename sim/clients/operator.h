@@ -3,6 +3,8 @@
 // (sim/faults/stage.h) owns the operator.
 #pragma once
 
+#include <span>
+
 #include "sim/world/world.h"
 
 namespace vesper::sim {
@@ -18,13 +20,18 @@ class Operator {
   void transfer(NodeId leader, std::optional<NodeId> target);
   // Asks the leader to raise the cluster version. Returns false if there is no leader.
   bool raise_version(std::uint64_t to);
-  // Changes the membership to `voters`, one request at a time: adds, starts and promotes new
-  // machines, and removes the other members. Retries for 20 s, or until a disaster (a restore or a
-  // forced new cluster).
-  void want_members(std::vector<NodeId> voters, bool leader_promotes = false);
-  bool is_changing_members() const {
-    return !wanted_.voters.empty() && world_.now() < wanted_.until;
+  // Changes the membership to `voters` and `learners`, one request at a time: adds, starts and
+  // promotes new machines, and removes the other members. A voter never becomes a learner. Retries
+  // for 20 s, or until a disaster (a restore or a forced new cluster).
+  void want_members(std::vector<NodeId> voters, bool leader_promotes = false,
+                    const std::vector<NodeId>& learners = {});
+  // The machines that the last change should leave as members. Empty if that change is complete.
+  std::span<const NodeId> wanted_members() const {
+    return world_.disaster_count() == wanted_.disasters ? std::span(wanted_.members)
+                                                        : std::span<const NodeId>();
   }
+  // Takes up an incomplete change again, and retries it without a time limit.
+  void insist_on_members();
   // Moves the machine to another address, and keeps asking the leader to update the member's
   // address until that is done.
   void move(NodeId node);
@@ -34,7 +41,8 @@ class Operator {
 
  private:
   struct Wanted {
-    std::vector<NodeId> voters;
+    std::vector<NodeId> members;
+    std::vector<NodeId> learners;  // the members that the operator does not promote
     Instant until;
     bool leader_promotes = false;  // the leader, not the operator, promotes the new members
     std::uint64_t disasters = 0;   // World::disaster_count() when the change was requested

@@ -84,6 +84,10 @@ class OperatorWorkload final : public Workload {
       const NodeId id = any_machine();
       const char* const kind =
           id == last.id && last.address.starts_with("added") ? "added" : "moved";
+      // The machine stays where it is, so an empty node would not find its member by the new URL.
+      // In a hunt, n0 keeps its volume unless it has founded the cluster alone.
+      if (world.config().node.auto_replaces && (id != NodeId(0) || world.config().nodes == 1))
+        return;
       call(service::UpdateMember{id, one_in(5) ? address_of(last) : kind + unique_value(cluster_)});
     } else if (last.address.starts_with("added") && last.id.value() >= world.config().nodes) {
       if (!world.has_begun(last.id)) world.restart(last.id);

@@ -6,14 +6,19 @@ namespace vesper::sim::actions {
 
 namespace {
 
-// Removed nodes in `wanted` are ignored, because they cannot be added again.
-bool has_just_these_voters(const raft::Configuration& present, std::vector<NodeId> wanted) {
-  std::erase_if(wanted, [&](NodeId id) { return !present.find(id) && id < present.next_id(); });
+// Removed nodes are ignored, because they cannot be added again.
+bool has_just_these(const raft::Configuration& present, std::vector<NodeId> voters,
+                    std::vector<NodeId> learners) {
+  const auto is_removed = [&](NodeId id) { return !present.find(id) && id < present.next_id(); };
+  std::erase_if(voters, is_removed);
+  std::erase_if(learners, [&](NodeId id) { return is_removed(id) || raft::has(voters, id); });
+  const auto is_member = [&](NodeId id) { return present.find(id) != nullptr; };
   const auto votes = [&](NodeId id) {
-    return present.find(id) && present.find(id)->standing != raft::Standing::kLearner;
+    return is_member(id) && present.find(id)->standing != raft::Standing::kLearner;
   };
-  return wanted.empty() ||
-         (wanted.size() == present.members().size() && std::ranges::all_of(wanted, votes));
+  return voters.empty() ||
+         (voters.size() + learners.size() == present.members().size() &&
+          std::ranges::all_of(voters, votes) && std::ranges::all_of(learners, is_member));
 }
 
 }  // namespace
@@ -34,8 +39,9 @@ bool RaiseVersion::is_futile(const Stage& stage, const std::vector<NodeId>& /*on
 }
 
 bool Members::is_futile(const Stage& stage, const std::vector<NodeId>& on) const {
+  const std::vector<NodeId> others = stage.find_all(learners).value_or(std::vector<NodeId>());
   return std::ranges::all_of(stage.world.configurations_in_force(),
-                             [&](const auto& each) { return has_just_these_voters(each, on); });
+                             [&](const auto& each) { return has_just_these(each, on, others); });
 }
 
 }  // namespace vesper::sim::actions

@@ -199,16 +199,19 @@ struct Members : OnNodes {
   static constexpr auto kTraits =
       ActionTraits::fault(Endangers::kNothing, InNemesis::kOnRequest, Sends::kLater, EndedBy());
   bool leader_promotes = false;
+  std::vector<Selector> learners;
 
   void keys(auto& visitor) {
     visitor.needs(KeyWord{"node", "the targets"}, nodes);
     visitor.may(
         KeyWord{"leader_promotes", "promotes learners unasked, as after `etcdctl member add`"},
         leader_promotes);
+    visitor.may(KeyWord{"learners", "further members, which are added but not promoted"}, learners);
   }
   bool run(Stage& stage, const std::vector<NodeId>& voters) const {
-    stage.admin.want_members(voters, leader_promotes);
-    return true;
+    const std::optional<std::vector<NodeId>> others = stage.find_all(learners);
+    if (others) stage.admin.want_members(voters, leader_promotes, *others);
+    return others.has_value();
   }
   bool is_futile(const Stage& stage, const std::vector<NodeId>& on) const;
   bool operator==(const Members&) const = default;

@@ -92,25 +92,39 @@ Marks FullChecks::marks() const {
 
 bool FullChecks::is_recovering(const World& world) const {
   const Instant now = world.now();
-  const Duration calm = now - liveness_.calm_since();
-  const bool awaits_lease = calm > Duration() && calm < liveness_.deadline(now) &&
-                            !world.had_disaster() && calls_.leases().has_overdue(now);
-  return awaits_lease || liveness_.rate().is_recovering(now);
+  // A lease that the load keeps from ending would end once the clients have stopped.
+  const bool is_overdue =
+      has_time_for_leases(world, liveness_.calm_since()) && calls_.leases().has_overdue(now);
+  return is_overdue || liveness_.rate().is_recovering(now, liveness_.calm_since());
+}
+
+bool FullChecks::awaits_lease(const World& world, Instant since) const {
+  return has_time_for_leases(world, since) && calls_.leases().has_abandoned(since);
+}
+
+bool FullChecks::has_time_for_leases(const World& world, Instant since) const {
+  const Instant now = world.now();
+  return !world.had_disaster() && leases_due_since() < now &&
+         now - since < liveness_.deadline(now) + LeaseChecker::kLongestAwaited * 2;
+}
+
+// An old keep-alive that is replayed renews its lease.
+Instant FullChecks::leases_due_since() const {
+  return std::max(unswamped_at_,
+                  config_.remembers_frames ? liveness_.clear_since() : liveness_.calm_since());
+}
+
+std::optional<Violation> FullChecks::late_lease(const World& world) const {
+  const Instant since = leases_due_since();
+  if (since >= world.now()) return std::nullopt;
+  if (world.had_disaster()) return lineage_clients_.late_lease(since);
+  return calls_.leases().late(
+      since, scenario_.at_end.recovery ? std::optional(world.now()) : std::nullopt);
 }
 
 std::optional<Violation> FullChecks::at_end(const World& world) const {
   if (auto unnoticed = unnoticed_alteration(world)) return unnoticed;
-  // An old keep-alive that is replayed renews its lease, and a swamped leader commits late.
-  const Capacity capacity(config_);
-  if (!config_.remembers_frames && capacity.carries_puts() && !capacity.is_overloaded()) {
-    const Instant since = liveness_.calm_since();
-    if (auto late =
-            world.had_disaster()
-                ? lineage_clients_.late_lease(since)
-                : calls_.leases().late(
-                      since, scenario_.at_end.recovery ? std::optional(world.now()) : std::nullopt))
-      return late;
-  }
+  if (auto late = late_lease(world)) return late;
   if (!scenario_.at_end.linearizable) return std::nullopt;
   const Linearizability judged = history_.judged();
   if (judged.ok()) return std::nullopt;

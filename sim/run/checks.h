@@ -60,17 +60,27 @@ class FullChecks final : public Checks {
       if (each->violation()) return &*each->violation();
     }
     if (scenario_.at_end.linearizable && history_.violation()) return &*history_.violation();
-    return liveness_.first_violation();
+    if (scenario_.at_end.recovery && world.now() >= next_lease_check_ && !late_lease_) {
+      next_lease_check_ = world.now() + Duration::milliseconds(250);
+      late_lease_ = late_lease(world);
+    }
+    return late_lease_ ? &*late_lease_ : liveness_.first_violation();
   }
   const Liveness& liveness() const { return liveness_; }
   Marks marks() const override;
   // Whether something is amiss whose deadline has not passed yet.
   bool is_recovering(const World& world) const;
+  void on_load_ended(Instant at) { unswamped_at_ = std::min(unswamped_at_, at); }
+  // Whether a lease that nobody has renewed since `since` is yet to end or to be found late.
+  bool awaits_lease(const World& world, Instant since) const;
   // Checks that need the whole run.
   std::optional<Violation> at_end(const World& world) const;
 
  private:
   std::optional<Violation> unnoticed_alteration(const World& world) const;
+  std::optional<Violation> late_lease(const World& world) const;
+  Instant leases_due_since() const;
+  bool has_time_for_leases(const World& world, Instant since) const;
 
   const WorldConfig config_ = world_config_of(scenario_);
   ReadChecker reads_;
@@ -83,6 +93,13 @@ class FullChecks final : public Checks {
   LineageChecker lineages_{scenario_.cluster.machines()};
   LineageClients lineage_clients_;
   Liveness liveness_{config_, lineages_, scenario_.at_end.recovery};
+  // A swamped leader commits the end of a lease late. If the clients can swamp it, leases are due
+  // only after the clients have stopped.
+  Instant unswamped_at_ = Capacity(config_).carries_puts() && !Capacity(config_).is_overloaded()
+                              ? Instant()
+                              : Instant::never();
+  Instant next_lease_check_;
+  std::optional<Violation> late_lease_;
 };
 
 }  // namespace vesper::sim

@@ -120,9 +120,11 @@ std::optional<std::string> wrong_memory_limit(const World& world, const Group& g
 // The probe's put may be refused then. The model of the store judges each refusal.
 bool is_over_quota(const node::Node& leader) {
   if (exceeds_disks(leader, 2 * kv::kRecordOverhead)) return true;
+  const node::StoreOptions& store = leader.config().store;
+  const bool is_derived = store.quota != 0 || store.memory_limit != 0;
   return leader.machine()->store().memory() + 2 * kv::kRecordOverhead >
-         (leader.config().store.quota != 0 ? leader.memory().keys_max
-                                           : leader.config().store.memory_max);
+         std::min<std::uint64_t>(store.memory_max,
+                                 is_derived ? leader.memory().keys_max : UINT64_MAX);
 }
 
 // The probe of one group. It is told apart by a node, because groups change as nodes join them.
@@ -132,24 +134,13 @@ class GroupProbe {
       : world_(world), crowd_(crowd), how_(how), node_(node) {}
 
   Probed run() {
-    const Duration patience = how_.bound + longest_transfer(world_);
-    const Instant last_end = world_.now() + patience + kCatchUpMax;
-    Instant end = world_.now() + patience;
-    std::uint64_t applied = applied_by_all(world_);
-    std::set<std::uint64_t> incoming{hash_of_incoming(world_)};
+    Patience patience(world_, how_.bound);
     while (const Group* const group = find_group()) {
-      if (world_.next_at() > end &&
-          (is_any_storing(world_) || incoming.insert(hash_of_incoming(world_)).second))
-        end = std::min(last_end, end + patience);
-      const bool is_late = world_.next_at() > end;
+      const bool is_late = patience.is_over();
       const auto missing = advance(*group, is_late ? Reach::kImpaired : Reach::kPoor);
       if (!missing) return {};
-      if (world_.next_at() > end) return explain(*group, *missing);
+      if (is_late && patience.is_over()) return explain(*group, *missing);
       if (!how_.step()) return {};
-      if (const std::uint64_t reached = applied_by_all(world_); reached > applied) {
-        applied = reached;
-        end = std::min(last_end, world_.now() + patience);
-      }
     }
     return {};
   }
@@ -181,7 +172,7 @@ class GroupProbe {
     const bool has_room = !is_over_quota(world_.node(*leader));
     if (has_room && puts_.value_or(counts.put_successes) == counts.put_successes) {
       puts_ = counts.put_successes;
-      crowd_.put(*leader, kProbeKey, fmt::format("\"{}\"", ++asked_), how_.bound);
+      crowd_.put(*leader, kProbeKey, fmt::format("\"{}\"", ++how_.puts), how_.bound);
       return "no put succeeds at the leader " + name_of(*leader);
     }
     if (has_room && found_.value_or(counts.found) == counts.found) {
@@ -205,12 +196,30 @@ class GroupProbe {
   Crowd& crowd_;
   const ProgressProbe& how_;
   const NodeId node_;
-  std::uint64_t asked_ = 0;
   std::optional<std::uint64_t> puts_;   // successful puts before the probe's own
   std::optional<std::uint64_t> found_;  // gets that found a value before the probe's own
 };
 
 }  // namespace
+
+Patience::Patience(const World& world, Duration bound)
+    : world_(world),
+      time_(bound + longest_transfer(world)),
+      last_end_(world.now() + time_ + kCatchUpMax),
+      end_(world.now() + time_),
+      applied_(applied_by_all(world)),
+      incoming_{hash_of_incoming(world)} {}
+
+bool Patience::is_over() {
+  if (const std::uint64_t reached = applied_by_all(world_); reached > applied_) {
+    applied_ = reached;
+    end_ = std::min(last_end_, world_.now() + time_);
+  }
+  if (world_.next_at() > end_ &&
+      (is_any_storing(world_) || incoming_.insert(hash_of_incoming(world_)).second))
+    end_ = std::min(last_end_, end_ + time_);
+  return world_.next_at() > end_;
+}
 
 Probed probe_progress(World& world, Crowd& crowd, const ProgressProbe& probe) {
   crowd.set_rate(Rate{0});

@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -21,7 +22,24 @@ struct ProgressProbe {
   std::function<bool()> step;
   // The timeout of each request, and how long the probe waits while no node applies more entries.
   Duration bound;
-  const Liveness& liveness;  // which `step` keeps up to date
+  const Liveness& liveness;        // which `step` keeps up to date
+  mutable std::uint64_t puts = 0;  // numbers the values, because each must be unique in a run
+};
+
+// A deadline that moves while the nodes apply entries or store a snapshot.
+class Patience {
+ public:
+  Patience(const World& world, Duration bound);
+  // Call it before each event. Returns true if that event would come too late.
+  bool is_over();
+
+ private:
+  const World& world_;
+  const Duration time_;
+  const Instant last_end_;
+  Instant end_;
+  std::uint64_t applied_;
+  std::set<std::uint64_t> incoming_;  // hashes of the parts of snapshots that have arrived
 };
 
 struct Probed {

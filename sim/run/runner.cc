@@ -7,6 +7,8 @@
 
 #include "sim/check/liveness/blame.h"
 #include "sim/check/liveness/replacement.h"
+#include "sim/run/features.h"
+#include "sim/run/members_probe.h"
 #include "sim/run/progress_probe.h"
 #include "sim/run/run.h"
 #include "sim/run/sick_or_dead.h"
@@ -130,28 +132,7 @@ class CheckedRun final : public Run {
 
   // The clients go on until they are served well again, or the deadline for that fails the run.
   void await_recovery() {
-    constexpr Duration kLongest = Duration::seconds(200);
-    const Instant end = world_.now() + kLongest;
-    while (!is_broken() &&
-           (full_.is_recovering(world_) || awaits_members() || awaits_mount() ||
-            awaits_replacement(world_.last_fault_at(), /*has_load=*/true)) &&
-           world_.next_at() < end)
-      world_.step();
-  }
-
-  // Among healthy members that are not overloaded, an operator's change takes no longer than an
-  // election.
-  bool awaits_members() {
-    const Liveness& liveness = full_.liveness();
-    if (!script_.admin().is_changing_members() || !liveness.are_all_well()) return false;
-    if (world_.now() - liveness.calm_since() <= liveness.election_deadline()) return true;
-    const auto lags = [&](const raft::Member& each) {
-      return world_.is_up(each.id) &&
-             world_.view(each.id).last < world_.view(world_.leader().value_or(each.id)).commit;
-    };
-    if (std::ranges::any_of(world_.members().members(), lags)) return false;  // see `catch-up`
-    fail("progress", "all members are healthy, but a change of the members does not complete");
-    return false;
+    while (!is_broken() && (full_.is_recovering(world_) || awaits_mount())) world_.step();
   }
 
   bool awaits_mount() {
@@ -162,24 +143,11 @@ class CheckedRun final : public Run {
     return false;
   }
 
-  // If the clients keep the substitute behind, the replacement must complete after they stop.
-  bool awaits_replacement(Instant since, bool has_load) {
-    if (!is_replacement_due(world_)) return false;
-    since = std::max(since, world_.last_fault_at());
-    if (world_.now() - since <=
-        full_.liveness().deadline(since) + longest_replacement_backoff(world_))
-      return true;
-    is_substitute_outrun_ = has_load && is_substitute_behind(world_);
-    if (is_substitute_outrun_) return false;
-    fail("progress",
-         "nothing hinders the automatic replacement of a member, but it does not complete");
-    return false;
-  }
-
-  void await_replacement_without_load() {
-    result_.marks.hit("replacement waited for the load to end");
-    const Instant since = world_.now();
-    while (awaits_replacement(since, /*has_load=*/false) && take_event()) {
+  // The clients have stopped, so their leases must end, or else `lease-late` fails the run.
+  void await_leases(Instant stopped_at) {
+    full_.on_load_ended(world_.now());
+    if (full_.awaits_lease(world_, stopped_at)) result_.marks.hit("leases ended after the load");
+    while (full_.awaits_lease(world_, stopped_at) && take_event()) {
     }
   }
 
@@ -211,10 +179,44 @@ class CheckedRun final : public Run {
     FullChecks checks(scenario_);
     const Served control = ControlRun(scenario_, checks, {.observers = of_control_}).measure();
     if (auto text = worse_than_dead(world_, sick, *served, control, result_.marks))
-      fail("worse-than-dead", *text + lasting_hindrances(world_));
+      poor_service_ = *text + lasting_hindrances(world_);
   }
 
+  // A random hunt only counts poor service, so that verdict must not hide another violation.
   void judge_end() override {
+    judge_demands();
+    if (poor_service_) fail("worse-than-dead", *poor_service_);
+  }
+
+  void judge_convergence(const ProgressProbe& probe) {
+    const bool demands_recovery = scenario_.at_end.recovery;
+    const Instant stopped_at = world_.now();
+    Probed probed = probe_progress(world_, crowd_, probe);
+    if (demands_recovery && !probed.missing && probed.stuck.empty() && !failed() &&
+        unsettled_members(world_, script_.admin()) != nullptr) {
+      result_.marks.hit("members settled after the load");
+      if (const char* const missing = probe_members(world_, script_.admin(), probe))
+        return fail("progress", missing);
+      if (!failed()) probed = probe_progress(world_, crowd_, probe);
+    }
+    if (probed.missing) return fail("progress", std::move(*probed.missing));
+    // A leader needs only its own links.
+    const std::optional<NodeId> leader = world_.had_disaster() ? std::nullopt : world_.leader();
+    if (!leader ||
+        !leads_quorum(whole_cluster(world_), at_least(world_, Reach::kImpaired), *leader))
+      result_.stuck = std::move(probed.stuck);
+    if (!result_.stuck.empty()) result_.marks.hit("excused: no quorum");
+    if (failed() || !demands_recovery) return;
+    if (result_.stuck.empty() && are_members_in_flux(world_, script_.admin()))
+      result_.marks.hit("excused: unsettled members");
+    if (result_.stuck.empty()) {
+      await_leases(stopped_at);
+    } else if (scenario_.cluster.auto_replace && !world_.had_disaster() && !driver_) {
+      compare_with_manual_replacement();
+    }
+  }
+
+  void judge_demands() {
     judge_steps();
     if (!failed()) judge_expectations();
     if (failed()) return;
@@ -229,20 +231,11 @@ class CheckedRun final : public Run {
     crowd_.stop_store_clients();
     const ProgressProbe probe{[this] { return take_event(); },
                               full_.liveness().deadline(world_.now()), full_.liveness()};
-    if (scenario_.at_end.progress) {
-      Probed probed = probe_progress(world_, crowd_, probe);
-      if (probed.missing) fail("progress", std::move(*probed.missing));
-      // A leader needs only its own links.
-      const std::optional<NodeId> leader = world_.had_disaster() ? std::nullopt : world_.leader();
-      if (!leader ||
-          !leads_quorum(whole_cluster(world_), at_least(world_, Reach::kImpaired), *leader))
-        result_.stuck = std::move(probed.stuck);
-      if (!result_.stuck.empty()) result_.marks.hit("excused: no quorum");
-      if (!failed() && is_substitute_outrun_) await_replacement_without_load();
-      if (!failed() && !result_.stuck.empty() && wanted.recovery &&
-          scenario_.cluster.auto_replace && !world_.had_disaster() && !driver_)
-        compare_with_manual_replacement();
-    }
+    if (scenario_.at_end.progress) judge_convergence(probe);
+    if (std::ranges::any_of(world_.members().members(), [&](const raft::Member& each) {
+          return each.standing == raft::Standing::kLearner && takes_part(world_, each.id);
+        }))
+      result_.marks.hit("learner stayed to the end");
     if (!failed()) judge_values();
     if (failed()) return;
     remark_on_final();
@@ -281,8 +274,8 @@ class CheckedRun final : public Run {
     return {};
   }
 
-  const FullChecks& full_;
-  bool is_substitute_outrun_ = false;
+  FullChecks& full_;
+  std::optional<std::string> poor_service_;
   const Observers of_control_;
   const FaultLedger& faults_ = full_.liveness().faults();
 };
@@ -313,6 +306,7 @@ RunResult run_scenario(const Scenario& scenario, const RunOptions& options) {
   CheckedRun run(chosen, checks, options);
   for (const std::size_t step : early) run.remark_on_earlier_message(step);
   RunResult result = run.run();
+  mark_features(chosen, result.marks);
   if (const auto& shortfall = checks.liveness().rate().shortfall(); shortfall && result.passed)
     result.remarks.push_back({Remark::kSlowService, 0, shortfall->detail});
   return result;

@@ -60,7 +60,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   // middle of an operation, because no step could complete the crash. Ends a rolling restart.
   void stop_crashing();
 
-  const Operator& admin() const { return stage_.admin; }
+  Operator& admin() { return stage_.admin; }
   // The steps that have run, in that order. A step that `keep_quorum` has skipped is not listed.
   const std::vector<std::size_t>& history() const { return history_; }
   const std::set<std::size_t>& skipped() const { return skipped_; }

@@ -103,8 +103,16 @@ void ServiceRun::probe_way_out(const ProgressProbe& how) {
   }
   world.set_network({});
   Probe& client = parts_->prober(how);
+  // The value must fit into the store's own limits.
+  const StoreSpec& store = parts_->scenario.cluster.store;
+  std::uint64_t limit = store.bytes_max.value();
+  // The keys may take an eighth of the memory.
+  for (const std::uint64_t each : {store.quota.value(), store.memory_limit.value() / 8}) {
+    if (each != 0) limit = std::min(limit, each);
+  }
+  const auto bytes = static_cast<std::size_t>(std::min<std::uint64_t>(4096, limit / 8));
   for (const NodeId id : order) {
-    const auto failure = client.try_way_out(id, 4096);
+    const auto failure = client.try_way_out(id, bytes);
     if (!failure || world.members().find(id) == nullptr) continue;
     violations_.set_now(world.now());
     return violations_.report(

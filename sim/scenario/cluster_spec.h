@@ -59,6 +59,7 @@ struct ClusterSpec {
   Range<std::uint64_t> version = kNewestVersion.value();
   Range<std::uint64_t> old_nodes = 0;
   Range<Duration> upgrade_at;
+  bool old_nodes_bootstrap = false;
   // Nodes and spares.
   std::size_t machines() const { return nodes.value() + spares.value(); }
   bool operator==(const ClusterSpec&) const = default;
@@ -199,6 +200,9 @@ WorldConfig visit_cluster_keys(auto& cluster, auto visit) {
         cluster.old_nodes, world.old_nodes);
   visit({"upgrade_at", "from this time on, a restart upgrades them; 0s: never"}, cluster.upgrade_at,
         world.upgrade_at);
+  visit({"old_nodes_bootstrap",
+         "an older `version` does not imply `preformed`: the bootstrap must settle on it"},
+        cluster.old_nodes_bootstrap, world.old_nodes_bootstrap);
   return world;
 }
 

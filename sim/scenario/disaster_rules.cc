@@ -12,9 +12,6 @@ constexpr const char* kNoModel =
 constexpr const char* kNoAlter =
     "alter cannot be used together with restore or force-new-cluster, because no rule could tell "
     "its effect from a mix of two clusters: write two scenarios";
-constexpr const char* kNoOperators =
-    "the operators of [service] cannot be used together with restore or force-new-cluster, "
-    "because they know only one cluster: use the step members";
 
 bool saves_backup(const Step& step) {
   const auto* named = std::get_if<actions::ByClient>(&step.action);
@@ -42,7 +39,6 @@ std::optional<RuleProblem> check_restore(const Scenario& before, const actions::
 
 std::optional<RuleProblem> check_needs_one_history(const Scenario& before) {
   if (has_step<actions::Alter>(before)) return RuleProblem{"do", kNoAlter};
-  if (before.service && before.service->operators.high > 0) return RuleProblem{"do", kNoOperators};
   if (!condition_values(before, &Condition::stored_values).empty())
     return RuleProblem{"do", kNoModel};
   return std::nullopt;

@@ -299,6 +299,7 @@ struct WorldConfig {
   // The first so many founders announce `version` as their highest, if they start before the time.
   std::uint64_t old_nodes = 0;
   Instant upgrade_at;
+  bool old_nodes_bootstrap = false;  // otherwise an old `version` implies `preformed`
   // Nodes are started by name, and find their ids (sim/world/named.h).
   bool named = false;
 };

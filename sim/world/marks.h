@@ -205,9 +205,15 @@ inline constexpr MarkRow kMarkRows[] = {
     {"excused: frozen member"},
     {"volume mounted late", mark_use::kFault},
     {"node noticed a late mount"},
-    {"replacement waited for the load to end"},
     {"control run without automatic replacement"},
     {"excused: hidden substitute"},
+    {"excused: claimed term"},
+    {"excused: better successor"},
+    {"excused: unsettled members"},
+    {"leader kept beside a sick member"},
+    {"members settled after the load"},
+    {"leases ended after the load"},
+    {"learner stayed to the end"},
 };
 inline constexpr std::size_t kMarks = std::size(kMarkRows);
 
@@ -257,7 +263,10 @@ inline constexpr std::size_t kPairs = std::size(kTransientNames) * std::size(kSt
 enum class Rule : std::uint8_t { kSafety, kProgress, kRate, kLoad };
 inline constexpr std::string_view kRuleNames[] = {"safety", "progress", "service-rate", "load"};
 
-inline constexpr std::size_t kCounts = kMarks + kPairs + std::size(kRuleNames);
+// The number of rows in sim/check/coverage/features.cc.
+inline constexpr std::size_t kFeatures = 39;
+
+inline constexpr std::size_t kCounts = kMarks + kPairs + std::size(kRuleNames) + kFeatures;
 
 // Room for the bits of sim/check/coverage/inputs.h.
 inline constexpr std::size_t kInputsMax = 512;
@@ -273,6 +282,8 @@ class Marks {
   void add_time(Rule rule, std::uint64_t milliseconds) {
     times_[kMarks + kPairs + static_cast<std::size_t>(rule)] += milliseconds;
   }
+  void add_feature(std::size_t feature) { ++times_[kCounts - kFeatures + feature]; }
+  bool has_feature(std::size_t feature) const { return times_[kCounts - kFeatures + feature] > 0; }
   void use_input(std::size_t bit) {
     inputs_[bit / kWordBits] |= std::uint64_t{1} << bit % kWordBits;
   }
@@ -283,7 +294,7 @@ class Marks {
     for (std::size_t i = 0; i < inputs_.size(); ++i) inputs_[i] |= other.inputs_[i];
     for (std::size_t i = 0; i < kCounts; ++i) times_[i] += other.times_[i];
   }
-  // All counters, in the order of their names: marks, pairs, rules.
+  // All counters, in the order of their names: marks, pairs, rules, features.
   std::array<std::uint64_t, kCounts>& times() { return times_; }
   const std::array<std::uint64_t, kCounts>& times() const { return times_; }
   auto& inputs() { return inputs_; }

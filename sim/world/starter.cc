@@ -52,11 +52,13 @@ Starter::Starter(WorldImpl& world, Member& member, node::NodeConfig config, Rand
     const bool is_old = options_.named->state == node::ClusterState::kNew && has_initial_member;
     if (!is_initial_member(world, member.origin) && !is_old) use_printed_command();
   } else if (!is_initial_member(world, member.origin)) {
+    // The operator puts a substitute's id into the command once the replaced member is gone.
+    bool needs_id = !has_data(member.disk);
     for (const raft::Member& each : world.members_now.members()) {
       if (world.origin_of(each) != member.origin) {
         options_.join.push_back(name_of(world.origin_of(each)));
-      } else if (!has_data(member.disk)) {
-        options_.id = each.id;  // the operator has put the substitute's id into the command
+      } else if (std::exchange(needs_id, false)) {
+        options_.id = each.id;
       }
     }
     if (options_.join.empty()) options_.join = {name_of(NodeId(0))};
@@ -181,7 +183,10 @@ Result<node::PeerAnswer> Starter::answer_of(const Member& peer) {
                           .record = std::to_string(answers.size())};
   if (const auto leader = raft.leader()) answer.leader_url = urls_of(*leader).front();
   for (raft::Member& each : answer.members) {
-    if (each.address.empty()) each.set_peer_urls(urls_of(each.id));
+    // A simulated restore records etcd-style URLs, even for nodes that start with an ip list.
+    const NodeId origin = world_.origin_of(each);
+    const bool is_restored = !world_.config.named && each.address == founder_urls(origin).front();
+    if (each.address.empty() || is_restored) each.set_peer_urls(urls_of(origin));
   }
   return answers.emplace_back(std::move(answer));
 }

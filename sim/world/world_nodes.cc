@@ -92,8 +92,10 @@ void Member::on_configuration(const node::NodeView& seen, Index index,
 void Member::on_event(const node::NodeEvent& event) {
   if (std::holds_alternative<node::InDoubt>(event.body)) ++world_.counts.doubts;
   if (std::holds_alternative<node::DoubtOver>(event.body)) ++world_.counts.repairs;
-  // A substitute that loses its volume before it has joined keeps its id.
-  if (std::holds_alternative<node::Formed>(event.body) && origin != id) is_wiped = false;
+  // A substitute or a new member that loses its volume before it has joined keeps its id.
+  if (std::holds_alternative<node::Formed>(event.body) && world_.config.node.auto_replaces &&
+      id.value() >= world_.config.nodes)
+    is_wiped = false;
   world_.observers.tell<&WorldObserver::on_node_event>(world_.now, event);
 }
 void Member::finish_in(storage::DiskLane lane, Duration after) {

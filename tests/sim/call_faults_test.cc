@@ -184,7 +184,6 @@ TEST_CASE("the parser says what is wrong with a fault") {
       {"fault = [{do = 'reset', on_call.nth = 0}]", "nth"},
       {"fault = [{do = 'reset', on_call.client = 'b'}]", "no step has client"},
       {"fault = [{do = 'reset', on_call = {method = 'LeaseGrant', key = 'k'}}]", "has no key"},
-      {"service.operators = 1\nfault = [{do = 'restore', on_call = {}}]", "only one cluster"},
       {"service.writers = 1\nfault = [{do = 'restore', on_call = {}}]\nexpect = [{never = "
        "'count(a) > 1'}]",
        "each cluster has its own"},

@@ -107,14 +107,5 @@ TEST_CASE("under load, one renewal is answered within each TTL") {
   }
 }
 
-TEST_CASE("only a fault excuses the loss of a leader") {
-  for (const bool is_excused : {true, false}) {
-    Settled cluster;
-    cluster.world.crash(cluster.world.leader().value());
-    cluster.load.observe(cluster.world, is_excused ? cluster.world.now() : Instant());
-    CHECK(cluster.broken() == (is_excused ? "none" : "load-election"));
-  }
-}
-
 }  // namespace
 }  // namespace vesper::sim::check_leases_test

@@ -30,6 +30,27 @@ rate = "40/s"
 put = 1.0
 )";
 
+TEST_CASE("the report lists the pairs of features that no run has combined") {
+  const auto with = [](const std::string& keys) {
+    return marks_of("duration = \"2s\"\n[cluster]\nnodes = 3\n" + keys);
+  };
+  const auto lists = [](const FeaturePairs& pairs, const std::string& text) {
+    return std::ranges::count(pairs.never_met(), text) == 1;
+  };
+  FeaturePairs pairs;
+  pairs.add(with("named = true\n"));
+  pairs.add(with("lease_reads = true\n"));
+  pairs.add(with("[[step]]\nat = \"1s\"\ndo = \"clock\"\nnode = \"n0\"\njump = \"1s\"\n"));
+  CHECK(lists(pairs, "etcd's flags with lease reads"));
+  CHECK(lists(pairs, "etcd's flags with clock fault"));
+  CHECK(lists(pairs, "restore with any feature"));
+  CHECK(!lists(pairs, "bootstrap with lease reads"));
+  CHECK(!lists(pairs, "lease reads with clock fault"));  // vesper forbids this pair
+
+  pairs.add(with("named = true\nlease_reads = true\n"));
+  CHECK(!lists(pairs, "etcd's flags with lease reads"));
+}
+
 }  // namespace
 
 TEST_CASE("a run without faults reaches only the marks of its election") {

@@ -27,7 +27,6 @@ TEST_CASE("what cannot work with a disaster is refused, in either order") {
   CHECK(is_refused(kForce + on_key, "a condition on keys"));
   CHECK(
       is_refused(kSave + kRestore + "[[expect]]\nnever = 'key(x) exists'", "a condition on keys"));
-  CHECK(is_refused("[service]\noperators = 1\n" + kForce, "the operators of [service]"));
 }
 
 TEST_CASE("a restore needs an earlier backup with a name, and founders") {

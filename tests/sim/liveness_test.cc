@@ -63,7 +63,7 @@ class Served {
   std::string verdict() const {
     if (rate.violation()) return rate.violation()->invariant;
     if (rate.shortfall()) return rate.shortfall()->invariant;
-    return rate.is_recovering(now) ? "recovering" : "serves";
+    return rate.is_recovering(now, now) ? "recovering" : "serves";
   }
 
   WorldConfig config;

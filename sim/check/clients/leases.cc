@@ -129,6 +129,14 @@ bool LeaseChecker::has_overdue(Instant now) const {
   });
 }
 
+bool LeaseChecker::has_abandoned(Instant since) const {
+  return std::ranges::any_of(lives_, [&](const auto& each) {
+    if (each.second.empty() || each.second.back().ended) return false;
+    const Life& life = each.second.back();
+    return life.touched <= since && Duration::seconds(life.seconds) <= kLongestAwaited;
+  });
+}
+
 std::optional<Violation> LeaseChecker::late(Instant calm_since, std::optional<Instant> now) const {
   for (const auto& [id, lives] : lives_) {
     if (lives.empty() || lives.back().ended) continue;

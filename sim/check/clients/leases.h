@@ -29,6 +29,10 @@ class LeaseChecker {
   void on_clock_jumped(Duration by) { jumps_ = jumps_ + by; }
   // Whether a lease has outlived its time under the present leader, be it for a fault.
   bool has_overdue(Instant now) const;
+  // A run does not wait for the end of a lease with a longer TTL.
+  static constexpr Duration kLongestAwaited = Duration::seconds(10);
+  // Whether a lease with at most that TTL lives, and nobody has renewed it since `since`.
+  bool has_abandoned(Instant since) const;
   // The cluster is known to work at `now`; none: at the last write.
   std::optional<Violation> late(Instant calm_since, std::optional<Instant> now = {}) const;
   // A leader may start the time of all leases anew.

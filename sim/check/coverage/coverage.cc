@@ -17,6 +17,7 @@ void Coverage::add(const Marks& run) {
     if (run.times()[i] > 0) ++reached_[i];
   }
   total_.add(run);
+  features_.add(run);
 }
 
 std::vector<std::string> Coverage::untried_pairs() const {
@@ -35,7 +36,7 @@ std::vector<std::string> Coverage::untried_pairs() const {
 }
 
 std::string Coverage::times_in_force(const char* form) const {
-  const auto times = std::span(total_.times()).subspan(kMarks + kPairs);
+  const auto times = std::span(total_.times()).subspan(kMarks + kPairs, std::size(kRuleNames));
   std::vector<std::string> shares;
   for (std::size_t i = 0; i < times.size(); ++i)
     shares.push_back(fmt::format(fmt::runtime(form), kRuleNames[i],
@@ -58,6 +59,7 @@ std::string Coverage::report(Unreached unreached) const {
                         share % 10, total_.times()[i]);
   }
   for (std::string& each : untried_pairs()) never.push_back(std::move(each));
+  for (std::string& each : features_.never_met()) never.push_back(std::move(each));
   for (std::string& each : unused_inputs(total_)) never.push_back(std::move(each));
   text += "share of the time in force: " + times_in_force("{} {} %") + '\n';
   if (unreached == Unreached::kCounted)
@@ -78,7 +80,7 @@ std::string Coverage::json() const {
     }
   }
   json.end().add("never_reached", never).add("untried_pairs", untried_pairs());
-  json.add("unused_inputs", unused_inputs(total_));
+  json.add("unused_inputs", unused_inputs(total_)).add("never_met", features_.never_met());
   return json.add("percent_in_force", RawJson{'{' + times_in_force(R"("{}": {})") + '}'}).finish();
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/check/coverage/features.h"
 #include "sim/world/marks.h"
 
 namespace vesper::sim {
@@ -19,7 +20,7 @@ class Coverage {
   // runs, total count. The last line lists or counts the marks that no run reached.
   std::string report(Unreached unreached = Unreached::kListed) const;
   // {"runs": N, "reached": {name: {"runs": N, "times": N}, ...}, "never_reached": [name, ...],
-  //  "untried_pairs": [text, ...], "unused_inputs": [name, ...],
+  //  "untried_pairs": [text, ...], "unused_inputs": [name, ...], "never_met": [text, ...],
   //  "percent_in_force": {rule: N, ...}}
   std::string json() const;
 
@@ -32,6 +33,7 @@ class Coverage {
   std::uint64_t runs_ = 0;
   std::array<std::uint64_t, kMarks> reached_{};  // runs, by mark
   Marks total_;
+  FeaturePairs features_;
 };
 
 }  // namespace vesper::sim

@@ -8,8 +8,6 @@ namespace vesper::sim {
 
 namespace {
 
-constexpr Duration kTolerableSlowness = Duration::milliseconds(400);
-
 // The longest time that a request may wait at this node. On a slow clock the request's timeout
 // passes later, and the node's next turn may come a little after the timeout.
 Duration longest_request(const World& world, NodeId node) {
@@ -41,13 +39,14 @@ Liveness::Liveness(const WorldConfig& config, const LineageChecker& lineages, bo
 
 Observers Liveness::observers(bool may_have_disaster) {
   Observers all{&faults_, &progress_, &rate_, this};
-  if (checks_load_) all.add(load_);
+  if (checks_load_) all.add_all(of_one_history());
   if (may_have_disaster) all.add(lineage_groups_);
   return all;
 }
 
 const Violation* Liveness::first_violation() const {
-  const std::array<const Checker*, 5> checkers{this, &lineage_groups_, &progress_, &rate_, &load_};
+  const std::array<const Checker*, 6> checkers{this,   &lineage_groups_, &progress_,
+                                               &rate_, &stability_,      &load_};
   for (const Checker* const each : checkers) {
     if (each->violation()) return &*each->violation();
   }
@@ -58,6 +57,7 @@ Marks Liveness::marks() const {
   Marks marks = marks_;
   marks.add(lineage_groups_.marks());
   marks.add(load_.marks());
+  marks.add(stability_.marks());
   marks.add(rate_.marks());
   return marks;
 }
@@ -116,25 +116,16 @@ void Liveness::survey(const World& world) {
   RateChecker::Terms terms{.deadline = deadline(fault_at)};
   // Allow time for lost messages, which are resent after a heartbeat.
   if (worst < Reach::kClear) terms.slack = config_.node.raft.heartbeat_interval * 4;
-  // Allow for a somewhat slow leader. A leader hands over only if it is noticeably slow, and far
-  // slower than another voter would be.
-  if (worst < Reach::kFair)
-    terms.slack = terms.slack + kTolerableSlowness + capacity_.mean_round_trip() * 8;
   situation_ = {.has_leader = true, .last_fault_at = fault_at + capacity_.time_to_refill(fault_at)};
   for (const Group& group : groups_) {
-    if (has_deadlines_ && has_quorum(group, at_least(world, Reach::kFair)))
+    // Beside a sick member, service is a heuristic, which sim/run/sick_or_dead.h measures.
+    if (has_deadlines_ && worst >= Reach::kFair && has_quorum(group, at_least(world, Reach::kFair)))
       admit(world, group, terms);
   }
-  is_calm_ = situation_.has_majority && worst >= Reach::kFair;
+  is_calm_ = situation_.has_majority;
   calm_since_ = is_calm_ ? std::max(calm_since_, fault_at) : world.now();
-  const auto is_healthy = [&](const raft::Member& each) {
-    return !world.has_begun(each.id) ||
-           (can_vote(world, each.id) && world.leader() &&
-            reach_between(world, each.id, *world.leader()) == Reach::kClear);
-  };
-  are_all_healthy_ = demands_recovery_ && is_calm_ && !world.had_disaster() &&
-                     !capacity_.is_limited() &&
-                     std::ranges::all_of(world.members().members(), is_healthy);
+  if (worst < Reach::kClear) clear_since_ = Instant::never();
+  if (worst == Reach::kClear) clear_since_ = std::min(clear_since_, world.now());
   rate_.set_terms(terms);
   const bool has_new_fault =
       std::exchange(surveyed_faults_, world.counts().faults) != world.counts().faults;
@@ -142,6 +133,7 @@ void Liveness::survey(const World& world) {
   // counts as a new fault too, and an estimate made after that end would miss the slowdown.
   const Duration earlier = std::exchange(aftermath_, aftermath_of(world, capacity_));
   if (has_new_fault) settled_at_ = std::max(settled_at_, fault_at + std::max(earlier, aftermath_));
+  if (checks_load_ && !world.had_disaster()) stability_.survey(world, settled_at_);
   if (has_new_fault || (terms.serving.none() && world.counts().successes > 0)) rate_.restart();
 
   const Works is_whole = [&](NodeId a, NodeId b) {
@@ -163,25 +155,18 @@ void Liveness::admit(const World& world, const Group& group, RateChecker::Terms&
            is_in(world, node, Transient::kBootstrap);
   };
   if (!leader && !world.had_disaster() && std::ranges::any_of(group.nodes, is_forming) &&
-      (why_not_formed(world, faults_) || worst_reach(world) < Reach::kFair))
+      why_not_formed(world, faults_))
     return marks_.hit("excused: bootstrap");
   situation_.has_majority = true;
   situation_.has_leader &= leader.has_value();
   const Works is_healthy = at_least(world, Reach::kFair);
-  const bool is_sick = leader && !leads_quorum(group, is_healthy, *leader);
-  if (is_sick && !must_give_way(world, group, *leader))
-    return marks_.hit(*why_sick_may_stay(world));
   if (leader) {
     terms.serving[leader->value()] = terms.leaders[leader->value()] = true;
     // Allow time to send a snapshot, because the quorum may depend on a member that needs one.
     terms.deadline =
         terms.deadline + capacity_.time_for_snapshot(world.view(*leader).snapshot_bytes);
   }
-  // A leader with good links may stay, if its own slowness does little harm.
-  const Works is_linked = [&](NodeId a, NodeId b) {
-    return (a == b && a == leader) || is_healthy(a, b);
-  };
-  const bool may_stay = leader && leads_quorum(group, is_linked, *leader);
+  const bool may_stay = leader && leads_quorum(group, is_healthy, *leader);
   for (const NodeId node : group.nodes) {
     const auto has_it = [&](const std::vector<NodeId>& voters) { return raft::has(voters, node); };
     if (!std::ranges::all_of(group.voters, has_it) || !is_healthy(node, node)) continue;

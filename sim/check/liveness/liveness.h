@@ -11,6 +11,7 @@
 #include "sim/check/liveness/load.h"
 #include "sim/check/liveness/progress.h"
 #include "sim/check/liveness/rate.h"
+#include "sim/check/liveness/stability.h"
 
 namespace vesper::sim {
 
@@ -22,7 +23,7 @@ class Liveness final : public Checker {
   Observers observers(bool may_have_disaster);
   // The observers that assume a single history of the log. They do not apply after a disaster (a
   // restore or a forced new cluster).
-  Observers of_one_history() { return {&load_}; }
+  Observers of_one_history() { return {&load_, &stability_}; }
   // Call this after each event. If `has_deadlines` is false, the cluster need not make progress.
   // Only two things are then checked: why nodes stop, and how long each request waits for an
   // answer.
@@ -38,8 +39,8 @@ class Liveness final : public Checker {
   // The start of the current calm period. In a calm period a quorum is healthy, no fault begins or
   // ends, and no partial fault (reach.h) is active.
   Instant calm_since() const { return calm_since_; }
-  // Whether all members are healthy and connected, and the load is light.
-  bool are_all_well() const { return are_all_healthy_ && !rate_.is_overloaded(); }
+  // The start of the calm period's part in which no link has lost or replayed a message.
+  Instant clear_since() const { return std::max(calm_since_, clear_since_); }
   // How long a healthy quorum may take to elect a leader.
   Duration election_deadline() const;
   // How long a healthy quorum may take to serve again after a fault at `fault_at`.
@@ -66,6 +67,7 @@ class Liveness final : public Checker {
   ProgressChecker progress_{config_.all_nodes(), {.elect = election_deadline()}};
   RateChecker rate_{config_};
   LoadChecker load_{config_};
+  StabilityChecker stability_{config_};
 
   std::vector<NodeId> stopped_;  // nodes that have stopped since the last survey()
   std::uint64_t changes_of_nodes_ = 0;
@@ -78,9 +80,9 @@ class Liveness final : public Checker {
   std::vector<Group> groups_;
   Situation situation_;
   bool is_calm_ = false;
-  bool are_all_healthy_ = false;
   bool has_data_ = true;  // a quorum of nodes still has all data that it acknowledged
   Instant calm_since_;
+  Instant clear_since_;
   Duration aftermath_;  // how long after-effects would last if faults ended at the last survey()
   Instant settled_at_;  // when the after-effects of all faults so far are over
   Instant counted_to_;

@@ -92,27 +92,12 @@ void LoadChecker::watch_leader(const World& world) {
     if (is_loaded && !kept_.empty()) marks_.hit("lease kept under load");
     return;
   }
-  if (before && is_settled(now)) {
-    violations_.report(
-        "load-election",
-        fmt::format("{} no longer leads term {}, although nothing but load has happened for {} ms",
-                    name_of(before->leader), before->term.value(), whole_ms(now - excused_at_)),
-        {.nodes = {before->leader}});
-  }
   excuse(now);
 }
 
 void LoadChecker::on_node_event(Instant at, const node::NodeEvent& event) {
-  // If all machines are equal, load does not justify a handover: no other leader would do better.
-  const bool are_equal = config_.links.empty() && config_.disks.empty() && config_.cpus.empty();
-  const auto* handover = std::get_if<node::HandsOver>(&event.body);
-  // A fault explains a handover for five election timeouts, because a node needs four election
-  // timeouts to decide that a disk write hangs.
-  const bool follows_fault = at - excused_at_ <= config_.node.raft.election_timeout_max * 5;
-  if ((handover != nullptr && (!handover->why || !are_equal || follows_fault)) ||
-      (std::holds_alternative<node::MembersInForce>(event.body) &&
-       event.view.role == node::Role::kLeader) ||
-      std::holds_alternative<node::DiskIsFull>(event.body))
+  if (node::is_any_of<node::HandsOver, node::DiskIsFull>(event.body) ||
+      (node::is_any_of<node::MembersInForce>(event.body) && event.view.role == node::Role::kLeader))
     excuse(at);
 }
 

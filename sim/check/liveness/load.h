@@ -1,5 +1,4 @@
 // Checks that a cluster keeps working under any load, also on slow links, disks or processors:
-//   load-election  load alone does not depose the leader
 //   load-lease     a lease whose renewals are at most half its time to live apart does not expire,
 //                  and a renewal is answered before the client has to give the lease up
 //   catch-up       a lagging member catches up at no less than half of the possible speed, and

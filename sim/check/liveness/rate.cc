@@ -162,17 +162,20 @@ void RateChecker::close_window(Instant at, Flow& flow) {
   flow.window.reset();
 }
 
-bool RateChecker::is_recovering(Instant now) const {
+bool RateChecker::is_recovering(Instant now, Instant calm_since) const {
   constexpr Duration kClientsGone = Duration::seconds(5);
   const auto is_late = [&](const auto& each) {
     return now - each.second.at > longest_wait(*each.second.flow);
   };
+  const Instant due = calm_since + terms_.deadline;
+  const bool may_become_poor = now < due && !was_overloaded_;
   const auto is_poor = [&](const Flow* flow) {
     return now - flow->answered_at < kClientsGone &&
-           (flow->poor_since || (flow->window && !was_overloaded_ && !is_good(*flow)));
+           (flow->poor_since.value_or(due) < due ||
+            (may_become_poor && flow->window && !is_good(*flow)));
   };
   return std::ranges::any_of(flows_, is_poor) ||
-         (!was_overloaded_ && std::ranges::any_of(open_, is_late));
+         (may_become_poor && std::ranges::any_of(open_, is_late));
 }
 
 }  // namespace vesper::sim

@@ -32,9 +32,9 @@ class RateChecker final : public Checker {
   void set_terms(const Terms& terms) { terms_ = terms; }
   // Begins the deadlines again, and ends the measurement of the baseline.
   void restart();
-  // Whether the latest requests of some kind are still served worse than `service-rate` demands.
-  bool is_recovering(Instant now) const;
-  bool is_overloaded() const { return was_overloaded_ || !carries_puts_; }
+  // Whether `service-rate` has no verdict yet on the recovery that began at `calm_since`. That ends
+  // after two deadlines at most.
+  bool is_recovering(Instant now, Instant calm_since) const;
   // Whether `service-rate` applies: requests were answered lately, and the cluster is not
   // overloaded.
   bool is_in_force(Instant now) const { return !was_overloaded_ && now < counts_until_; }

@@ -1,7 +1,6 @@
 #include "sim/check/liveness/replacement.h"
 
 #include "core/node/api/policy.h"
-#include "sim/check/liveness/capacity.h"
 #include "sim/check/liveness/quorums.h"
 
 namespace vesper::sim {
@@ -9,31 +8,34 @@ namespace vesper::sim {
 bool is_replacement_due(const World& world) {
   const WorldConfig& config = world.config();
   const std::optional<NodeId> leader = world.leader();
-  if (!config.node.auto_replaces || !leader || world.had_disaster()) return false;
-  const raft::Configuration& members = world.members();
-  bool is_needed = members.replacement().has_value();
+  if (!config.node.auto_replaces || !leader) return false;
+  // After a disaster, another cluster may still answer at the addresses that an empty node asks.
+  const auto is_foreign = [&](NodeId node) {
+    return takes_part(world, node) && world.node(node).raft() != nullptr &&
+           world.view(node).cluster != world.view(*leader).cluster;
+  };
+  if (world.had_disaster() && std::ranges::any_of(all_machines(config), is_foreign)) return false;
+  // Two restores may share a cluster id, and then World::members() may belong to the other one.
+  const raft::Configuration& members =
+      world.had_disaster() ? world.node(*leader).raft()->configuration() : world.members();
+  const auto running = members.replacement();
+  bool is_needed = running.has_value();
   for (const raft::Member& each : members.members()) {
     if (each.id.value() >= config.all_nodes()) return false;
     const NodeId node = world.occupant_of(world.origin_of(each));
     const bool needs_id = world.is_wiped(node) || members.find(node) == nullptr;
-    if (!world.is_up(node) || world.is_paused(node) || reach_of(world, node) != Reach::kClear ||
-        reach_between(world, node, *leader) != Reach::kClear)
+    if (!needs_id && !(running && running->substitute == each.id)) continue;
+    if (!world.is_up(node) || world.is_paused(node) || reach_of(world, node) < Reach::kFair ||
+        reach_between(world, node, *leader) < Reach::kFair)
       return false;
     // A stopped node excuses the replacement, because a fault may have stopped the node. The
     // exception is a node with a wiped and undamaged disk, which has no reason to stop.
     if (world.has_stopped(node) && (!world.is_wiped(node) || world.is_struck(node))) return false;
     if (world.is_covered(node)) return false;
     if (needs_id && members.next_id().value() >= config.all_nodes()) return false;
-    is_needed |= needs_id;
+    is_needed = true;
   }
-  return is_needed && !Capacity(config).is_limited() &&
-         has_quorum(whole_cluster(world), at_least(world, Reach::kFair));
-}
-
-bool is_substitute_behind(const World& world) {
-  const auto running = world.members().replacement();
-  return running && world.leader() && takes_part(world, running->substitute) &&
-         world.view(running->substitute).last < world.view(*world.leader()).commit;
+  return is_needed && leads_quorum(whole_cluster(world), at_least(world, Reach::kFair), *leader);
 }
 
 std::optional<NodeId> node_beneath_mount(const World& world) {
@@ -51,13 +53,17 @@ std::optional<NodeId> node_beneath_mount(const World& world) {
 
 std::vector<NodeId> sound_addresses(const World& world) {
   std::vector<NodeId> sound;
+  // A volume that is mounted has its data, whether or not the process has noticed.
+  const auto lacks_data = [&](NodeId node) {
+    return world.is_wiped(node) && !world.is_covered(node);
+  };
   for (const raft::Member& each : world.members().members()) {
-    if (!world.members().is_voter(each.id) || world.is_wiped(each.id)) continue;
+    if (!world.members().is_voter(each.id) || lacks_data(each.id)) continue;
     const NodeId origin = world.origin_of(each);
     const NodeId node = world.occupant_of(origin);
-    if (!world.is_up(node) || world.is_paused(node) || world.is_wiped(node) ||
-        world.is_struck(node) || world.view(node).doubt || has_broken_disk(world, node) ||
-        why_too_slow(world, node) || raft::has(sound, origin))
+    if (!world.is_up(node) || world.is_paused(node) || lacks_data(node) || world.is_struck(node) ||
+        world.view(node).doubt || has_broken_disk(world, node) || why_too_slow(world, node) ||
+        raft::has(sound, origin))
       continue;
     const auto is_linked = [&](NodeId other) {
       return world.is_connected(node, world.occupant_of(other)) &&

@@ -9,13 +9,10 @@
 
 namespace vesper::sim {
 
-// True if a replacement is needed or unfinished, and nothing in the world hinders it: a quorum
-// works, an unused member id is left (WorldConfig::spares), and a healthy process runs at every
-// member's address.
+// True if a replacement is needed or unfinished, and nothing in the world hinders it: a healthy
+// quorum has a leader, an unused member id is left (WorldConfig::spares), and a healthy process
+// runs at each address that needs a substitute.
 bool is_replacement_due(const World& world);
-// Whether the substitute of the running replacement lacks committed entries. The leader promotes
-// only a substitute that has caught up, and clients can write as fast as its link carries entries.
-bool is_substitute_behind(const World& world);
 // An upper bound for how long the leader waits between two replacements at the same address.
 Duration longest_replacement_backoff(const World& world);
 

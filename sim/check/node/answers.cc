@@ -18,6 +18,11 @@ class AnswerInvariants final : public NodeInvariants {
       wants_progress_.insert(want->stream);
   }
 
+  // The node may free memory again before the turn ends in which it has refused a put.
+  void on_applied(const raft::Entry& /*entry*/, kv::Verdict /*verdict*/) override {
+    if (facts_.is_short_of_memory()) short_of_memory_at_ = facts_.now();
+  }
+
   void note_limits(OpenRequest& asked) const {
     using enum node::Overload;
     const node::NodeConfig& config = facts_.config;
@@ -43,7 +48,7 @@ class AnswerInvariants final : public NodeInvariants {
     if (asked.access) return;  // the limits below make a Call wait, but never refuse it
     asked.meet(kCommit, raft.commit() < last);
     asked.meet(kApply, facts_.applied < last);
-    asked.meet(kMemory, facts_.is_short_of_memory());
+    asked.meet(kMemory, facts_.is_short_of_memory() || short_of_memory_at_ == facts_.now());
     asked.meet(kDisk, raft.durable() < last || !facts_.disk.is_idle() || facts_.may_lack_space());
   }
 
@@ -117,7 +122,8 @@ class AnswerInvariants final : public NodeInvariants {
     const auto* refusal = std::get_if<node::Overloaded>(&answer);
     if (refusal != nullptr && !asked.met_limits[static_cast<std::size_t>(refusal->why)])
       return fmt::format("refuses a request because {}, which is not true", describe(refusal->why));
-    if (is_any_of<node::DiskFull>(answer) && !asked.met_full_disk && !facts_.disk.has_limit())
+    if (is_any_of<node::DiskFull>(answer) && !asked.met_full_disk && !facts_.disk.has_limit() &&
+        !(facts_.directory.was_limited && facts_.node.view().disk_full))
       return "refuses a write for lack of space, but its disk is not full";
     if (is_any_of<node::Rejected, node::Unknown>(answer) && !may_give_up(asked))
       return "gives up a request before its timeout, and without a cause";
@@ -178,6 +184,7 @@ class AnswerInvariants final : public NodeInvariants {
 
   LogPosition oldest_;  // an uncommitted write of this leader
   Instant oldest_at_;
+  Instant short_of_memory_at_ = Instant::never();  // after an entry was applied
   Instant written_at_;
   std::set<RequestId> wants_progress_;
   std::uint64_t streams_ = 0;

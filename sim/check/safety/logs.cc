@@ -101,7 +101,6 @@ void LogChecker::on_recovered(const node::NodeView& view, const raft::Log* log) 
     node.disk.pending.clear();
     node.disk.pending_cells.clear();
   }
-  node.flight_ticket = 0;
   node.disk.is_damaged = false;
   node.commit = view.commit;
   note_snapshot(node, view.snapshot);
@@ -306,6 +305,11 @@ void LogChecker::match(const node::NodeView& view, Index index, ShadowLog::Cell 
   violations_.blame({view.id, index}, "log-matching",
                     "'s log up to entry {} of term {} differs from another node's", index.value(),
                     cell.term.value());
+}
+
+// Each process counts its tickets anew, and one that starts on another directory recovers no log.
+void LogChecker::on_start(NodeId node) {
+  nodes_[node.value()].flight_ticket = 0;
 }
 
 void LogChecker::on_log_submitted(NodeId node_id, std::uint64_t ticket, WriteId last) {

@@ -65,6 +65,7 @@ class LogChecker {
   }
   void on_new_leader(const node::NodeView& view);
   void on_send(const node::NodeView& view, const raft::Message& message);
+  void on_start(NodeId node);
   void on_log_submitted(NodeId node, std::uint64_t ticket, WriteId last);
   void on_log_durable(NodeId node, std::uint64_t ticket);
   // Discards newly settled entries. Returns whether there were any.

@@ -26,6 +26,7 @@ void SafetyChecker::on_start(Instant at, NodeId node, std::uint64_t /*life*/) {
   violations_.set_now(at);
   ++lives_[node.value()];
   terms_.on_start(node);
+  logs_.on_start(node);
   applied_.altered().on_start(node);
 }
 

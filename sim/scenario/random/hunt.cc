@@ -10,17 +10,43 @@ namespace vesper::sim {
 namespace hunt {
 namespace {
 
-enum Concern : std::uint64_t { kMachines, kWorkload, kStart, kFaults, kWaits, kReplacements };
+enum Concern : std::uint64_t { kMachines, kWorkload, kStart, kFaults, kWaits, kLayers };
 
 RandomStream stream(std::uint64_t seed, Concern concern) {
   return {Random(seed), {.purpose = Purpose::kHunt, .a = concern, .b = 0}};
 }
 
-// The cluster bootstraps, exists, or has an older version.
+// The cluster bootstraps or exists, perhaps at an older version.
 void draw_start(Dice draws, ClusterSpec& cluster) {
   cluster.preformed = draws.percent(75);
-  if (cluster.preformed && draws.percent(18))
-    cluster.version = draws.between(kVersion2.value(), kNewestVersion.value() - 1);
+  if (!draws.percent(14)) return;
+  cluster.version = draws.between(kVersion2.value(), kNewestVersion.value() - 1);
+  if (cluster.preformed) return;
+  cluster.old_nodes = 1;
+  cluster.old_nodes_bootstrap = true;
+}
+
+// The long sequences of steps. Each is drawn independently. They come in random order, and either
+// overlap or follow each other, so that each also meets the state that another has left.
+void draw_stories(StepChain& chain, Duration ready) {
+  const auto some_moment = [&] {
+    return chain.percent(50) ? ready : std::max(chain.end(), ready + chain.election * 2);
+  };
+  std::vector<std::function<void()>> stories;
+  const auto add = [&](bool is_drawn, void (*story)(StepChain&, Duration)) {
+    if (!is_drawn) return;
+    const auto place = static_cast<std::ptrdiff_t>(chain.below(stories.size() + 1));
+    stories.insert(stories.begin() + place, [&, story] { story(chain, some_moment()); });
+  };
+  add(chain.percent(8), restore_from_backup);
+  add(chain.percent(5), force_new_cluster);
+  add(chain.scenario.cluster.version.value() < kNewestVersion.value() && chain.percent(55),
+      upgrade);
+  // With fewer than three members, a lost volume leaves no quorum that could replace its member.
+  add(chain.nodes >= 3 && chain.percent(12), replace_lost_members);
+  add(chain.nodes >= 3 && chain.percent(2), mount_volumes_late);
+  add(chain.percent(4), add_learner);
+  for (const auto& story : stories) story();
 }
 
 // Swarm testing: many faults of a few kinds find bugs that a mix of all kinds hides.
@@ -116,7 +142,7 @@ void draw_ending(StepChain& chain) {
   if (!sick.empty()) {
     // Only a sample, because a comparison takes the time of several seeds. No model says what a
     // node with altered memory replies to a further client.
-    scenario.at_end.compare_with_dead = !has_step<actions::Alter>(scenario) && chain.percent(30);
+    scenario.at_end.compare_with_dead = !has_step<actions::Alter>(scenario) && chain.percent(60);
     return;
   }
   auto& lossless = add_step<actions::Network>(scenario, Trigger::kAfter, {});
@@ -127,8 +153,8 @@ void draw_ending(StepChain& chain) {
       chain.percent(50))
     return;
   chain.begin(scenario.duration);
-  const bool may_replace = chain.nodes == 1 && scenario.service->operators.value() == 0;
-  may_replace&& chain.percent(60) ? replace_first_member(chain) : outgrow_and_wipe(chain);
+  const bool replaces = chain.nodes == 1 && chain.percent(60);
+  replaces ? replace_first_member(chain) : outgrow_and_wipe(chain);
   scenario.duration = chain.end();
 }
 
@@ -142,21 +168,12 @@ Scenario hunt_scenario(std::uint64_t seed) {
   draw_machines(machines, scenario);
   Dice workload(stream(seed, kWorkload));
   const Duration ready = draw_workload(workload, scenario);
+  draw_layers(Dice(stream(seed, kLayers)), scenario);
   draw_waits(Dice(stream(seed, kWaits)), scenario.cluster);
   draw_start(Dice(stream(seed, kStart)), scenario.cluster);
 
   StepChain chain(stream(seed, kFaults), scenario);
-  // The operators of the service know only one cluster.
-  if (scenario.service->operators.value() == 0 && chain.percent(12)) {
-    chain.begin(ready + (chain.percent(60) ? Duration() : chain.election * 4));
-    recover_from_disaster(chain);
-  } else if (scenario.cluster.version.value() < kNewestVersion.value() && chain.percent(50)) {
-    upgrade(chain, ready);
-  } else if (chain.nodes >= 3 && scenario.cluster.spares.value() == 0 &&
-             scenario.service->operators.value() == 0 &&
-             Dice(stream(seed, kReplacements)).percent(26)) {
-    chain.percent(88) ? replace_lost_members(chain, ready) : mount_volumes_late(chain, ready);
-  }
+  draw_stories(chain, ready);
   draw_chaos(chain, ready);
   draw_ending(chain);
   return scenario;

@@ -154,6 +154,9 @@ class StepChain : public Dice {
     std::tie(time_, end_) = times;
     return false;
   }
+  void need_spares(std::uint64_t count) {
+    scenario.cluster.spares = std::max(scenario.cluster.spares.value(), count);
+  }
   bool has_service_workload() const { return scenario.service && scenario.service->has_clients(); }
 
   // A name that no other chain uses.

@@ -48,8 +48,11 @@ void hand_over(StepChain& chain, const Selector& who);
 void save_snapshot(StepChain& chain, const Selector& who);
 void change_members(StepChain& chain, const Selector& who);
 void upgrade(StepChain& chain, Duration at);
+// A spare joins as a learner, and stays one unless a later change of members says otherwise.
+void add_learner(StepChain& chain, Duration at);
 // A backup is restored, often more than once, or a node forces a new cluster. Old members return.
-void recover_from_disaster(StepChain& chain);
+void restore_from_backup(StepChain& chain, Duration at);
+void force_new_cluster(StepChain& chain, Duration at);
 // A small cluster grows, and all its initial members lose their disks. Not during other faults:
 // initial members that nobody can reach do bootstrap a second cluster.
 void outgrow_and_wipe(StepChain& chain);

@@ -32,15 +32,13 @@ void raise_version(StepChain& chain, const Selector& who) {
   if (chain.percent(50)) chain.weighted(disk_faults()).add(chain, who);
 }
 
-// Clones or moves a machine. Scenarios with a restore or a forced new cluster are skipped, because
-// their checker tracks each data directory and does not allow for copies.
 void copy_or_move(StepChain& chain, const Selector& who) {
-  if (chain.nodes < 3 || has_disaster(chain.scenario)) return;
+  if (chain.nodes < 3) return;
   chain.await_bootstrap();
-  // Never move a machine under `auto_replace`. If the node later lost its data, it would look for
-  // its own entry in the member list under the address that it had before the move.
-  if (chain.percent(50) && !chain.scenario.cluster.auto_replace) {
-    chain.on<actions::MoveMachine>(who);
+  // An empty node finds its member by its address, and a simulated node does not know that it has
+  // moved. So under `auto_replace` only n0 moves, which never loses its volume.
+  if (chain.percent(50)) {
+    chain.on<actions::MoveMachine>(chain.scenario.cluster.auto_replace ? node_number(0) : who);
   } else {
     chain.on<actions::CloneMachine>(who).beside = chain.any_node();
   }
@@ -93,9 +91,10 @@ void force_and_regrow(StepChain& chain) {
   if (chain.percent(70)) chain.on<actions::Crash>(everybody());
   chain.on<actions::ForceNewCluster>(survivor, chain.some_time() / 4);
   if (chain.percent(40)) chain.on<actions::Restart>(chain.any_node(), chain.election);
-  chain.scenario.cluster.spares = chain.between(1, 2);
+  const std::uint64_t more = chain.between(1, 2);
+  chain.need_spares(more);
   auto& regrow = chain.then<actions::Members>(chain.some_time());
-  regrow.nodes = machines_from(chain.nodes, chain.scenario.cluster.machines());
+  regrow.nodes = machines_from(chain.nodes, chain.nodes + more);
   regrow.nodes.push_back(survivor);
   regrow.leader_promotes = chain.percent(50);
 }
@@ -129,7 +128,6 @@ void save_snapshot(StepChain& chain, const Selector& who) {
 void change_members(StepChain& chain, const Selector& /*who*/) {
   const Scenario& scenario = chain.scenario;
   if (scenario.cluster.spares.value() == 0 || has_step<actions::ForceNewCluster>(scenario)) return;
-  if (scenario.cluster.auto_replace) return;  // the steps cannot know the substitutes' ids
   std::vector<Selector> voters = machines_from(0, chain.nodes);
   std::uint64_t next = chain.nodes;
   for (const Step& step : scenario.steps) {
@@ -140,8 +138,12 @@ void change_members(StepChain& chain, const Selector& /*who*/) {
     const auto leaving = voters.begin() + static_cast<std::ptrdiff_t>(chain.below(voters.size()));
     // Never wipe a node if the cluster began with one member. If that member were wiped and cut
     // off, it would bootstrap a second cluster.
+    // For the same reason, n0 keeps its data if the other members may lose theirs.
+    const bool is_last_copy = leaving->number == 0 && (scenario.cluster.auto_replace ||
+                                                       has_step<actions::LateMount>(scenario) ||
+                                                       has_step<actions::WrongDirectory>(scenario));
     if (chain.nodes > 1 && voters.size() > 2 && !has_step<actions::Wipe>(scenario) &&
-        !has_disaster(scenario) && chain.percent(20)) {
+        !is_last_copy && chain.percent(20)) {
       chain.when<actions::Wipe>("successes > 0 or leader exists") = {{{*leaving}},
                                                                      chain.percent(35)};
       if (chain.percent(60)) chain.lasts(chain.some_time());
@@ -151,24 +153,43 @@ void change_members(StepChain& chain, const Selector& /*who*/) {
   for (std::uint64_t come = chain.one_of({0, 1, 1, 2});
        come > 0 && next < scenario.cluster.machines(); --come)
     voters.push_back(node_number(next++));
-  chain.then<actions::Members>() = {{voters}, chain.percent(25)};
+  auto& step = chain.then<actions::Members>() = {{voters}, chain.percent(25)};
+  if (next < scenario.cluster.machines() && chain.percent(25)) step.learners = {node_number(next)};
   chain.expect_to_wait(chain.election);
+}
+
+void add_learner(StepChain& chain, Duration at) {
+  const Selector learner = node_number(chain.nodes);
+  chain.need_spares(1);
+  chain.begin(at);
+  auto& step = chain.when<actions::Members>("leader exists");
+  step.nodes = machines_from(0, chain.nodes);
+  step.learners = {learner};
+  chain.when<actions::Note>(fmt::format("n{}.commit > 0", chain.nodes));
+  if (chain.percent(60)) chain.weighted(all_faults()).add(chain, learner);
 }
 
 // A rolling upgrade. The operator tries to raise the cluster version too early, while a node still
 // runs the old build, and tries again after starting the rolling restart.
 void upgrade(StepChain& chain, Duration at) {
   chain.scenario.cluster.old_nodes = 1;
-  chain.scenario.cluster.upgrade_at = at;
   chain.begin(at);
   chain.then<actions::RaiseVersion>().to = kNewestVersion.value();
+  if (chain.percent(15)) return;  // the old node stays
+  chain.scenario.cluster.upgrade_at = at;
   chain.on<actions::RollingRestart>(everybody(), chain.some_time());
   chain.then<actions::RaiseVersion>(chain.some_time() * 2).to = kNewestVersion.value();
 }
 
-void recover_from_disaster(StepChain& chain) {
-  const bool forces = chain.scenario.cluster.spares.value() == 0 && chain.percent(50);
-  forces ? force_and_regrow(chain) : restore_repeatedly(chain);
+void restore_from_backup(StepChain& chain, Duration at) {
+  chain.begin(at);
+  restore_repeatedly(chain);
+  chain.on<actions::Restart>(everybody(), chain.election + chain.some_time());
+}
+
+void force_new_cluster(StepChain& chain, Duration at) {
+  chain.begin(at);
+  force_and_regrow(chain);
   chain.on<actions::Restart>(everybody(), chain.election + chain.some_time());
 }
 

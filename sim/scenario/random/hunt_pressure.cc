@@ -13,9 +13,12 @@ DelaySpec up_to_a_tenth_more(Duration least) {
 }
 
 // Removes the bottlenecks that the workload does not test. Timeouts, windows and queues get about
-// their production values, and the network loses no message unless a fault says so.
+// their production values, and the network loses no message unless a fault says so. A few seeds
+// keep the small buffers, the frequent snapshots or the losses that were drawn for the machines.
 void lift_other_limits(Dice& draws, Scenario& scenario) {
   ClusterSpec& cluster = scenario.cluster;
+  const ClusterSpec drawn = cluster;
+  const Parts drop = scenario.network.drop.value();
   cluster = {.nodes = std::min<std::uint64_t>(cluster.nodes.value(), 5),
              .spares = cluster.spares,
              .election_timeout_min = ms(draws.between(500, 700)),
@@ -35,6 +38,9 @@ void lift_other_limits(Dice& draws, Scenario& scenario) {
   scenario.cpu = {};
   scenario.disk = {.sync = up_to_a_tenth_more(us(draws.between(200, 3000)))};
   scenario.service.emplace();
+  if (draws.percent(15)) cluster.knobs = drawn.knobs;
+  if (draws.percent(15)) cluster.snapshot_entries = drawn.snapshot_entries;
+  if (draws.percent(20)) scenario.network.drop = drop;
 }
 
 void set_knob(Scenario& scenario, std::string_view name, std::uint64_t size) {

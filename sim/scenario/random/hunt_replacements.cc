@@ -90,7 +90,7 @@ Selector await_replacement_step(StepChain& chain) {
 void turn_on_replacement(StepChain& chain) {
   ClusterSpec& cluster = chain.scenario.cluster;
   cluster.auto_replace = true;
-  cluster.spares = 5;
+  chain.need_spares(5);
   // Shorten the time for which a new member may not be replaced. With the production value, that
   // backoff would outlast the run.
   const auto is_backoff = [](const Knob& knob) {
@@ -115,7 +115,8 @@ void replace_lost_members(StepChain& chain, Duration from) {
   }
   // n0 keeps its volume: if every member lost its data, the nodes would rightly bootstrap again.
   const auto any_victim = [&] { return node_number(chain.between(1, machines - 1)); };
-  Selector victim = any_victim();
+  Selector victim =
+      machines > chain.nodes && chain.percent(70) ? node_number(machines - 1) : any_victim();
   for (std::uint64_t round = chain.between(1, 3); round > 0; --round) {
     chain.begin(from);
     from = from + chain.percent_of(chain.election, 100, 600);
@@ -149,6 +150,7 @@ void mount_volumes_late(StepChain& chain, Duration from) {
 }
 
 Selector mount_beside_dead_member(StepChain& chain) {
+  chain.await_bootstrap();
   chain.on<actions::Crash>(node_number(0));
   for (std::uint64_t id = 1; id < chain.nodes; ++id) {
     chain.on<actions::LateMount>(node_number(id));

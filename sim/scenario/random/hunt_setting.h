@@ -14,6 +14,9 @@ void draw_waits(Dice draws, ClusterSpec& cluster);
 // Draws the clients (hunt_workloads.cc). Sets Scenario::duration to the time that they need, and
 // returns the time from which faults may begin.
 Duration draw_workload(Dice& draws, Scenario& scenario);
+void draw_service_clients(Dice& draws, ServiceSpec& spec);
+// Sometimes adds clients and limits of other workloads (hunt_layers.cc).
+void draw_layers(Dice draws, Scenario& scenario);
 
 // Workloads that each exhaust one resource (hunt_pressure.cc). Each scales its resource down,
 // because a run is too short to reach a production limit. Each returns the time from which faults

@@ -104,17 +104,6 @@ void draw_store_limits(Dice& draws, Scenario& scenario) {
   }
 }
 
-void draw_service_clients(Dice& draws, ServiceSpec& spec) {
-  spec.writers = draws.between(1, 2);
-  spec.watchers = draws.below(4);
-  spec.lease_holders = draws.below(3);
-  if (draws.percent(70)) spec.candidates = draws.between(2, 4);
-  spec.operators = draws.below(3);
-  if (draws.percent(30)) spec.compact_every = ms(draws.between(1500, 6000));
-  spec.think_time = ms(draws.between(100, 600));
-  spec.fault_every = ms(draws.between(4000, 30'000));
-}
-
 void draw_service_limits(Dice& draws, ServiceSpec& spec, StoreSpec& store) {
   if (draws.percent(80)) spec.token_seconds = draws.between(3, 8);
   if (draws.percent(15)) spec.requests_max = draws.between(3, 8);
@@ -183,12 +172,6 @@ Duration use_service(Dice& draws, Scenario& scenario) {
   draw_service_clients(draws, spec);
   draw_service_limits(draws, spec, cluster.store);
   spec.users = scenario.clients[1].users;
-  // With slow round trips, a small `inflight_appends_max` or `slice_keys` would starve these
-  // clients: each round trip would commit only a few entries, or end only one lease.
-  if (scenario.network.delay.mean.value() + scenario.disk.sync.mean.value() > ms(10)) {
-    cluster.store.slice_keys = limits::kSliceKeys;
-    cluster.inflight_appends_max = ClusterSpec().inflight_appends_max;
-  }
   // The run is long, because some tokens, leases and locks expire only after many seconds.
   scenario.duration = ms(draws.between(4'000, draws.percent(70) ? 12'000 : 40'000));
   return ready;
@@ -237,6 +220,17 @@ constexpr WorkloadKind kWorkloads[] = {
 };
 
 }  // namespace
+
+void draw_service_clients(Dice& draws, ServiceSpec& spec) {
+  spec.writers = draws.between(1, 2);
+  spec.watchers = draws.below(4);
+  spec.lease_holders = draws.below(3);
+  if (draws.percent(70)) spec.candidates = draws.between(2, 4);
+  spec.operators = draws.below(3);
+  if (draws.percent(30)) spec.compact_every = ms(draws.between(1500, 6000));
+  spec.think_time = ms(draws.between(100, 600));
+  spec.fault_every = ms(draws.between(4000, 30'000));
+}
 
 Duration draw_workload(Dice& draws, Scenario& scenario) {
   const WorkloadKind& kind = draws.weighted(kWorkloads);
