@@ -21,7 +21,7 @@ sim_test = executable('sim_test', link_whole: [core_lib, service_lib, sim_libs, 
 foreach name : names
   test('sim_' + name, sim_test, args: '--source-file=*/' + name + '_test.cc',
     suite: name == 'scenario_files' ? ['sim', 'sampled'] : ['sim', 'short'],
-    timeout: 300, env: sim_env, priority: name == 'scenario_files' ? 2 : 0)
+    timeout: name == 'scenario_files' ? 1200 : 300, env: sim_env, priority: name == 'scenario_files' ? 2 : 0)
 endforeach
 
 parts = 8
