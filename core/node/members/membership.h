@@ -27,7 +27,7 @@ namespace vesper::node {
 
 // An empty directory cannot use a member's id. The message starts with `says` ("n1 says that ").
 Error other_directory(NodeId id, const std::string& says);
-// The same for a directory that has data.
+// A directory has data, but the cluster knows another directory under that member's id.
 Error superseded_directory(NodeId id, const std::string& says);
 Error removed(NodeId id, const std::string& says);
 

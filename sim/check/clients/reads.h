@@ -5,7 +5,7 @@
 //                   heartbeats after the get was invoked, and a quorum has acknowledged that round
 //                   or a later one (dissertation section 6.4); or leases are on, and no leader of a
 //                   later term had been elected when the get was invoked (6.4.1)
-// The same holds for a linearizable Call or MakeSnapshot, and for the answer to a KeepAlive.
+// `read-confirmed` also covers a linearizable Call or MakeSnapshot, and the answer to a KeepAlive.
 // An acknowledgement counts when it is sent: the leader may receive it at any time after that.
 #pragma once
 
@@ -59,7 +59,7 @@ class ReadChecker final : public Checker {
   };
   struct Node {
     raft::Configuration configuration;
-    // As a leader.
+    // The fields below describe the node's latest term as the leader.
     Term term;
     Round first_round;  // the first one in round_sent_at
     std::deque<Instant> round_sent_at;

@@ -60,7 +60,7 @@ void outgrow_and_wipe(StepChain& chain);
 // hunt_replacements.cc. Turns on `auto_replace`, and adds chains that begin at `from` or later.
 // Requires: the cluster has at least three nodes.
 void replace_lost_members(StepChain& chain, Duration from);
-// The same late volumes without `auto_replace`.
+// Several machines boot before their volumes are mounted. Does not turn on `auto_replace`.
 void mount_volumes_late(StepChain& chain, Duration from);
 // All machines boot with late volumes, except the returned one, which stays down. So no member
 // tells the empty nodes that a cluster exists.

@@ -113,7 +113,7 @@ void add_disk_size(Dice& draws, Scenario& scenario) {
   scenario.cluster.segment_bytes = 16 * 1024;
 }
 
-// As in vesperd, the leader's budget of uncommitted bytes holds several of the largest values.
+// Raises the leader's budget of uncommitted bytes to hold several of the largest values.
 // Otherwise a large put would need an idle log, which it never gets beside other writers.
 void fit_budget_to_values(Scenario& scenario) {
   if (scenario.clients.size() < 2 && !scenario.service->has_clients()) return;
