@@ -79,7 +79,7 @@ if openssl.type_name() == 'pkgconfig' and openssl.version().version_compare('<3.
   missing += 'openssl 3'
 endif
 if missing.length() > 0
-  error('these libraries are missing, with their headers: ' + ', '.join(missing) + '. See apps/manual/INSTALL.md')
+  error('these libraries are missing, with their headers: ' + ', '.join(missing) + '. See apps/manual/start/install.md')
 endif
 
 subdir('core')
@@ -97,8 +97,7 @@ install_data('README.md',
   'apps/packaging/backup-cronjob.yaml', 'apps/packaging/etc/backup.conf',
   'apps/packaging/etc/alerts.yml', 'apps/packaging/etc/vesperd.conf', 'apps/packaging/statefulset.yaml',
   'apps/playground/screenshot.png', 'core/CONTRIBUTING.md', 'core/FORMATS.md', 'core/README.md',
-  'core/STORE.md', 'net/INTERNALS.md', 'sim/PROPERTIES.md',
-  'sim/INVARIANTS.md', 'sim/README.md', 'sim/REPLAY.md', 'sim/SERVE.md',
+  'core/STORE.md', 'net/INTERNALS.md', 'sim/INTERNALS.md',
   'sim/property/vesper/property.h', 'tests/README.md', 'tests/compare/README.md',
   'tests/compare/goodput.svg', 'tests/compare/sick_member.svg', 'tests/compare/workloads.svg',
   'tests/planted_bugs/EQUIVALENT.md',

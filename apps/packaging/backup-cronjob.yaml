@@ -1,4 +1,4 @@
-# Backs up the cluster of statefulset.yaml every hour. See apps/manual/SCHEDULED_BACKUPS.md.
+# Backs up the cluster of statefulset.yaml every hour. See apps/manual/operate/backup.md.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

@@ -36,15 +36,15 @@ def roff(text):
 
 
 def examples() -> list[str]:
-    """The sections of INSTALL.md that use the programs."""
-    text = (pathlib.Path(__file__).parent / "../manual/INSTALL.md").read_text()
+    """The sections of the manual's page examples.md."""
+    text = (pathlib.Path(__file__).parent / "../manual/simulate/examples.md").read_text()
     lines = [".SH EXAMPLES"]
     for part in text[text.index("## Replay an incident"):].split("\n\n"):
         if part.startswith("## "):
             lines += [".SS " + part[3:]]
         elif part.startswith("```"):
             lines += [".PP", ".nf", *map(roff, part.splitlines()[1:-1]), ".fi"]
-        else:
+        elif not part.startswith("<!--"):
             lines += [".PP", roff(re.sub(r"[`\[]|\]\(.*?\)", "", part))]
     return lines
 

@@ -3,7 +3,7 @@ manuals = []
 foreach name, program : {'vesperd': vesperd, 'vesperctl': vesperctl, 'vesper-sim': vesper_sim}
   manuals += custom_target(name + '_manual', output: [name + '.1', name + '.bash'],
     command: [files('from_help.py'), program, meson.project_version(), '@OUTPUT@', get_option('prefix') / data_dir],
-    depend_files: '../manual/INSTALL.md',
+    depend_files: '../manual/simulate/examples.md',
     install: true, install_dir: [get_option('mandir') / 'man1', get_option('datadir') / 'bash-completion/completions'])
 endforeach
 # All that `meson install --no-rebuild` needs: the tests take much longer to build.

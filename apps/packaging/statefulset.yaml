@@ -1,4 +1,4 @@
-# Three members with TLS. apps/manual/CONTAINERS.md says how to make the image and the Secret vesper-tls.
+# Three members with TLS. apps/manual/operate/kubernetes.md says how to make the image and the Secret vesper-tls.
 apiVersion: v1
 kind: Service
 metadata:
@@ -111,7 +111,7 @@ spec:
             httpGet: {path: /readyz, port: metrics}
             periodSeconds: 2
             timeoutSeconds: 10
-          # The node takes its memory budget from this limit when it starts (apps/manual/MEMORY.md).
+          # The node takes its memory budget from this limit when it starts (apps/manual/operate/size.md).
           resizePolicy:
             - {resourceName: memory, restartPolicy: RestartContainer}
           resources:

@@ -613,7 +613,7 @@ ParsedVesperdOptions parse_vesperd_options(int argc, const char* const* argv) {
   CLI::App app{
       "vesperd: one node of a replicated key-value store.\n"
       "Without an id, it takes the flags, variables and file of etcd instead: see "
-      "apps/manual/ETCD_FLAGS.md.\n\n"
+      "apps/manual/etcd/flags.md.\n\n"
       "Exit status: 0 after SIGTERM or SIGINT, 1 if the node must not run (corruption, a failed "
       "fsync, a data directory or port that it cannot use), 2 for wrong options or a wrong ip "
       "list, 3 if it was removed from the cluster, 4 if its event loop was stuck.",

@@ -1,5 +1,6 @@
-// Divides a node's memory limit into shares for keys, history and buffers (apps/manual/MEMORY.md).
-// The remaining memory is for the program, its connections, and the gaps that the allocator leaves.
+// Divides a node's memory limit into shares for keys, history and buffers
+// (apps/manual/operate/size.md). The remaining memory is for the program, its connections, and the
+// gaps that the allocator leaves.
 #pragma once
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 // Parses the times and sizes that people write in vesper's own options and files, such as 1h30m or
-// 4GiB. apps/manual/OPTIONS.md lists the spellings. Each caller adds its limits and error messages.
-// The arithmetic uses only integers, so a scenario means the same with every compiler.
+// 4GiB. apps/manual/reference/options.md lists the spellings. Each caller adds its limits and error
+// messages. The arithmetic uses only integers, so a scenario means the same with every compiler.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Divides a node's disk space between the newest snapshot, the snapshot that is being written, and
-// the WAL (apps/manual/DISK.md). Sizes are in bytes.
+// the WAL (apps/manual/operate/size.md). Sizes are in bytes.
 #pragma once
 
 #include <algorithm>

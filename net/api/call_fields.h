@@ -1,5 +1,5 @@
 // Formats a finished call as the fields of a JSON object, for the node's log and the audit log
-// (apps/manual/AUDIT.md). The fields never contain a key's value, a password or a token.
+// (apps/manual/operate/logs.md). The fields never contain a key's value, a password or a token.
 #pragma once
 
 #include <string>

@@ -1,4 +1,5 @@
-// GET and PUT /request: reads or writes one key. apps/manual/REST.md has a table of the replies.
+// GET and PUT /request: reads or writes one key. apps/manual/reference/rest.md has a table of the
+// replies.
 #pragma once
 
 #include <deque>

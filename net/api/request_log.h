@@ -1,5 +1,5 @@
 // Decides which finished requests get a line in the log and in the audit log
-// (apps/manual/AUDIT.md). Router owns RequestLog, and only the event loop's thread calls
+// (apps/manual/operate/logs.md). Router owns RequestLog, and only the event loop's thread calls
 // RequestLog.
 #pragma once
 

@@ -37,8 +37,8 @@ struct ActionWord {
   std::string_view example;
 };
 
-// A key of a table or an action. Only the generator of scenarios/KEYS.md reads its meaning; other
-// visitors take it as its name.
+// A key of a table or an action. Only the generator of apps/manual/reference/scenario-keys.md reads
+// its meaning; other visitors take it as its name.
 struct KeyWord {
   const char* name;
   const char* meaning;

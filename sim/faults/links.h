@@ -33,7 +33,9 @@ struct Partition : OnNodes {
     visitor.may(KeyWord{"groups", "the sides; or give `node`, `shape` or both"}, groups);
     visitor.may(KeyWord{"node", "the nodes to isolate, or the first nodes of `shape`"}, nodes);
     visitor.may(KeyWord{"as", "names the first target for later steps"}, as);
-    visitor.may(KeyWord{"shape", "[who reaches whom](README.md#shapes-of-partitions)"}, shapes);
+    visitor.may(
+        KeyWord{"shape", "[who reaches whom](../simulate/scenarios.md#shapes-of-partitions)"},
+        shapes);
     visitor.may(KeyWord{"loses", "for `one-way`; default: the seed decides"}, loses);
   }
   std::optional<RuleProblem> check() const;

@@ -1,8 +1,8 @@
 // Looks for mistakes in the calls of the user's program, under `vesper-sim serve` and in property
-// tests, and reports them as remarks (listed in sim/SERVE.md). The judge observes the clients'
-// requests and replies, the store and the faults, and never changes a run. A correct program must
-// get no remark. So the judge gives the program kFairTime (facts.h) without faults to react, and
-// says nothing if the calls do not prove a mistake. The judge's memory use is bounded.
+// tests, and reports them as remarks (listed in apps/manual/simulate/serve.md). The judge observes
+// the clients' requests and replies, the store and the faults, and never changes a run. A correct
+// program must get no remark. So the judge gives the program kFairTime (facts.h) without faults to
+// react, and says nothing if the calls do not prove a mistake. The judge's memory use is bounded.
 #pragma once
 
 #include <memory>

@@ -1,7 +1,7 @@
 // Defines the table [cluster] of a scenario. Each key except the knobs (knobs.h) has one visit()
 // call here. That call gives the key's name, meaning and bounds, the field that holds its value,
-// and the WorldConfig field that it sets. The parser, the serializer, drawn(), scenarios/KEYS.md
-// and world_config_of all derive from these calls.
+// and the WorldConfig field that it sets. The parser, the serializer, drawn(),
+// apps/manual/reference/scenario-keys.md and world_config_of all derive from these calls.
 #pragma once
 
 #include <variant>

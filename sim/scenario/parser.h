@@ -1,6 +1,7 @@
-// Parses a scenario's text (TOML; scenarios/README.md describes the language). It is strict: an
-// unknown key, a value of the wrong type and an unknown name are errors. Every error gives file,
-// line and column, and what was expected. The parser reads no files: the caller supplies the text.
+// Parses a scenario's text (TOML; apps/manual/simulate/scenarios.md describes the language). It is
+// strict: an unknown key, a value of the wrong type and an unknown name are errors. Every error
+// gives file, line and column, and what was expected. The parser reads no files: the caller
+// supplies the text.
 #pragma once
 
 #include <string_view>

@@ -14,7 +14,7 @@ namespace vesper::sim {
 
 struct Field {
   std::string_view name;
-  std::string_view meaning;  // for scenarios/KEYS.md
+  std::string_view meaning;  // for apps/manual/reference/scenario-keys.md
   // Of a node that runs. Nothing if undefined.
   std::optional<std::uint64_t> (*value)(const node::NodeView& view);
   // Instead of `value`.
@@ -23,7 +23,7 @@ struct Field {
 
 struct Counter {
   std::string_view name;
-  std::string_view meaning;                     // for scenarios/KEYS.md
+  std::string_view meaning;                     // for apps/manual/reference/scenario-keys.md
   std::uint64_t WorldCounts::*count = nullptr;  // nullptr: it is computed from the nodes
 };
 

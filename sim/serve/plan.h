@@ -1,8 +1,8 @@
-// Plans the runs of `vesper-sim serve` (sim/SERVE.md) with the planner that property tests use too
-// (sim/planner/planner.h). The planner proposes pairs of a site in the program and a fault. Runs
-// take real time, so one run tries the same fault at several sites. CallPlanner works in the
-// process that starts the runs, and PlannedChooser in the process that simulates the cluster of one
-// run.
+// Plans the runs of `vesper-sim serve` (apps/manual/simulate/serve.md) with the planner that
+// property tests use too (sim/planner/planner.h). The planner proposes pairs of a site in the
+// program and a fault. Runs take real time, so one run tries the same fault at several sites.
+// CallPlanner works in the process that starts the runs, and PlannedChooser in the process that
+// simulates the cluster of one run.
 #pragma once
 
 #include <set>

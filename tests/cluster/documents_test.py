@@ -3,13 +3,16 @@
 Each page has its own folder and shell. A command must end with status 0 and print the lines below it, in this order; it
 may print more. If a line of the page ends with ..., only its beginning is compared. Ports, process ids, terms and
 indexes differ in every run, so any number matches any other, except in `name=number`. If another port or process id is
-printed than the page shows, the later commands of the page use the printed one."""
+printed than the page shows, the later commands of the page use the printed one.
+
+The programs are on the PATH. tests/support/console_blocks.py describes the comments that add set-up, retries and other
+exit statuses."""
 
 import os
 import pathlib
 import tempfile
 
-from support.console_blocks import Shell, commands_of, files_of
+from support.console_blocks import Command, Shell, commands_of
 from support.harness import check, main
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -26,9 +29,10 @@ def run_page(programs, page):
             (built / os.path.basename(program)).symlink_to(program)
         for name in ("scenarios", "tests"):
             pathlib.Path(folder, name).symlink_to(ROOT / name)
-        for name, content in files_of(page):
-            pathlib.Path(folder, name).write_text(content)
+        shell.run(Command(page, 0, "PATH=$PWD/build-quickstart/apps:$PATH"))
         for command in commands:
+            for name, content in command.files:
+                pathlib.Path(folder, name).write_text(content)
             shell.run(command)
 
 

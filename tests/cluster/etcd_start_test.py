@@ -169,7 +169,7 @@ def the_shortest_lease_outlasts_an_election(programs):
 def the_manual_names_every_flag(programs):
     with Deployment(programs) as cluster:
         known = set(re.findall(r" --([\w-]+)", must([cluster.etcd, "--help"])))
-        pages = [(ROOT / "apps/manual" / name).read_text() for name in ("ETCD_FLAGS.md", "CERTIFICATES.md")]
+        pages = [(ROOT / "apps/manual/etcd" / name).read_text() for name in ("flags.md", "tls.md")]
         named = set(re.findall(r"`([\w-]+)`", "".join(pages)))
         check(len(known) > 100, known)
         check_equal(known - named, set(), "flags that the manual lacks")

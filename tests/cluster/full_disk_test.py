@@ -273,7 +273,7 @@ def a_directory_without_a_free_byte_has_a_way_out(programs, kind):
         cluster.start(0, data_dir=data)
         wait_until(lambda: (cluster.status(0) or {}).get("disk_full"), "it reports the full disk")
         for said in (cluster.log(0), run([programs.vesperctl, "doctor", cluster.addresses[0]]).stdout):
-            check("/DISK.md" in said, said)
+            check("/operate/size.md" in said, said)
         cluster.terminate(0)
 
         link = os.path.join(data, oldest)

@@ -12,7 +12,7 @@ from support.certificates import SecureCluster, must
 from support.harness import CALM, PATIENCE, Cluster, ask, check, check_equal, main, put, run
 from users_test import add_users, b64, basic, post, request
 
-SCENARIO_KEYS = pathlib.Path(__file__).resolve().parents[2] / "scenarios/KEYS.md"
+SCENARIO_KEYS = pathlib.Path(__file__).resolve().parents[2] / "apps/manual/reference/scenario-keys.md"
 
 
 def released(*kinds):
@@ -60,8 +60,8 @@ def every_action_of_scenarios_exists(programs):
 
 
 def scenario_words():
-    """Returns the keys, choices and quantities in each section of scenarios/KEYS.md. The test sim_scenario_keys checks
-    that this page matches the parser."""
+    """Returns the keys, choices and quantities in each section of apps/manual/reference/scenario-keys.md. The test
+    sim_scenario_keys checks that this page matches the parser."""
     found = {}
     for section in SCENARIO_KEYS.read_text().split("\n## ")[1:]:
         title = re.search(r"[\w ]+", section)[0].lower()

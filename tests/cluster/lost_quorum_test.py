@@ -1,4 +1,4 @@
-"""Restarts, restores and forced clusters of nodes with etcd's flags, beyond the steps of apps/manual/RECOVERY.md."""
+"""Restarts, restores and forced clusters of nodes with etcd's flags, beyond apps/manual/etcd/recover.md."""
 
 import base64
 import contextlib

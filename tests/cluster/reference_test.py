@@ -20,8 +20,8 @@ CORE = "core/base/limits.h"
 LIMITS = [
     ("a key in the REST API", "kKeyBytes", CORE),
     ("the nesting depth of a JSON value", "kJsonDepthMax", "net/json/json.h"),
-    ("[sessions](REST.md#retry-a-put-safely) in a cluster", "kSessions", CORE),
-    ("keys that a transaction [visits](../../core/STORE.md#limits-on-work), beyond one pass over the store",
+    ("[sessions](../reference/rest.md#retry-a-put-safely) in a cluster", "kSessions", CORE),
+    ("keys that a transaction [visits](../../../core/STORE.md#limits-on-work), beyond one pass over the store",
      "kTransactionScan", CORE),
     ("a lease's TTL, in seconds", "kLeaseSeconds", CORE),
     ("the name of a user or role", "kNameBytes", CORE),
@@ -72,7 +72,7 @@ def options_are_current(programs):
         generated += table(("name", "meaning"), rows)
     statuses = as_markdown(re.search(r"Exit status: (.*?)\.\n\n", text, re.DOTALL)[1])
     rows = [status.split(" ", 1) for status in re.split(r", (?=\d )", statuses)]
-    check_page("OPTIONS.md", generated + "\n## Exit status\n" + table(("status", "when"), rows))
+    check_page("reference/options.md", generated + "\n## Exit status\n" + table(("status", "when"), rows))
 
 
 def metrics_are_current(programs):
@@ -86,7 +86,7 @@ def metrics_are_current(programs):
         wait_until(lambda: "vesper_disk_capacity_bytes" in scrape(), "the node has measured its volume")
         metrics = sorted(re.findall(r"^# HELP (\w+) (.*)\n# TYPE \1 (\w+)$", scrape(), re.MULTILINE))
     rows = [(f"`{name}`", kind, meaning) for name, meaning, kind in metrics]
-    check_page("METRICS.md", table(("metric", "type", "meaning"), rows))
+    check_page("reference/metrics.md", table(("metric", "type", "meaning"), rows))
 
 
 def value_of(constant, file):
@@ -101,7 +101,7 @@ def value_of(constant, file):
 
 def limits_are_current(_):
     rows = [(what, value_of(constant, file)) for what, constant, file in LIMITS]
-    check_page("LIMITS.md", table(("what", "at most"), rows))
+    check_page("operate/size.md", table(("what", "at most"), rows))
 
 
 if __name__ == "__main__":

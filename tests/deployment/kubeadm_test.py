@@ -10,7 +10,7 @@ from support.harness import check, check_equal, main
 from testbed import PATIENCE, Testbed, eventually, must
 
 PODS = "/api/v1/namespaces/kube-system/pods"
-# apps/manual/REPLACE_ETCD.md tells users to give the image this repository and tag.
+# apps/manual/etcd/migrate.md tells users to give the image this repository and tag.
 REPOSITORY, TAG = "localhost/vesper", "3.6.5-vesper"
 SHARED_FILES = ("sa.key", "sa.pub", *(f"{name}.{kind}" for name in ("ca", "front-proxy-ca", "etcd/ca")
                                       for kind in ("crt", "key")))

@@ -1,4 +1,4 @@
-"""Moves a Kubernetes apiserver's data from etcd to vesper, as apps/manual/REPLACE_ETCD.md describes, and back."""
+"""Moves a Kubernetes apiserver's data from etcd to vesper, as apps/manual/etcd/migrate.md describes, and back."""
 
 import json
 

@@ -1,4 +1,5 @@
-"""Follows apps/manual/CONTAINERS.md. A real apiserver and controller make the pods, which then run in the image."""
+"""Follows apps/manual/operate/kubernetes.md. A real apiserver and controller make the pods, which then run in the
+image."""
 
 import base64
 import os
@@ -18,13 +19,13 @@ SERVICE = "vesper.store.svc"
 
 
 def apply_the_page(bed):
-    """Runs the commands of CONTAINERS.md. Returns the resulting pods and secrets, as two dicts keyed by name."""
+    """Runs the commands of kubernetes.md. Returns the resulting pods and secrets, as two dicts keyed by name."""
     machine = Machine("cp").init()
     store = Store(bed, machine, "etcd", "etcd", size=1).start()
     api = Apiserver(bed, machine, store.urls)
     controllers = api.start_controllers("statefulset")
     os.symlink(ROOT / "apps", "apps")
-    for command in commands_of("apps/manual/CONTAINERS.md", "shell-session"):
+    for command in commands_of("apps/manual/operate/kubernetes.md", "shell-session"):
         done = run(["sh", "-c", command.text], env={**os.environ, "KUBECONFIG": api.kubeconfig})
         check_equal((done.returncode, done.stderr), (0, ""), command.text)
     eventually(lambda: len(api.objects(f"{NAMESPACE}/pods")) == 3, "all pods exist, although none is ready")

@@ -1,4 +1,4 @@
-"""The steps of apps/manual/UPGRADE.md on clusters of earlier releases, while clients write.
+"""The steps of apps/manual/operate/upgrade.md on clusters of earlier releases, while clients write.
 
 If VESPER_UPGRADE_FROM names a folder, the test builds no release, and upgrades from the vesperd in that folder."""
 

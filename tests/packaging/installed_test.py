@@ -75,7 +75,7 @@ class Installed(unittest.TestCase):
         control = (ROOT / "apps/packaging/debian/control").read_text()
         suggested = re.search(r"Suggests:(.*(?:\n .*)*)", control)[1].replace(",", " ").split()
         with Shell(".") as shell:
-            for command in commands_of(self.scenarios.parent / "apps/manual/INSTALL.md", "shell-session"):
+            for command in commands_of(self.scenarios.parent / "apps/manual/simulate/examples.md", "shell-session"):
                 self.assertIn(command.text, man_page)
                 if packages := command.text.partition("apt-get install -y")[2].split():
                     self.assertLessEqual(set(packages), set(suggested))

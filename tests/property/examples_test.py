@@ -57,7 +57,7 @@ def check_literal_plans(flags):
 
 def follow_tutorial(arguments):
     """Runs the tutorial's commands, which use the library in the build folder. Meson has built the library."""
-    page = (ROOT / "apps/manual/FIRST_PROPERTY.md").read_text()
+    page = (ROOT / "apps/manual/start/property.md").read_text()
     source, block, shown = ("".join(re.findall(f"```{kind}\n(.*?)```", page, re.DOTALL))
                             for kind in ("cpp", "sh", "text"))
     assert source == (ROOT / "tests/property/examples/lock.cc").read_text(), "copy lock.cc into the tutorial"

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The helpers for pytest and Go that sim/SERVE.md shows are those of the examples, and work under vesper-sim serve."""
+"""The helpers for pytest and Go that the manual shows are those of the examples, and work under vesper-sim serve."""
 
 import argparse
 import os
@@ -10,13 +10,13 @@ import tempfile
 from support.harness import check_equal, run
 
 EXAMPLES = pathlib.Path(__file__).resolve().parent / "examples"
-ROOT = EXAMPLES.parents[2]
+PAGE = EXAMPLES.parents[2] / "apps/manual/simulate/serve.md"
 
 
 def check_helper(file, language, tests, *command):
-    """Checks that `file` contains the first code block in `language` from sim/SERVE.md, and that the tests in `file`
+    """Checks that `file` contains the first code block in `language` from PAGE, and that the tests in `file`
     pass under `vesper-sim serve`. `tests` is their expected number."""
-    assert (ROOT / "sim/SERVE.md").read_text().split(f"```{language}\n")[1].split("```")[0] in file.read_text()
+    assert PAGE.read_text().split(f"```{language}\n")[1].split("```")[0] in file.read_text()
     done = run([ARGUMENTS.vesper_sim, "serve", "--no-faults", "--strict", "--junit", "junit.xml", "--timeout", "4m",
                 "--", *command, file], timeout=None)
     check_equal(done.returncode, 0, f"the exit status after\n{done.stdout}{done.stderr}")

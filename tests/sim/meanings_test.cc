@@ -1,5 +1,6 @@
-// Generates the tables of sim/INVARIANTS.md from the meanings of the violations, and fails if the
-// page is stale. tests/house/violations_test.py checks that no violation lacks a meaning.
+// Generates the tables of apps/manual/reference/invariants.md from the meanings of the violations,
+// and fails if the page is stale. tests/house/violations_test.py checks that no violation lacks a
+// meaning.
 #include "sim/check/meanings.h"
 
 #include <doctest/doctest.h>
@@ -16,7 +17,7 @@ namespace {
 
 using Area = Meaning::Area;
 
-// The name of each area in the markers of sim/INVARIANTS.md.
+// The name of each area in the markers of apps/manual/reference/invariants.md.
 const std::map<Area, std::string> kAreaNames = {
     {Area::kScenario, "scenario"}, {Area::kProcess, "process"},   {Area::kLiveness, "liveness"},
     {Area::kLoad, "load"},         {Area::kRaft, "raft"},         {Area::kClients, "clients"},
@@ -56,10 +57,10 @@ TEST_CASE("an unknown violation has no rule") {
   CHECK(rule_line("no-such-thing").empty());
 }
 
-TEST_CASE("sim/INVARIANTS.md lists every violation with its meaning") {
+TEST_CASE("invariants.md lists every violation with its meaning") {
   const char* folder = std::getenv("VESPER_SCENARIOS");
   REQUIRE_MESSAGE(folder != nullptr, "VESPER_SCENARIOS names the folder of scenarios");
-  const std::string path = std::string(folder) + "/../sim/INVARIANTS.md";
+  const std::string path = std::string(folder) + "/../apps/manual/reference/invariants.md";
   std::ostringstream saved;
   saved << std::ifstream(path).rdbuf();
 

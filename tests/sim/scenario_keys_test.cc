@@ -1,7 +1,7 @@
-// Generates scenarios/KEYS.md from the parser's declarations of keys, and fails if the page is
-// stale. The parser reads some keys without a declaration, so this file lists them by hand. To keep
-// the lists current, the test compares each table's keys with the keys that the parser suggests
-// when it refuses an unknown key.
+// Generates apps/manual/reference/scenario-keys.md from the parser's declarations of keys, and
+// fails if the page is stale. The parser reads some keys without a declaration, so this file lists
+// them by hand. To keep the lists current, the test compares each table's keys with the keys that
+// the parser suggests when it refuses an unknown key.
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -28,18 +28,18 @@ constexpr char kIntroduction[] = R"(# Scenario keys
 
 <!-- Generated from the code by: {} -->
 
-This page lists the words of [the scenario language](README.md). Each entry has the form
-`key=default` (type or limits): meaning. Required keys are **bold**. Where the type has a `~`, you
-may also give a range `[low, high]`, from which each seed draws once.
+This page lists the words of [the scenario language](../simulate/scenarios.md). Each entry has the
+form `key=default` (type or limits): meaning. Required keys are **bold**. Where the type has a `~`,
+you may also give a range `[low, high]`, from which each seed draws once.
 
 | type | examples |
 |---|---|
-| [duration](../apps/manual/OPTIONS.md#sizes-and-times) | `"150ms"`, `"1m30s"`; at most {} |
-| [size](../apps/manual/OPTIONS.md#sizes-and-times) | `512`, `"1.5MB"`, `"300MiB"` |
-| [bandwidth](../apps/manual/OPTIONS.md#sizes-and-times) | `"10Mbit/s"`, `"10Mbps"`, `"50MB/s"` |
+| [duration](options.md#sizes-and-times) | `"150ms"`, `"1m30s"`; at most {} |
+| [size](options.md#sizes-and-times) | `512`, `"1.5MB"`, `"300MiB"` |
+| [bandwidth](options.md#sizes-and-times) | `"10Mbit/s"`, `"10Mbps"`, `"50MB/s"` |
 | probability | `0.05`; from 0 to 1 |
-| [node, nodes](README.md#select-nodes) | `"n0"`, `["leader", "n1"]` |
-| [condition](README.md#conditions) | `"leader.commit >= 20"` |
+| [node, nodes](../simulate/scenarios.md#select-nodes) | `"n0"`, `["leader", "n1"]` |
+| [condition](../simulate/scenarios.md#conditions) | `"leader.commit >= 20"` |
 | revision | `5`, `"STEP"` (the revision in the answer to this earlier step), `"STEP + 1"` |
 | operations | `[{{ do = "put", key = "x", value = "2" }}]`; also `get` and `delete` |
 | delay, burst, turns, comparisons, answer | see [inline tables](#inline-tables) |
@@ -114,7 +114,8 @@ void add_world(Page& page) {
   top.may({"description", "what happens, and what is expected"}, usual.description);
   top.may({"seed", "decides everything random"}, usual.seed);
   top.may({"duration",
-           "simulated time before the final checks, [at least](README.md#how-long-a-run-lasts)"},
+           "simulated time before the final checks, "
+           "[at least](../simulate/scenarios.md#how-long-a-run-lasts)"},
           usual.duration);
   top.may({"seed_dependent", "the scenario needs this seed"}, usual.seed_dependent);
   top.may({"written_by", "the simulator version that wrote the file"}, usual.written_by);
@@ -168,12 +169,11 @@ void add_expectations(Page& page) {
   last.may({"that", "true at the end"}, end.that);
   last.may({"linearizable", "checks linearizability"}, end.linearizable);
   last.may({"progress", "checks that a connected quorum serves and agrees"}, end.progress);
-  last.may(
-      {"recovery", "demands [the rate of service](../sim/INVARIANTS.md#liveness), as hunts do"},
-      end.recovery);
+  last.may({"recovery", "demands [the rate of service](invariants.md#liveness), as hunts do"},
+           end.recovery);
   last.may({"compare_with_dead",
             "demands that machines which are still sick [do little more harm than dead "
-            "ones](../sim/INVARIANTS.md#sick-or-dead)"},
+            "ones](invariants.md#sick-or-dead)"},
            end.compare_with_dead);
   page.table("## `[final]`", last, offered("final.zz = 1"));
 }
@@ -182,8 +182,8 @@ void add_fault(Page& page) {
   const CallFault usual;
   KeyList fault{"[[fault]]"};
   fault.add({"on_call", "the call that it hits"}, {"table"}, true);
-  fault.add({"do", "[what happens](README.md#faults-of-calls)"}, {key_list::words(kCallFaultWords)},
-            true);
+  fault.add({"do", "[what happens](../simulate/scenarios.md#faults-of-calls)"},
+            {key_list::words(kCallFaultWords)}, true);
   fault.may({"for", "its length; the default depends on `do`"}, usual.length);
   fault.add({"error", "for `error` and `error_reply`; default: `timeout`"},
             {key_list::words(kCallErrorWords)});
@@ -194,13 +194,13 @@ void add_fault(Page& page) {
   aim.may({"key", "a prefix of one of its keys"}, usual.aim.key);
   aim.may({"nth", "which match it hits"}, usual.aim.nth);
   aim.may({"client", "the named client that makes it"}, usual.aim.client);
-  aim.may({"test", "[the test](../sim/SERVE.md#control-faults-from-a-test) that makes it"},
+  aim.may({"test", "[the test](../simulate/serve.md#control-faults-from-a-test) that makes it"},
           usual.aim.test);
   page.table("### `on_call`", aim, offered("fault = [{do = 'reset', on_call.zz = 1}]"));
 
   page.table(
       "## `[fault_model]`\n\nThis table limits [the faults that `serve` "
-      "plans](../sim/SERVE.md#say-which-faults-count).",
+      "plans](../simulate/serve.md#say-which-faults-count).",
       fields_of("[fault_model]", FaultModel()), offered("fault_model.zz = 1"));
 }
 
@@ -219,13 +219,14 @@ void add_step(Page& page) {
   step.may({"optional", "the step need not happen, or change anything"}, usual.optional);
   step.may({"keep_quorum", "skips a fault that would leave no healthy quorum"}, usual.keep_quorum);
   Repetition().keys(step);
-  step.may(
-      {"round", "marks a round of [a repeated step](README.md#repeated-steps) that is written out"},
-      usual.round);
+  step.may({"round",
+            "marks a round of [a repeated step](../simulate/scenarios.md#repeated-steps) that is "
+            "written out"},
+           usual.round);
   Names accepted = offered("step = [{at = '1s', do = 'pause', node = 'n0', zz = 1}]");
   for (const std::string_view trigger : kNames<Trigger>) accepted.emplace(trigger);
-  page.table("## `[[step]]`\n\nThe first five keys are [triggers](README.md#steps).", step,
-             accepted, {"node", "as"});
+  page.table("## `[[step]]`\n\nThe first five keys are [triggers](../simulate/scenarios.md#steps).",
+             step, accepted, {"node", "as"});
 
   KeyList message{"[[step]].on_message"};
   message.add({"type", "default: any except the last three, which are not Raft's"},
@@ -234,7 +235,8 @@ void add_step(Page& page) {
   message.may({"to", "its receiver is one of these"}, usual.message.to);
   message.may({"nth", "which match triggers the step"}, usual.message.nth);
   message.may({"count", "messages to hold, drop, duplicate or delay"}, usual.message.count);
-  message.may({"same_instant", "counts [what the previous step sends](README.md#the-same-instant)"},
+  message.may({"same_instant",
+               "counts [what the previous step sends](../simulate/scenarios.md#the-same-instant)"},
               usual.message.same_instant);
   page.table("### `on_message`", message, offered("[[step]]\non_message.zz = 1"));
 
@@ -248,8 +250,10 @@ void add_step(Page& page) {
 }
 
 void add_nemesis(Page& page) {
-  page.table("## `[nemesis]`\n\nThis table turns on [the faults of a hunt](README.md#the-nemesis).",
-             keys_of("[nemesis]", NemesisSpec()), offered("nemesis.zz = 1"));
+  page.table(
+      "## `[nemesis]`\n\nThis table turns on [the faults of a "
+      "hunt](../simulate/scenarios.md#the-nemesis).",
+      keys_of("[nemesis]", NemesisSpec()), offered("nemesis.zz = 1"));
   const std::vector<std::string> usual = usual_nemesis_kinds();
   std::vector<std::string> rare = nemesis_kinds();
   std::erase_if(rare,
@@ -364,8 +368,8 @@ void add_inline_tables(Page& page) {
   turn.may({"calls", "only in `[service]`: which RPCs of the turn are made, from 1; default: all"},
            usual.calls);
   page.table(
-      "Each item in a list of [**turns**](README.md#single-turns-of-random-clients) has these "
-      "keys:",
+      "Each item in a list of [**turns**](../simulate/scenarios.md#single-turns-of-random-clients) "
+      "has these keys:",
       turn, offered("service.only = [{client = 0, at = '1s', draw = 0, zz = 1}]"));
 
   const std::string txn = "[[step]]\nclient = 'a'\ndo = 'txn'\n";
@@ -386,7 +390,7 @@ void add_quantities(Page& page) {
     page.item('`' + name + '`', find_counter(name)->meaning);
 }
 
-TEST_CASE("scenarios/KEYS.md describes every key that the parser accepts") {
+TEST_CASE("scenario-keys.md describes every key that the parser accepts") {
   Page page;
   add_world(page);
   add_expectations(page);
@@ -399,7 +403,7 @@ TEST_CASE("scenarios/KEYS.md describes every key that the parser accepts") {
 
   const char* folder = std::getenv("VESPER_SCENARIOS");
   REQUIRE_MESSAGE(folder != nullptr, "VESPER_SCENARIOS names the folder of scenarios");
-  const std::string path = std::string(folder) + "/KEYS.md";
+  const std::string path = std::string(folder) + "/../apps/manual/reference/scenario-keys.md";
   if (std::getenv("VESPER_WRITE_KEYS") != nullptr) std::ofstream(path) << page.text;
   std::ostringstream saved;
   saved << std::ifstream(path).rdbuf();

@@ -1,5 +1,15 @@
 """Reads the commands in the manual's `console` blocks, runs them in a shell, and compares what they print.
-tests/cluster/documents_test.py describes the rules of the comparison."""
+tests/cluster/documents_test.py describes the rules of the comparison.
+
+What only a test needs is in HTML comments, which readers do not see. Such a comment begins with `<!-- test`, and has
+one instruction in each line:
+
+    $ COMMAND          runs this command, for example to start the cluster that the page assumes
+    retry: TEXT        repeats the commands that contain TEXT until they succeed and print their lines
+    status N: TEXT     expects the exit status N from the commands that contain TEXT; N may be `any`
+    background: TEXT   does not wait for the commands that contain TEXT; a reader gives each its own terminal
+
+The last three apply to the commands that follow them, up to the end of the next block of commands."""
 
 import os
 import pathlib
@@ -14,10 +24,13 @@ from support.harness import PATIENCE, check, dying_with_parent, free_ports
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 COMMAND_SECONDS = 300
+RETRY_SECONDS = 120
 END = "\x01"
 # Numbers that are replaced in later commands: ports and process ids, and the ids of clients.
 REPLACED = re.compile(r"\b\d{4,}\b|(?<=\bpid )\d+")
 CLIENT = re.compile(r'"client":(\d+)')
+INSTRUCTION = re.compile(r"(retry|background|status (\d+|any)): (.+)")
+SAVED_FILE = re.compile(r"Save this as `([^`]+)`.*?\n```\w+\n(.*?)^```$", re.DOTALL | re.MULTILINE)
 
 
 class Command:
@@ -25,19 +38,62 @@ class Command:
         self.where = f"{page}:{line}"
         self.text = text
         self.expected = []
+        self.status = "0"
+        self.is_retried = False
+        self.files = []  # the names and contents that the page asks to save since the previous command
+
+    def obey(self, instruction):
+        if instruction[1] == "retry":
+            self.is_retried = True
+        elif instruction[1] == "background":
+            self.text += " &"
+        else:
+            self.status = instruction[2]
+
+    def accepts(self, status):
+        return self.status in (status, "any")
+
+
+def lines_for_tests(page, lines, marker):
+    """Yields the number, kind and text of each line in a test's comment or a block of commands, and of its end."""
+    kind = None
+    for number, line in enumerate(lines, 1):
+        if kind == "comment" or (kind is None and line.startswith("<!-- test")):
+            kind = None if line.endswith("-->") else "comment"
+            if text := line.removeprefix("<!-- test").removesuffix("-->").strip():
+                yield number, "comment", text
+        elif line.startswith("```"):
+            if kind == "block":
+                yield number, "end", ""
+            kind = "block" if line == "```" + marker else None
+        elif kind:
+            yield number, kind, line
+    check(kind is None, f"{page}: the last {kind} does not end")
 
 
 def commands_of(page, marker="console"):
-    """The commands in a page's console blocks, each with the lines that it must print."""
-    commands, is_console = [], False
-    for number, line in enumerate((ROOT / page).read_text().splitlines(), 1):
-        if line.startswith("```"):
-            is_console = line == "```" + marker
-        elif is_console and line.startswith("$ "):
-            commands.append(Command(page, number, line[2:]))
-        elif is_console:
-            check(commands, f"{page}:{number}: a console block begins with a command: $ ...")
-            commands[-1].expected.append(line)
+    """The commands in a page's console blocks and comments, each with the lines that it must print."""
+    lines = (ROOT / page).read_text().splitlines()
+    commands, instructions, previous, shown = [], [], 0, None
+    for number, kind, text in lines_for_tests(page, lines, marker):
+        if text.startswith("$ "):
+            commands.append(Command(page, number, text[2:]))
+            commands[-1].files = SAVED_FILE.findall("\n".join(lines[previous:number]))
+            previous, shown = number, commands[-1] if kind == "block" else None
+        elif kind == "block":
+            check(shown, f"{page}:{number}: a console block begins with a command: $ ...")
+            shown.expected.append(text)
+        elif kind == "comment":
+            check(INSTRUCTION.fullmatch(text), f"{page}:{number}: unknown instruction: {text}")
+            instructions.append((INSTRUCTION.fullmatch(text), len(commands)))
+        else:
+            for instruction, first in instructions:
+                meant = [command for command in commands[first:] if instruction[3] in command.text]
+                check(meant, f"{page}:{number}: no command fits the instruction {instruction[0]}")
+                for command in meant:
+                    command.obey(instruction)
+            instructions, shown = [], None
+    check(not instructions, f"{page}: no block follows the last instruction")
     return commands
 
 
@@ -102,13 +158,14 @@ class Shell:
         if client := CLIENT.search(printed):
             self.replaced["client"] = client.group(1)
 
-    def run(self, command, seconds=COMMAND_SECONDS):
-        text = self.with_real_numbers(command.text)
+    def attempt(self, command, text, seconds):
+        """Returns the exit status (None if the command does not end), the output, and the lines that it lacks."""
         self.process.stdin.write(f"{text}\nprintf '{END}%s\\n' $?\n")
         self.process.stdin.flush()
         printed, status, missing = [], None, list(command.expected)
         deadline = time.monotonic() + seconds
-        while status is None or (missing and status == "0"):
+        # A background process may print its lines after the command has ended.
+        while status is None or (missing and status == "0" and not command.is_retried):
             try:
                 line = self.lines.get(timeout=max(0.0, deadline - time.monotonic()))
             except queue.Empty:
@@ -119,13 +176,20 @@ class Shell:
             printed.append(line)
             if missing and pattern_of(missing[0]).search(line):
                 self.learn(missing.pop(0), line)
-        said = "\n".join(printed)
+        return status, "\n".join(printed), missing
+
+    def run(self, command, seconds=COMMAND_SECONDS):
+        text = self.with_real_numbers(command.text)
+        last_retry = time.monotonic() + (min(seconds, RETRY_SECONDS) if command.is_retried else 0)
+        status, said, missing = self.attempt(command, text, seconds)
+        while status is not None and (missing or not command.accepts(status)) and time.monotonic() < last_retry:
+            time.sleep(0.2)
+            status, said, missing = self.attempt(command, text, seconds)
         check(status is not None, f"{command.where}: does not end: {text}\n{said}")
-        check(status == "0", f"{command.where}: status {status}: {text}\n{said}")
+        check(command.accepts(status), f"{command.where}: status {status}, not {command.status}: {text}\n{said}")
         check(not missing, f"{command.where}: {text}\ndoes not print: {missing[:1]}\nbut:\n{said}")
 
 
 def files_of(page):
     """The files that the page asks to save: "Save this as `NAME`", then a block."""
-    text = (ROOT / page).read_text()
-    return re.findall(r"Save this as `([^`]+)`.*?\n```\w+\n(.*?)^```$", text, re.DOTALL | re.MULTILINE)
+    return SAVED_FILE.findall((ROOT / page).read_text())

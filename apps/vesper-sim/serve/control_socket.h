@@ -1,5 +1,5 @@
 // Serves one connection to the control URL, at which a test requests faults and reports its results
-// (sim/SERVE.md). Each HTTP request becomes an input of the simulation.
+// (apps/manual/simulate/serve.md). Each HTTP request becomes an input of the simulation.
 #pragma once
 
 #include "apps/vesper-sim/serve/served_socket.h"

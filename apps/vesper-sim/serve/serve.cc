@@ -1,5 +1,5 @@
-// Implements `vesper-sim serve` (sim/SERVE.md): runs the user's command against simulated clusters
-// with faults, and reduces and reports the failures.
+// Implements `vesper-sim serve` (apps/manual/simulate/serve.md): runs the user's command against
+// simulated clusters with faults, and reduces and reports the failures.
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -10,7 +10,7 @@ namespace {
 
 constexpr double kSlowSyncMs = 20;
 constexpr std::uint64_t kFewInodes = 16;
-// The smallest volume that apps/manual/DISK.md advises.
+// The smallest volume that apps/manual/operate/size.md advises.
 constexpr std::uint64_t kLeastVolumeMib = 128;
 constexpr std::uint64_t kEnoughSyncs = 5;
 

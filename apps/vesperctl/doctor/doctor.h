@@ -33,7 +33,7 @@ Diagnosis examine_directory(const std::string& path, const std::string& wal_dire
 inline constexpr const char* kWaysToMakeRoom =
     "Free space on that disk, or delete keys and compact; the node then continues by itself. If "
     "neither is possible, stop it, move its oldest segment-*.log files to another disk, and leave "
-    "symbolic links (apps/manual/DISK.md). Do not delete files of the data directory.";
+    "symbolic links (apps/manual/operate/size.md). Do not delete files of the data directory.";
 
 // Nothing if there is room for another snapshot beside the old one. `whose`: for the sentence.
 void check_room(const std::string& whose, std::uint64_t free_bytes, std::uint64_t snapshot_bytes,

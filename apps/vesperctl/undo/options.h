@@ -1,4 +1,5 @@
-// The options and entry points of `vesperctl history` and `vesperctl undo` (apps/manual/UNDO.md).
+// The options and entry points of `vesperctl history` and `vesperctl undo`
+// (apps/manual/operate/undo.md).
 #pragma once
 
 #include <chrono>

@@ -1,4 +1,4 @@
-// The flags of etcd 3.4 to 3.7, and what vesperd does with each. apps/manual/ETCD_FLAGS.md lists
+// The flags of etcd 3.4 to 3.7, and what vesperd does with each. apps/manual/etcd/flags.md lists
 // them for users.
 #pragma once
 

@@ -68,8 +68,8 @@ struct Words {
   std::string operator()(const Stopped& event) const { return event.why; }
   std::string operator()(const DiskIsFull& event) const {
     return "is full: the log can still write " + std::to_string(event.log_room) +
-           " bytes. Free space, or delete keys and compact; apps/manual/DISK.md has a way out "
-           "without either";
+           " bytes. Free space, or delete keys and compact; apps/manual/operate/size.md has a way "
+           "out without either";
   }
   std::string operator()(const DiskHasRoom&) const { return "has room again"; }
   std::string operator()(const CompactsForRoom& event) const {

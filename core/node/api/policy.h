@@ -86,7 +86,7 @@ inline constexpr std::uint64_t kCrowdedDivisor = 16;
 // about 44 % of a volume.
 //
 // Keys must leave this part of the room free. The remaining room is the 40 % of the volume that
-// apps/manual/DISK.md promises for keys.
+// apps/manual/operate/size.md promises for keys.
 inline constexpr std::uint64_t kFreeOfKeysDivisor = 12;
 // The history of deleted keys must leave this part of the room free. A full store leaves just as
 // much free, because its history takes half of the part that kFreeOfKeysDivisor reserves.
@@ -99,7 +99,7 @@ inline constexpr std::uint64_t kUncommittedDivisor = 32;
 
 // The memory plan reserves kUncountedBytes plus 1/kUncountedDivisor of the limit for overhead such
 // as fragmentation. Overhead beyond this reserve is subtracted from the usable memory
-// (apps/manual/MEMORY.md).
+// (apps/manual/operate/size.md).
 inline constexpr std::uint64_t kUncountedBytes = std::uint64_t{16} << 20;
 inline constexpr std::uint64_t kUncountedDivisor = 32;
 

@@ -1,6 +1,6 @@
 // The timeouts for clients that read slowly. A client that keeps reading is **steady**. A node
 // keeps the data that a steady client still needs, and makes writes wait if that data uses up the
-// memory (apps/manual/MEMORY.md).
+// memory (apps/manual/operate/size.md).
 #pragma once
 
 #include "core/base/waits.h"

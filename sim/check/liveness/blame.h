@@ -22,7 +22,7 @@ Blame find_blame(const World& world, const FaultLedger& faults, const Group& gro
 
 // The excuse of a cluster that cannot tell a slow member from the others; nothing if it can.
 std::optional<Mark> why_sick_may_stay(const World& world);
-// Whether a sick leader must give way to a healthy quorum (apps/manual/FAILURES.md).
+// Whether a sick leader must give way to a healthy quorum (apps/manual/concepts/failures.md).
 bool must_give_way(const World& world, const Group& group, NodeId leader);
 // What still hinders the cluster without excusing it, as the end of a failure's text; or empty.
 std::string lasting_hindrances(const World& world);

@@ -1,6 +1,6 @@
-// Decides when a cluster must make progress (sim/INVARIANTS.md). After each change of the world,
-// Liveness finds the healthy quorums, and tells the other checkers of this folder which deadlines
-// apply. Liveness checks one invariant itself:
+// Decides when a cluster must make progress (apps/manual/reference/invariants.md). After each
+// change of the world, Liveness finds the healthy quorums, and tells the other checkers of this
+// folder which deadlines apply. Liveness checks one invariant itself:
 //   explained-stop  a node stops itself only for a fault, or because it was removed
 #pragma once
 

@@ -210,7 +210,7 @@ void LoadChecker::watch_member(const World& world, NodeId member) {
   }
   const Index reached = world.node(member).raft()->commit();
   // On a disk of limited size, a node discards entries that a lagging member needs, rather than
-  // refuse the writes of clients (apps/manual/DISK.md).
+  // refuse the writes of clients (apps/manual/operate/size.md).
   const auto is_outgrown = [&](NodeId id) {
     const node::DiskUse use = world.node(id).disk_use();
     return use.capacity != 0 &&

@@ -84,8 +84,9 @@ void RateChecker::on_request_answered(Instant at, NodeId /*node*/, RequestId id,
     close_window(at, flow);
 }
 
-// Whether some disk may rightly refuse a write of `more` bytes. apps/manual/DISK.md promises 40 %
-// of the smallest disk for keys, and 10 % for one write. The thresholds here are a little lower.
+// Whether some disk may rightly refuse a write of `more` bytes. apps/manual/operate/size.md
+// promises 40 % of the smallest disk for keys, and 10 % for one write. The thresholds here are a
+// little lower.
 bool RateChecker::is_any_disk_filled(std::size_t more) const {
   return std::ranges::any_of(disks_, [&](const auto& each) {
     const std::uint64_t size = each.second->size().value_or(UINT64_MAX);
@@ -94,7 +95,7 @@ bool RateChecker::is_any_disk_filled(std::size_t more) const {
 }
 
 // Counts the turns in which a node is short of memory. Writes and long reads then wait for the
-// readers that hold the memory (apps/manual/MEMORY.md).
+// readers that hold the memory (apps/manual/operate/size.md).
 void RateChecker::on_turn_end(Instant /*at*/, const node::Node& node, const SimDisk& disk) {
   if (disk.size()) disks_[node.config().id] = &disk;
   if (config_.node.store.memory_limit == 0 || open_.empty()) return;

@@ -1,4 +1,4 @@
-// Checks the backups that a node serves from its memory (apps/manual/SNAPSHOTS.md).
+// Checks the backups that a node serves from its memory (apps/manual/operate/backup.md).
 //   backup-possible  a node opens a backup whatever the state of its disk, and aborts it only for a
 //                    cause; if an operator was promised a snapshot that does not fit on the disk,
 //                    the node offers a backup from memory instead

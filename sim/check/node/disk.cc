@@ -1,4 +1,4 @@
-// Checks how a node budgets a disk of limited size (apps/manual/DISK.md).
+// Checks how a node budgets a disk of limited size (apps/manual/operate/size.md).
 //   disk-budget  the node's count of used bytes matches its files; its capacity matches the
 //                available space; and the limit that it announces leaves room for two snapshots
 #include "core/storage/snapshot_format.h"

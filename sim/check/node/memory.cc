@@ -1,4 +1,4 @@
-// Checks a node's memory budget (apps/manual/MEMORY.md).
+// Checks a node's memory budget (apps/manual/operate/size.md).
 //   memory-limit    the memory limit that a leader attaches to a write is below the leader's own
 //                   limit. (The end of a run checks that all nodes use the smallest voter's limit.)
 //   memory-account  the node counts all records of its store, and frees memory when work is done

@@ -1,4 +1,4 @@
-// Checks when a node makes snapshots, and which files it keeps (apps/manual/DISK.md).
+// Checks when a node makes snapshots, and which files it keeps (apps/manual/operate/size.md).
 //   snapshot-due  a node gives a true reason for each snapshot, makes each snapshot that it has
 //                 promised, and does not let its log grow without limit
 //   retention     a node removes old entries, their segments, and old or incomplete snapshots,

@@ -1,4 +1,4 @@
-// Checks how the cluster version is raised (apps/manual/UPGRADE.md).
+// Checks how the cluster version is raised (apps/manual/operate/upgrade.md).
 //   version  a leader raises the version if and only if an operator asks and each member has
 //            confirmed that it supports the new version; members report their versions at once and
 //            correctly; no data directory holds data that is newer than the directory's format

@@ -269,7 +269,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     effects_.on_members(facts_.world.members());
   }
 
-  // Checks the node's usable memory against the formula in apps/manual/MEMORY.md.
+  // Checks the node's usable memory against the formula in apps/manual/operate/size.md.
   void check_usable_memory(const Life& life) const {
     const node::Node& node = facts_.world.node(life.id);
     const std::uint64_t limit = node.config().store.memory_limit;

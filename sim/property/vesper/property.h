@@ -1,5 +1,6 @@
 // Property tests of your own protocol against a simulated vesper cluster. The manual is
-// sim/PROPERTIES.md. Build with -std=c++20 and `pkg-config --cflags --libs vesper-property`.
+// apps/manual/simulate/properties.md. Build with -std=c++20 and
+// `pkg-config --cflags --libs vesper-property`.
 //
 // Source code that uses this header keeps working with later versions of vesper. Later versions may
 // add names, members and enumerators, so do not derive from these types or unpack them with
@@ -403,7 +404,7 @@ struct PlanOptions {
   rc::Gen<Fault> faults = fault();
   rc::Gen<ClientFault> client_faults = client_fault();
   // The fault model: which of the drawn faults your program must survive. The names are those of
-  // scenario files, such as "pause" or "lose_reply"; sim/PROPERTIES.md lists them.
+  // scenario files, such as "pause" or "lose_reply"; apps/manual/simulate/properties.md lists them.
   std::vector<std::string> fault_kinds = {};  // the allowed kinds; empty: all but the rare kinds
   std::vector<std::string> without_faults = {};
   std::vector<std::string> with_faults = {};  // rare kinds to add, such as "end_lease"

@@ -252,7 +252,7 @@ void isolate(StepChain& chain, const Selector& who) {
 }
 
 // To a part of what the clients write, beside the heartbeats and read indexes. A leader could not
-// give way over a link that cannot carry even those (apps/manual/FAILURES.md).
+// give way over a link that cannot carry even those (apps/manual/concepts/failures.md).
 void narrow_links(StepChain& chain, const Selector& who) {
   constexpr std::uint64_t kControlBytes = 200;
   const std::uint64_t share = chain.between(1, 10);

@@ -1,6 +1,6 @@
 // The clients of the transport test, each with one connection. They judge how each call ends, and
-// know when grpc-go and clientv3 would repeat it (apps/manual/RETRIES.md, "Retries by gRPC
-// clients").
+// know when grpc-go and clientv3 would repeat it (apps/manual/reference/protocols.md, "Retries by
+// gRPC clients").
 #pragma once
 
 #include <nghttp2/nghttp2.h>
@@ -102,7 +102,7 @@ class GrpcClient final : public ModelClient {
   bool has_goaway_ = false;
 };
 
-// How many unanswered calls one connection may cancel in a burst (apps/manual/LIMITS.md).
+// How many unanswered calls one connection may cancel in a burst (apps/manual/operate/size.md).
 inline constexpr std::size_t kAllowedResets = 10'000;
 
 }  // namespace vesper::transport_test
