@@ -13,7 +13,7 @@ import pathlib
 import tempfile
 
 from support.console_blocks import Command, Shell, commands_of
-from support.harness import check, main
+from support.harness import Failure, check, main
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
@@ -43,6 +43,32 @@ def test_of(page):
     return test
 
 
+def comments_instruct_the_runner(programs):
+    def complaint(comment, block):
+        with tempfile.NamedTemporaryFile("w", suffix=".md") as page:
+            print(f"<!-- test {comment} -->\n\n```console\n{block}\n```", file=page, flush=True)
+            try:
+                run_page(programs, page.name)
+            except Failure as error:
+                return str(error)
+        return "none"
+
+    for comment, block, wanted in [
+        ("$ name=Leslie", "$ echo $name\nLeslie", "none"),
+        ("$ false", "$ true", "status 1, not 0"),
+        ("status 1: false", "$ false", "none"),
+        ("status 1: true", "$ true", "status 0, not 1"),
+        ("status 1: false", "$ false\n```\n```console\n$ false", "status 1, not 0"),
+        ("status any: false", "$ false\nLeslie", "does not print"),
+        ("retry: echo", "$ echo tries=$((++tries))\ntries=3", "none"),
+        ("background: sleep", "$ sleep 1000\n$ jobs\nRunning...", "none"),
+        ("retry: absent", "$ true", "no command fits"),
+        ("repeat: true", "$ true", "unknown instruction"),
+    ]:
+        found = complaint(comment, block)
+        check(wanted in found, f"{comment}: {found}")
+
+
 def pages():
     for page in sorted(ROOT.rglob("*.md")):
         if not page.relative_to(ROOT).parts[0].startswith("build") and "```console" in page.read_text():
@@ -50,4 +76,4 @@ def pages():
 
 
 if __name__ == "__main__":
-    main([test_of(page) for page in pages()])
+    main([comments_instruct_the_runner, *(test_of(page) for page in pages())])

@@ -93,6 +93,16 @@ class Installed(unittest.TestCase):
         broken = [each for each in links.documents(self.scenarios.parent) if "the link" in each]
         self.assertEqual(broken, [], "add the file to install_data in meson.build")
 
+    @unittest.skipUnless(shutil.which("cmark-gfm"), "there is no cmark-gfm: apps/install-packages build")
+    def test_the_manual_is_also_one_page(self):
+        file = self.scenarios.parent / "manual.html"
+        self.assertEqual(links.one_page(file), [])
+        contents, _, text = file.read_text().partition("</nav>")
+        for page in ROOT.glob("apps/manual/*/*.md"):
+            self.assertIn(f'href="#{page.parent.name}/{page.stem}"', contents)
+        self.assertIn("<table>", text)
+        self.assertNotIn("retry: vesperctl", text)  # from the comments for tests
+
     def test_list_has_one_line_for_each(self):
         self.assertEqual([name for name, _ in self.listed()], NAMES)
         self.assertEqual(list(dict(self.listed("INCIDENT_"))), [name for name in NAMES if "incident_" in name])

@@ -9,6 +9,18 @@ def anchors(page):
         yield re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")
 
 
+def one_page(file):
+    """Every link and image in the manual's HTML page has a target, and no two headings have the same id."""
+    text = file.read_text()
+    ids = re.findall(r'<\w+ id="([^"]*)"', text)
+    complaints = [f"the id {each} is not unique" for each in sorted(set(ids)) if ids.count(each) > 1]
+    for link in re.findall(r'<(?:a href|img src)="([^"]*)"', text):
+        path, _, anchor = link.partition("#")
+        if "://" not in link and not ((file.parent / path).exists() if path else anchor in ids):
+            complaints.append(f"the link {link} has no target")
+    return complaints
+
+
 def documents(root):
     """Every link in a page has a target, and every source path in it exists."""
     complaints = []
