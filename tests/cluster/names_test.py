@@ -1,4 +1,4 @@
-"""Checks that the documentation and the programs' messages mention only commands and flags that exist.
+"""Checks that the documentation and the programs' messages mention only commands, flags and messages that exist.
 
 A flag after one of our commands must belong to that command. A flag after one of OTHER_PROGRAMS is not checked. Any
 other flag must belong to one of our programs, or to another program that the same file mentions: either a script of
@@ -13,7 +13,8 @@ from support.harness import check, check_equal, main
 from support.help_texts import help_as_etcd, help_texts, listed_flags
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-OTHER_PROGRAMS = "chown ctr curl docker etcdctl etcdutl gdb git kubectl meson pkg-config sha256sum systemctl".split()
+OTHER_PROGRAMS = ("chown ctr curl docker etcdctl etcdutl gdb git kubectl meson pkg-config "
+                  "sha256sum systemctl tar").split()
 # Flags of other programs that appear apart from the program's name.
 OTHER_FLAGS = {"etcdctl": "--endpoints --learner --no-password --peer-urls", "meson": "--libdir",
                "curl": "--data-urlencode", "jq": "--arg"}
@@ -132,10 +133,28 @@ def pages_name_only_what_exists(programs):
     check_files(programs, [ROOT / "README.md", *pages], pieces_of_page)
 
 
+def sources():
+    return [file for folder in ("apps", "core", "net", "sim") for file in (ROOT / folder).rglob("*")
+            if file.suffix in (".cc", ".h")]
+
+
 def messages_name_only_what_exists(programs):
-    sources = [file for folder in ("apps", "core", "net", "sim") for file in (ROOT / folder).rglob("*")
-               if file.suffix in (".cc", ".h")]
-    check_files(programs, sources, pieces_of_source)
+    check_files(programs, sources(), pieces_of_source)
+
+
+def quoted_messages_exist(_):
+    """Each message in the first column of the troubleshooting page is in a string of the source. In a message, ...
+    stands for any text."""
+    strings = "\n".join(line for file in sources() for line, _ in pieces_of_source(file.read_text()))
+
+    def missing(table):
+        cells = re.findall(r"^\| (`.*?) \|", table, re.MULTILINE)
+        check(cells, "the table quotes no message")
+        return [message for message in re.findall(r"`([^`]+)`", " ".join(cells))
+                if not re.search(".*".join(map(re.escape, message.split("..."))), strings)]
+
+    check_equal(missing((ROOT / "apps/manual/operate/troubleshooting.md").read_text()), [], "outdated messages")
+    check_equal(missing("| `no leader`, `no leader ... zebra` | `zebra` |"), ["no leader ... zebra"], "a wrong message")
 
 
 def wrong_names_are_found(programs):
@@ -159,4 +178,4 @@ def wrong_names_are_found(programs):
 
 
 if __name__ == "__main__":
-    main([pages_name_only_what_exists, messages_name_only_what_exists, wrong_names_are_found])
+    main([pages_name_only_what_exists, messages_name_only_what_exists, quoted_messages_exist, wrong_names_are_found])
