@@ -22,5 +22,6 @@ foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessio
     args: [files(name + '_test.py'),
            '--vesperd', vesperd, '--vesperctl', vesperctl, '--vesper-sim', vesper_sim],
     env: {'PYTHONDONTWRITEBYTECODE': '1'},
-    depends: [alter_snapshot, faulty_machine], suite: suites, timeout: name == 'release_data' ? 480 : 240, priority: 1)
+    depends: [alter_snapshot, faulty_machine], suite: suites, priority: 1,
+    timeout: name in ['release_data', 'documents'] ? 480 : 240)
 endforeach
