@@ -74,21 +74,6 @@ void copy_text(std::string_view text, std::array<char, kSize>& to) {
   to[text.copy(to.data(), kSize - 1)] = '\0';
 }
 
-// What is known about a failed VESPER_CHECK, as in RunResult. Each text may be empty.
-struct CheckReport {
-  void fill(const FailedCheck& check) {
-    std::snprintf(detail.data(), detail.size(), ": %s at %s:%d", check.condition, check.file,
-                  check.line);
-    copy_text(check.values, found);
-    sim::PlayedRun::explain_failed_check(
-        [this](const std::string& text) { copy_text(text, explanation); });
-  }
-
-  std::array<char, 1'000> detail{};  // without the values, so that it identifies the failure
-  std::array<char, 100> found{};
-  std::array<char, 16'000> explanation{};
-};
-
 std::string describe_end(int wait_status) {
   if (WIFEXITED(wait_status)) {
     return fmt::format("the process exited with status {}; a sanitizer may have printed why",
@@ -125,6 +110,21 @@ void unwatch_run() {
 }
 
 // --- The child process ---
+
+// What is known about a failed VESPER_CHECK, as in RunResult. Each text may be empty.
+struct CheckReport {
+  void fill(const FailedCheck& check) {
+    std::snprintf(detail.data(), detail.size(), ": %s at %s:%d", check.condition, check.file,
+                  check.line);
+    copy_text(check.values, found);
+    sim::PlayedRun::explain_failed_check(
+        [this](const std::string& text) { copy_text(text, explanation); });
+  }
+
+  std::array<char, 1'000> detail{};  // without the values, so that it identifies the failure
+  std::array<char, 100> found{};
+  std::array<char, 16'000> explanation{};
+};
 
 struct WatchedProcess::State {
   Shared shared;
