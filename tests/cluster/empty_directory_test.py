@@ -220,7 +220,12 @@ def a_replaced_first_member_bootstraps_no_second_cluster_without_the_flag(progra
         cluster.mount(0, "root")
         cluster.start(0)
         cluster.await_log(0, REPLACE + " to this node's command")
-        check_equal(cluster.processes[0].wait(PATIENCE), 3, "the status under the removed id")
+        # The node learns of n0's removal only if a late frame for n0 arrives. Otherwise it reports n3's calls each
+        # second, and four reports take longer than the wait before a bootstrap.
+        wait_until(lambda: cluster.processes[0].poll() is not None or cluster.log(0).count("calls n3 at this") >= 4,
+                   "the node exits, or keeps waiting")
+        check(cluster.processes[0].poll() in (None, 3), "the status under the removed id")
+        check_equal(cluster.files(0, ".log"), [], "the WAL segments of a second cluster")
 
 
 main([waiting_nodes_leave_no_files_and_start_when_their_volumes_appear,
