@@ -279,6 +279,8 @@ class Raft {
   NodeId id() const { return config_.id; }
   Term term() const { return hard_state().term; }
   const HardState& hard_state() const { return durability_.hard_state(); }
+  // Until the term and the vote are durable, Raft holds back the pieces of a snapshot too.
+  bool is_hard_state_durable() const { return !barrier_is_up(); }
   Index commit() const { return commit_; }
   Index durable() const { return durability_.durable(); }
   const Log& log() const { return log_; }

@@ -111,6 +111,8 @@ void DiskHealth::keep_room(Instant now) {
   has_refused_ = has_refused_ && (in_.wal.is_limited() || cannot_free_room(in_));
   if (!is_full) return;
   if (now >= *try_at_) {
+    // A partly received snapshot waits for a new term to be durable, so the WAL gets its room.
+    if (in_.wal.is_full() && !in_.raft.is_hard_state_durable()) in_.intake.abandon(in_.raft);
     if (!in_.wal.is_full() || !in_.snapshots.yield_to_log(in_.raft.durable()))
       in_.snapshots.try_again();
     in_.wal.try_again();
