@@ -1,6 +1,7 @@
 // Checks the invariants that hold between calls to the state machine. The invariants of its tables
 // are in verify_table.cc. Only the simulator and tests check them.
 #include <algorithm>
+#include <utility>
 
 #include "core/base/hash.h"
 #include "core/store/state_machine.h"
@@ -55,6 +56,17 @@ void Store::verify() const {
     VESPER_CHECK(lease(fields.lease).has_value());
   }
   VESPER_CHECK(keys_with_lease == attached_.size());
+
+  // The leases list exactly those of their keys that no running delete has removed.
+  std::size_t listed = 0;
+  for (const Record& each : all_leases()) {
+    std::vector<Record> keys;
+    Work work = Work::unlimited();
+    list_keys(lease_in(each).id, work, keys);
+    listed += keys.size();
+  }
+  const auto is_left = [&](const auto& each) { return !keys_.is_swept(each.second); };
+  VESPER_CHECK(std::cmp_equal(listed, std::ranges::count_if(attached_, is_left)));
 }
 
 // --- Sessions and origins ---

@@ -127,9 +127,10 @@ void Table::verify() const {
   if (sweep_) verify_sweep();
 }
 
-// changes_ is sorted by revision, and has at least one change for each uncompacted revision.
+// changes_ is sorted by revision, and has at least one change for each revision that a watcher may
+// still ask for.
 void Table::verify_changes() const {
-  const Revision complete_after = std::max<Revision>(compacted_, 1);
+  const Revision complete_after = std::max<Revision>(oldest_, 1);
   Revision previous = 0;
   for (const Change& change : changes_) {
     const Revision revision = change.revision();
