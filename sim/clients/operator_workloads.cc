@@ -14,7 +14,9 @@ class OperatorWorkload final : public Workload {
   void step() override {
     step_later();
     // Disarm alarms at every step, because an alarm blocks the writes of the other workloads.
-    if (const auto request = next_disarming(cluster_.world)) call(*request);
+    if (const auto leader = cluster_.world.leader()) {
+      if (const auto request = next_disarming(cluster_.world, *leader)) call(*request);
+    }
     if (one_in(4)) return change_members();
     if (one_in(20)) {
       const service::GetServing request{.is_of_server = !one_in(4), .watches = !one_in(4)};
@@ -84,10 +86,6 @@ class OperatorWorkload final : public Workload {
       const NodeId id = any_machine();
       const char* const kind =
           id == last.id && last.address.starts_with("added") ? "added" : "moved";
-      // The machine stays where it is, so an empty node would not find its member by the new URL.
-      // In a hunt, n0 keeps its volume unless it has founded the cluster alone.
-      if (world.config().node.auto_replaces && (id != NodeId(0) || world.config().nodes == 1))
-        return;
       call(service::UpdateMember{id, one_in(5) ? address_of(last) : kind + unique_value(cluster_)});
     } else if (last.address.starts_with("added") && last.id.value() >= world.config().nodes) {
       if (!world.has_begun(last.id)) world.restart(last.id);
@@ -172,10 +170,8 @@ class AdministratorWorkload final : public Workload {
 
 }  // namespace
 
-std::optional<service::ManageAlarms> next_disarming(const World& world) {
-  const std::optional<NodeId> leader = world.leader();
-  if (!leader) return std::nullopt;
-  const std::set<kv::Alarm>& raised = world.node(*leader).machine()->store().alarms().raised();
+std::optional<service::ManageAlarms> next_disarming(const World& world, NodeId leader) {
+  const std::set<kv::Alarm>& raised = world.node(leader).machine()->store().alarms().raised();
   if (raised.empty()) return std::nullopt;
   return service::ManageAlarms{service::ManageAlarms::Action::kDeactivate, *raised.begin()};
 }

@@ -114,7 +114,7 @@ std::unique_ptr<Workload> make_boundary_tester(Client& client, Noticeboard& boar
 std::unique_ptr<Workload> make_lease_holder(Client& client, Noticeboard& board);
 std::unique_ptr<Workload> make_candidate(Client& client, Noticeboard& board);
 // operator_workloads.cc
-std::optional<service::ManageAlarms> next_disarming(const World& world);
+std::optional<service::ManageAlarms> next_disarming(const World& world, NodeId leader);
 std::unique_ptr<Workload> make_operator(Client& client, Noticeboard& board);
 std::unique_ptr<Workload> make_administrator(Client& client, Noticeboard& board);
 

@@ -84,12 +84,24 @@ void Workloads::stop() {
   for (Process& process : processes_) process.client->crash({});
 }
 
+// After a disaster, each cluster has its own leader and alarms, so the leaders take turns.
+std::optional<NodeId> Workloads::next_leader() {
+  const World& world = cluster_.world;
+  if (!world.had_disaster()) return world.leader();
+  last_visited_ = NodeId((last_visited_.value() + 1) % world.config().all_nodes());
+  const bool leads = world.is_up(last_visited_) && !world.has_stopped(last_visited_) &&
+                     world.view(last_visited_).role == node::Role::kLeader;
+  return leads ? std::optional(last_visited_) : std::nullopt;
+}
+
 void Workloads::disarm_alarms() {
-  const std::optional<service::ManageAlarms> request = next_disarming(cluster_.world);
-  if (!request || std::exchange(is_disarming_, true)) return;
+  const std::optional<NodeId> leader = is_disarming_ ? std::nullopt : next_leader();
+  const auto request = leader ? next_disarming(cluster_.world, *leader) : std::nullopt;
+  if (!request) return;
+  is_disarming_ = true;
   cluster_.client_names[800] = "last operator";
   if (!disarmer_) disarmer_ = std::make_unique<Client>(cluster_, 800, ClientOptions());
-  CallSettings settings{.member = cluster_.world.leader()};
+  CallSettings settings{.member = leader};
   settings.timeout = Duration::seconds(5);  // the chosen member may be removed meanwhile
   disarmer_->call(*request, settings, [this](const Response&) { is_disarming_ = false; });
 }

@@ -19,6 +19,7 @@ class Workloads {
   void disarm_alarms();
 
  private:
+  std::optional<NodeId> next_leader();
   using Maker = std::unique_ptr<Workload> (*)(Client&, Noticeboard&);
   struct Process {
     std::unique_ptr<Client> client;
@@ -41,6 +42,7 @@ class Workloads {
   std::list<Process> processes_;
   std::unique_ptr<Client> disarmer_;
   bool is_disarming_ = false;
+  NodeId last_visited_;  // by next_leader()
   bool has_stopped_ = false;
 };
 

@@ -48,7 +48,9 @@ Checks::Checks(const Scenario& scenario)
       safety_(scenario.cluster.nodes.value(), scenario.cluster.spares.value(),
               scenario.cluster.sessions_max.value()),
       calls_(safety_.applied().altered(), scenario.cluster.store.bytes_max.value(),
-             fastest_clock_of(scenario)) {}
+             fastest_clock_of(scenario)) {
+  calls_.set_lease_batch(scenario.cluster.store.slice_keys.value() / 4 + 1);
+}
 
 FullChecks::FullChecks(const Scenario& scenario)
     : Checks(scenario),
@@ -118,8 +120,12 @@ std::optional<Violation> FullChecks::late_lease(const World& world) const {
   const Instant since = leases_due_since();
   if (since >= world.now()) return std::nullopt;
   if (world.had_disaster()) return lineage_clients_.late_lease(since);
+  // Only a leader ends leases. So time counts up to the last write, or up to now if a leader is
+  // idle. An election or a commit that takes too long breaks the invariant `progress`.
+  const std::optional<NodeId> leader = world.leader();
+  const bool is_idle = leader && world.view(*leader).applied == world.view(*leader).last;
   return calls_.leases().late(
-      since, scenario_.at_end.recovery ? std::optional(world.now()) : std::nullopt);
+      since, scenario_.at_end.recovery && is_idle ? std::optional(world.now()) : std::nullopt);
 }
 
 std::optional<Violation> FullChecks::at_end(const World& world) const {

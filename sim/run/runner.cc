@@ -38,6 +38,11 @@ class ControlRun final : public Run {
   Served served_;
 };
 
+// The time in which a node notices a late mount and starts again, and its cluster elects a leader.
+Duration time_after_mount(const Scenario& scenario) {
+  return kTimeToNoticeMount + scenario.cluster.election_timeout_max.value() * 10;
+}
+
 // Repeats a run whose cluster has not recovered, without `auto_replace`.
 class ManualRun final : public Run {
  public:
@@ -58,8 +63,7 @@ class ManualRun final : public Run {
   void judge_end() override {
     script_.stop_crashing();
     world_.retransmit_losses();
-    const Instant end =
-        world_.now() + kTimeToNoticeMount + scenario_.cluster.election_timeout_max.value() * 10;
+    const Instant end = world_.now() + time_after_mount(scenario_);
     while (world_.next_at() <= end && take_event()) {
     }
   }
@@ -151,9 +155,17 @@ class CheckedRun final : public Run {
     }
   }
 
+  bool has_manual_control() const {
+    return scenario_.at_end.recovery && scenario_.cluster.auto_replace && !world_.had_disaster() &&
+           !driver_;
+  }
+
   // The cluster has no quorum. The same run without `auto_replace` must not have one either, among
   // the machines that are sound in this run.
   void compare_with_manual_replacement() {
+    // A sick leader that may stay is another node in the other run.
+    if (const auto excuse = world_.leader() ? why_sick_may_stay(world_) : std::nullopt)
+      return result_.marks.hit(*excuse);
     std::vector<NodeId> sound = sound_addresses(world_);
     if (std::erase_if(sound, [&](NodeId each) { return is_voter_displaced(world_, each); }) > 0)
       result_.marks.hit("excused: hidden substitute");
@@ -192,6 +204,13 @@ class CheckedRun final : public Run {
     const bool demands_recovery = scenario_.at_end.recovery;
     const Instant stopped_at = world_.now();
     Probed probed = probe_progress(world_, crowd_, probe);
+    if (!probed.stuck.empty() && has_manual_control()) {
+      // A node may be between two starts. This run gets as much time as its control.
+      const Instant end = world_.now() + time_after_mount(scenario_);
+      while (world_.next_at() <= end && take_event()) {
+      }
+      if (!failed()) probed = probe_progress(world_, crowd_, probe);
+    }
     if (demands_recovery && !probed.missing && probed.stuck.empty() && !failed() &&
         unsettled_members(world_, script_.admin()) != nullptr) {
       result_.marks.hit("members settled after the load");
@@ -211,7 +230,7 @@ class CheckedRun final : public Run {
       result_.marks.hit("excused: unsettled members");
     if (result_.stuck.empty()) {
       await_leases(stopped_at);
-    } else if (scenario_.cluster.auto_replace && !world_.had_disaster() && !driver_) {
+    } else if (has_manual_control()) {
       compare_with_manual_replacement();
     }
   }

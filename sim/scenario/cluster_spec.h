@@ -59,6 +59,7 @@ struct ClusterSpec {
   Range<std::uint64_t> version = kNewestVersion.value();
   Range<std::uint64_t> old_nodes = 0;
   Range<Duration> upgrade_at;
+  Range<std::uint64_t> old_nodes_ahead = 0;
   bool old_nodes_bootstrap = false;
   // Nodes and spares.
   std::size_t machines() const { return nodes.value() + spares.value(); }
@@ -198,6 +199,9 @@ WorldConfig visit_cluster_keys(auto& cluster, auto visit) {
   visit({"old_nodes", "so many initial members, from n0 on, read no later version",
          Numbers{0, limits::kNodes}},
         cluster.old_nodes, world.old_nodes);
+  visit({"old_nodes_ahead", "raises the last version that `old_nodes` read by so much",
+         Numbers{0, kNewestVersion.value() - kVersion2.value()}},
+        cluster.old_nodes_ahead, world.old_nodes_ahead);
   visit({"upgrade_at", "from this time on, a restart upgrades them; 0s: never"}, cluster.upgrade_at,
         world.upgrade_at);
   visit({"old_nodes_bootstrap",

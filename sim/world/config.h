@@ -298,6 +298,7 @@ struct WorldConfig {
   std::uint64_t extra_memory(std::uint64_t life) const { return memory_swing * (life / 2 % 2); }
   // The first so many founders announce `version` as their highest, if they start before the time.
   std::uint64_t old_nodes = 0;
+  std::uint64_t old_nodes_ahead = 0;  // is added to the version that they announce
   Instant upgrade_at;
   bool old_nodes_bootstrap = false;  // otherwise an old `version` implies `preformed`
   // Nodes are started by name, and find their ids (sim/world/named.h).

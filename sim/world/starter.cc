@@ -94,6 +94,18 @@ void Starter::use_printed_command() {
     options_.named->initial_cluster = std::move(cluster.value());
 }
 
+// Follows the advice of an empty --join node that finds its id removed: the operator puts the id of
+// the later member at the node's address into the command. False: there is no such member.
+bool Starter::use_later_id() {
+  if (options_.join.empty() || has_data(member_.disk)) return false;
+  for (const raft::Member& each : world_.members_now.members()) {
+    if (each.id <= options_.id || world_.origin_of(each) != member_.origin) continue;
+    options_.id = each.id;
+    return true;
+  }
+  return false;
+}
+
 Instant Starter::next_deadline() const {
   return bootstrap_->result() != nullptr ? member_.clock.now()
                                          : std::min(answer_at_, bootstrap_->next_deadline());
@@ -123,6 +135,10 @@ std::optional<Result<node::NodeConfig>> Starter::run_turn() {
   const Result<node::Place>* const place = bootstrap_->result();
   if (place == nullptr) return std::nullopt;
   if (!place->ok() && place->error().code == ErrorCode::kCovered) return place->error();
+  if (!place->ok() && place->error().code == ErrorCode::kRemoved && use_later_id()) {
+    begin();
+    return std::nullopt;
+  }
   // The checkers know one directory for each id, so no empty node may join under the id of a volume
   // that has not joined itself.
   const bool is_id_reserved = member_.is_off_volume() && !has_data(*member_.detached_volume);

@@ -51,6 +51,7 @@ class Starter final : private node::BootstrapPeers,
  private:
   void begin();
   void use_printed_command();
+  bool use_later_id();
   Result<node::NodeConfig> outcome(const Result<node::Place>& place) const;
   raft::Urls urls_of(NodeId machine) const;
   const Member* peer_at(const std::string& url) const;

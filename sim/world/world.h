@@ -165,6 +165,8 @@ class World : private WorldImpl {
   bool is_covered(NodeId node) const { return member(node).disk.is_covered(); }
   // The first machine at the address of a member. A substitute may not have started yet.
   using WorldImpl::origin_of;
+  // The peer URLs in the last command of the machine `origin`; empty if it has not needed any.
+  const raft::Urls& urls_in_command(NodeId origin) const { return member(origin).starts.peer_urls; }
   // An empty node at another address asks every running node to replace the member.
   void impersonate(NodeId node, bool has_credentials);
 

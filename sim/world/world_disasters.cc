@@ -93,6 +93,7 @@ void World::restore(NodeId node, const RestoreOrder& order) {
   machine.disk.preset(std::move(all));
   const storage::Identity& identity = restoration.plan().identity;
   machine.starts.caller.reset();
+  machine.left_urls.clear();  // the restored cluster lists the machine's first address
   machine.is_wiped = false;
   machine.forces_new_cluster = false;
   machine.damage = Member::Damage::kNone;

@@ -17,6 +17,11 @@ constexpr DrawKey kClusterIdentity{Purpose::kIdentity, limits::kNodes};
 // The frames and requests that can wait for a paused process, as in socket buffers. More are lost.
 constexpr std::size_t kInboxTraffic = 4096;
 
+ClusterVersion highest_of_old_node(const WorldConfig& config) {
+  const auto ahead = static_cast<std::uint32_t>(config.old_nodes_ahead);
+  return std::min(ClusterVersion(config.version.value() + ahead), kNewestVersion);
+}
+
 std::vector<raft::Entry> entries_of(const Preset& preset) {
   std::vector<raft::Entry> entries;
   for (const Term term : preset.entry_terms) {
@@ -161,7 +166,7 @@ void WorldImpl::start_node(Member& member) {
   if (member.id.value() < config.nodes) {
     node_config.cluster_size = config.nodes;
     if (member.id.value() < config.old_nodes && now < config.upgrade_at)
-      node_config.highest_version = config.version;
+      node_config.highest_version = highest_of_old_node(config);
     // A run begins when the founders have listened for an older cluster, and heard none.
     if (member.life == 1) node_config.listen_intervals = 0;
   }

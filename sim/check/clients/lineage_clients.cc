@@ -40,20 +40,19 @@ void LineageClients::follow_leases(Instant at, NodeId node, const raft::Entry& e
                                    History& history) const {
   const auto records = lineages_.process_of(node).machine()->store().all_leases();
   const auto call = kv::decode_call(entry.payload());
-  const auto tell = [&](Instant when, const kv::Operation& operation) {
-    history.leases.on_done(when, node, entry.position(), operation, call && call->origin);
+  const auto tell = [&](const kv::Operation& operation) {
+    history.leases.on_done(at, node, entry.position(), operation, call && call->origin);
   };
   std::set<kv::LeaseId> ended = std::exchange(history.living, {});
   for (const kv::Record& each : records) {
     const kv::Lease lease = kv::lease_in(each);
     history.living.insert(lease.id);
     if (ended.erase(lease.id) == 1) continue;
-    // A lease from the backup may have no time left, so its grant is backdated by its whole TTL.
-    const Duration used = history.last == Index() ? Duration::seconds(lease.seconds) : Duration();
-    tell(at - used, {kv::Grant{lease.id, lease.seconds}});
+    // A lease from a backup gets its whole TTL again, because the backup lacks later renewals.
+    tell({kv::Grant{lease.id, lease.seconds}});
   }
-  for (const kv::LeaseId id : ended) tell(at, {kv::Revoke{id}});
-  tell(at, {kv::Put()});  // a dummy put tells the lease checker that the lineage makes progress
+  for (const kv::LeaseId id : ended) tell({kv::Revoke{id}});
+  tell({kv::Put()});  // a dummy put tells the lease checker that the lineage makes progress
 }
 
 void LineageClients::on_submitted(Instant at, NodeId node, RequestId id,

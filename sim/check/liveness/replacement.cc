@@ -2,8 +2,24 @@
 
 #include "core/node/api/policy.h"
 #include "sim/check/liveness/quorums.h"
+#include "sim/world/named.h"
 
 namespace vesper::sim {
+
+namespace {
+
+// An empty node finds its member by its own URL, unless it has --join. An operator may have entered
+// a URL for the member that the node does not have.
+bool has_wrong_url(const World& world, const raft::Member& member) {
+  const NodeId origin = world.origin_of(member);
+  if (member.address.empty() ||
+      std::ranges::count(world.urls_in_command(origin), member.address) > 0)
+    return false;
+  if (origin.value() >= world.config().nodes) return world.config().named;
+  return member.address != name_of(origin) && member.address != founder_urls(origin).front();
+}
+
+}  // namespace
 
 bool is_replacement_due(const World& world) {
   const WorldConfig& config = world.config();
@@ -31,7 +47,7 @@ bool is_replacement_due(const World& world) {
     // A stopped node excuses the replacement, because a fault may have stopped the node. The
     // exception is a node with a wiped and undamaged disk, which has no reason to stop.
     if (world.has_stopped(node) && (!world.is_wiped(node) || world.is_struck(node))) return false;
-    if (world.is_covered(node)) return false;
+    if (world.is_covered(node) || has_wrong_url(world, each)) return false;
     if (needs_id && members.next_id().value() >= config.all_nodes()) return false;
     is_needed = true;
   }
@@ -58,9 +74,11 @@ std::vector<NodeId> sound_addresses(const World& world) {
     return world.is_wiped(node) && !world.is_covered(node);
   };
   for (const raft::Member& each : world.members().members()) {
-    if (!world.members().is_voter(each.id) || lacks_data(each.id)) continue;
     const NodeId origin = world.origin_of(each);
     const NodeId node = world.occupant_of(origin);
+    // The voter's volume may have been mounted over its substitute.
+    if (!world.members().is_voter(each.id) || (lacks_data(each.id) && !world.is_covered(node)))
+      continue;
     if (!world.is_up(node) || world.is_paused(node) || lacks_data(node) || world.is_struck(node) ||
         world.view(node).doubt || has_broken_disk(world, node) || why_too_slow(world, node) ||
         raft::has(sound, origin))

@@ -50,6 +50,7 @@ struct DirectoryFacts {
   std::optional<Index> fence;
   // The highest entry that the node has applied with the directory `incarnation`.
   Index applied;
+  Index marked;  // the highest commit record that the node has written to that directory
   Incarnation incarnation;
 };
 

@@ -12,7 +12,8 @@ namespace vesper::sim {
 RecordInvariants::RecordInvariants(const NodeFacts& facts, std::optional<Fence> found)
     : NodeInvariants(facts) {
   DirectoryFacts& directory = facts_.directory;
-  if (std::exchange(directory.incarnation, incarnation_) != incarnation_) directory.applied = {};
+  if (std::exchange(directory.incarnation, incarnation_) != incarnation_)
+    directory.applied = directory.marked = {};
   applied_before_ = directory.applied;
   if (found && found->directory == incarnation_ && !directory.was_damaged)
     fence_ = std::move(found);
@@ -57,8 +58,11 @@ void RecordInvariants::judge_record(const storage::LogRecord::Content& record, I
   if (const auto* entry = std::get_if<raft::Entry>(&record)) {
     judge_format(*entry);
   } else if (const auto* commit = std::get_if<LogRecord::Commit>(&record)) {
-    facts_.require(commit->index <= facts_.raft.commit(), "durable-log",
+    // A repair writes an earlier life's record again, before Raft has learned the commit index.
+    Index& highest = facts_.directory.marked;
+    facts_.require(commit->index <= std::max(facts_.raft.commit(), highest), "durable-log",
                    "marks entry {} as committed, which it is not", commit->index.value());
+    highest = std::max(highest, commit->index);
     facts_.require(!commit->is_fence || applied_entry_ <= commit->index, "fence",
                    "writes a fence at entry {}, but has applied entry {}", commit->index.value(),
                    applied_entry_.value());

@@ -46,6 +46,9 @@ void draw_stories(StepChain& chain, Duration ready) {
   add(chain.nodes >= 3 && chain.percent(12), replace_lost_members);
   add(chain.nodes >= 3 && chain.percent(2), mount_volumes_late);
   add(chain.percent(4), add_learner);
+  // Only with small slices does listing the keys for a backup take long.
+  const bool lists_slowly = chain.scenario.cluster.store.slice_keys != StoreSpec().slice_keys;
+  add(chain.percent(lists_slowly ? 30 : 2), back_up_often);
   for (const auto& story : stories) story();
 }
 

@@ -113,19 +113,8 @@ void add_disk_size(Dice& draws, Scenario& scenario) {
   scenario.cluster.segment_bytes = 16 * 1024;
 }
 
-// Raises the leader's budget of uncommitted bytes to hold several of the largest values.
-// Otherwise a large put would need an idle log, which it never gets beside other writers.
-void fit_budget_to_values(Scenario& scenario) {
-  if (scenario.clients.size() < 2 && !scenario.service->has_clients()) return;
-  Range<std::uint64_t>& budget = scenario.cluster.uncommitted_bytes_max;
-  for (const ClientsSpec& each : scenario.clients) {
-    if (each.value_bytes.value() > 1000)
-      budget = std::max(budget.value(), 4 * each.value_bytes.value());
-  }
-}
-
-// With slow round trips, a small `inflight_appends_max` or `slice_keys` would starve the clients of
-// the service: each round trip would commit only a few entries, or end only one lease.
+// vesperd has no option for these two windows. With slow round trips, a small one would let the
+// cluster commit fewer entries, or end fewer leases, than the clients of the service ask for.
 void fit_windows_to_round_trips(Scenario& scenario) {
   const Duration round_trip = scenario.network.delay.mean.value() + scenario.disk.sync.mean.value();
   if (scenario.service->writers.value() == 0 || round_trip <= ms(10)) return;
@@ -155,7 +144,6 @@ void draw_layers(Dice draws, Scenario& scenario) {
     if (draws.percent(std::min<std::uint64_t>(layer.percent * factor, 60)))
       layer.add(draws, scenario);
   }
-  fit_budget_to_values(scenario);
   fit_windows_to_round_trips(scenario);
   // One cluster has one set of users, so all of its clients log in, or none.
   if (const ClientsSpec* const clients = store_clients(scenario);

@@ -84,12 +84,22 @@ void restore_repeatedly(StepChain& chain) {
   }
 }
 
+// A forced start rewrites the data directory with about twenty fsyncs. After a crash among them,
+// the next start completes the rewrite, or the operator gives the same command again.
+void crash_while_rewriting(StepChain& chain, const Selector& survivor) {
+  const Duration sync = chain.scenario.disk.sync.mean.value();
+  chain.on<actions::Crash>(survivor, sync * static_cast<std::int64_t>(chain.between(1, 20)));
+  chain.on<actions::Restart>(survivor, ms(10));
+  if (chain.percent(50)) chain.on<actions::ForceNewCluster>(survivor, chain.election);
+}
+
 // Forces a new cluster that consists of one surviving node, and then adds spare machines to it.
 void force_and_regrow(StepChain& chain) {
   const Selector survivor = chain.pin(chain.leader_or_any());
   chain.when<actions::Note>(survivor.name + ".durable > 0");
   if (chain.percent(70)) chain.on<actions::Crash>(everybody());
   chain.on<actions::ForceNewCluster>(survivor, chain.some_time() / 4);
+  if (chain.percent(35)) crash_while_rewriting(chain, survivor);
   if (chain.percent(40)) chain.on<actions::Restart>(chain.any_node(), chain.election);
   const std::uint64_t more = chain.between(1, 2);
   chain.need_spares(more);
@@ -150,11 +160,17 @@ void change_members(StepChain& chain, const Selector& /*who*/) {
     }
     voters.erase(leaving);
   }
+  const std::uint64_t newcomer = next;
   for (std::uint64_t come = chain.one_of({0, 1, 1, 2});
        come > 0 && next < scenario.cluster.machines(); --come)
     voters.push_back(node_number(next++));
-  auto& step = chain.then<actions::Members>() = {{voters}, chain.percent(25)};
+  auto& step = chain.then<actions::Members>() = {{voters}, chain.percent(35)};
   if (next < scenario.cluster.machines() && chain.percent(25)) step.learners = {node_number(next)};
+  // A second fault hits the first newcomer after it has joined, and before it votes.
+  if (next > newcomer && chain.percent(35)) {
+    chain.when<actions::Note>(fmt::format("n{}.term > 0", newcomer));
+    draw_lasting_fault(chain).add(chain, node_number(newcomer));
+  }
   chain.expect_to_wait(chain.election);
 }
 
@@ -172,13 +188,31 @@ void add_learner(StepChain& chain, Duration at) {
 // A rolling upgrade. The operator tries to raise the cluster version too early, while a node still
 // runs the old build, and tries again after starting the rolling restart.
 void upgrade(StepChain& chain, Duration at) {
-  chain.scenario.cluster.old_nodes = 1;
+  ClusterSpec& cluster = chain.scenario.cluster;
+  cluster.old_nodes = 1;
+  // The old node's release may lie between the cluster version and the newest one.
+  // A bootstrap would settle on that release's version.
+  const std::uint64_t gap = kNewestVersion.value() - cluster.version.value();
+  if (gap > 1 && !cluster.old_nodes_bootstrap) cluster.old_nodes_ahead = chain.below(gap);
   chain.begin(at);
   chain.then<actions::RaiseVersion>().to = kNewestVersion.value();
   if (chain.percent(15)) return;  // the old node stays
-  chain.scenario.cluster.upgrade_at = at;
+  cluster.upgrade_at = at;
   chain.on<actions::RollingRestart>(everybody(), chain.some_time());
   chain.then<actions::RaiseVersion>(chain.some_time() * 2).to = kNewestVersion.value();
+}
+
+// A timer takes one backup after another, so that some overlap whatever else the store does.
+void back_up_often(StepChain& chain, Duration at) {
+  chain.begin(at);
+  for (std::uint64_t left = chain.between(8, 20); left > 0; --left) {
+    auto& save = chain.then<actions::ByClient>(ms(chain.between(20, 400)));
+    save.client = "timer";
+    save.verb = verbs::Snapshot();
+    save.wait = false;
+    save.expect.may_fail = true;  // the checkers still reject a failure without a valid cause
+    chain.scenario.steps.back().name = "timed" + chain.fresh_name();
+  }
 }
 
 void restore_from_backup(StepChain& chain, Duration at) {
