@@ -16,7 +16,10 @@ bool is_change_due(const World& world, const Operator& admin) {
   const Works is_healthy = at_least(world, Reach::kFair);
   const auto can_join = [&](NodeId wanted) {
     // A restored or forced cluster assigns ids again whose machines still have an old directory.
-    const NodeId node = world.had_disaster() ? wanted : world.occupant_of(wanted);
+    // Otherwise a substitute that has not started yet depends on the machine at its address.
+    const raft::Member* const listed = world.members().find(wanted);
+    const NodeId origin = listed != nullptr ? world.origin_of(*listed) : wanted;
+    const NodeId node = world.had_disaster() ? wanted : world.occupant_of(origin);
     if (!world.has_begun(node)) return is_healthy(*leader, node);
     return is_healthy(node, node) && is_healthy(*leader, node) &&
            (!world.had_disaster() || world.view(node).leader == leader);

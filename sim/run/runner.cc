@@ -163,7 +163,8 @@ class CheckedRun final : public Run {
   // The cluster has no quorum. The same run without `auto_replace` must not have one either, among
   // the machines that are sound in this run.
   void compare_with_manual_replacement() {
-    // A sick leader that may stay is another node in the other run.
+    // A leader of a stuck cluster is sick. If it need not give way, the result depends on which
+    // node leads, and that differs between the two runs.
     if (const auto excuse = world_.leader() ? why_sick_may_stay(world_) : std::nullopt)
       return result_.marks.hit(*excuse);
     std::vector<NodeId> sound = sound_addresses(world_);
@@ -205,7 +206,7 @@ class CheckedRun final : public Run {
     const Instant stopped_at = world_.now();
     Probed probed = probe_progress(world_, crowd_, probe);
     if (!probed.stuck.empty() && has_manual_control()) {
-      // A node may be between two starts. This run gets as much time as its control.
+      // A node may be between two starts. This run gets at least as much time as its control.
       const Instant end = world_.now() + time_after_mount(scenario_);
       while (world_.next_at() <= end && take_event()) {
       }

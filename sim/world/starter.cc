@@ -97,7 +97,8 @@ void Starter::use_printed_command() {
 // Follows the advice of an empty --join node that finds its id removed: the operator puts the id of
 // the later member at the node's address into the command. False: there is no such member.
 bool Starter::use_later_id() {
-  if (options_.join.empty() || has_data(member_.disk)) return false;
+  // A process that has asked for the substitute must find that id by itself.
+  if (options_.join.empty() || has_data(member_.disk) || has_asked_to_replace_) return false;
   for (const raft::Member& each : world_.members_now.members()) {
     if (each.id <= options_.id || world_.origin_of(each) != member_.origin) continue;
     options_.id = each.id;
@@ -223,6 +224,7 @@ bool Starter::reaches(const Member& peer) const {
 // The request may arrive late, even after this process has ended, and the answer may be lost.
 void Starter::ask_to_replace(const std::string& url, const node::PeerAnswer& /*members*/,
                              NodeId lost) {
+  has_asked_to_replace_ = true;
   replacement_answer_ = std::make_shared<std::optional<Status>>();
   answer_at_ = member_.clock.now() + kLatestAnswer;
   const Member* const peer = peer_at(url);

@@ -76,6 +76,7 @@ class Starter final : private node::BootstrapPeers,
   node::BootstrapOptions options_;
   std::unique_ptr<node::Bootstrap> bootstrap_;
   bool has_heard_ = false;
+  bool has_asked_to_replace_ = false;
   std::int64_t unanswered_ = 0;  // how many of the next questions to peers get no answer
   std::optional<Result<node::PeerAnswer>> answer_;
   // Set while a replacement is requested. The peer's answer may outlive this object.

@@ -21,7 +21,7 @@ class LeaseChecker {
   LeaseChecker(Drift fastest, Violations& violations)
       : fastest_(fastest), violations_(violations) {}
 
-  // How many leases a leader ends before it waits for their commit. Without this call, all.
+  // How many leases a leader ends before it waits for their commit. The default is no limit.
   void set_batch(std::uint64_t leases) { batch_ = leases; }
 
   // A client's write or the leader's own has succeeded, on the first node.

@@ -47,7 +47,7 @@ bool is_replacement_due(const World& world) {
     // A stopped node excuses the replacement, because a fault may have stopped the node. The
     // exception is a node with a wiped and undamaged disk, which has no reason to stop.
     if (world.has_stopped(node) && (!world.is_wiped(node) || world.is_struck(node))) return false;
-    if (world.is_covered(node) || has_wrong_url(world, each)) return false;
+    if (world.is_covered(node) || (needs_id && has_wrong_url(world, each))) return false;
     if (needs_id && members.next_id().value() >= config.all_nodes()) return false;
     is_needed = true;
   }

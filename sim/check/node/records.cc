@@ -58,9 +58,10 @@ void RecordInvariants::judge_record(const storage::LogRecord::Content& record, I
   if (const auto* entry = std::get_if<raft::Entry>(&record)) {
     judge_format(*entry);
   } else if (const auto* commit = std::get_if<LogRecord::Commit>(&record)) {
-    // A repair writes an earlier life's record again, before Raft has learned the commit index.
+    // A node in doubt may write an earlier life's record again, before it learns the commit index.
     Index& highest = facts_.directory.marked;
-    facts_.require(commit->index <= std::max(facts_.raft.commit(), highest), "durable-log",
+    const bool is_repeated = commit->index <= highest && facts_.node.view().doubt;
+    facts_.require(commit->index <= facts_.raft.commit() || is_repeated, "durable-log",
                    "marks entry {} as committed, which it is not", commit->index.value());
     highest = std::max(highest, commit->index);
     facts_.require(!commit->is_fence || applied_entry_ <= commit->index, "fence",

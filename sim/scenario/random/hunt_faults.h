@@ -50,8 +50,9 @@ void change_members(StepChain& chain, const Selector& who);
 void upgrade(StepChain& chain, Duration at);
 // A spare joins as a learner, and stays one unless a later change of members says otherwise.
 void add_learner(StepChain& chain, Duration at);
-// A backup is restored, often more than once, or a node forces a new cluster. Old members return.
+// A timer takes one backup after another, so that some overlap whatever else the store does.
 void back_up_often(StepChain& chain, Duration at);
+// A backup is restored, often more than once, or a node forces a new cluster. Old members return.
 void restore_from_backup(StepChain& chain, Duration at);
 void force_new_cluster(StepChain& chain, Duration at);
 // A small cluster grows, and all its initial members lose their disks. Not during other faults:

@@ -202,7 +202,6 @@ void upgrade(StepChain& chain, Duration at) {
   chain.then<actions::RaiseVersion>(chain.some_time() * 2).to = kNewestVersion.value();
 }
 
-// A timer takes one backup after another, so that some overlap whatever else the store does.
 void back_up_often(StepChain& chain, Duration at) {
   chain.begin(at);
   for (std::uint64_t left = chain.between(8, 20); left > 0; --left) {
