@@ -145,7 +145,12 @@ std::optional<Result<node::NodeConfig>> Starter::run_turn() {
   const bool is_id_reserved = member_.is_off_volume() && !has_data(*member_.detached_volume);
   if (place->ok() && options_.auto_replaces &&
       (place->value().id != member_.id || is_id_reserved)) {
-    if (has_data(member_.disk)) return invalid("gives up its data directory for another id");
+    if (has_data(member_.disk)) {
+      // The node keeps its command's id, and vesperd then refuses the removed member's directory.
+      if (std::as_const(world_.members_now).find(member_.id) == nullptr)
+        return Error{ErrorCode::kMismatch, "the data directory belongs to a removed member"};
+      return invalid("gives up its data directory for another id");
+    }
     other_place_ = place->value();
     return Error{ErrorCode::kUnavailable, "continues as " + name_of(place->value().id)};
   }

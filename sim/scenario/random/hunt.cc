@@ -179,6 +179,10 @@ Scenario hunt_scenario(std::uint64_t seed) {
   draw_stories(chain, ready);
   draw_chaos(chain, ready);
   draw_ending(chain);
+  // An idle substitute notices a mount when it measures its volume, which needs a size.
+  if (scenario.cluster.auto_replace && has_step<actions::LateMount>(scenario) &&
+      scenario.disk.size.value() == Size())
+    scenario.disk.size = Size{std::uint64_t{1} << 30};
   return scenario;
 }
 
