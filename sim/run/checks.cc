@@ -41,11 +41,6 @@ std::uint64_t least_segment_of(const Scenario& scenario) {
                                    : scenario.cluster.segment_bytes.value();
 }
 
-// How many leases a leader ends before it waits for their commit.
-std::uint64_t lease_batch_of(const Scenario& scenario) {
-  return scenario.cluster.store.slice_keys.value() / 4 + 1;
-}
-
 }  // namespace
 
 Checks::Checks(const Scenario& scenario)
@@ -53,9 +48,7 @@ Checks::Checks(const Scenario& scenario)
       safety_(scenario.cluster.nodes.value(), scenario.cluster.spares.value(),
               scenario.cluster.sessions_max.value()),
       calls_(safety_.applied().altered(), scenario.cluster.store.bytes_max.value(),
-             fastest_clock_of(scenario)) {
-  calls_.set_lease_batch(lease_batch_of(scenario));
-}
+             fastest_clock_of(scenario)) {}
 
 FullChecks::FullChecks(const Scenario& scenario)
     : Checks(scenario),
@@ -66,9 +59,7 @@ FullChecks::FullChecks(const Scenario& scenario)
       revisions_(scenario.cluster.machines(),
                  {.sessions = scenario.cluster.sessions_max.value(),
                   .numbers = scenario.cluster.session_numbers_max.value()}),
-      lineage_clients_(lineages_, fastest_clock_of(scenario), scenario.at_end.linearizable) {
-  lineage_clients_.set_lease_batch(lease_batch_of(scenario));
-}
+      lineage_clients_(lineages_, fastest_clock_of(scenario), scenario.at_end.linearizable) {}
 
 Observers FullChecks::observers() {
   Observers all{&safety_, &reads_, &promotions_, &room_, &history_};

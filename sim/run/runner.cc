@@ -163,10 +163,6 @@ class CheckedRun final : public Run {
   // The cluster has no quorum. The same run without `auto_replace` must not have one either, among
   // the machines that are sound in this run.
   void compare_with_manual_replacement() {
-    // A leader of a stuck cluster is sick. If it need not give way, the result depends on which
-    // node leads, and that differs between the two runs.
-    if (const auto excuse = world_.leader() ? why_sick_may_stay(world_) : std::nullopt)
-      return result_.marks.hit(*excuse);
     std::vector<NodeId> sound = sound_addresses(world_);
     if (std::erase_if(sound, [&](NodeId each) { return is_voter_displaced(world_, each); }) > 0)
       result_.marks.hit("excused: hidden substitute");

@@ -92,28 +92,6 @@ TEST_CASE("in a calm cluster, a lease outlives its TTL by a quarter and 4 s at m
   }
 }
 
-TEST_CASE("a lease may wait only for a full batch of leases that were due before it") {
-  struct {
-    std::int64_t seconds;  // of the other lease, which expires at 15 s
-    std::uint64_t batch;
-    std::int64_t now;
-    const char* expected;
-  } const rows[] = {{9, 1, 21'500, "none"},
-                    {9, 1, 21'501, "lease-late"},
-                    {9, 2, 16'501, "lease-late"},
-                    {11, 1, 16'501, "lease-late"}};
-  for (const auto& row : rows) {
-    CAPTURE(row.seconds);
-    CAPTURE(row.now);
-    Granted fed;
-    fed.leases.set_batch(row.batch);
-    fed.leases.on_done(at(0), {}, {Term(1), Index(2)}, {kv::Grant{8, row.seconds}}, true);
-    fed.leases.on_done(at(15'000), {}, {Term(1), Index(3)}, {kv::Revoke{8}}, false);
-    const auto late = fed.leases.late(at(0), at(row.now));
-    CHECK((late ? late->invariant : "none") == row.expected);
-  }
-}
-
 TEST_CASE("under load, one renewal is answered within each TTL") {
   for (const bool are_answered : {true, false}) {
     Settled cluster;

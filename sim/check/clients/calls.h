@@ -32,7 +32,6 @@ class CallChecker final : public Checker {
       : altered_(altered), memory_max_(memory_max), leases_(fastest, violations_) {}
 
   const LeaseChecker& leases() const { return leases_; }
-  void set_lease_batch(std::uint64_t leases) { leases_.set_batch(leases); }
   const StoreModel& model() const { return model_; }
   bool is_any_altered() const { return altered_.any(); }
   // The last entry that any node has applied.

@@ -40,28 +40,10 @@ void LeaseChecker::on_done(Instant at, NodeId node, LogPosition entry,
     life.ended = entry.index;
     if (!is_of_client) {
       life.expired = at + jumps_;
-      on_expired(life, at);
       last_expiry_ = {revoke->lease, life.seconds, at, life.renewed,
                       last_expiry_ ? last_expiry_->earlier + 1 : 0};
     }
     check(node, revoke->lease, life);
-  }
-}
-
-Duration LeaseChecker::overdue_by(const Life& life, Instant now) const {
-  return now - std::max(life.touched, term_began_) - Duration::seconds(life.seconds);
-}
-
-void LeaseChecker::on_expired(const Life& expired, Instant at) {
-  for (auto& [id, lives] : lives_) {
-    if (lives.empty()) continue;
-    Life& life = lives.back();
-    const Duration overdue = overdue_by(life, at);
-    if (overdue < Duration()) {
-      life.ahead = 0;
-    } else if (overdue <= overdue_by(expired, at) && ++life.ahead % batch_ == 0) {
-      life.queued_until = at;
-    }
   }
 }
 
@@ -142,7 +124,8 @@ Witnesses LeaseChecker::witnesses_of(NodeId node, const Asked& asked, node::Leas
 bool LeaseChecker::has_overdue(Instant now) const {
   return std::ranges::any_of(lives_, [&](const auto& each) {
     if (each.second.empty() || each.second.back().ended) return false;
-    return overdue_by(each.second.back(), now) > Duration::seconds(1);
+    const Life& life = each.second.back();
+    return now - std::max(life.touched, term_began_) > Duration::seconds(life.seconds + 1);
   });
 }
 
@@ -158,11 +141,11 @@ std::optional<Violation> LeaseChecker::late(Instant calm_since, std::optional<In
   for (const auto& [id, lives] : lives_) {
     if (lives.empty() || lives.back().ended) continue;
     const Life& life = lives.back();
-    const Instant at = now.value_or(last_write_);
-    const Duration age = at - std::max({life.touched, term_began_, calm_since});
+    const Duration age =
+        now.value_or(last_write_) - std::max({life.touched, term_began_, calm_since});
     const Duration time = Duration::seconds(life.seconds);  // may be near the largest Duration
     // With time for a slow clock, and for the end to be committed.
-    if (std::min(age - time, at - life.queued_until) <= time / 4 + Duration::seconds(4)) continue;
+    if (age - time <= time / 4 + Duration::seconds(4)) continue;
     return Violation{
         .invariant = "lease-late",
         .detail = fmt::format("lease {} of {} s has not been renewed for {} ms, and lives", id,

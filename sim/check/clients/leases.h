@@ -2,8 +2,7 @@
 //   lease-time    a lease does not expire before its time has passed on the fastest clock: since
 //                 its grant, and since a node took a keep-alive that it then answered
 //   lease-answer  a keep-alive tells the truth about some moment between question and answer
-//   lease-late    in a calm cluster that applies writes, a lease ends soon after its time, and
-//                 after each full batch of the leases that were due before it
+//   lease-late    in a calm cluster that applies writes, a lease ends soon after its time
 // A jump of any clock counts as time that has passed.
 #pragma once
 
@@ -20,9 +19,6 @@ class LeaseChecker {
   // `fastest`: the highest drift of a clock, at least 0.
   LeaseChecker(Drift fastest, Violations& violations)
       : fastest_(fastest), violations_(violations) {}
-
-  // How many leases a leader ends before it waits for their commit. The default is no limit.
-  void set_batch(std::uint64_t leases) { batch_ = leases; }
 
   // A client's write or the leader's own has succeeded, on the first node.
   void on_done(Instant at, NodeId node, LogPosition entry, const kv::Operation& operation,
@@ -65,8 +61,6 @@ class LeaseChecker {
     std::optional<Index> ended;
     std::optional<Instant> expired;  // with jumps
     std::optional<Instant> renewed;  // as in Expiry
-    std::uint64_t ahead = 0;  // leases that were due no later, and have expired since this was due
-    Instant queued_until;     // when the last full batch of those leases expired
   };
   struct Asked {
     node::KeepAlive what;
@@ -83,14 +77,10 @@ class LeaseChecker {
   // The lives that the answer may be about. None: it is wrong.
   std::optional<std::vector<Life*>> meant_by(const Asked& asked, node::LeaseTime time);
   Witnesses witnesses_of(NodeId node, const Asked& asked, node::LeaseTime time);
-  // Negative while the lease has time left.
-  Duration overdue_by(const Life& life, Instant now) const;
-  void on_expired(const Life& expired, Instant at);
   void check(NodeId node, kv::LeaseId id, const Life& life);
 
   const Drift fastest_;
   Violations& violations_;
-  std::uint64_t batch_ = UINT64_MAX;
   Duration jumps_;  // of all clocks so far
   std::map<kv::LeaseId, std::vector<Life>> lives_;
   std::map<RequestId, Asked> asked_;

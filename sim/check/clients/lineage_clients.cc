@@ -15,10 +15,7 @@ LineageClients::History* LineageClients::history_of(NodeId node) {
   const LineageChecker::Directory* const own = lineages_.directory_of(node);
   if (own == nullptr || !own->has_applied) return nullptr;
   if (lineages_.has_forked(*own->lineage)) return nullptr;
-  const auto [place, is_new] =
-      histories_.try_emplace(*own->lineage, History{{fastest_, violations_}});
-  if (is_new) place->second.leases.set_batch(lease_batch_);
-  return &place->second;
+  return &histories_.try_emplace(*own->lineage, History{{fastest_, violations_}}).first->second;
 }
 
 void LineageClients::on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,

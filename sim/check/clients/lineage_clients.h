@@ -20,7 +20,6 @@ class LineageClients final : public Checker {
   LineageClients(const LineageChecker& lineages, Drift fastest, bool checks_reads)
       : lineages_(lineages), fastest_(fastest), checks_reads_(checks_reads) {}
 
-  void set_lease_batch(std::uint64_t leases) { lease_batch_ = leases; }
   std::optional<Violation> late_lease(Instant calm_since) const;
 
   void on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
@@ -55,7 +54,6 @@ class LineageClients final : public Checker {
   const LineageChecker& lineages_;
   const Drift fastest_;
   const bool checks_reads_;
-  std::uint64_t lease_batch_ = UINT64_MAX;
   std::map<LineageChecker::LineageId, History> histories_;
   std::map<RequestId, Asked> open_;
 };

@@ -113,15 +113,6 @@ void add_disk_size(Dice& draws, Scenario& scenario) {
   scenario.cluster.segment_bytes = 16 * 1024;
 }
 
-// vesperd has no option for these two windows. With slow round trips, a small one would let the
-// cluster commit fewer entries, or end fewer leases, than the clients of the service ask for.
-void fit_windows_to_round_trips(Scenario& scenario) {
-  const Duration round_trip = scenario.network.delay.mean.value() + scenario.disk.sync.mean.value();
-  if (scenario.service->writers.value() == 0 || round_trip <= ms(10)) return;
-  scenario.cluster.store.slice_keys = limits::kSliceKeys;
-  scenario.cluster.inflight_appends_max = ClusterSpec().inflight_appends_max;
-}
-
 struct Layer {
   void (*add)(Dice&, Scenario&);
   std::uint64_t percent;
@@ -144,7 +135,6 @@ void draw_layers(Dice draws, Scenario& scenario) {
     if (draws.percent(std::min<std::uint64_t>(layer.percent * factor, 60)))
       layer.add(draws, scenario);
   }
-  fit_windows_to_round_trips(scenario);
   // One cluster has one set of users, so all of its clients log in, or none.
   if (const ClientsSpec* const clients = store_clients(scenario);
       scenario.service->users || (clients != nullptr && clients->users))

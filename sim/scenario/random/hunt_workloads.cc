@@ -172,6 +172,12 @@ Duration use_service(Dice& draws, Scenario& scenario) {
   draw_service_clients(draws, spec);
   draw_service_limits(draws, spec, cluster.store);
   spec.users = scenario.clients[1].users;
+  // With slow round trips, a small `inflight_appends_max` or `slice_keys` would starve these
+  // clients: each round trip would commit only a few entries, or end only one lease.
+  if (scenario.network.delay.mean.value() + scenario.disk.sync.mean.value() > ms(10)) {
+    cluster.store.slice_keys = limits::kSliceKeys;
+    cluster.inflight_appends_max = ClusterSpec().inflight_appends_max;
+  }
   // The run is long, because some tokens, leases and locks expire only after many seconds.
   scenario.duration = ms(draws.between(4'000, draws.percent(70) ? 12'000 : 40'000));
   return ready;
