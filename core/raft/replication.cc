@@ -18,11 +18,9 @@ Result<LogPosition> Raft::propose(ByteView payload) {
   if (!configuration().is_voter(config_.id)) {
     return Error{ErrorCode::kUnavailable, "this leader is not a voter and is about to hand over"};
   }
-  // One proposal is always accepted. Otherwise a limit below its size would refuse it for ever.
-  // A long one needs room only for its beginning, or a stream of short ones would starve it.
-  const std::size_t needed = std::min(payload.size(), limits::kAppendBytes);
-  if (leader->uncommitted_bytes > 0 &&
-      leader->uncommitted_bytes + needed > config_.uncommitted_bytes_max) {
+  // The proposal's own size does not count, so the limit may be exceeded by one entry. Otherwise a
+  // stream of short proposals would starve a long one.
+  if (leader->uncommitted_bytes >= config_.uncommitted_bytes_max) {
     return Error{ErrorCode::kLimit, "too many bytes wait to be committed"};
   }
   Entry entry = Entry::make({term(), log_.last_index().next()}, EntryKind::kCommand, payload);

@@ -46,17 +46,28 @@ Duration time_after_mount(const Scenario& scenario) {
 // Repeats a run whose cluster has not recovered, without `auto_replace`.
 class ManualRun final : public Run {
  public:
-  using Run::Run;
+  ManualRun(const Scenario& scenario, FullChecks& checks, const RunOptions& options)
+      : Run(scenario, checks, options), faults_(checks.liveness().faults()) {}
 
   // Whether the cluster has a leader at the end, and the machines in `sound` are a working quorum.
-  // False if other addresses vote than `voting`: the quorums of the two runs then differ.
-  bool serves_among(const std::vector<NodeId>& sound, const std::set<NodeId>& voting) {
+  bool serves_among(const std::vector<NodeId>& sound) {
     run();
     const Works works = [&](NodeId a, NodeId b) {
       return raft::has(sound, a) && raft::has(sound, b) && at_least(world_, Reach::kFair)(a, b);
     };
-    return !failed() && world_.leader() && voting_addresses(world_) == voting &&
-           has_quorum(whole_cluster(world_), works);
+    return !failed() && world_.leader() && has_quorum(whole_cluster(world_), works);
+  }
+
+  // Whether the lasting faults have met the same cluster in both runs. The same addresses must
+  // vote. If the stuck run still has a leader, that machine must also have led this run when the
+  // last fault struck, because a sick leader hinders a cluster more than a sick follower does.
+  bool is_comparable_to(const World& stuck) const {
+    if (voting_addresses(world_) != voting_addresses(stuck)) return false;
+    const raft::Member* const leader =
+        stuck.leader() ? stuck.members().find(*stuck.leader()) : nullptr;
+    if (leader == nullptr) return true;
+    return faults_.node(world_.occupant_of(stuck.origin_of(*leader))).led_until >=
+           world_.last_fault_at();
   }
 
  private:
@@ -67,6 +78,8 @@ class ManualRun final : public Run {
     while (world_.next_at() <= end && take_event()) {
     }
   }
+
+  const FaultLedger& faults_;
 };
 
 // At its end, every step must have run, and the cluster must serve again.
@@ -170,10 +183,11 @@ class CheckedRun final : public Run {
     manual.cluster.auto_replace = false;
     FullChecks checks(manual);
     result_.marks.hit("control run without automatic replacement");
-    if (ManualRun(manual, checks, {.observers = of_control_})
-            .serves_among(sound, voting_addresses(world_)))
-      fail("worse-than-manual",
-           "the same run recovers without auto_replace, but this cluster " + result_.stuck);
+    ManualRun control(manual, checks, {.observers = of_control_});
+    if (!control.serves_among(sound)) return;
+    if (!control.is_comparable_to(world_)) return result_.marks.hit("excused: different control");
+    fail("worse-than-manual",
+         "the same run recovers without auto_replace, but this cluster " + result_.stuck);
   }
 
   void compare_with_dead() {

@@ -207,6 +207,7 @@ inline constexpr MarkRow kMarkRows[] = {
     {"node noticed a late mount"},
     {"control run without automatic replacement"},
     {"excused: hidden substitute"},
+    {"excused: different control"},
     {"excused: claimed term"},
     {"excused: better successor"},
     {"excused: unsettled members"},

@@ -153,10 +153,10 @@ TEST_CASE("proposals are refused while too many bytes are uncommitted") {
 
 TEST_CASE("short proposals in flight do not starve a long one") {
   RaftConfig config;
-  config.uncommitted_bytes_max = 2 * limits::kAppendBytes;
+  config.uncommitted_bytes_max = 10;
   Bench node = replicating_leader(config);
 
-  CHECK(node.propose("1"));
+  CHECK(node.propose("123456789"));
   CHECK(node.propose(std::string(3 * limits::kAppendBytes, 'x')));
   CHECK_FALSE(node.propose("1"));
 }

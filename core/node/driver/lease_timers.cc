@@ -214,9 +214,10 @@ void LeaseTimers::propose_due(Instant by, Instant now) {
   const Duration grace = in_.raft.config().election_timeout_max;
   kv::LeaseCheckpoint checkpoint{.clock = own.clock->reading(by)};
   kv::Work work(in_.options.slice_keys);
+  // A batch costs two round trips, so even a short slice of work must end several leases.
+  const std::uint64_t ends_max = std::max<std::uint64_t>(in_.options.slice_keys / 4, 8);
   std::uint64_t ends = 0;
-  while (ends <= in_.options.slice_keys / 4 &&
-         checkpoint.deadlines.size() < in_.options.lease_batch) {
+  while (ends <= ends_max && checkpoint.deadlines.size() < in_.options.lease_batch) {
     Timer* const timer = first_due(by, work);
     if (timer == nullptr) break;
     if (timer->ends > by) {

@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "core/base/memory_plan.h"
 #include "sim/scenario/random/hunt_episodes.h"
 #include "sim/scenario/random/hunt_setting.h"
 
@@ -161,6 +162,15 @@ void draw_ending(StepChain& chain) {
   scenario.duration = chain.end();
 }
 
+// vesperd lowers the limit of uncommitted entries to half of the buffers' share of memory. A leader
+// compacts only what it has applied, so a longer backlog would become more history than fits.
+void fit_backlog_into_memory(ClusterSpec& cluster) {
+  const std::uint64_t memory_limit = cluster.store.memory_limit.value();
+  if (memory_limit == 0) return;
+  cluster.uncommitted_bytes_max =
+      std::min(cluster.uncommitted_bytes_max.value(), MemoryPlan(memory_limit).buffers() / 2);
+}
+
 }  // namespace
 }  // namespace hunt
 
@@ -172,6 +182,7 @@ Scenario hunt_scenario(std::uint64_t seed) {
   Dice workload(stream(seed, kWorkload));
   const Duration ready = draw_workload(workload, scenario);
   draw_layers(Dice(stream(seed, kLayers)), scenario);
+  fit_backlog_into_memory(scenario.cluster);
   draw_waits(Dice(stream(seed, kWaits)), scenario.cluster);
   draw_start(Dice(stream(seed, kStart)), scenario.cluster);
 
