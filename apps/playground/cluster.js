@@ -72,11 +72,11 @@ function targets() {
   return [...ids.flatMap(a => ids.slice(a + 1).map(b => linkTarget(a, b))), ...ids.map(nodeTarget)];
 }
 
-// `isWanted(action)`: whether to highlight it. `choose(action)` is called after a click.
-function drawCluster(isWanted, choose) {
+// `choose(action)` is called after a click.
+function drawCluster(choose) {
   const openMenu = target => {
     $("menu").replaceChildren(...target.actions.map(each => Object.assign(document.createElement("button"), {
-      textContent: each.label, className: isWanted(each) ? "wanted" : "", onclick: () => choose(each)})));
+      textContent: each.label, onclick: () => choose(each)})));
     $("menu").style.cssText = `${target.x > 0 ? "right" : "left"}: 20px; top: ${target.y + 150}px`;
     $("menu").hidden = false;
     $("menu").firstChild?.focus();
@@ -84,12 +84,11 @@ function drawCluster(isWanted, choose) {
   const all = targets();
   $("menu").hidden = true;
   $("ring").innerHTML = all.map(target => `<g id="${target.id}" tabindex="0" role="button" aria-label="${target.name}"
-    class="${target.isBroken ? "broken" : ""} ${target.actions.some(isWanted) ? "wanted" : ""}">${target.shape}</g>`).join("");
+    class="${target.isBroken ? "broken" : ""}">${target.shape}</g>`).join("");
   for (const target of all) {
     $(target.id).onclick = event => { event.stopPropagation(); openMenu(target); };
     $(target.id).onkeydown = event => { if (event.key === "Enter") { event.preventDefault(); openMenu(target); } };
   }
-  $("heal").className = isWanted(HEAL) ? "wanted" : "";
   $("heal").onclick = () => choose(HEAL);
 }
 addEventListener("click", () => { $("menu").hidden = true; });

@@ -21,10 +21,9 @@ count = 2
 rate = "2/s"
 `;
 
-// What is shown: the scenario's text, the time of the next click in milliseconds, and the story and its scene, if any.
+// What is shown: the scenario's text, the time of the next click in milliseconds, and the place of its story, if any.
 let shown = null;
 const earlier = [];
-const sceneNow = () => STORIES[shown.story]?.scene[shown.scene];
 
 // --- The simulator ---
 
@@ -60,8 +59,8 @@ async function play(next) {
     shown = {...next};
     $("time").max = result.milliseconds;
     openRun({...result.run, nodes: result.machines, isFutureOpen: true});
-    if (!run.violation) goTo(now);
-    $("text").scrollTop = $("text").scrollHeight;
+    if (next.now === undefined) select(run.moments[0].m); else if (!run.violation) goTo(now);
+    $("text").scrollTop = next.now === undefined ? 0 : $("text").scrollHeight;
     report([`vesper-sim run playground.toml repeats this run: hash=${run.hash}`, run.idle && `Note: ${run.idle}`,
             ...result.warnings].filter(Boolean).join("\n"));
   } catch (error) {
@@ -78,46 +77,27 @@ function withStep(text, at, step) {
   const keys = Object.entries({at: at + "ms", ...step}).map(([key, value]) => `${key} = ${JSON.stringify(value)}\n`);
   return `${text.trimEnd()}\n\n[[step]]\n${keys.join("")}`;
 }
-// A scene asks for a click on a node or a link (`step`), or its `button` adds steps of clients.
-const withScene = (text, scene) => scene.step ? withStep(text, scene.at, scene.step) : text + (scene.adds ?? "");
-function openScene(story, scene) {
-  if (!STORIES[story]) return play({text: FREE_PLAY, now: 2000});
-  const {start, scene: scenes} = STORIES[story];
-  if (scene === scenes.length) return openScene(story + 1, 0);
-  const text = scenes.slice(0, scene).reduce(withScene, start);
-  return play({text, now: scenes[scene].at, story, scene});
-}
-const nextScene = () => openScene(shown.story, shown.scene + 1);
-const isWanted = action => JSON.stringify(action.step) === JSON.stringify(sceneNow()?.step);
+const openStory = story => play(STORIES[story] ? {text: STORIES[story].text, story} : {text: FREE_PLAY, now: 2000});
 
-// Any click that the story did not ask for leaves the story.
+// A story without its description, and without the tables from its first step after this time on. A click changes the
+// future, so these would no longer be true. The steps of a story are in the order of their times, in milliseconds.
+function storyUntil(text, now) {
+  const tables = text.replace(/^description = """[^]*?"""\n/m, "").split(/\n\n(?=(?:#.*\n)*\[)/);
+  const later = tables.findIndex(table => /^at = "(\d+)ms"/m.exec(table)?.[1] > now);
+  return tables.slice(0, later < 0 ? undefined : later).join("\n\n");
+}
 function choose(action) {
-  if (isWanted(action) && $("text").value === shown.text) return nextScene();
   let text = $("text").value;
+  if (text === STORIES[shown.story]?.text) text = storyUntil(text, shown.now);
   const end = shown.now + AFTERMATH;
   if (end > Number($("time").max)) text = text.replace(/^duration *=.*/m, `duration = "${end}ms"`);
   return play({text: withStep(text, shown.now, action.step), now: shown.now});
 }
-function taskOf(scene) {
-  if (!scene?.step) return "";
-  if (isWanted(HEAL)) return `Click "${HEAL.label}".`;
-  const target = targets().find(each => each.actions.some(isWanted));
-  return target ? `Click ${target.name}, then "${target.actions.find(isWanted).label}".` : `Go back to ${scene.at} ms.`;
-}
 function refresh() {
-  const scene = sceneNow(), count = STORIES[shown.story]?.scene.length;
   $("story").selectedIndex = shown.story ?? STORIES.length;
-  $("says").textContent = scene?.text ?? `This is vesper's production code in a simulated world. Choose a time with the slider
-    or in the picture, then click a node or a link. Each click becomes a step in the text below, which you can also edit.`;
-  $("task").textContent = taskOf(scene);
-  $("count").textContent = scene ? `${shown.scene + 1} of ${count}` : "";
-  $("next").textContent = scene?.step ? "Do it for me" : shown.scene + 1 < count ? scene.button ?? "Next"
-      : STORIES[shown.story + 1] ? "Next story" : "Play freely";
-  $("next").hidden = !scene;
-  $("back").hidden = !shown.scene;
   $("time").value = shown.now;
   $("clock").textContent = `at ${(shown.now / 1000).toFixed(3)} s`;
-  drawCluster(isWanted, choose);
+  drawCluster(choose);
 }
 function goTo(milliseconds) {
   select(run.momentAtTime(milliseconds * 1000));
@@ -129,14 +109,15 @@ addEventListener("cursor", () => {
   shown.now = Math.ceil(run.times[cursor] / 1000);
   refresh();
 });
-$("story").append(...STORIES.map((story, i) => new Option(`${i + 1}. ${story.title}`)), new Option("Free play"));
-$("story").onchange = () => openScene($("story").selectedIndex, 0);
-$("next").onclick = nextScene;
-$("back").onclick = () => openScene(shown.story, shown.scene - 1);
+$("story").append(...STORIES.map((story, i) => new Option(`${i + 1}. ${story.name}`)), new Option("Free play"));
+$("story").onchange = () => {
+  $("story").blur();  // the arrow keys then move through the moments
+  openStory($("story").selectedIndex);
+};
 $("time").oninput = () => goTo(Number($("time").value));
 $("run").onclick = () => play({text: $("text").value, now: shown?.now ?? 0});
 $("text").onkeydown = event => { if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) $("run").click(); };
 $("undo").onclick = () => play($("text").value === shown.text && earlier.at(-1) || shown);
 $("save").onclick = () => Object.assign(document.createElement("a"), {
   href: "data:application/toml," + encodeURIComponent($("text").value), download: "playground.toml"}).click();
-const started = openScene(0, 0);
+const started = openStory(0);

@@ -33,8 +33,9 @@ extern "C" const char* vesper_picture(const char* text) {
   return with_scenario(text, [](const Scenario& scenario) {
     const std::uint64_t events = run_scenario(scenario, {.seed = scenario.seed}).event;
     Picture picture(events - std::min(events, Picture::kEventsMost));
-    const RunResult result =
-        run_scenario(scenario, {.seed = scenario.seed, .observers = {&picture}});
+    picture.set_scenario(scenario);
+    const RunResult result = run_scenario(
+        scenario, {.seed = scenario.seed, .observers = {&picture}, .tells_story = true});
     return fmt::format(R"({{"machines":{},"milliseconds":{},"warnings":{},"run":{}}})",
                        drawn(scenario, scenario.seed).cluster.machines(),
                        scenario.duration.nanoseconds() / 1'000'000, scenario.warnings.value,

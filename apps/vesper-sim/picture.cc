@@ -42,6 +42,7 @@ bool write_page(const sim::Scenario& scenario, const sim::RunResult& known,
   const std::uint64_t most =
       sim::Picture::kEventsMost + (known.violation == kHangs.violation ? kEventsOfHang : 0);
   sim::Picture picture(known.event > most ? known.event - most : 0);
+  picture.set_scenario(scenario);
   // A failed check leaves the memory intact. So the run can go into the event that ends it, and
   // the page is written from there, with the message of the check.
   const bool is_cut = ended_its_process(known) && known.violation != kAborted.violation;
@@ -69,7 +70,8 @@ bool write_page(const sim::Scenario& scenario, const sim::RunResult& known,
                                    .observers = {&picture, &last},
                                    .events_most = is_cut ? known.event : UINT64_MAX,
                                    .strict = known.violation == sim::kStrict,
-                                   .of_rehearsal = {&last}});
+                                   .of_rehearsal = {&last},
+                                   .tells_story = true});
   unwatch_run();
   dup2(errors, STDERR_FILENO);
   return write_json(file, picture.json(scenario.name, is_cut ? known : result));
@@ -78,7 +80,7 @@ bool write_page(const sim::Scenario& scenario, const sim::RunResult& known,
 }  // namespace
 
 bool write_picture(const sim::Scenario& scenario, const sim::RunResult& known,
-                   const std::string& file) {
+                   const std::string& file, std::FILE* notes) {
   std::fflush(nullptr);
   const pid_t pid = fork();
   VESPER_CHECK(pid >= 0);
@@ -86,11 +88,11 @@ bool write_picture(const sim::Scenario& scenario, const sim::RunResult& known,
   int status = 0;
   waitpid(pid, &status, 0);
   if (!WIFEXITED(status) || WEXITSTATUS(status) == kEndedAgain) {
-    fmt::print("picture: none, because the run ended its process again\n");
+    fmt::print(notes, "picture: none, because the run ended its process again\n");
     return true;
   }
   if (WEXITSTATUS(status) != 0) return false;
-  fmt::print("picture: {}\n", file);
+  fmt::print(notes, "picture: {}\n", file);
   return true;
 }
 

@@ -1,7 +1,7 @@
 // Draws the lanes and the map of the whole run.
 
 const COLOURS = ["#2b7bb9", "#dd7435", "#2f9461", "#8a56b0", "#b8952a", "#c94f7c", "#2a9d9d", "#7d6b5d"];
-const colour = term => term > 0 ? COLOURS[(term - 1) % COLOURS.length] : "#666";
+const colour = term => term > 0 ? COLOURS[(term - 1) % COLOURS.length] : "#666666";
 
 function context(canvas) {
   const scale = devicePixelRatio || 1, w = canvas.clientWidth, h = canvas.clientHeight;
@@ -27,7 +27,9 @@ function bandsOf(node) {
   }
   return bands;
 }
+// Returns the arguments of label() for the words on the lanes, which belong on top of the arrows.
 function drawBands(c, x, y, most, isMap = false) {
+  const labels = [];
   for (const [node, bands] of run.bands.entries()) {
     for (let i = 0; i < bands.length; ++i) {
       const band = bands[i], from = x(Math.max(band.m, 0)), to = i + 1 < bands.length ? x(bands[i + 1].m) : x(run.lastMoment);
@@ -41,12 +43,15 @@ function drawBands(c, x, y, most, isMap = false) {
       const label = !run.isKnown(node) ? "not recorded"
           : !band.up ? band.begun ? "down" : "" : band.stopped ? "stopped" : band.paused ? "paused" : band.doubt ? "in doubt about its log"
           : band.full ? "reports a full disk" : "";
-      if (!isMap && label && to - from > 60) {
-        c.fillStyle = "#b3122b";
-        c.fillText(label, Math.max(from, measured.left) + 4, y(node) + most / 2 + 11);
+      const room = Math.min(to, measured.width) - Math.max(from, measured.left);
+      const left = Math.max(from, measured.left) + 4;
+      if (!isMap && height === most && !band.paused && room > 46) {
+        labels.push([`${room > 84 ? "leads " : ""}term ${band.term}`, left, y(node) + 3, "#fff", colour(band.term)]);
       }
+      if (!isMap && label && room > Math.min(60, c.measureText(label).width)) labels.push([label, left, y(node) + most / 2 + 11, "#b3122b"]);
     }
   }
+  return labels;
 }
 // A turn seldom ends at a moment of the picture.
 function pxAtTime(time) {
@@ -108,9 +113,9 @@ function drawFrame(c, frame, strength) {
   }
   c.globalAlpha = 1;
 }
-function label(c, text, x, y, paint = "#222") {
+function label(c, text, x, y, paint = "#222", ground = "#fcfcfaee") {
   const wide = c.measureText(text).width, at = Math.min(Math.max(x, measured.left), measured.width - wide - 6);
-  c.fillStyle = "#fcfcfaee";
+  c.fillStyle = ground;
   c.fillRect(at - 2, y - 10, wide + 4, 14);
   c.fillStyle = paint;
   c.fillText(text, at, y);
@@ -123,13 +128,15 @@ function visibleFrames() {
   }
   return shown;
 }
+let arrows = [];  // the frames that are not a part of a band
 function drawFrames(c) {
   const all = visibleFrames().filter(frame => switches.beats || !frame.kind.isBeat || isShown(frame));
-  const strong = all.filter(isShown), pale = switches.led ? all.filter(frame => !isShown(frame)) : [];
-  if (strong.length > 2500) return drawCrowd(c, strong);
+  const shown = all.filter(isShown), pale = switches.led ? all.filter(frame => !isShown(frame)) : [];
+  // What led to a violation must stay visible.
+  const strong = arrows = switches.led && shown.length < 2500 ? shown : drawTraffic(c, shown);
   if (pale.length < 1500 && !run.isOfProgram) for (const frame of pale) drawFrame(c, frame, 0.13);
   for (const frame of strong) drawFrame(c, frame, 0.85);
-  if (strong.length > 40) return;
+  if (shown.length > (switches.led ? 40 : width() / 25)) return;
   const taken = [];
   for (const frame of strong.reverse()) {  // the latest matter most
     const end = frame.end < 0 ? frame.sent : frame.end, text = run.words(frame).replace(/^#\d+ /, "");
@@ -142,38 +149,22 @@ function drawFrames(c) {
     label(c, text, x, y, colour(frame.term));
   }
 }
-// Too many messages for arrows: how many arrive at each node.
-function drawCrowd(c, frames) {
-  const counts = run.states.map(() => new Map());
-  for (const frame of frames) {
-    if (frame.end < 0) continue;
-    const x = Math.round(px(frame.end) / 3) * 3, count = counts[frame.to];
-    count.set(x, (count.get(x) ?? 0) + 1);
-  }
-  const most = Math.max(1, ...counts.flatMap(count => [...count.values()]));
-  c.fillStyle = "#8883";
-  for (const [node, count] of counts.entries()) {
-    for (const [x, n] of count) {
-      const height = Math.log2(1 + n) / Math.log2(1 + most) * laneHeight() * 0.35;
-      c.fillRect(x, laneY(node) - 8 - height, 2.5, height);
-    }
-  }
-}
+// The faults of one moment share a label.
 function drawFaults(c) {
-  const ends = [0, 0];
-  for (const fault of run.faults) {
-    const x = px(fault.m);
-    if (x < measured.left - 2 || x > measured.width) continue;
-    const isPale = switches.led && !causes.faults.has(fault);
-    c.fillStyle = isPale ? "#b3122b18" : "#b3122b50";
+  const ends = [0, 0, 0];
+  const inView = run.faults.filter(fault => px(fault.m) >= measured.left - 2 && px(fault.m) <= measured.width);
+  for (const [m, all] of grouped(inView, fault => fault.m)) {
+    const x = px(m), strong = all.filter(fault => !switches.led || causes.faults.has(fault));
+    c.fillStyle = strong.length ? "#b3122b50" : "#b3122b18";
     c.fillRect(x, TOP - 8, 1.2, run.states.length * laneHeight() + 8);
-    if (isPale) continue;
-    const text = "⚡ " + fault.text, size = c.measureText(text).width;
-    const left = Math.max(1, Math.min(x, measured.width - size - 4)), row = ends.findIndex(end => end < left);
+    if (!strong.length) continue;
+    const more = strong.length > 3 ? `, and ${strong.length - 1} more` : "";
+    const text = "⚡ " + strong.slice(0, more ? 1 : 3).map(fault => fault.text).join(", ") + more, size = c.measureText(text).width;
+    const left = Math.max(1, Math.min(x - 4, measured.width - size - 4)), row = ends.findIndex(end => end < left);
     if (row < 0) continue;
     ends[row] = left + size + 8;
     c.fillStyle = "#b3122b";
-    c.fillText(text, left, 14 + row * 14);
+    c.fillText(text, left, 12 + row * 13);
   }
 }
 function drawMap() {
@@ -190,19 +181,21 @@ function draw() {
   measure();
   const c = context(lanes);
   drawFaults(c);
+  drawMoments(c);
   c.save();
   c.beginPath();
   c.rect(measured.left, 0, lanes.clientWidth, lanes.clientHeight);
   c.clip();
-  drawBands(c, px, laneY, 15);
+  const labels = drawBands(c, px, laneY, 15);
   drawBusyTimes(c);
   drawFrames(c);
+  for (const each of labels) label(c, ...each);
   if (switches.led) drawChanges(c);
   c.restore();
   const bottom = TOP + run.states.length * laneHeight();
   c.fillStyle = "#222";
   c.font = "bold 12px system-ui, sans-serif";
-  for (const node of run.states.keys()) c.fillText((run.isOfProgram && measured.left > 50 ? "member n" : "n") + node, 10, laneY(node) + 4);
+  for (const node of run.states.keys()) c.fillText((run.isOfProgram && measured.left > 100 ? "member n" : "n") + node, 10, laneY(node) + 4);
   c.font = "11px system-ui, sans-serif";
   if (run.violation && !run.later) {
     c.fillStyle = "#d00020";
@@ -210,12 +203,13 @@ function draw() {
   }
   c.fillStyle = "#222";
   for (let y = TOP - 8; y < bottom; y += 5) c.fillRect(px(cursor), y, 1.2, 2.5);
-  drawBelowNodes(c, bottom, lanes.clientHeight);
+  if (run.outages.length) drawOutages(c, bottom);
+  drawBelowNodes(c, bottom + outageHeight(), lanes.clientHeight);
   if (run.isFutureOpen) {
     c.fillStyle = "#fcfcfaa0";
     c.fillRect(Math.max(px(cursor) + 2, measured.left), TOP, measured.width, lanes.clientHeight);
   }
-  label(c, run.seconds(cursor), px(cursor) - 30, TOP - 8);
+  if (px(cursor) >= measured.left && px(cursor) <= measured.width) label(c, run.seconds(cursor), px(cursor) + 5, TOP + 8);
   if (hovered) drawFrame(c, hovered, 1);
   drawMap();
 }

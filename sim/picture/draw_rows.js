@@ -88,8 +88,9 @@ function placeItems(c, items, linesMost) {
   for (const item of items.sort((a, b) => rank(a) - rank(b) || b.start - a.start)) {
     const from = Math.max(px(item.start), measured.left), to = Math.max(Math.min(px(run.endOf(item)), right), from + 2);
     const place = words => {
-      const text = fitted(c, words, Math.max(to - from - 24, 380)), size = c.measureText(text).width + (isWitness(item) ? 24 : 6);
-      const x = from + size < right ? from : from - size, box = {item, from, to, text, x, low: x, high: Math.max(to, x + size)};
+      const text = fitted(c, words, Math.max(to - from - 24, Math.min(380, width() - 24))), size = c.measureText(text).width + (isWitness(item) ? 24 : 6);
+      const x = from + size < right ? from : Math.max(from - size, measured.left);
+      const box = {item, from, to, text, x, low: x, high: Math.max(to, x + size)};
       box.line = [...lines, []].findIndex(line => line.every(other => other.high <= box.low || box.high <= other.low));
       if (box.line >= linesMost && !isWitness(item)) return false;
       lines[box.line] = [...lines[box.line] ?? [], box];
@@ -137,5 +138,6 @@ function drawBelowNodes(c, top, bottom) {
     ++rowsShown.count;
   }
   c.fillStyle = "#777";
-  if (rowsShown.count < rows.length) c.fillText(`${rowsShown.count} of ${rows.length} rows; ↑ and ↓ show the others`, 6, bottom - 4);
+  Object.assign(rowsShown, {isCut: rowsShown.count < rows.length, isAtEnd: rowsShown.first + rowsShown.count >= rows.length});
+  if (rowsShown.isCut) c.fillText(`${rowsShown.count} of ${rows.length} rows; Page Down, or a click here, shows more`, 6, bottom - 4);
 }

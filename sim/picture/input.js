@@ -2,7 +2,7 @@
 
 function frameAt(x, y) {
   let best = null, least = 6;
-  for (const frame of visibleFrames().filter(isShown)) {
+  for (const frame of arrows) {
     const [x1, y1] = departureOf(frame), x2 = px(frame.end < 0 ? run.lastMoment : frame.end), y2 = laneY(frame.to);
     const part = Math.min(1, Math.max(0, ((x - x1) * (x2 - x1) + (y - y1) * (y2 - y1)) / ((x2 - x1) ** 2 + (y2 - y1) ** 2 || 1)));
     const away = Math.hypot(x1 + part * (x2 - x1) - x, y1 + part * (y2 - y1) - y);
@@ -31,7 +31,7 @@ function hover(event) {
   $("tip").style.display = frame || item ? "block" : "none";
   if (!frame && !item) return;
   $("tip").textContent = frame ? frameTip(frame) : itemTip(item);
-  $("tip").style.left = Math.min(event.clientX + 14, innerWidth - 440) + "px";
+  $("tip").style.left = Math.max(0, Math.min(event.clientX + 14, innerWidth - 440)) + "px";
   $("tip").style.top = Math.min(event.clientY + 14, innerHeight - $("tip").offsetHeight) + "px";
 }
 function listen() {
@@ -47,9 +47,12 @@ function listen() {
     if (drag.hasMoved) show(drag.view.from + by, drag.view.to + by);
   };
   lanes.onpointerup = event => {
-    if (drag && !drag.hasMoved) select(hovered && hovered.end >= 0 ? hovered.end : momentAt(event.offsetX));
+    const isOnHint = rowsShown.isCut && event.offsetY > lanes.clientHeight - LINE;
+    if (isOnHint) scrollRows(rowsShown.isAtEnd ? -Infinity : rowsShown.count);
+    else if (drag && !drag.hasMoved) select(hovered && hovered.end >= 0 ? hovered.end : momentAt(event.offsetX));
     drag = null;
   };
+  lanes.onpointercancel = () => { drag = null; };
   lanes.onpointerleave = () => { $("tip").style.display = "none"; };
   lanes.onwheel = event => {
     event.preventDefault();
@@ -66,12 +69,14 @@ function listen() {
     if (event.key === "Enter") $("search").style.background = search(true) ? "" : "#fbd5da";
     if (event.key === "Escape") $("search").blur();
   };
+  const advance = by => switches.led ? step(by) : stepMoment(by);
   const keys = {
-    ArrowRight: event => event.shiftKey ? show(view.from + (view.to - view.from) / 4, view.to + (view.to - view.from) / 4) : step(1),
-    ArrowLeft: event => event.shiftKey ? show(view.from - (view.to - view.from) / 4, view.to - (view.to - view.from) / 4) : step(-1),
-    ArrowUp: () => scrollRows(-1), ArrowDown: () => scrollRows(1),
+    ArrowRight: event => event.shiftKey ? show(view.from + (view.to - view.from) / 4, view.to + (view.to - view.from) / 4) : advance(1),
+    ArrowLeft: event => event.shiftKey ? show(view.from - (view.to - view.from) / 4, view.to - (view.to - view.from) / 4) : advance(-1),
+    ArrowUp: () => stepMoment(-1), ArrowDown: () => stepMoment(1), ",": () => step(-1), ".": () => step(1),
+    PageUp: () => scrollRows(-1), PageDown: () => scrollRows(1),
     "+": () => zoom(0.7), "=": () => zoom(0.7), "-": () => zoom(1.4),
-    "0": () => show(-1, xs.at(-1) + 1),
+    "0": showAll,
     v: () => showEnd(), n: () => search(true), "/": () => $("search").focus(),
     p: () => $("led").click(), h: () => $("beats").click(), t: () => $("true").click(),
     "?": () => { $("help").hidden = !$("help").hidden; }, Escape: () => { $("help").hidden = true; },
@@ -82,6 +87,7 @@ function listen() {
     event.preventDefault();
     keys[event.key](event);
   };
+  for (const button of $("stepper").querySelectorAll("button")) button.onclick = () => keys[button.dataset.key]();
   $("go").onclick = keys.v;
   $("ask").onclick = keys["?"];
   $("help").onclick = keys.Escape;
@@ -90,8 +96,8 @@ function listen() {
       const from = momentAt(measured.left), to = momentAt(measured.left + width());
       switches[name] = $(name).checked;
       layOut();
-      show(xs[from] - 1, xs[to] + 1);
       tell();
+      show(xs[from] - 1, xs[to] + 1);
     };
   }
   onresize = draw;
@@ -105,6 +111,8 @@ function showEnd() {
   select(causes.focus ?? causes.last);
 }
 function openLink(link) {
+  const moment = run.moments[/#moment=(\d+)/.exec(link)?.[1] - 1];
+  if (moment) return goToMoment(moment);
   const event = /#event=(\d+)/.exec(link)?.[1];
   if (event === undefined) return;
   select(run.momentOf(Number(event)), true);
@@ -116,8 +124,16 @@ function openRun(data) {
   run.rows = rowsOf(run, causes.story);
   cursor = rowsShown.first = 0;
   hovered = found = null;
+  run.outages = outagesOf(run);
+  run.moments = momentsOf(run);
+  foldRepetitions(run.moments);
   describeResult();
+  tellStory();
   layOut();
   listen();
-  showEnd();
+  if (run.violation || run.isOfProgram) return showEnd();
+  view = fittedView(-Infinity, Infinity);
+  const telling = tellingMoment(run.moments);
+  telling.fold?.open();
+  select(telling.m);
 }

@@ -11,6 +11,7 @@
 #include "core/base/text.h"
 #include "core/node/api/wire.h"
 #include "sim/check/meanings.h"
+#include "sim/picture/story_json.h"
 #include "sim/picture/summaries.h"
 #include "sim/run/trace.h"
 #include "sim/world/disk.h"
@@ -157,11 +158,23 @@ void Picture::add_changes(Instant at, NodeId id, Seen& node) {
 
 void Picture::add_voters(Instant at, NodeId id, Seen& node) {
   if (node.node->raft() == nullptr) return;
-  std::vector<NodeId> voters;
-  for (const raft::Member& member : node.node->raft()->configuration().members()) {
-    if (member.standing != raft::Standing::kLearner) voters.push_back(member.id);
+  constexpr std::size_t kStandings = 4;
+  std::vector<std::vector<NodeId>> members(kStandings);
+  for (const raft::Member& member : node.node->raft()->configuration().members())
+    members.at(static_cast<std::size_t>(member.standing)).push_back(member.id);
+  if (members == node.members) return;
+  node.members = std::move(members);
+  begin_record(Kind::kVoters, at, id);
+  add_groups(node.members);
+  json_.EndArray();
+}
+
+void Picture::add_groups(const std::vector<std::vector<NodeId>>& groups) {
+  for (const std::vector<NodeId>& group : groups) {
+    json_.StartArray();
+    add_value(group);
+    json_.EndArray();
   }
-  if (std::exchange(node.voters, voters) != voters) add(Kind::kVoters, at, id, voters);
 }
 
 // Also before the picture begins, because a link stays cut.
@@ -171,11 +184,7 @@ void Picture::add_links(Instant at, const Fault& fault) {
     begin_record(Kind::kLink, at, link->from, link->to, static_cast<std::uint64_t>(link->kind));
   } else if (const auto* partition = std::get_if<Partition>(&fault)) {
     begin_record(Kind::kGroups, at);
-    for (const std::vector<NodeId>& group : partition->groups) {
-      json_.StartArray();
-      add_value(group);
-      json_.EndArray();
-    }
+    add_groups(partition->groups);
   } else if (network != nullptr && network->kind == NetworkFault::Kind::kHealed) {
     begin_record(Kind::kGroups, at);
   } else {
@@ -435,6 +444,7 @@ std::string Picture::json(std::string_view scenario, const RunResult& result,
   json.add("hash", hash_digits(result.hash)).add("skipped", begin_);
   if (later_events_) json.add("later", *later_events_);
   if (recorded) json.add("recorded", *recorded);
+  if (scenario_ != nullptr) json.add("story", story_json(*scenario_, result.story));
   std::vector<std::string_view> remarks;
   for (const Remark& each : result.remarks) remarks.push_back(each.text);
   json.add("idle", fmt::to_string(fmt::join(remarks, "; "))).add("nodes", nodes_.size());

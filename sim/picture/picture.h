@@ -36,6 +36,10 @@ class Picture final : public OperationLog {
   std::string json(std::string_view scenario, const RunResult& result,
                    std::optional<NodeId> recorded = std::nullopt);
 
+  // The picture then has the scenario's description, and RunResult::story with the comments of the
+  // file. Requires: the scenario lives until json() is called.
+  void set_scenario(const Scenario& scenario) { scenario_ = &scenario; }
+
   // Before the run: the clients are a real program, and so many events will be left out at the end.
   void set_program(std::uint64_t later_events) { later_events_ = later_events; }
 
@@ -76,7 +80,7 @@ class Picture final : public OperationLog {
     kLife,    // node, Life
     kFault,   // text, nodes...
     kNote,    // node, text
-    kVoters,  // node, the voters as it knows them...
+    kVoters,  // node, and an array for each raft::Standing: the members as it knows them
     kLink,    // from, to, LinkFault::Kind
     kGroups,  // an array of nodes for each part of the network; none: all links are healed
     // The next five come last. A stamp is an event and its microseconds; 0, 0: none.
@@ -104,9 +108,9 @@ class Picture final : public OperationLog {
     // Its log as recorded: the last entry, and where each term begins. No last entry: no record.
     std::optional<Index> last;
     std::map<Index, Term> terms;
-    std::string state;            // the last record of it
-    std::vector<NodeId> voters;   // likewise
-    std::uint64_t disk_used = 0;  // likewise
+    std::string state;                         // the last record of it
+    std::vector<std::vector<NodeId>> members;  // likewise, by their standing
+    std::uint64_t disk_used = 0;               // likewise
     // What the disk holds after all writes so far, after each one that waits, and after each batch.
     OnDisk written;
     std::deque<std::pair<WriteId, OnDisk>> writes;
@@ -130,6 +134,7 @@ class Picture final : public OperationLog {
   void add_value(const std::vector<NodeId>& nodes) {
     for (const NodeId node : nodes) add_value(node);
   }
+  void add_groups(const std::vector<std::vector<NodeId>>& groups);
   // A text as the number of its pattern, and the numbers in it: "vote 3" is "vote \t" and 3.
   void add_pattern(std::string_view text);
   void add_entry(Instant at, const raft::Entry& entry);
@@ -153,6 +158,7 @@ class Picture final : public OperationLog {
   std::uint64_t told_event_ = 0;
   std::int64_t told_time_ = 0;  // microseconds
   std::optional<std::uint64_t> later_events_;
+  const Scenario* scenario_ = nullptr;
   std::string limits_;
   std::vector<Seen> nodes_;
   std::map<std::string, std::uint64_t, std::less<>> patterns_;

@@ -7,7 +7,8 @@ const FATES = ["", "", "waits", "", "lost on the way", "lost: the link is cut", 
 const ARRIVED = 3, FIRST_LOSS = 4, DEPARTED = 8;
 const LIFETIME = 17;  // the kind of its record
 const EMPTY = {role: 0, term: 0, vote: 0, commit: 0, applied: 0, base: 0, snapshot: 0, log: [], last: 0, wrote: 0, saved: 0,
-               disk: 0, diskTerm: 0, diskVote: 0, doubt: 0, full: 0, voters: []};
+               disk: 0, diskTerm: 0, diskVote: 0, doubt: 0, full: 0, voters: [], members: null, hasLog: false};
+const NO_STORY = {description: "", comments: {}, steps: [], expectations: []};
 const DONE = 0;
 const TOPICS = ["other", "get", "put", "lease", "lock", "watcher", "stream", "mark"];
 
@@ -28,6 +29,10 @@ function countWhile(list, test) {
 class Run {
   constructor(data) {
     Object.assign(this, data);
+    this.hasScenario = Boolean(data.story);
+    this.story ??= NO_STORY;
+    // The times of steps and expectations, the earliest last. Each gets a moment, even if it has no record.
+    this.wantedTimes = [...this.story.steps, ...this.story.expectations].map(each => each.time).sort((a, b) => b - a);
     this.events = [];  // for each moment: the number of its event, and its time in microseconds
     this.times = [];
     this.frames = [];
@@ -53,6 +58,8 @@ class Run {
     delete this.records;
     if (!this.events.length) this.event([0, 0, 0]);
     this.lastMoment = this.events.length - 1;
+    // Only changes of the network have records before it.
+    this.firstMoment = this.skipped ? Math.min(countWhile(this.events, each => each <= this.skipped), this.lastMoment) : 0;
     // A failed check names no witness. Most likely it is the node that was at work.
     if (this.violation === "check") this.witnesses = this.lines.flatMap(line => line.node ?? []).slice(-1);
     this.isOfProgram = this.later !== undefined;
@@ -76,9 +83,16 @@ class Run {
 
   // Records
   event([, events, time]) {
+    const last = this.events.at(-1) ?? 0, now = (this.times.at(-1) ?? 0) + time;
+    while (this.wantedTimes.at(-1) < now) {
+      const wanted = this.wantedTimes.pop();
+      if (wanted <= (this.times.at(-1) ?? -1) || this.skipped && last <= this.skipped) continue;
+      this.events.push(last);
+      this.times.push(wanted);
+    }
     this.m = this.events.length;
-    this.events.push((this.events[this.m - 1] ?? 0) + events);
-    this.times.push((this.times[this.m - 1] ?? 0) + time);
+    this.events.push(last + events);
+    this.times.push(now);
   }
   frame(record) {
     const [, number, from, to, original, pattern, term] = record, kind = this.kinds[pattern];
@@ -114,7 +128,7 @@ class Run {
       else log.push({term: runs[i], from: begin, to});
     }
     const wrote = latest.m === this.m && latest.wrote ? Math.min(latest.wrote, from) : from;
-    this.change(node, {log, last: to - 1, wrote, saved: Math.min(latest.saved, from - 1)});
+    this.change(node, {log, hasLog: true, last: to - 1, wrote, saved: Math.min(latest.saved, from - 1)});
     const parts = log.filter(part => part.to > from).slice(-3).map(({from: begin, to: end, term}) =>
       `${end - Math.max(begin, from) > 1 ? `entries ${Math.max(begin, from)} to` : "entry"} ${end - 1} of term ${term}`);
     this.lines.push({m: this.m, node, text: `n${node} has in its log: ${parts.join(", ") || `nothing from entry ${from} on`}`});
@@ -130,7 +144,7 @@ class Run {
   entry([, term, index, text]) { this.entryTexts.set(term + "/" + index, text); }
   life([, node, what]) {
     const was = this.latest(node), kept = LIFE[what] === "crashes" ? `; its disk should keep: ${diskText(was)}` : "";
-    this.change(node, [{up: true, paused: false, stopped: false, begun: true}, {up: false, paused: false, doubt: 0}, {paused: true},
+    this.change(node, [{up: true, paused: false, stopped: false, begun: true}, {up: false, paused: false, doubt: 0, hasLog: false}, {paused: true},
                        {paused: false}, {stopped: true}, EMPTY][what]);
     this.lines.push({m: this.m, node, text: `n${node} ${LIFE[what]}${kept}`});
   }
@@ -138,8 +152,12 @@ class Run {
     this.faults.push({m: this.m, text, nodes});
     this.lines.push({m: this.m, text: "⚡ " + text, isFault: true});
   }
-  note([, node, text]) { this.lines.push({m: this.m, node, text: `n${node} ${text}`}); }
-  voters([, node, ...voters]) { this.change(node, {voters}); }
+  note([, node, text]) { this.lines.push({m: this.m, node, text: `n${node} ${text}`, isStop: text.startsWith("stops: ")}); }
+  voters([, node, staying, learners, incoming, outgoing]) {
+    const withStaying = (...others) => staying.concat(...others).sort((a, b) => a - b), voters = withStaying(incoming, outgoing);
+    const joint = voters.length > staying.length ? {old: withStaying(outgoing), next: withStaying(incoming)} : null;
+    this.change(node, {voters, members: {voters, learners, joint}});
+  }
   link([, from, to, kind]) {
     const [list, begins] = [["cut", true], ["cut", false], ["clogged", true], ["clogged", false]][kind] ?? [];
     if (!list) return;
@@ -148,7 +166,7 @@ class Run {
   }
   groups([, ...groups]) {
     this.networks.push({...(groups.length ? this.networks.at(-1) : this.networks[0]), m: this.m,
-                        groups: groups.length > 1 ? groups : []});
+                        groups: groups.length > 1 || groups[0]?.length < this.nodes ? groups : []});
   }
   operation([, client, node, words, kind, key, value, startEvent, time, endEvent, endTime, outcome, said, isInternal, lasts]) {
     const id = this.asked.size, topic = TOPICS[kind], text = this.brief(words), answer = this.brief(said);

@@ -17,17 +17,29 @@ function layOut() {
     for (let m = from + 1; m <= to; ++m) xs[m] = xs[from] + size * (gap ? (times[m] - times[from]) / gap : 1);
     from = to;
   }
+  if (!isTrue && !switches.led) spreadMoments();
 }
-const TOP = 46;
+// Evens out the room between the story's moments, so that a long time under load does not crowd them into a corner.
+function spreadMoments() {
+  const bounds = [...new Set([0, ...run.moments.map(each => each.m), run.lastMoment])], old = xs.slice();
+  const shares = bounds.slice(1).map((m, i) => (old[m] - old[bounds[i]]) ** 0.3 * (run.moments[run.place(run.moments, m)]?.fold ? 0.3 : 1));
+  const scale = old.at(-1) / shares.reduce((sum, share) => sum + share, 0);
+  for (const [i, share] of shares.entries()) {
+    const from = bounds[i], size = old[bounds[i + 1]] - old[from];
+    for (let m = from + 1; m <= bounds[i + 1]; ++m) xs[m] = xs[from] + (size && (old[m] - old[from]) / size * share * scale);
+  }
+}
+const TOP = 66;
 const measured = {width: 0, left: 0, laneHeight: 0};  // once for each drawing
 function measure() {
   measured.width = lanes.clientWidth;
-  measured.left = run.rows.length > 1 || causes.story.length ? 130 : 50;
-  const height = lanes.clientHeight - TOP, count = run.states.length;
+  measured.left = run.rows.length > 1 || causes.story.length ? measured.width < 500 ? 76 : 130 : 54;
+  const height = lanes.clientHeight - TOP - outageHeight(), count = run.states.length;
   const least = Math.min(height * (causes.isOfClients ? 0.3 : 0.55) / count, run.isOfProgram ? 36 : 70);
   const most = run.isOfProgram && switches.led ? least : causes.isOfClients ? 90 : Infinity;
   measured.laneHeight = Math.min(Math.max(least, (height - heightBelowNodes()) / count), most);
 }
+const outageHeight = () => run.outages.length ? OUTAGE_ROW : 0;
 const width = () => measured.width - measured.left - 12;
 const px = m => measured.left + (xs[m] - view.from) / (view.to - view.from) * width();
 function momentAt(x) {
@@ -35,12 +47,16 @@ function momentAt(x) {
   const low = Math.min(countWhile(xs, each => each < wanted), xs.length - 1);
   return low > 0 && wanted - xs[low - 1] < xs[low] - wanted ? low - 1 : low;
 }
+function fittedView(from, to) {
+  const edge = 1 + xs.at(-1) / 100, most = xs.at(-1) + edge, size = Math.min(Math.max(to - from, 0.5), most + edge);
+  const begin = Math.min(Math.max(from, -edge), most - size);
+  return {from: begin, to: begin + size};
+}
 function show(from, to) {
-  const most = xs.at(-1) + 2, size = Math.min(Math.max(to - from, 0.5), most + 1);
-  const begin = Math.min(Math.max(from, -1), most - size);
-  view = {from: begin, to: begin + size};
+  view = fittedView(from, to);
   draw();
 }
+const showAll = () => show(-Infinity, Infinity);
 function zoom(by, x = measured.left + width() / 2) {
   const at = view.from + (x - measured.left) / width() * (view.to - view.from);
   show(at - (at - view.from) * by, at + (view.to - at) * by);
@@ -48,9 +64,9 @@ function zoom(by, x = measured.left + width() / 2) {
 function select(m, isFar = false) {
   cursor = Math.min(Math.max(m, 0), run.lastMoment);
   history.replaceState(null, "", "#event=" + run.events[cursor]);
+  tell();  // first, because the tables decide how much room is left for the lanes
   const x = xs[cursor], size = view.to - view.from;
   if (isFar || x < view.from || x > view.to) show(x - size * 0.6, x + size * 0.4); else draw();
-  tell();
   dispatchEvent(new Event("cursor"));
 }
 // The switches at the top.

@@ -26,25 +26,41 @@ function tellNodes() {
   $("links").textContent = [groups.length && "partition: " + groups.map(namesOf).join(" | "), cut.length && "cut: " + cut.join(", "),
                             clogged.length && "clogged: " + clogged.join(", ")].filter(Boolean).join("; ");
 }
-// The end of each log, or the part that the violation names. A node that is down shows what was durable.
+// The term of an entry that the node has. A node that is down has what was durable.
+const heldTerm = (state, index) => index > state.base && (state.up || index <= state.saved) ? run.termAt(state, index) : 0;
+// The term of the entry that the node has overwritten at the cursor, or 0.
+function replacedTerm(node, index) {
+  const before = run.stateAt(node, cursor - 1), was = before.hasLog ? heldTerm(before, index) : 0, now = heldTerm(run.stateAt(node, cursor), index);
+  return now && now !== was ? was : 0;
+}
+// The indexes to show: the part that the violation names, or the first entry in which the logs differ, or their end.
+function shownIndexes(states) {
+  const end = Math.max(...states.map(([, s]) => s.last)), room = $("logs").clientWidth < 380 ? 11 : 13;
+  const most = end < 1000 ? room : room - 4, isNamed = run.entries.length && (switches.led || cursor === run.lastMoment);
+  const isDisputed = index => new Set(states.flatMap(([node, s]) => [heldTerm(s, index), replacedTerm(node, index)]).filter(Boolean)).size > 1;
+  // Two logs begin to differ where a term begins in one of them.
+  const disputed = Math.min(...states.flatMap(([, s]) => s.log.slice(-3).map(part => part.from)).filter(isDisputed));
+  const last = Math.min(end, isNamed ? run.entries[0] + 3 : disputed + most - 4), count = Math.min(last, most);
+  return Array.from({length: count}, (_, i) => last - count + 1 + i);
+}
 function tellLogs() {
   $("logs").hidden = $("nodes").hidden = run.isOfProgram && switches.led;
-  const states = knownStates(), isNamed = run.entries.length && (switches.led || cursor === run.lastMoment);
-  const last = Math.min(Math.max(...states.map(([, s]) => s.last)), isNamed ? run.entries[0] + 3 : Infinity);
-  const count = Math.min(last, last < 1000 ? 14 : 10), indexes = Array.from({length: count}, (_, i) => last - count + 1 + i);
-  const termAt = (state, index) => index > state.base && (state.up || index <= state.saved) ? run.termAt(state, index) : 0;
-  const cell = (state, index) => {
-    const term = termAt(state, index);
+  const states = knownStates(), indexes = shownIndexes(states);
+  const cell = (node, state, index) => {
+    const term = heldTerm(state, index), was = replacedTerm(node, index);
     if (!term) return index <= state.base ? "<td title='in the snapshot'>·" : "<td>";
-    const differs = states.some(([, other]) => termAt(other, index) && termAt(other, index) !== term);
+    const differs = states.some(([, other]) => heldTerm(other, index) && heldTerm(other, index) !== term);
     const text = escaped(run.entryTexts.get(term + "/" + index) ?? "");
     return `<td class="${index <= state.commit ? "committed" : ""}"><i style="background:${colour(term)}"
-      class="${differs ? "differs" : ""} ${index > state.saved ? "soft" : ""}" title="entry ${index} of term ${term}: ${text}">${term}</i>`;
+      class="${differs ? "differs" : ""} ${index > state.saved ? "soft" : ""}"
+      title="entry ${index} of term ${term}: ${text}">${was ? `<s>${was}</s> ` : ""}${term}</i>`;
   };
+  const row = ([node, state]) => `<tr><th>n${node}` + (state.last && state.last < indexes[0]
+      ? `<td colspan="${indexes.length}" class="behind">← ends at entry ${state.last}` : indexes.map(index => cell(node, state, index)).join(""));
   $("logs").innerHTML = !indexes.length ? "" : "<table><tr><th>log" +
-      indexes.map(index => `<th class="${run.entries.includes(index) ? "named" : ""}">${index}`).join("") +
-      states.map(([node, state]) => `<tr><th>n${node}${indexes.map(index => cell(state, index)).join("")}`).join("") +
-      "</table><small>Terms. Underlined: committed. Pale: not on disk. Dot: snapshot.</small>";
+      indexes.map(index => `<th class="${run.entries.includes(index) ? "named" : ""}">${index}`).join("") + states.map(row).join("") +
+      `</table><small>Each box is an entry, with its term. Underlined: committed. Red frame: the logs differ. Pale: not on disk.
+      Dot: in a snapshot.</small>`;
 }
 function tellLines() {
   const middle = found?.m === cursor ? run.lines.indexOf(found) : run.place(run.lines, cursor), shown = [];
@@ -58,10 +74,11 @@ function tellLines() {
     p.onclick = () => select(line.m);
     return p;
   }));
-  $("lines").children[at]?.scrollIntoView({block: "center"});
+  $("lines").scrollTop = ($("lines").children[at]?.offsetTop ?? 0) - $("lines").clientHeight / 2;
 }
 function tell() {
   $("now").textContent = `event ${run.events[cursor]} at ${run.seconds(cursor)}`;
+  markMoment();
   tellNodes();
   tellLogs();
   tellLines();
@@ -121,4 +138,5 @@ function describeResult() {
   $("output").textContent = output.map(line => line.replace(/^ *\| /, "")).join("\n");
   $("output").scrollTop = $("output").scrollHeight;
   $("viewer").classList.toggle("of-clients", Boolean(causes.isOfClients));
+  $("viewer").classList.toggle("passed", !run.violation && !run.isOfProgram);
 }

@@ -54,6 +54,34 @@ name = "a wrong answer"
 step = [{ client = "ann", do = "put", key = "<img>", value = "1", at = "3s" },
         { client = "bob", do = "get", key = "<img>", expect = { value = "2" } }]
 """
+MARKUP = """
+version = 1
+name = "<img> in a name"
+description = "<img> in a description</script>"
+
+# Not about the step.
+
+# <img> in a comment
+#   of two lines.
+[[step]]
+name = "<img> in a step"
+when = "leader exists"
+do = "crash"
+node = "followers"
+for = "1s"
+
+[[expect]]
+after = "<img> in a step"
+within = "5s"
+that = "running == 5"
+"""
+ROUNDS = """
+version = 1
+name = "rounds"
+duration = "40s"
+step = [{ name = "nap", every = "1s", do = "pause", node = "follower[0]", for = "100ms" }]
+expect = [{ after = "nap", within = "1s", that = "leader exists" }]
+"""
 RULE = """
 [[expect]]
 that = "leader.term >= 100"
@@ -77,12 +105,87 @@ class Pictures(unittest.TestCase):
         self.assertNotIn("://", page.read_text(), "the page needs no network")
         return page
 
-    def check(self, page, violation=None):
+    def draw_text(self, text):
+        scenario = self.folder / "scenario.toml"
+        scenario.write_text(text)
+        return self.draw(scenario)
+
+    def start_browser(self):
         if not browser.PROGRAM:
             self.skipTest("there is no chromium: apps/install-packages browser")
         if Pictures.tab is None:
             Pictures.tab = self.enterClassContext(browser.Browser())
+
+    def open(self, page, link=""):
+        self.start_browser()
+        self.tab.open(page, link)
+
+    def check(self, page, violation=None):
+        self.start_browser()
         browser.check_picture(self.tab, page, violation)
+
+    def second_entries(self):
+        """The term of entry 2 in each node's log, as the page shows it."""
+        return self.tab.value("[...$('logs').querySelectorAll('tr')].slice(1).map(row => row.cells[2].innerText.trim())")
+
+    def test_tells_figure_8_moment_by_moment(self):
+        page = self.draw("paper_figure_8")
+        self.open(page)
+        self.assertIn("Figure 8 of the Raft paper", self.tab.text("#description"))
+        self.assertEqual(self.second_entries(), ["2", "2", "2", "", "3"], "it opens where the logs differ")
+        self.assertIn("healed", browser.painted(self.tab))
+        moments = browser.check_moments(self.tab)
+        self.assertRegex("\n".join(moments), r"(?s)network splits.*n0 is elected leader of term 4.*three of five.*"
+                         r"n0 is dead: n0 \(leader of term 4\) crashes.*Held for.*n4 is elected.*n2 overwrites.*Met after.*passed")
+        self.assertEqual(self.second_entries(), ["3"] * 5)
+        number = next(place for place, text in enumerate(moments, 1) if "n2 overwrites" in text)
+        self.tab.click(f".moment:nth-child({number})")
+        self.assertEqual(self.second_entries()[2], "2 3", "the old term is struck out beside the new one")
+        self.open(page, self.tab.value("location.hash"))
+        self.assertIn("n2 overwrites", self.tab.text(".moment.current"))
+
+    def test_tells_what_a_run_shows_by_itself(self):
+        for scenario, wanted in (("split_vote", "term 1 is split: n0 and n1 for n0; n2 and n3 for n2"),
+                                 ("snapshot_to_a_dead_follower", r"n\d installs a snapshot from n\d"),
+                                 ("members_joint_leader_dies", "(?s)learner.*Joint consensus.*voters are now"),
+                                 ("incident_paused_lock_holder_fenced", "(?s)alice is paused.*expires.*bob: lock")):
+            with self.subTest(scenario):
+                self.open(self.draw(scenario))
+                self.assertRegex(self.tab.text("#moments"), wanted)
+
+    def test_shows_the_words_of_a_scenario_as_text(self):
+        self.open(self.draw_text(MARKUP))
+        self.assertEqual(self.tab.text("#description"), "<img> in a description</script>")
+        told = "\n".join(browser.check_moments(self.tab))
+        self.assertRegex(told, "(?s)<img> in a step: .*quorum is lost.*<img> in a comment of two lines.*connected again")
+        self.assertNotIn("Not about", told)
+        self.assertEqual(self.tab.value("document.images.length"), 0)
+
+    def test_folds_the_rounds_of_a_repeated_step(self):
+        self.open(self.draw_text(ROUNDS))
+        self.assertLess(self.tab.value("$('moments').children.length"), 12)
+        self.assertRegex(self.tab.text(".fold"), r"“nap” (3\d) more times \(\1 × pause\)\. \1 of \1 expectations met")
+        self.assertGreater(len(browser.check_moments(self.tab)), 70)
+
+    def test_draws_dense_traffic_as_a_band_until_the_reader_zooms_in(self):
+        self.open(self.draw("leader_crash"))
+        self.assertRegex("\n".join(browser.painted(self.tab)), r"[\d,]+ messages")
+        self.assertLess(self.tab.value("arrows.length"), 500)
+        self.tab.value("for (let i = 0; i < 25; ++i) zoom(0.7, px(cursor))")
+        self.assertNotRegex("\n".join(browser.painted(self.tab)), r"\d messages")
+        self.assertGreater(self.tab.value("arrows.length"), 0)
+
+    def test_fits_a_phone(self):
+        self.start_browser()
+        self.tab.resize(390, 800)
+        self.addCleanup(self.tab.resize, 1600, 860)
+        self.open(self.draw("leader_crash"))
+        self.assertLessEqual(self.tab.value("document.documentElement.scrollWidth"), 390)
+        self.assertGreater(self.tab.value("lanes.clientWidth"), 360)
+        self.tab.click(".moment:nth-child(2)")
+        self.assertLess(self.tab.value("lanes.getBoundingClientRect().bottom"), 800, "a tap brings the time line into view")
+        self.tab.click("[data-key=ArrowDown]")
+        self.assertRegex(self.tab.text("#place"), "^at moment 3 of")
 
     def test_shows_the_state_of_each_node_as_the_node_said_it(self):
         for scenario in ("uncommitted_tail_returns", "snapshot_not_yet_in_log", "members_removed_leader",
@@ -100,6 +203,9 @@ class Pictures(unittest.TestCase):
         broken = self.folder / "broken.toml"
         broken.write_text(scenario.read_text() + RULE)
         page = self.draw(broken, status=1)
+        self.open(page)
+        self.assertTrue(self.tab.value("cursor === run.lastMoment"))
+        self.assertRegex(self.tab.text(".moment.current"), "(?s)leader.term >= 100.*Failed.*The run fails")
         self.check(page, "expectation")
 
     def test_has_rows_for_revisions_locks_watchers_leases_and_clients(self):
@@ -110,7 +216,7 @@ class Pictures(unittest.TestCase):
         texts = set()
         for _ in range(self.tab.value("run.rows.length")):
             texts.update(browser.painted(self.tab))
-            self.tab.press("ArrowDown")
+            self.tab.press("PageDown")
         for wanted in (r"\d\.\d+ s", "revisions", r"r\d+", "lock s/vote", r"candidate 40\d holds it", "watch .*",
                        r"lease L\d", r"granted for \d s.*", "writer 100"):
             self.assertRegex("\n".join(texts), f"(?m)^{wanted}$")

@@ -31,7 +31,7 @@ class Browser:
         tab = self.call("Target.createTarget", url="about:blank")
         self.session = self.call("Target.attachToTarget", flatten=True, **tab)
         self.call("Runtime.enable")
-        self.call("Emulation.setDeviceMetricsOverride", width=1600, height=860, deviceScaleFactor=1, mobile=False)
+        self.resize(1600, 860)
         return self
 
     def __exit__(self, *_):
@@ -57,6 +57,9 @@ class Browser:
             assert message.get("method") != "Runtime.exceptionThrown", message
         assert "error" not in message and "exceptionDetails" not in message["result"], message
         return message["result"]
+
+    def resize(self, width, height):
+        self.call("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=False)
 
     def value(self, expression):
         return self.call("Runtime.evaluate", expression=expression, returnByValue=True, awaitPromise=True)["result"].get("value")
@@ -122,6 +125,20 @@ def painted(tab):
       delete c.fillText;
       return texts;
     })()""")
+
+
+def check_moments(tab):
+    """Steps through all moments with the arrow keys. Returns the text of each."""
+    tab.value("goToMoment(run.moments[0])")
+    texts = []
+    for place, m in enumerate(tab.value("run.moments.map(each => each.m)")):
+        if place:
+            tab.press(("ArrowDown", "ArrowRight")[place % 2])
+        number, text = tab.text(".moment.current").split("\n", 1)
+        assert (number, tab.value("cursor")) == (str(place + 1), m), (place, number, text)
+        assert number in painted(tab), f"the time line does not show moment {number}"
+        texts.append(text)
+    return texts
 
 
 def check_witnesses(tab):

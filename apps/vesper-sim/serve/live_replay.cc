@@ -96,7 +96,9 @@ std::string picture_json(const sim::recording::Reader& recording, sim::RunResult
   sim::WatchGaps gaps(fault.at.value_or(Instant()));
   result.at = replay_live(recording, {&picture, &gaps}, end < events ? end : events + 1).value().at;
   if (blames_program) result.evidence.witnesses = witnesses_of(remarks) + gaps.witnesses();
-  return picture.json(sim::parse_scenario(recording.head().scenario, {}).value().name, result);
+  const sim::Scenario scenario = sim::parse_scenario(recording.head().scenario, {}).value();
+  picture.set_scenario(scenario);
+  return picture.json(scenario.name, result);
 }
 
 }  // namespace

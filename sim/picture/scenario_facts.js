@@ -1,0 +1,126 @@
+// Says in sentences what a scenario has done: its steps, their faults, its expectations, and how the run has ended.
+// sim/picture/story_json.h writes `run.story`, and moments.js describes a fact.
+/* global DONE, FIRST_LOSS, LEADER, grouped, listed, nodeList, counted, withAnswer, statesAt, isRunning,
+   leaderReachText */
+/* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^scenarioFacts$"}] */
+
+const MET = 0, HELD = 1, FAILED = 2;  // ExpectationMoment::Outcome
+const spanText = time => time < 1e6 ? `${Number((time / 1e3).toPrecision(3))} ms` : `${Number((time / 1e6).toFixed(2))} s`;
+const sentence = text => text.replace(/^(?!n\d)./, first => first.toUpperCase()) + ".";
+
+// By the first word of a fault: the verb for one node, and for several.
+const NODE_VERBS = new Map([
+  ["crash", ["crashes", "crash"]], ["restart", ["restarts", "restart"]], ["start", ["starts", "start"]],
+  ["pause", ["is paused", "are paused"]], ["resume", ["resumes", "resume"]], ["stop", ["shuts down", "shut down"]],
+  ["wipe", ["loses its disk", "lose their disks"]], ["timeout of", ["times out", "time out"]]]);
+const LINK_VERBS = new Map([["cut", "Links are cut"], ["mend", "Links work again"], ["clog", "Links hold messages back"],
+                            ["unclog", "Links release their messages"], ["link", "The quality of links changes"]]);
+const FAULT_SENTENCES = [
+  [/^partition (.*)/, "The network splits: $1."], [/^end the partition$/, "The partition ends."],
+  [/^heal$/, "The network heals."], [/^network$/, "The quality of all links changes."],
+  [/^members (.*)/, "An operator asks for the voters $1."], [/^disk of (n\d+)$/, "The speed of the disk of $1 changes."],
+  [/^transfer from (.*)/, "An operator moves the leadership from $1."], [/^release$/, "Messages that were held go on."],
+  [/^stall the disk of (.*)/, "The disk of $1 stalls."], [/^mend the disk of (.*)/, "The disk of $1 works again."],
+  [/^damage (\S+) at \d+ of (.*)/, "The disk of $2 damages the file $1."]];
+
+// Both directions of a link become one name.
+function linksText(pairs) {
+  const has = (from, to) => pairs.some(([a, b]) => a === from && b === to);
+  return pairs.filter(([a, b]) => a < b || !has(b, a)).map(([a, b]) => `n${a}${has(b, a) ? "↔" : "→"}n${b}`).sort().join(", ");
+}
+
+const nameWithOffice = (node, {up, role, term}) => `n${node}${up && role === LEADER ? ` (leader of term ${term})` : ""}`;
+
+// For faults that happen at once.
+function faultsText(run, faults) {
+  const verbOf = fault => /^(.*?) n\d+( -> n\d+)?$/.exec(fault.text)?.[1];
+  return [...grouped(faults, fault => NODE_VERBS.has(verbOf(fault)) || LINK_VERBS.has(verbOf(fault)) ? verbOf(fault) : fault.text)]
+      .map(([verb, same]) => {
+        if (LINK_VERBS.has(verb)) return `${LINK_VERBS.get(verb)}: ${linksText(same.map(fault => fault.nodes))}.`;
+        if (NODE_VERBS.has(verb)) {
+          const names = same.map(({m, nodes: [node]}) => nameWithOffice(node, run.stateAt(node, m - 1)));
+          return `${listed(names)} ${NODE_VERBS.get(verb)[names.length > 1 ? 1 : 0]}.`;
+        }
+        const [pattern, words] = FAULT_SENTENCES.find(([each]) => each.test(verb)) ?? [];
+        return pattern ? verb.replace(pattern, words) : sentence(verb);
+      }).join(" ") + (faults.some(fault => /^(partition|cut|clog) n\d/.test(fault.text)) ? leaderReachText(run, faults.at(-1).m) : "");
+}
+
+// A step's words, unless a fault or a named client's operation at the same time already says them.
+function stepText(run, step, hasFaults) {
+  if (step.action === "note" || step.client) return "";
+  if (!step.hasEffect) return `The step ${step.action}${step.nodes.length ? " of " + nodeList(step.nodes) : ""} changes nothing.`;
+  if (["put", "get"].includes(step.action)) {
+    const asked = [...run.asked.values()].find(each => each.time === step.time && each.topic === step.action &&
+                                                       step.nodes.includes(each.node));
+    if (asked) return `A client asks n${asked.node}: ${withAnswer(asked)}.`;
+  }
+  if (["drop", "delay", "hold", "duplicate"].includes(step.action)) {
+    const frame = step.action === "drop" && run.frames.find(each => run.times[each.sent] === step.time && each.fate === FIRST_LOSS);
+    return frame ? `A message from n${frame.from} to n${frame.to} is lost: ${run.words(frame).replace(/^#\d+ /, "")}.`
+        : `A message is ${{drop: "lost", delay: "delayed", hold: "held back", duplicate: "duplicated"}[step.action]}.`;
+  }
+  return hasFaults ? "" : `Step: ${step.action}${step.nodes.length ? " of " + nodeList(step.nodes) : ""}.`;
+}
+
+function requestText(run, request, m) {
+  const {who, topic, text, start, end, time} = request, waited = run.times[m] - time;
+  if (topic === "mark") return `${who} ${text}${end > start ? " for " + spanText(run.times[end] - time) : ""}.`;
+  if (topic === "watcher") return `${who}: ${text}.`;
+  return `${who}: ${withAnswer(request).replace(/(\.if_.*→) (true|false)\b/, "$1 its condition is $2")}` +
+      `${waited > 5e5 ? ", after waiting " + spanText(waited) : ""}.`;
+}
+
+// The requests of named clients and the witnesses of a violation, each at the time of its answer.
+function clientFacts(run) {
+  const clients = new Set(run.story.steps.map(step => step.client));
+  const isTold = each => (clients.has(each.who) || each.role) && each.topic !== "stream" && !/^(renew |exits$)/.test(each.text);
+  return [...run.asked.values()].filter(isTold).map(each => {
+    const m = each.end < 0 || ["mark", "watcher"].includes(each.topic) ? each.start : each.end;
+    return {m, topic: "request", key: `${each.who} ${each.text}`, text: requestText(run, each, m)};
+  });
+}
+
+function expectationFact(run, {time, since, outcome, line, text, found}) {
+  const [, kind, that, after, until] = /^([^:]*): (.*?)(?:, after (.*?))?(?:, until (.*))?$/s.exec(text);
+  const isInstant = outcome === MET && time === since;
+  const span = [!isInstant && kind, after && !isInstant && `after “${after}”`, until && `until “${until}”`].filter(Boolean);
+  const result = outcome === MET ? isInstant ? "" : `Met after ${spanText(time - since)}`
+      : outcome === HELD ? `Held for ${spanText(time - since)}` : outcome === FAILED ? "Failed" : "The run ended first";
+  return {m: run.momentAtTime(time), topic: "expectation", key: text, line, took: outcome === MET ? time - since : 0,
+          verdict: ["good", "good", "bad", "open"][outcome], lead: `Expected ${span.join(", ")}`.trim() + ":", code: that,
+          text: result && `${result}${found && outcome === FAILED ? ": " + found : ""}.`, title: found};
+}
+
+function passedText(run) {
+  const asked = [...run.asked.values()].filter(each => ["get", "put"].includes(each.topic) && each.end >= 0);
+  const done = asked.filter(each => each.outcome === DONE).length;
+  const commits = statesAt(run, run.lastMoment).filter(isRunning).map(state => state.commit);
+  const isLevel = commits.length > 1 && commits.every(commit => commit === commits[0]);
+  return ["The run has passed: no two leaders in a term, and no committed entry lost.",
+          isLevel && `All ${commits.length} running nodes have committed up to entry ${commits[0]}.`,
+          asked.length > 10 && `${done.toLocaleString("en")} of ${counted(asked.length, "request")} succeeded` +
+              (run.story.isLinearizable ? ", and the history is linearizable." : ".")].filter(Boolean).join(" ");
+}
+
+function endFacts(run) {
+  const end = {m: run.lastMoment, topic: "end"};
+  if (run.later) return [{...end, text: "The picture ends here."}];
+  if (run.violation) return [{...end, verdict: "bad", text: `The run fails: ${run.violation}.`}];
+  if (!run.hasScenario || run.isOfProgram) return [{...end, text: "The run ends."}];
+  // After a disaster, committed entries may be gone. And a picture that begins late knows only a part of the run.
+  const hasDisaster = run.faults.some(fault => /^(restore|force a new)/.test(fault.text));
+  const expected = run.story.final ? [{...end, verdict: "good", lead: "Expected at the end:", code: run.story.final}] : [];
+  return [...expected, {...end, verdict: "good", text: hasDisaster || run.skipped ? "The run has passed." : passedText(run)}];
+}
+
+function scenarioFacts(run) {
+  const faults = grouped(run.faults, fault => run.times[fault.m]), isShown = each => each.time >= run.times[run.firstMoment];
+  const steps = run.story.steps.filter(isShown).map(step => ({
+    m: run.momentAtTime(step.time), topic: "step", line: step.line, name: step.name, action: step.hasEffect ? step.action : "no effect",
+    key: step.name || run.story.comments[step.line] ? `step ${step.line} ${step.name}` : "step",
+    text: stepText(run, step, faults.has(step.time))}));
+  return {steps, faults: [...faults.values()].map(same => ({m: same.at(-1).m, topic: "fault", text: faultsText(run, same)})),
+          requests: clientFacts(run), ends: endFacts(run),
+          expectations: run.story.expectations.filter(isShown).map(each => expectationFact(run, each))};
+}
