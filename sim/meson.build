@@ -67,12 +67,14 @@ sim_cold_sources = files(
   'scenario/scenario.cc', 'scenario/scripted_calls.cc', 'scenario/serializer.cc', 'scenario/unused_keys.cc',
   'scenario/world_config.cc', 'scenario/random/hunt_episodes.cc', 'scenario/random/hunt_faults.cc',
   'scenario/random/hunt_operations.cc', 'scenario/random/hunt_replacements.cc', 'scenario/random/hunt_sequences.cc',
-  'scenario/random/nemesis.cc', 'scenario/random/repetition.cc', 'scenario/random/hunt.cc',
+  'scenario/random/nemesis.cc', 'scenario/random/node_words.cc',
+  'scenario/random/repetition.cc', 'scenario/random/hunt.cc',
   'scenario/random/hunt_layers.cc', 'scenario/random/hunt_machines.cc', 'scenario/random/hunt_pressure.cc', 'scenario/random/hunt_workloads.cc',
   'shrink/controls.cc', 'shrink/edits.cc', 'shrink/same_failure.cc', 'shrink/shrink.cc', 'shrink/shrink_own_rule.cc',
-  'shrink/shrink_settings.cc', 'shrink/shrink_steps.cc', 'shrink/shrink_turns.cc', 'explore/to_scenario.cc',
+  'shrink/after_failure.cc', 'shrink/shrink_settings.cc', 'shrink/shrink_steps.cc', 'shrink/shrink_turns.cc', 'explore/to_scenario.cc',
   # These plan the faults and the invalid requests of a search.
   'planner/planner.cc', 'serve/call_log.cc', 'serve/control.cc', 'serve/moves.cc', 'serve/plan.cc',
+  'serve/served_scenario.cc',
   'service/faults/fault_model.cc', 'service/invalid_operations.cc', 'clients/near_misses.cc',
   # A replay spends most of its time in core.
   'replay/narrator.cc', 'replay/replay.cc', 'replay/replay_world.cc',

@@ -55,7 +55,9 @@ class Pool {
   }
 
  private:
-  bool is_over() const { return stopped_ || is_interrupted(); }
+  bool is_over() const {
+    return stopped_ || is_interrupted() || (options_.is_time_over && options_.is_time_over());
+  }
 
   // Starts a process that runs `first` and every processes-th item after it.
   void start(std::size_t first) {

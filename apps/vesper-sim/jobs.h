@@ -17,6 +17,8 @@ struct JobsOptions {
   std::size_t processes = 1;
   // Optional. Called in the parent several times a second, also while no result arrives.
   std::function<void()> on_wait;
+  // Optional. Once it is true, the runs in progress are killed, as after an interrupt.
+  std::function<bool()> is_time_over;
 };
 using RunItem = std::function<sim::RunResult(std::size_t item, LastEvent& last)>;
 // Called in the parent, in the order of the items. False: stop.

@@ -1,6 +1,7 @@
 // Writes the picture of a run (sim/picture/picture.h) to a file.
 #pragma once
 
+#include <cstdio>
 #include <string>
 
 #include "sim/replay/replay.h"
@@ -12,7 +13,7 @@ namespace vesper::app {
 // the first run, or as much of it as is known: of a run that ended the process, the event and the
 // violation. False: the file cannot be written.
 bool write_picture(const sim::Scenario& scenario, const sim::RunResult& known,
-                   const std::string& file);
+                   const std::string& file, std::FILE* notes = stdout);
 // The picture beside a scenario file.
 bool write_picture_beside(const sim::Scenario& scenario, const sim::RunResult& known,
                           const std::string& scenario_file);

@@ -49,8 +49,9 @@ void HuntReport::count(std::size_t run, const sim::RunResult& result) {
     ++undecided_;
   } else if (plan_.is_failure(result)) {
     ++failures_;
-    ++violations_[result.violation];
+    ++violations_[kind_of(run, result)];
   }
+  if (!is_undecided(result)) ++decided_[plan_.group_of(run)];
   events_ += result.counts.events;
   faults_ += result.counts.faults;
   operations_ += result.counts.operations;
@@ -80,10 +81,30 @@ void HuntReport::add_unpassed(std::size_t run, const sim::RunResult& result) {
     const std::string base =
         options_.write_failures.empty() ? failure_base(run) : write_failure(run, result);
     // Shrinking would itself make steps idle.
-    if (result.violation != sim::kStrict && bases_to_shrink_.size() < kShrunkMost)
-      bases_to_shrink_.emplace(run, base);
+    if (result.violation != sim::kStrict) choose_to_shrink(run, result, base);
   }
   std::fflush(stdout);
+}
+
+HuntReport::FailureKind HuntReport::kind_of(std::size_t run, const sim::RunResult& result) const {
+  return {result.violation, result.line == 0 ? 0 : plan_.group_of(run), result.line};
+}
+
+// Once the list is full, the first failure of a new kind replaces the last repetition of a kind.
+void HuntReport::choose_to_shrink(std::size_t run, const sim::RunResult& result,
+                                  const std::string& base) {
+  const auto count_of = [&](const FailureKind& kind) {
+    return std::ranges::count(to_shrink_, kind, [](const auto& each) { return each.second.kind; });
+  };
+  const FailureKind kind = kind_of(run, result);
+  if (to_shrink_.size() == kShrunkMost) {
+    const auto repeated =
+        std::find_if(to_shrink_.rbegin(), to_shrink_.rend(),
+                     [&](const auto& each) { return count_of(each.second.kind) > 1; });
+    if (count_of(kind) > 0 || repeated == to_shrink_.rend()) return;
+    to_shrink_.erase(std::prev(repeated.base()));
+  }
+  to_shrink_.emplace(run, ToShrink{kind, base});
 }
 
 void HuntReport::announce(std::size_t run, const sim::RunResult& result) {
@@ -124,7 +145,7 @@ void HuntReport::judge_poor_service() {
       poor_service_.poor(), poor_service_.compared(), PoorService::kPercentAllowed, result.detail);
   ++failures_;
   announce(run, result);
-  if (bases_to_shrink_.size() < kShrunkMost) bases_to_shrink_.emplace(run, poor_base(run));
+  choose_to_shrink(run, result, poor_base(run));
   std::fflush(stdout);
 }
 
@@ -180,7 +201,7 @@ std::string HuntReport::write_failure(std::size_t run, const sim::RunResult& res
 
 void HuntReport::shrink_failed() const {
   catch_interrupts();
-  for (const auto& [run, base] : bases_to_shrink_) {
+  for (const auto& [run, chosen] : to_shrink_) {
     if (is_interrupted()) {
       fmt::print(stderr, "seed {} was not made small: interrupted\n", plan_.seed_of(run));
       continue;
@@ -188,7 +209,7 @@ void HuntReport::shrink_failed() const {
     const int status = shrink_and_write({.scenario = plan_.scenario_of(run),
                                          .name = plan_.name_of(run),
                                          .processes = options_.jobs,
-                                         .file = failure_file(base + "_small")});
+                                         .file = failure_file(chosen.base + "_small")});
     if (status != kExitViolation) {
       fmt::print(stderr, "seed {} was not made small\n", plan_.seed_of(run));
     }
@@ -198,13 +219,17 @@ void HuntReport::shrink_failed() const {
 // If the bug were still there at this rate, so many seeds would all pass in only 1 % of the hunts.
 std::string HuntReport::rate_report() const {
   std::string text;
-  const std::uint64_t decided = runs_ - undecided_;
-  for (const auto& [violation, count] : violations_) {
+  for (const auto& [kind, count] : violations_) {
+    const std::uint64_t decided = kind.line == 0 ? runs_ - undecided_ : decided_.at(kind.scenario);
+    std::string place = kind.line == 0 ? "" : fmt::format(", for line {}", kind.line);
+    if (kind.line != 0 && plan_.scenarios().size() > 1)
+      place += " of " + plan_.stem_of(kind.scenario * plan_.seeds().count());
     // A few seeds that all fail do not show that every seed does.
     const std::uint64_t tried = std::max(decided, count + 1);
     const double rate = static_cast<double>(count) / static_cast<double>(tried);
-    text += fmt::format("{}: seen in {} of {} seeds; {:.0f} clean seeds make a fix 99 % sure\n",
-                        violation, count, decided, std::ceil(std::log(0.01) / std::log1p(-rate)));
+    text += fmt::format("{}: seen in {} of {} seeds; {:.0f} clean seeds make a fix 99 % sure{}\n",
+                        kind.violation, count, decided,
+                        std::ceil(std::log(0.01) / std::log1p(-rate)), place);
   }
   return text;
 }

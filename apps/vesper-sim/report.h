@@ -52,6 +52,20 @@ class HuntReport {
   int finish(double wall);
 
  private:
+  // Failures count as the same bug if they break the same invariant, or the same line of a file.
+  struct FailureKind {
+    std::string violation;
+    std::size_t scenario = 0;  // HuntPlan::group_of; 0 for an invariant
+    std::uint32_t line = 0;    // 0 for an invariant
+    auto operator<=>(const FailureKind&) const = default;
+  };
+  struct ToShrink {
+    FailureKind kind;
+    std::string base;  // the small file's name begins so
+  };
+
+  FailureKind kind_of(std::size_t run, const sim::RunResult& result) const;
+  void choose_to_shrink(std::size_t run, const sim::RunResult& result, const std::string& base);
   // Prints a failed or undecided run, and lists it for the summary.
   void announce(std::size_t run, const sim::RunResult& result);
   void add_poor(std::size_t run, const sim::RunResult& result);
@@ -77,7 +91,8 @@ class HuntReport {
   std::uint64_t failures_ = 0;
   std::uint64_t undecided_ = 0;
   std::string interruption_;  // a line of the summary; empty: the hunt has run to its end
-  std::map<std::string, std::uint64_t> violations_;  // how many runs broke each rule
+  std::map<FailureKind, std::uint64_t> violations_;  // how many runs failed in each way
+  std::map<std::size_t, std::uint64_t> decided_;     // by scenario: the runs with a verdict
   std::uint64_t events_ = 0;
   std::uint64_t faults_ = 0;
   std::uint64_t operations_ = 0;
@@ -86,11 +101,11 @@ class HuntReport {
   FaultMatrix matrix_;
   sim::Recoveries recoveries_;
   std::uint64_t stuck_ = 0;
-  std::map<std::size_t, std::string> stuck_runs_;       // the first ones, by run
-  std::uint64_t hash_ = 0;                              // over the runs' hashes, in their order
-  std::vector<std::size_t> failed_runs_;                // the first ones
-  std::vector<std::size_t> undecided_runs_;             // the first ones
-  std::map<std::size_t, std::string> bases_to_shrink_;  // by run: the small file's name begins so
+  std::map<std::size_t, std::string> stuck_runs_;  // the first ones, by run
+  std::uint64_t hash_ = 0;                         // over the runs' hashes, in their order
+  std::vector<std::size_t> failed_runs_;           // the first ones
+  std::vector<std::size_t> undecided_runs_;        // the first ones
+  std::map<std::size_t, ToShrink> to_shrink_;      // by run
   PoorService poor_service_;
   std::vector<std::size_t> poor_runs_;  // the first ones
   std::optional<sim::RunResult> first_poor_;

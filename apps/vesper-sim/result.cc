@@ -27,6 +27,7 @@ void add_result(const sim::RunResult& result, JsonObject& json) {
   if (!result.remarks.empty()) add_remarks(result, json);
   if (result.passed) return;
   if (result.line != 0) json.add("line", result.line);
+  if (!result.steps_to_come.empty()) json.add("steps_to_come", result.steps_to_come);
   if (!result.witnesses.empty()) json.add("witnesses", result.witnesses);
   if (!result.explanation.empty()) json.add("explanation", result.explanation);
   json.add("violation", result.violation).add("detail", result.detail).add("found", result.found);
@@ -72,6 +73,10 @@ sim::RunResult read_result(JsonMembers& in) {
     result.violation = in.text("violation");
     result.detail = in.text("detail");
     result.found = in.text("found");
+    if (in.has("steps_to_come")) {
+      for (const auto& place : in.list("steps_to_come", "a list of numbers"))
+        result.steps_to_come.push_back(in.number_of(&place, "steps_to_come"));
+    }
     if (in.has("witnesses")) result.witnesses = in.text("witnesses");
     if (in.has("explanation")) result.explanation = in.text("explanation");
   }

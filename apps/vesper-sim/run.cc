@@ -249,11 +249,13 @@ int run_one(const std::string& name, const RunCommand& command, bool is_alone, J
   }
   if (status == kExitUndecided && is_interrupted()) return interrupted_status();
   if (command.picture_file.empty() || status == kExitBadInput) return status;
+  std::FILE* const notes = command.json ? stderr : stdout;  // the last line must be the JSON
   if (is_undecided(result)) {
-    fmt::print("picture: none, because drawing the run needs even more memory\n");
+    fmt::print(notes, "picture: none, because drawing the run needs even more memory\n");
     return status;
   }
-  return write_picture(loaded.value(), result, command.picture_file) ? status : kExitBadInput;
+  return write_picture(loaded.value(), result, command.picture_file, notes) ? status
+                                                                            : kExitBadInput;
 }
 
 // Of several scenarios.

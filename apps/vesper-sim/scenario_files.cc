@@ -60,7 +60,7 @@ Result<sim::Scenario> load_or_draw(const std::string& name, std::optional<std::u
 std::string scenario_file_text(const sim::Scenario& scenario) {
   sim::Scenario stamped = scenario;
   stamped.written_by = own_version();
-  return sim::rewrite_scenario(stamped);
+  return sim::replayable_text(stamped);
 }
 
 bool write_scenario(const std::string& path, const sim::Scenario& scenario) {

@@ -37,6 +37,8 @@ namespace {
 
 // Between two lines of progress. Shrinking seldom takes as long as a hunt.
 constexpr double kSecondsBetweenLines = 3;
+// After the search, the result runs twice for its verdict and once for its picture.
+constexpr double kClosingRuns = 3;
 
 bool always(const sim::RunResult& /*result*/) {
   return true;
@@ -45,14 +47,13 @@ bool always(const sim::RunResult& /*result*/) {
 using Runner = std::function<sim::RunResult(const sim::Scenario&, const sim::RunOptions&)>;
 
 // Runs each in a separate process. Returns the results in order, ending where `go_on` says false.
-std::vector<sim::RunResult> run_all(const std::vector<sim::Scenario>& scenarios,
-                                    std::size_t processes,
+std::vector<sim::RunResult> run_all(const std::vector<sim::Scenario>& scenarios, JobsOptions jobs,
                                     const std::function<bool(const sim::RunResult&)>& go_on,
-                                    const Runner& runner = sim::run_scenario,
-                                    const std::function<void()>& on_wait = {}) {
+                                    const Runner& runner = sim::run_scenario) {
   std::vector<sim::RunResult> results;
+  jobs.items = scenarios.size();
   run_jobs(
-      {.items = scenarios.size(), .processes = processes, .on_wait = on_wait},
+      jobs,
       [&](std::size_t item, LastEvent& last) {
         const sim::Scenario& scenario = scenarios[item];
         return runner(scenario,
@@ -70,15 +71,20 @@ sim::RunResult run_explained(const sim::Scenario& scenario, const sim::RunOption
   return sim::run_with_witnesses(scenario, options, options.observers);
 }
 
+sim::RunResult run_first(const sim::Scenario& scenario, sim::RunOptions options) {
+  options.tells_story = true;
+  return run_explained(scenario, options);
+}
+
 // In a separate process, like every run of code that has a bug. The first run finds its last event.
-sim::Scenario list_turns_apart(const sim::Scenario& scenario) {
-  const std::vector<sim::RunResult> failed = run_all({scenario}, 1, always);
+sim::Scenario list_turns_apart(const sim::Scenario& scenario, const JobsOptions& jobs) {
+  const std::vector<sim::RunResult> failed = run_all({scenario}, jobs, always);
   if (failed.empty()) return scenario;
   const auto list = [&](const sim::Scenario& same, sim::RunOptions options) {
     options.events_most = failed.front().event;
     return sim::RunResult{.detail = sim::serialize_scenario(sim::with_listed_turns(same, options))};
   };
-  const std::vector<sim::RunResult> text = run_all({scenario}, 1, always, list);
+  const std::vector<sim::RunResult> text = run_all({scenario}, jobs, always, list);
   const auto listed = sim::parse_scenario(text.empty() ? "" : text.front().detail, "listed");
   return listed.ok() ? listed.value() : scenario;
 }
@@ -134,10 +140,14 @@ bool passes_with(const std::string& program, const sim::Scenario& scenario) {
 // One call of shrink_and_write.
 class Shrinking {
  public:
-  Shrinking(const ShrinkJob& job, sim::RunResult original)
+  // `progress` was started just before the run that gave `original`.
+  Shrinking(const ShrinkJob& job, sim::RunResult original, ProgressTimer progress)
       : job_(job),
         original_(std::move(original)),
-        same_(original_, [this](const auto& all, const auto& go_on) { return run(all, go_on); }) {}
+        same_(
+            original_, [this](const auto& all, const auto& go_on) { return run(all, go_on); },
+            [this] { return is_time_over(); }),
+        progress_(progress) {}
 
   // Errors: kInvalid, if the user's cure does not cure the original.
   Status require_cures() {
@@ -147,7 +157,8 @@ class Shrinking {
       VESPER_TRY(require("--cure", [this](const sim::Scenario& scenario) {
         const Result<sim::Scenario> edited = sim::with_edits(scenario, job_.cure);
         if (!edited.ok()) return false;
-        const auto results = run_all({sim::drawn(edited.value(), edited.value().seed)}, 1, always);
+        const auto results =
+            run_all({sim::drawn(edited.value(), edited.value().seed)}, jobs(), always);
         return !results.empty() && results.front().passed;
       }));
     }
@@ -157,18 +168,16 @@ class Shrinking {
     });
   }
 
+  // The first reduction costs one run and removes the most, so even a short limit allows it.
   sim::Shrunk shrink() {
-    const std::function<bool()> is_over = [this] { return is_time_over(); };
-    if (sim::is_own_rule(original_)) return sim::shrink_own_rule(job_.scenario, same_, is_over);
-    const bool is_handwritten = job_.scenario.source.value && job_.scenario.written_by.empty();
-    const sim::FindFailed find = [this](const auto& all) { return same_.find(all); };
-    // A client's failure must not move into the calls at the end of a run, which cannot be shrunk.
-    sim::Scenario large = job_.scenario;
-    large.at_end.progress = false;
-    if (is_handwritten || original_.witnesses.empty() || !find({large})) large = job_.scenario;
-    return sim::shrink_scenario(
-        large, {.at = original_.at, .is_time_over = is_over, .is_handwritten = is_handwritten},
-        find, list_turns_apart);
+    const sim::Shrunk first = sim::drop_steps_after_failure(job_.scenario, original_, find_);
+    has_limit_ = true;
+    sim::Shrunk shrunk = sim::is_own_rule(original_) ? sim::shrink_own_rule(first.scenario, same_)
+                                                     : shrink_invariant(first.scenario);
+    shrunk.removed.insert(shrunk.removed.begin(), first.removed.begin(), first.removed.end());
+    shrunk.tried += first.tried;
+    was_cut_short_ = is_time_over();
+    return shrunk;
   }
 
   int write_and_report(const sim::Shrunk& shrunk) const {
@@ -179,13 +188,14 @@ class Shrinking {
     }
     if (!write_scenario(job_.file, small)) return kExitBadInput;
     print_removed(shrunk.removed);
-    if (is_time_over()) {
+    if (was_cut_short_) {
       fmt::print("{}, so a smaller scenario may exist\n",
                  is_interrupted() ? "interrupted" : "the time of --seconds is over");
     }
     if (const std::vector<std::string> cures = same_.known_cures(); !cures.empty()) {
-      fmt::print("like the original, it passes {}\n", fmt::join(cures, "; or "));
-    } else if (sim::is_own_rule(original_) && job_.cure.empty() && job_.fixed_program.empty()) {
+      fmt::print("each of these edits makes both the original and the result pass: {}\n",
+                 fmt::join(cures, "; "));
+    } else if (same_.has_learned() && job_.cure.empty() && job_.fixed_program.empty()) {
       fmt::print(
           "no simple edit cures the original, so it keeps [cluster] and its writes. To "
           "remove more, name a cure with --cure\n");
@@ -195,11 +205,12 @@ class Shrinking {
     const Result<std::string> text = read_file(job_.file);
     const auto saved = sim::parse_scenario(text.ok() ? text.value() : "", job_.file);
     if (saved.ok()) {
-      small = saved.value();
+      small = sim::drawn(saved.value(), saved.value().seed);
       const std::string explained = explain_turns(text.value(), small);
       if (explained != text.value() && !write_file(job_.file, explained)) return kExitBadInput;
     }
-    const auto twice = run_all({small, small}, job_.processes, always, run_explained);
+    const auto twice =
+        run_all({small, small}, {.processes = job_.processes}, always, run_explained);
     fmt::print("after:  {}{}{} (of {} smaller ones tried, in {:.1f} s)\n", size_of(small),
                twice.empty() ? "" : deliveries_of(twice[0]), listed_turns_of(small), shrunk.tried,
                progress_.seconds());
@@ -218,6 +229,20 @@ class Shrinking {
   }
 
  private:
+  sim::Shrunk shrink_invariant(const sim::Scenario& scenario) {
+    const bool is_handwritten = scenario.source.value && scenario.written_by.empty();
+    // A client's failure must not move into the calls at the end of a run, which cannot be shrunk.
+    sim::Scenario large = scenario;
+    large.at_end.progress = false;
+    if (is_handwritten || original_.witnesses.empty() || !find_({large})) large = scenario;
+    return sim::shrink_scenario(
+        large,
+        {.at = original_.at,
+         .is_time_over = [this] { return is_time_over(); },
+         .is_handwritten = is_handwritten},
+        find_, [this](const sim::Scenario& each) { return list_turns_apart(each, jobs()); });
+  }
+
   Status require(const std::string& option, std::function<bool(const sim::Scenario&)> is_cured) {
     if (!is_cured(job_.scenario) && !is_interrupted()) {
       return invalid(fmt::format("{} does not make {} pass with seed {}, so it is not a cure",
@@ -227,16 +252,28 @@ class Shrinking {
     return {};
   }
 
-  bool is_time_over() const { return is_interrupted() || progress_.seconds() >= job_.seconds; }
+  // The search ends early enough for the runs that confirm and draw its result.
+  bool is_time_over() const {
+    const double closing = kClosingRuns * first_run_seconds_ * static_cast<double>(fewest_events_) /
+                           static_cast<double>(std::max<std::uint64_t>(original_.event, 1));
+    const double limit = job_.seconds - std::min(closing, job_.seconds / 2);
+    return is_interrupted() || (has_limit_ && progress_.seconds() >= limit);
+  }
+
+  JobsOptions jobs() {
+    return {.processes = job_.processes,
+            .on_wait = [this] { show_progress(); },
+            .is_time_over = [this] { return is_time_over(); }};
+  }
 
   std::vector<sim::RunResult> run(const std::vector<sim::Scenario>& scenarios,
                                   const std::function<bool(const sim::RunResult&)>& go_on) {
-    if (is_time_over() || scenarios.empty()) return {};
-    const auto take = [&](const sim::RunResult& result) {
+    return run_all(scenarios, jobs(), [&](const sim::RunResult& result) {
       ++runs_;
-      return go_on(result) && !is_time_over();
-    };
-    return run_all(scenarios, job_.processes, take, sim::run_scenario, [this] { show_progress(); });
+      if (sim::is_same_violation(result, original_))
+        fewest_events_ = std::min(fewest_events_, result.event);
+      return go_on(result);
+    });
   }
 
   void show_progress() {
@@ -250,14 +287,20 @@ class Shrinking {
   const ShrinkJob& job_;
   const sim::RunResult original_;
   sim::SameFailure same_;
-  ProgressTimer progress_{kSecondsBetweenLines};
+  const sim::FindFailed find_ = [this](const auto& all) { return same_.find(all); };
+  ProgressTimer progress_;
+  const double first_run_seconds_ = progress_.seconds();
+  std::uint64_t fewest_events_ = original_.event;  // of any run with the original's violation
+  bool has_limit_ = false;
+  bool was_cut_short_ = false;
   std::uint64_t runs_ = 0;
 };
 
 }  // namespace
 
 int shrink_and_write(const ShrinkJob& job) {
-  const std::vector<sim::RunResult> first = run_all({job.scenario}, 1, always, run_explained);
+  const ProgressTimer progress(kSecondsBetweenLines);
+  const std::vector<sim::RunResult> first = run_all({job.scenario}, {}, always, run_first);
   if (first.empty()) {
     refuse_input(job.name + ": the first run did not end, so there is nothing to save");
     return is_interrupted() ? interrupted_status() : kExitBadInput;
@@ -270,7 +313,7 @@ int shrink_and_write(const ShrinkJob& job) {
     return refuse_input(fmt::format("{} with seed {} passes: there is nothing to shrink", job.name,
                                     job.scenario.seed));
   }
-  Shrinking shrinking(job, first.front());
+  Shrinking shrinking(job, first.front(), progress);
   if (const Status cures = shrinking.require_cures(); !cures.ok())
     return refuse_input(cures.error().message);
   return shrinking.write_and_report(shrinking.shrink());

@@ -235,10 +235,12 @@ void Replication::end_requests() {
 void Replication::decide(Instant now) {
   raft_.tick(now);
   upgrade_.run_turn(now);
-  // Profiles are published even if the disk budget has no room for puts, so that a member with a
-  // larger disk can still join.
-  if (wal_.has_room(storage::Wal::Use::kClientWrite, 0)) members_.publish_profiles(now);
-  if (!disk_health_.is_disk_full()) members_.promote_learners();
+  // These go on even if the disk budget has no room for puts, so that a member with a larger disk
+  // can still join and become a voter.
+  if (wal_.has_room(storage::Wal::Use::kClientWrite, 0)) {
+    members_.publish_profiles(now);
+    members_.promote_learners();
+  }
   members_.begin_confirmed_change(now);
   if (waiters_.has(Pending::kTransfer)) follow_transfer();
   disk_health_.run_turn(now);

@@ -11,7 +11,7 @@
 namespace vesper::sim {
 
 std::optional<RuleProblem> OnLinks::check_ends() const {
-  if (from != to || from.size() != 1) return std::nullopt;
+  if (from != to || from.size() != 1 || is_random_word(from[0].name)) return std::nullopt;
   if (!from[0].is_one() && from[0].kind != Selector::Kind::kRest) return std::nullopt;
   return RuleProblem{"to", "must not be the same as \"from\""};
 }
@@ -53,13 +53,22 @@ bool has_sides(const Partition& partition) {
          partition.shapes.front() == PartitionShape::kMinority;
 }
 
+bool is_voter(const Stage& stage, NodeId node) {
+  return stage.world.members().is_voter(node);
+}
+
 // Requires: has_sides.
 std::optional<Sides> sides_of(const Partition& partition, const Stage& stage) {
   if (!partition.groups.empty()) return sides_of(partition.groups, stage);
   auto sides = sides_of({partition.nodes, {{.kind = Selector::Kind::kRest}}}, stage);
   if (!sides || partition.shapes != std::vector{PartitionShape::kMinority}) return sides;
-  const std::size_t minority = std::max<std::size_t>((stage.all().size() - 1) / 2, 1);
-  for (; sides->front().size() > minority; sides->front().pop_back())
+  const auto count_voters = [&](const std::vector<NodeId>& nodes) {
+    return std::ranges::count_if(nodes, [&](NodeId each) { return is_voter(stage, each); });
+  };
+  const std::ptrdiff_t voters = std::ranges::count_if(
+      stage.world.members().members(), [&](const auto& each) { return is_voter(stage, each.id); });
+  const std::ptrdiff_t minority = std::max<std::ptrdiff_t>((voters - 1) / 2, 1);
+  for (; count_voters(sides->front()) > minority; sides->front().pop_back())
     sides->back().push_back(sides->front().back());
   return sides;
 }
@@ -101,7 +110,7 @@ std::optional<RuleProblem> Partition::check() const {
       if (selector.kind == Selector::Kind::kAll) {
         return RuleProblem{"groups", "\"all\" leaves no node for another group"};
       }
-      if (!named.insert(name).second) {
+      if (!named.insert(name).second && !is_random_word(name)) {
         return RuleProblem{"groups", fmt::format("\"{}\" is listed twice", name)};
       }
     }
@@ -110,10 +119,13 @@ std::optional<RuleProblem> Partition::check() const {
 }
 
 std::optional<std::vector<LinkEnds>> Partition::lost_links(const Stage& stage) const {
-  const std::optional<Sides> sides =
-      has_sides(*this) ? sides_of(*this, stage)
-                       : sides_of({nodes, {{.kind = Selector::Kind::kRest}}}, stage);
+  std::optional<Sides> sides = has_sides(*this)
+                                   ? sides_of(*this, stage)
+                                   : sides_of({nodes, {{.kind = Selector::Kind::kRest}}}, stage);
   if (!sides) return std::nullopt;
+  // A bridge or a ring consists of the listed nodes and the voters. Others keep their links.
+  if (!has_sides(*this) && shapes.front() != PartitionShape::kOneWay)
+    std::erase_if(sides->back(), [&](NodeId each) { return !is_voter(stage, each); });
   std::vector<NodeId> order;
   std::vector<std::size_t> side_of;  // by place in `order`
   for (std::size_t side = 0; side < sides->size(); ++side) {
@@ -122,7 +134,7 @@ std::optional<std::vector<LinkEnds>> Partition::lost_links(const Stage& stage) c
   }
   // A node that no group lists is alone.
   for (const NodeId node : stage.all()) {
-    if (raft::has(order, node)) continue;
+    if (raft::has(order, node) || !has_sides(*this)) continue;
     side_of.push_back(sides->size() + order.size());
     order.push_back(node);
   }

@@ -224,6 +224,14 @@ const OnNodes* nodes_of(const Action& action) {
       action);
 }
 
+void set_nodes(Action& action, const std::vector<Selector>& nodes) {
+  std::visit(
+      [&]<class Each>(Each& each) {
+        if constexpr (std::derived_from<Each, OnNodes>) each.nodes = nodes;
+      },
+      action);
+}
+
 bool decides_on_messages(const Action& action) {
   return std::visit([]<class Each>(const Each&) { return kDecides<Each>; }, action);
 }

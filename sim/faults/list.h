@@ -76,6 +76,8 @@ std::optional<Action> find_client_action(std::string_view name);
 
 // The nodes that the action works on; nullptr: it does not work on nodes.
 const OnNodes* nodes_of(const Action& action);
+// Sets the key `node`, if the action has a list of nodes there.
+void set_nodes(Action& action, const std::vector<Selector>& nodes);
 bool decides_on_messages(const Action& action);
 // Whether a node may take a turn, and so send messages, while the action runs.
 bool sends_at_once(const Action& action);

@@ -33,6 +33,10 @@ std::vector<NodeId> Stage::all() const {
   return nodes;
 }
 
+bool Stage::is_follower(NodeId node) const {
+  return world.is_up(node) && node != world.leader() && world.members().find(node) != nullptr;
+}
+
 std::optional<std::vector<NodeId>> Stage::find_all(const std::vector<Selector>& selectors) const {
   std::vector<NodeId> found;
   for (const Selector& selector : selectors) {
@@ -42,13 +46,12 @@ std::optional<std::vector<NodeId>> Stage::find_all(const std::vector<Selector>& 
       if (!raft::has(found, *one)) found.push_back(*one);
       continue;
     }
-    const std::optional<NodeId> leader = world.leader();
     for (const NodeId node : all()) {
       const bool up = world.is_up(node);
       const bool takes = selector.kind == Selector::Kind::kAll ||
                          (selector.kind == Selector::Kind::kUp && up) ||
                          (selector.kind == Selector::Kind::kDown && !up) ||
-                         (selector.kind == Selector::Kind::kFollowers && up && node != leader);
+                         (selector.kind == Selector::Kind::kFollowers && is_follower(node));
       if (takes && !raft::has(found, node)) found.push_back(node);
     }
   }
@@ -62,10 +65,9 @@ std::optional<NodeId> Stage::find(const Selector& selector, std::uint64_t in_rou
     case Selector::Kind::kLeader:
       return world.leader();
     case Selector::Kind::kFollower: {
-      const std::optional<NodeId> leader = world.leader();
       std::uint32_t before = selector.number;
       for (std::uint32_t i = 0; i < world.config().all_nodes(); ++i) {
-        if (!world.is_up(NodeId(i)) || NodeId(i) == leader) continue;
+        if (!is_follower(NodeId(i))) continue;
         if (before == 0) return NodeId(i);
         --before;
       }

@@ -81,6 +81,8 @@ struct Stage {
   std::optional<SharedBytes> backup(const std::string& name) const;
   // Every node that was ever started.
   std::vector<NodeId> all() const;
+  // Whether the node is a member that is up and does not lead.
+  bool is_follower(NodeId node) const;
   std::optional<NodeId> find(const Selector& selector) const { return find(selector, round); }
   std::optional<NodeId> find(const Selector& selector, std::uint64_t in_round) const;
   // nullopt: a selector for a single node finds none.

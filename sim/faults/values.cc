@@ -28,6 +28,14 @@ std::optional<Selector::Kind> find_group(std::string_view text) {
   return std::nullopt;
 }
 
+bool is_random_group(std::string_view name) {
+  return name == "minority" || name == "majority";
+}
+
+bool is_random_word(std::string_view name) {
+  return name == "random" || name == "follower[random]" || is_random_group(name);
+}
+
 bool is_name(std::string_view text) {
   if (text.empty() || text.size() > 40 || !is_letter(text[0])) return false;
   const auto fits = [](char c) { return is_letter_or_digit(c) || c == '-' || c == '_'; };

@@ -17,11 +17,11 @@ struct Selector {
   enum class Kind : std::uint8_t {
     kNode,       // "n3"
     kLeader,     // "leader": of the highest term among nodes that are up and not paused
-    kFollower,   // "follower[2]": the third node that is up and not the leader, by id
-    kAll,        // "all"
+    kFollower,   // "follower[2]": the third member that is up and not the leader, by id
+    kAll,        // "all": every machine that has ever started, also if it is no member now
     kUp,         // "up": every node that is up
     kDown,       // "down": every node that is down
-    kFollowers,  // "followers": every node that is up and not the leader
+    kFollowers,  // "followers": every member that is up and not the leader
     kRest,       // "rest": every node that the step does not name otherwise
     kName,       // a name that an earlier step gave with `as`
     kIn,         // "in[snapshot]": the first node in this transient state
@@ -46,6 +46,11 @@ struct Span {
 
 // The kind that a word such as "all" stands for.
 std::optional<Selector::Kind> find_group(std::string_view text);
+// Whether the name is "random", "follower[random]", "minority" or "majority". If a step uses such a
+// word to name a node with `as`, the word means that node in later steps.
+bool is_random_word(std::string_view name);
+// Whether the word stands for several nodes.
+bool is_random_group(std::string_view name);
 std::string format_selector(const Selector& selector);
 bool is_name(std::string_view text);
 inline constexpr std::string_view kNameExpected =

@@ -22,9 +22,9 @@ StepEffects::StepEffects(const Scenario& scenario) : scenario_(scenario) {
   for (const ClientsSpec& group : scenario.clients) rates_.push_back(group.rate.value());
 }
 
-void StepEffects::before(const Stage& stage, const std::vector<NodeId>& nodes) {
+void StepEffects::before(const Stage& stage, const Action& action,
+                         const std::vector<NodeId>& nodes) {
   step_ = stage.step;
-  const Action& action = scenario_.steps[step_].action;
   const auto* full = std::get_if<actions::DiskFull>(&action);
   is_futile_ = full ? keeps_capacities(*full, stage.world, nodes) : is_futile(action, stage, nodes);
   has_changed_ = acts_without_fault(stage, nodes);

@@ -20,7 +20,7 @@ class StepEffects final : public WorldObserver {
   explicit StepEffects(const Scenario& scenario);
 
   // Call these before and after each action. Skip after() if the action cannot run yet.
-  void before(const Stage& stage, const std::vector<NodeId>& nodes);
+  void before(const Stage& stage, const Action& action, const std::vector<NodeId>& nodes);
   void after(const Stage& stage);
   // The steps without an effect so far, and when they ran.
   const std::map<std::size_t, Instant>& idle() const { return idle_; }

@@ -110,12 +110,13 @@ std::optional<Expectations::Failed> Expectations::check_all(Instant now, bool is
   return std::nullopt;
 }
 
-Expectations::Failed Expectations::failed(const State& state) const {
+Expectations::Failed Expectations::failed(State& state) const {
   std::string found = state.expect->that.values(script_.in_round(state.round));
   if (state.round != 0 && (must_happen(*state.expect) || depends_on_round(state.expect->that))) {
     found += fmt::format("; this {} was at {}", state.expect->after,
                          format_duration(state.since - Instant()));
   }
+  state.failure = found;
   return {in_words(*state.expect), found, state.expect->line};
 }
 
@@ -145,7 +146,10 @@ bool Expectations::look(State& state, Instant now) {
   const Condition::Outcome outcome = expect.that.judge(values);
   if (must_happen(expect)) {
     if (!outcome.holds) return true;
-    if (!state.satisfied) state.found = expect.that.values(values);
+    if (!state.satisfied) {
+      state.found = expect.that.values(values);
+      state.decided_at = now;
+    }
     state.satisfied = true;
     state.closed = state.was_certain = outcome.is_certain;
     return true;
@@ -173,6 +177,7 @@ std::optional<Expectations::Failed> Expectations::check_one(State& state, Instan
   const bool is_late = must_happen(expect) && now > deadline_of(state);
   if (!is_end && !is_late && !state.has_ended) return std::nullopt;
   state.closed = true;
+  if (!state.satisfied) state.decided_at = now;
   // What triggers the `until` step may break it too.
   if (state.has_ended && state.broken_at == now) state.broken_at.reset();
   if (!must_happen(expect) || state.satisfied) return std::nullopt;
@@ -205,6 +210,26 @@ std::optional<Remark> Expectations::remark_on(const State& state) const {
   }
   if (state.was_certain) return std::nullopt;
   return remark(Remark::kUndefined, "never had all its values defined at once");
+}
+
+std::vector<ExpectationMoment> Expectations::moments(Instant end) const {
+  using enum ExpectationMoment::Outcome;
+  std::vector<ExpectationMoment> all;
+  const auto add = [&](const State& state) {
+    ExpectationMoment::Outcome outcome = state.satisfied ? kMet : kUndecided;
+    if (!must_happen(*state.expect) && state.examined) outcome = kHeld;
+    if (state.failure) outcome = kFailed;
+    all.push_back({.outcome = outcome,
+                   .since = state.since,
+                   .at = state.decided_at.value_or(end),
+                   .line = state.expect->line.value,
+                   .text = in_words(*state.expect),
+                   .found = state.failure.value_or(outcome == kMet ? state.found : "")});
+  };
+  std::ranges::for_each(closed_, add);
+  std::ranges::for_each(open_, add);
+  std::ranges::stable_sort(all, {}, &ExpectationMoment::at);
+  return all;
 }
 
 // Each expectation gets at most one remark, however many rounds it has.

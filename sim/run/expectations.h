@@ -9,6 +9,7 @@
 
 #include "sim/run/remark.h"
 #include "sim/run/script.h"
+#include "sim/run/story.h"
 #include "sim/scenario/scenario.h"
 
 namespace vesper::sim {
@@ -37,6 +38,8 @@ class Expectations {
   std::optional<Instant> missing_until(Instant patience) const;
   // On those that passed by accident. Requires: check_end has found no failure.
   std::vector<Remark> remarks() const;
+  // The outcome of each application, for a run that has ended at `end`.
+  std::vector<ExpectationMoment> moments(Instant end) const;
 
  private:
   // One application of an expectation.
@@ -51,8 +54,10 @@ class Expectations {
     bool examined = false;      // kAlways, kNever: was evaluated while it applied
     bool was_certain = false;   // at one of those moments
     Condition::Comparisons undefined = ~Condition::Comparisons();  // at all of them
-    std::string found;                 // Condition::values, for the remark
-    std::optional<Instant> broken_at;  // kAlways, kNever: the first time
+    std::string found;                   // Condition::values, for the remark
+    std::optional<Instant> broken_at;    // kAlways, kNever: the first time
+    std::optional<Instant> decided_at;   // when it was first satisfied, or else closed
+    std::optional<std::string> failure;  // Condition::values
   };
 
   // Begins and ends the applications for the steps that have run since the last call.
@@ -63,7 +68,7 @@ class Expectations {
   std::optional<Failed> check_one(State& state, Instant now, bool is_end);
   // Evaluates it if it applies now. Returns false if that breaks an `always` or a `never`.
   bool look(State& state, Instant now);
-  Failed failed(const State& state) const;
+  Failed failed(State& state) const;
   Instant deadline_of(const State& state) const;
   std::optional<Remark> remark_on(const State& state) const;
   // Whether the seed or `keep_quorum` decides if the step of its `after` happens at all.

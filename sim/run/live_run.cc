@@ -89,7 +89,7 @@ class LiveRun final : public Run, private OpenScenario {
 }  // namespace
 
 RunResult run_live_scenario(const Scenario& scenario, const RunOptions& options) {
-  Scenario chosen = drawn(scenario, options.seed);
+  Scenario chosen = drawn(scenario, options.seed, ScenarioUse::kServe);
   // Running actions hold references to their steps, so the vector must never reallocate. The factor
   // 2 leaves room for an added `calm` step after each step of the file.
   chosen.steps.reserve(2 * chosen.steps.size() + OpenScenario::kAddedStepsMax);

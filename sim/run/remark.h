@@ -13,8 +13,12 @@ struct Remark {
   static constexpr const char* kSameInstant = "same instant";
   // The program under `vesper-sim serve` ended before the deadline of an expectation.
   static constexpr const char* kUndecided = "undecided";
-  // Unlike the other kinds, this kind refers to no line, and does not fail a strict run.
+  // This kind refers to no line.
   static constexpr const char* kSlowService = "slow service";
+  // Some of the optional rounds of a repeated step changed nothing.
+  static constexpr const char* kIdleRounds = "idle rounds";
+
+  bool fails_strict_run() const { return kind != kSlowService && kind != kIdleRounds; }
 
   std::string kind;  // one of the above
   std::uint32_t line = 0;

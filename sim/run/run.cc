@@ -36,7 +36,8 @@ Run::Run(const Scenario& scenario, Checks& checks, const RunOptions& options)
       script_(scenario_, world_, crowd_, named_, &checks_.calls().model(), this),
       expectations_(scenario_, script_),
       events_most_(options.events_most),
-      is_strict_(options.strict) {
+      is_strict_(options.strict),
+      tells_story_(options.tells_story) {
   result_.seed = scenario_.seed;
   world_.dismiss_at_disaster(checks_.of_one_history());
   marker_.watch(world_);
@@ -55,6 +56,7 @@ RunResult Run::run() {
   complete_remarks();
   if (is_strict_ && !result_.remarks.empty())
     fail(kStrict, result_.remarks.front().text, {}, {result_.remarks.front().line});
+  if (!failed()) remark_on_idle_rounds();
   result_.passed = !failed();
   if (result_.passed) {
     result_.at = world_.now();
@@ -68,7 +70,35 @@ RunResult Run::run() {
   for (const auto& [step, how] : requests_.failures())
     result_.failed_requests.push_back(describe_failure(scenario_.steps[step], how));
   result_.hash = world_.hash();
+  if (tells_story_) {
+    result_.story = story();
+    result_.steps_to_come = script_.steps_to_come();
+  }
   return result_;
+}
+
+bool Run::has_effect(std::size_t step) const {
+  if (decides_on_messages(scenario_.steps[step].action)) return script_.has_decided(step);
+  return !effects_.idle().contains(step) && !script_.skipped().contains(step);
+}
+
+Story Run::story() const {
+  Story story{.expectations = expectations_.moments(result_.at)};
+  for (const std::size_t place : script_.history()) {
+    const Step& step = scenario_.steps[place];
+    const auto* named = std::get_if<actions::ByClient>(&step.action);
+    const auto targets = targets_.find(place);
+    story.steps.push_back(
+        {.at = script_.ran_at(place).value(),
+         .line = step.line.value,
+         .name = step.name,
+         .action = std::string(word_of(step.action).name),
+         .client = named == nullptr ? "" : named->client,
+         .nodes = targets == targets_.end() ? std::vector<NodeId>() : targets->second,
+         .round = step.round,
+         .has_effect = has_effect(place)});
+  }
+  return story;
 }
 
 void Run::play(const std::function<bool()>& is_enough) {
@@ -109,9 +139,10 @@ std::optional<Instant> Run::extended(Instant end) {
   return std::min(needed, end + kExtension);
 }
 
-void Run::before_step(const Stage& stage, const std::vector<NodeId>& nodes) {
+void Run::before_step(const Stage& stage, const Action& action, const std::vector<NodeId>& nodes) {
   expectations_.glance(world_.now());
-  effects_.before(stage, nodes);
+  effects_.before(stage, action, nodes);
+  if (tells_story_) targets_[stage.step] = nodes;
   const Condition& when = scenario_.steps[stage.step].when;
   const Script::InRound values = script_.in_round(stage.round);
   undefined_trigger_ = when.judge(values).is_certain ? "" : when.values(values);
@@ -175,6 +206,35 @@ void Run::remark_on_skipped_steps() {
   }
   for (const std::uint32_t line : lines)
     result_.remarks.push_back({Remark::kNoEffect, line, "keep_quorum has skipped every fault"});
+}
+
+// Without `times`, the rounds after the first are optional, so they get no remarks of their own. A
+// random fault often meets a node that is already down, and that must not fail a strict run.
+void Run::remark_on_idle_rounds() {
+  struct Rounds {
+    const Step* required = nullptr;
+    std::uint64_t due = 0;
+    std::uint64_t idle = 0;
+  };
+  std::map<std::uint32_t, Rounds> of_lines;
+  for (std::size_t place = 0; place < scenario_.steps.size(); ++place) {
+    const Step& step = scenario_.steps[place];
+    if (step.round == 0 || step.line.value == 0) continue;
+    if (!script_.ran_at(place) && !script_.is_overdue(place)) continue;
+    Rounds& rounds = of_lines[step.line.value];
+    if (!step.optional) rounds.required = &step;
+    ++rounds.due;
+    if (!script_.ran_at(place) || !has_effect(place)) ++rounds.idle;
+  }
+  for (const auto& [line, rounds] : of_lines) {
+    if (rounds.required == nullptr || rounds.idle == 0 || rounds.due == 1) continue;
+    if (rounds.idle == rounds.due && std::ranges::count(result_.remarks, line, &Remark::line) != 0)
+      continue;
+    result_.remarks.push_back(
+        {Remark::kIdleRounds, line,
+         fmt::format("the step {} changed nothing in {} of {} rounds",
+                     describe_step(*rounds.required), rounds.idle, rounds.due)});
+  }
 }
 
 Observers Run::all_observers(const RunOptions& options) {

@@ -62,7 +62,8 @@ class Run : private StepWatcher {
   RunResult result_;
 
  private:
-  void before_step(const Stage& stage, const std::vector<NodeId>& nodes) override;
+  void before_step(const Stage& stage, const Action& action,
+                   const std::vector<NodeId>& nodes) override;
   void after_step(const Stage& stage) override;
   Observers all_observers(const RunOptions& options);
   std::optional<Instant> extended(Instant end);
@@ -74,13 +75,19 @@ class Run : private StepWatcher {
   void remark(const char* kind, std::size_t place, Instant at, std::string_view what);
   void complete_remarks();
   void remark_on_skipped_steps();
+  void remark_on_idle_rounds();
+  // Whether a step that has happened has changed anything.
+  bool has_effect(std::size_t step) const;
+  Story story() const;
   bool is_cut() const { return world_.counts().events >= events_most_; }
   bool ends_early() const { return driver_ && driver_->is_done(); }
 
   const std::uint64_t events_most_;
   const bool is_strict_;
-  bool has_late_step_ = false;  // one is due after the scenario's duration
-  Instant aftermath_;           // the run lasts until then because of such a step
+  const bool tells_story_;
+  std::map<std::size_t, std::vector<NodeId>> targets_;  // by step, for the story
+  bool has_late_step_ = false;                          // one is due after the scenario's duration
+  Instant aftermath_;  // the run lasts until then because of such a step
   Instant paced_at_;
   std::uint64_t paced_events_ = 0;
   std::string undefined_trigger_;  // the values in the `when` of the current step; empty: certain

@@ -11,6 +11,7 @@
 #include "sim/check/violation.h"
 #include "sim/run/driver.h"
 #include "sim/run/remark.h"
+#include "sim/run/story.h"
 #include "sim/scenario/scenario.h"
 #include "sim/world/marks.h"
 #include "sim/world/world.h"
@@ -29,6 +30,8 @@ struct RunOptions {
   bool strict = false;
   // The observers of a rehearsal (see run_scenario) or of a control run, such as a watchdog.
   Observers of_rehearsal;
+  // Whether to fill RunResult::story and RunResult::steps_to_come.
+  bool tells_story = false;
 };
 
 struct RunResult {
@@ -58,6 +61,9 @@ struct RunResult {
   std::vector<std::string> failed_requests;
   // The state of the cluster at the violation, as lines "TOPIC: text" that each end in a newline.
   std::string explanation;
+  Story story;
+  // The places of the steps that had neither begun nor were waiting when the run ended.
+  std::vector<std::uint64_t> steps_to_come;
 };
 
 // The same scenario and seed give the same result on every machine, including the hash.

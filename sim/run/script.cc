@@ -9,6 +9,7 @@
 #include "sim/faults/quorum_guard.h"
 #include "sim/faults/verbs/scripted.h"
 #include "sim/run/named_keys.h"
+#include "sim/scenario/random/node_words.h"
 #include "sim/scenario/text.h"
 
 namespace vesper::sim {
@@ -66,8 +67,10 @@ Script::Script(const Scenario& scenario, World& world, Crowd& crowd, ScriptedCli
       pasts_.push_back({std::move(value), {}});
   }
   for (const Step& step : scenario.steps) {
+    const OnNodes* const on = nodes_of(step.action);
+    if (on != nullptr && is_random_word(on->as)) redefined_.emplace(on->as, place_of(step));
     if (step.round == 0) continue;
-    if (const OnNodes* on = nodes_of(step.action)) stage_.names[on->as].reserve(step.round);
+    if (on != nullptr) stage_.names[on->as].reserve(step.round);
     for (Past& past : pasts_) {
       if (past.value.at == step.name) past.then.reserve(step.round);
     }
@@ -172,7 +175,7 @@ void Script::run_steps() {
   const auto can_rest = [this](std::size_t step) { return waits_for_roles(scenario_.steps[step]); };
   const bool is_settled = awaited_.empty() && !stage_.has_sought_state &&
                           std::all_of(polled_.begin(), polled_.end(), can_rest);
-  settled_roles_ = is_settled ? std::optional(world_.roles_version()) : std::nullopt;
+  settled_roles_ = is_settled ? std::optional(roles_version()) : std::nullopt;
   if (rules_.empty()) return;
   std::erase_if(rules_, [](const Rule& r) { return r.spent; });
   aim_rules();
@@ -273,6 +276,30 @@ bool Script::is_awaited(const Step& step) const {
   return std::find(awaited_.begin(), awaited_.end(), place_of(step)) != awaited_.end();
 }
 
+bool Script::is_overdue(std::size_t step) const {
+  return scenario_.steps[step].trigger != Trigger::kWhen && std::ranges::count(polled_, step) != 0;
+}
+
+std::vector<std::uint64_t> Script::steps_to_come() const {
+  std::set<std::size_t> waiting(polled_.begin(), polled_.end());
+  waiting.insert(awaited_.begin(), awaited_.end());
+  for (const Rule& rule : rules_) waiting.insert(rule.step);
+  for (const Triggered& each : triggered_) waiting.insert(each.step);
+  std::vector<std::uint64_t> later;
+  for (std::size_t step = 0; step < listed_; ++step) {
+    if (!ran_[step] && !waiting.contains(step)) later.push_back(step);
+  }
+  return later;
+}
+
+std::optional<Step> Script::with_present_nodes(const Step& step) const {
+  GivenNames given;
+  for (const auto& [word, place] : redefined_) {
+    if (place < place_of(step)) given.insert(word);
+  }
+  return with_nodes_chosen(step, Roster::of(stage_, step.round), given);
+}
+
 std::string Script::why_not_run(const Step& step) const {
   const std::size_t place = place_of(step);
   if (is_awaited(step)) return "it has no answer at the end of the run";
@@ -299,8 +326,10 @@ std::string Script::why_waiting(const Step& step) const {
   if (step.trigger == Trigger::kWhen && !step.when.holds(in_round(step.round)))
     return fmt::format("it waits for \"{}\", and at the end {}", step.when.text(),
                        step.when.values(in_round(step.round)));
+  const std::optional<Step> chosen = step.order.empty() ? step : with_present_nodes(step);
+  if (!chosen) return "too few members are left for its random words";
   MissingNode missing{stage_, step.round, {}};
-  std::visit([&](auto each) { each.keys(missing); }, step.action);
+  std::visit([&](auto each) { each.keys(missing); }, chosen->action);
   if (!missing.name.empty()) return fmt::format("no node is \"{}\"", missing.name);
   return obstacle_of(step.action, stage_, place_of(step));
 }
@@ -322,7 +351,10 @@ void Script::aim(Rule& rule) const {
     }
     return selectors.empty() ? ~nodes : nodes;
   };
-  const Step& step = scenario_.steps[rule.step];
+  const Step& listed = scenario_.steps[rule.step];
+  const std::optional<Step> chosen =
+      listed.order.empty() ? std::nullopt : with_present_nodes(listed);
+  const Step& step = chosen ? *chosen : listed;
   rule.from = step.disk.node ? matched_by({&*step.disk.node, 1}) : matched_by(step.message.from);
   rule.to = matched_by(step.message.to);
 }
@@ -459,11 +491,18 @@ void Script::remember(const Step& step) {
 }
 
 bool Script::run(const Step& step) {
+  if (step.order.empty()) return run(step, step.action);
+  std::optional<Step> chosen = with_present_nodes(step);
+  if (!chosen) return false;
+  return run(step, chosen_[place_of(step)] = std::move(chosen->action));
+}
+
+bool Script::run(const Step& step, const Action& action) {
   stage_.round = step.round;
   remember(step);
-  if (std::holds_alternative<actions::Calm>(step.action)) give_up_optional();
+  if (std::holds_alternative<actions::Calm>(action)) give_up_optional();
   std::vector<NodeId> nodes;
-  if (const OnNodes* on = nodes_of(step.action)) {
+  if (const OnNodes* on = nodes_of(action)) {
     auto found = stage_.find_all(on->nodes);
     if (!found) return false;
     nodes = std::move(*found);
@@ -472,8 +511,8 @@ bool Script::run(const Step& step) {
     remember(step);
   }
   const bool has_struck = is_mid_turn(step) || step.trigger == Trigger::kOnDisk;
-  if (step.keep_quorum && !has_struck && is_fault(step.action) &&
-      !leaves_quorum(world_, harm_of(step.action, stage_, nodes))) {
+  if (step.keep_quorum && !has_struck && is_fault(action) &&
+      !leaves_quorum(world_, harm_of(action, stage_, nodes))) {
     skipped_.insert(place_of(step));
     return true;
   }
@@ -482,9 +521,9 @@ bool Script::run(const Step& step) {
   stage_.step_name = step.name;
   stage_.until = step.lasts ? std::optional(world_.now() + step.lasts->value()) : std::nullopt;
   stage_.is_idle = false;
-  if (watcher_ != nullptr) watcher_->before_step(stage_, nodes);
+  if (watcher_ != nullptr) watcher_->before_step(stage_, action, nodes);
   arm_early(stage_.step + 1);
-  if (!carry_out(step.action, stage_, nodes)) {
+  if (!carry_out(action, stage_, nodes)) {
     take_rule(stage_.step + 1);
     return false;
   }

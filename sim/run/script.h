@@ -24,7 +24,8 @@ class StepWatcher {
  public:
   virtual ~StepWatcher() = default;
   // Before each try of the action of `stage.step`, and after the one that succeeds.
-  virtual void before_step(const Stage& stage, const std::vector<NodeId>& nodes) = 0;
+  virtual void before_step(const Stage& stage, const Action& action,
+                           const std::vector<NodeId>& nodes) = 0;
   virtual void after_step(const Stage& stage) = 0;
 };
 
@@ -52,8 +53,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   // Runs all steps that are due by time, condition, message or disk operation. Call it after every
   // event and after each advance to next_at().
   void run_due(Instant now) {
-    if (settled_roles_ != world_.roles_version() || next_at() <= now || !triggered_.empty())
-      run_steps();
+    if (settled_roles_ != roles_version() || next_at() <= now || !triggered_.empty()) run_steps();
   }
 
   // No more steps will run, but the world goes on. Removes the rules that would stop a node in the
@@ -72,6 +72,10 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   void drop_optional_times();
   // The first step that is not optional and has not run; nullptr if there is none.
   const Step* first_not_run() const;
+  // Whether the step is due, but waits for a node or for the cluster's state.
+  bool is_overdue(std::size_t step) const;
+  // The steps that have not begun, and are not waiting for a trigger other than a time.
+  std::vector<std::uint64_t> steps_to_come() const;
   // What such a step waits for, with the present values.
   std::string why_not_run(const Step& step) const;
   // Whether it has begun, and waits for its client or its node.
@@ -133,6 +137,10 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   std::size_t place_of(const Step& step) const {
     return static_cast<std::size_t>(&step - scenario_.steps.data());
   }
+  // Changes whenever a word such as "leader" or "follower[0]" may mean another node.
+  std::uint64_t roles_version() const { return world_.roles_version() + world_.members_version(); }
+  // The step with its random words replaced by nodes of this moment; nullopt if a node is lacking.
+  std::optional<Step> with_present_nodes(const Step& step) const;
   std::string why_waiting(const Step& step) const;
   void arm(std::size_t step);
   void arm_early(std::size_t step);
@@ -143,6 +151,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   void remember(const Step& step);
   // Returns false if the step cannot run yet.
   bool run(const Step& step);
+  bool run(const Step& step, const Action& action);
   // Whether `keep_quorum` forbids the step to strike this frame's link or sender.
   bool must_spare(const Step& step, const node::Frame& frame) const;
   void give_up_optional();
@@ -151,7 +160,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   }
   bool yields_to_calm(std::size_t step) const;
   bool has_disturbing_rule() const override;
-  // Whether only a change of World::roles_version can let this polled step run.
+  // Whether only a change of roles_version() can let this polled step run.
   bool waits_for_roles(const Step& step) const;
   void run_steps();
   void run_triggered();
@@ -170,6 +179,10 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   Stage stage_;
   std::vector<std::optional<Instant>> ran_;  // by step
   std::vector<std::size_t> history_;
+  // By step: its action with the nodes of its random words. The end of a fault refers to it.
+  std::map<std::size_t, Action> chosen_;
+  // For each random word that a step redefines with `as`: the first such step.
+  std::map<std::string, std::size_t> redefined_;
   std::set<std::size_t> skipped_;
   Instant changed_at_;  // by the last step or the last end of a fault
   std::set<std::size_t> deciders_;
@@ -184,7 +197,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   };
   std::vector<Triggered> triggered_;  // by a message or disk operation in this event
   std::vector<Rule> rules_;
-  // No waiting step or rule needs another look while World::roles_version is this.
+  // No waiting step or rule needs another look while roles_version() is this.
   std::optional<std::uint64_t> settled_roles_;
   bool gives_up_optional_ = false;  // a calm has just run
   // The values at earlier steps that conditions use.

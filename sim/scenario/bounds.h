@@ -15,15 +15,15 @@
 
 namespace vesper::sim::bounds {
 
-// The whole file is read at once, and the TOML library needs time and stack to parse it.
-inline constexpr std::size_t kTextBytes = 1024 * 1024;
+// The whole file is read at once, and the TOML library needs time and memory to parse it.
+inline constexpr std::size_t kTextBytes = 64 * 1024 * 1024;
 // Parts of one key (a.b.c has three). The library descends one table for each part, by recursion.
 inline constexpr std::size_t kKeyParts = 16;
 // Entries in a node's preset log. They are written as one group, which must fit in any segment.
 inline constexpr std::size_t kPresetEntries = 100;
 // Clients of all groups together. Each one needs memory, and an event for each of its turns.
 inline constexpr std::uint64_t kClients = 10'000;
-// The steps of all rounds of repeated steps and of [nemesis]. Written out, they still fit a file.
+// The expected number of steps in all rounds of repeated steps and of [nemesis].
 inline constexpr std::uint64_t kUnrolledSteps = 6'000;
 // For that limit, an episode of [nemesis] counts as this many steps, which is about the average.
 inline constexpr std::uint64_t kEpisodeSteps = 6;

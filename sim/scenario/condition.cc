@@ -221,10 +221,32 @@ class ConditionParser {
   Value value(bool roles) {
     Value result = known(roles);
     if (result.kind == Value::Kind::kNumber || !take("at")) return result;
-    if (token_.empty() || !is_word_char(token_[0])) fail("the name of a step");
-    result.at = token_;
-    advance();
+    result.at = token_ == "'" || token_ == "\"" ? quoted_name() : bare_name();
     return result;
+  }
+
+  std::string quoted_name() {
+    const std::size_t end = std::min(text_.find(token_, at_), text_.size());
+    const std::string name(text_.substr(at_, end - at_));
+    at_ = end;
+    advance();
+    if (name.empty()) fail("the name of a step");
+    if (token_.empty()) fail("a closing quote");
+    advance();
+    return name;
+  }
+
+  // One word or several, up to the next word that can follow a value.
+  std::string bare_name() {
+    const auto is_word = [&] { return !token_.empty() && is_word_char(token_[0]); };
+    if (!is_word()) fail("the name of a step");
+    const std::size_t begin = token_at_;
+    do {
+      advance();
+    } while (is_word() && token_ != "and" && token_ != "or" && token_ != "exists");
+    if (!token_.empty() && !is_word() && token_.find_first_of("=!<>+)") != 0)
+      fail("quotes around a step's name that has other signs than - and _");
+    return std::string(trim_blanks(text_.substr(begin, token_at_ - begin)));
   }
 
   Value known(bool roles) {

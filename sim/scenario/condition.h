@@ -7,6 +7,7 @@
 //   sum        = value { "+" value }
 //   compare    = "==" | "!=" | "<=" | ">=" | "<" | ">"
 //   value      = number | role | known [ "at" step ]
+//   step       = word { word } | a name in single or double quotes
 //   known      = counter | node "." field | field "(" node ")" | node | stored "(" key ")"
 //   stored     = "value" (if it is a whole number) | "version" | "created" | "modified"
 //                | "count" (of the keys with this prefix)

@@ -11,7 +11,7 @@
 #include "sim/scenario/call_fault_reader.h"
 #include "sim/scenario/disaster_rules.h"
 #include "sim/scenario/fields.h"
-#include "sim/scenario/random/repetition.h"
+#include "sim/scenario/random/node_words.h"
 #include "sim/scenario/random_reader.h"
 #include "sim/scenario/reader.h"
 #include "sim/scenario/rules.h"
@@ -68,7 +68,8 @@ class Parser {
  private:
   void warn_of_unused_keys(const toml::table& root) {
     for (const UnusedKey& each : unused_keys(scenario_, use_)) {
-      const toml::node* const node = root.at_path(each.table)[each.key].node();
+      const toml::node* const node =
+          each.table.empty() ? root.get(each.key) : root.at_path(each.table)[each.key].node();
       if (node == nullptr || node->value_exact<bool>() == false) continue;
       scenario_.warnings.value.push_back(problems_.located(
           node->source(), fmt::format("warning: \"{}\" has no effect {}", each.key, each.why)));
@@ -330,8 +331,8 @@ class Parser {
   // The keys of one action.
   class ActionKeys {
    public:
-    ActionKeys(Parser& parser, TableReader& reader, std::string_view action)
-        : parser_(parser), reader_(reader), action_(action) {}
+    ActionKeys(Parser& parser, TableReader& reader, std::string_view action, Step& step)
+        : parser_(parser), reader_(reader), action_(action), step_(step) {}
 
     void needs(std::string_view key, auto& member) {
       if (!reader_.has(key)) reader_.problem(fmt::format("{} needs the key \"{}\"", action_, key));
@@ -340,6 +341,23 @@ class Parser {
     void may(std::string_view key, auto& member) {
       reader_.field(key, member);
       check(key, member);
+    }
+    // A list of lists in `node` is a choice, as a list in `do` is.
+    void may(std::string_view key, std::vector<Selector>& nodes) {
+      const toml::node* const value = reader_.take(key);
+      const toml::array* const lists = value == nullptr ? nullptr : value->as_array();
+      const auto is_list = [](const toml::node& item) { return item.is_array(); };
+      if (key != "node" || lists == nullptr ||
+          std::none_of(lists->begin(), lists->end(), is_list)) {
+        if (value != nullptr) reader_.read(*value, key, nodes);
+        return check(key, nodes);
+      }
+      step_.node_choices.clear();
+      for (const toml::node& list : *lists) {
+        reader_.read(list, key, step_.node_choices.emplace_back());
+        check(key, step_.node_choices.back());
+      }
+      nodes = step_.node_choices.front();
     }
 
    private:
@@ -373,6 +391,7 @@ class Parser {
     Parser& parser_;
     TableReader& reader_;
     std::string_view action_;
+    Step& step_;
     std::string_view end_of_clients_;
   };
 
@@ -389,7 +408,7 @@ class Parser {
     for (const std::string& word : words) {
       std::optional<Action> action = find_step_action(reader, word);
       if (!action) return;
-      ActionKeys keys(*this, reader, word);
+      ActionKeys keys(*this, reader, word, step);
       std::visit([&](auto& each) { each.keys(keys); }, *action);
       actions.push_back(std::move(*action));
     }
@@ -398,14 +417,12 @@ class Parser {
     reader.field("optional", step.optional);
     if (std::ranges::any_of(actions, is_fault)) reader.field("keep_quorum", step.keep_quorum);
     repetitions_.read(reader, step);
+    read_order(reader, step.order);
     reader.finish(fmt::format(" of the action {}", fmt::join(words, " or ")));
     for (const Action& action : actions) {
       step.action = action;
       report(reader, repetitions_.check(step, actions.size()));
-      for (std::uint64_t n = scenario_.cluster.nodes.low; n <= scenario_.cluster.nodes.high; ++n) {
-        if (!has_enough_nodes(step, n, names_))
-          reader.problem(fmt::format("its random words need more than the {} nodes", n));
-      }
+      check_random_words(reader, step);
       report(reader, rules_.check(step));
       report(reader, check_disasters(scenario_, step));
       name_node(reader, step);
@@ -414,6 +431,33 @@ class Parser {
     step.alternatives.assign(actions.begin() + 1, actions.end());
     name_step(reader, "name", step.name, step.round);
     scenario_.steps.push_back(std::move(step));
+  }
+
+  void read_order(TableReader& reader, std::vector<Selector>& order) {
+    reader.field("order", order);
+    for (const Selector& each : order) {
+      if (each.kind != Selector::Kind::kNode)
+        return reader.problem_at("order", "expected nodes by their own names, such as \"n0\"");
+      check_node(reader, "order", each.number);
+    }
+  }
+
+  // The cluster may grow before the step, so it is enough that any possible size fits the words.
+  void check_random_words(TableReader& reader, Step step) {
+    const ClusterSpec& cluster = scenario_.cluster;
+    const auto choices = step.node_choices;
+    for (std::size_t choice = 0; choice < std::max<std::size_t>(choices.size(), 1); ++choice) {
+      if (!choices.empty()) set_nodes(step.action, choices[choice]);
+      for (std::uint64_t nodes = cluster.nodes.low; nodes <= cluster.nodes.high; ++nodes) {
+        std::uint64_t size = nodes;
+        while (size <= nodes + cluster.spares.low && !has_enough_nodes(step, size, names_)) ++size;
+        if (size <= nodes + cluster.spares.low) continue;
+        reader.problem(fmt::format(
+            "its random words need more than the {} nodes. To let the seed choose one of the "
+            "words, put each into a list, as in node = [[\"minority\"], [\"majority\"]]",
+            nodes + cluster.spares.low));
+      }
+    }
   }
 
   void nemesis(const toml::table& table) {
@@ -543,7 +587,10 @@ class Parser {
 
   void check_step_name(TableReader& reader, std::string_view key, const std::string& name) {
     if (step_names_.count(name) != 0) return;
-    reader.problem_at(key, fmt::format("no step has the name \"{}\"", name));
+    std::vector<std::string> known;
+    for (const auto& [each, rounds] : step_names_) known.push_back(each);
+    reader.problem_at(key,
+                      fmt::format("no step has the name \"{}\"{}", name, suggestion(name, known)));
   }
 
   void at_end(const toml::table& table) {

@@ -96,7 +96,7 @@ void RepetitionReader::read(TableReader& reader, Step& step) {
     return reader.problem_at("times", "expected rounds that fit into one day");
   if (repeats.every || repeats.times) {
     step.repeats = repeats;
-    rounds_ = rounds_at_most(step, scenario_.duration);
+    rounds_ = expected_rounds(step, scenario_.duration);
   }
   if (rounds_ != 0 && step.round != 0)
     reader.problem_at("round", "is for steps that are written out, so a repeated step has none");

@@ -32,7 +32,7 @@ class RepetitionReader {
   void count_steps(TableReader& reader, std::uint64_t count);
 
   const Scenario& scenario_;
-  // The maximum number of times that the step which was read last runs; 0 if it is not repeated.
+  // The expected number of times that the step which was read last runs; 0 if it is not repeated.
   std::uint64_t rounds_ = 0;
   std::uint64_t unrolled_steps_ = 0;
 };

@@ -111,8 +111,8 @@ class Rewriter {
     for (const Statement& each : statements) add(each);
     for (const TableText& table : tables_of(original)) {
       const auto is_its_text = [&](const WrittenTable& each) {
-        return each.header.name() == table.header &&
-               (table.line == 0 ? each.meaning.empty() : table.line == each.header.line);
+        return (table.line == 0 ? each.meaning.empty() : table.line == each.header.line) &&
+               each.header.name() == table.header;
       };
       const auto found = std::ranges::find_if(written_, is_its_text);
       if (found != written_.end()) found->meaning.push_back(table);
@@ -188,8 +188,8 @@ class Rewriter {
     WrittenTable* best = nullptr;
     std::ptrdiff_t most = -1;
     for (WrittenTable& each : written_) {
-      if (each.header.name() != table.header) continue;
       if (table.line != 0 ? table.line != each.header.line : each.is_used) continue;
+      if (each.header.name() != table.header) continue;
       const std::ptrdiff_t shared = std::ranges::count_if(table.pairs, [&](const auto& pair) {
         return !each.meaning.empty() && std::ranges::count(each.meaning[0].pairs, pair) != 0;
       });
@@ -289,6 +289,17 @@ std::string rewrite_scenario(const Scenario& changed) {
       Rewriter(*changed.source.value, original.value()).write(tables_of(changed));
   const Result<Scenario> read = parse_scenario(text, "rewritten");
   return read.ok() && read.value() == changed ? text : serialize_scenario(changed);
+}
+
+std::string replayable_text(const Scenario& fixed) {
+  std::string text = rewrite_scenario(fixed);
+  if (!fixed.source.value || parse_scenario(text, "rewritten").ok()) return text;
+  Scenario whole = parse_scenario(*fixed.source.value, "source").value();
+  whole.seed = fixed.seed;
+  whole.description = fixed.description;
+  whole.written_by = fixed.written_by;
+  whole.call_faults = fixed.call_faults;
+  return rewrite_scenario(whole);
 }
 
 std::size_t count_content_lines(std::string_view text) {

@@ -16,6 +16,11 @@ namespace vesper::sim {
 // Ensures: parse_scenario of the text gives an equal scenario.
 std::string rewrite_scenario(const Scenario& changed);
 
+// The text of a file that repeats the run of a drawn scenario. As a rule this is rewrite_scenario.
+// But the fixed steps may be no valid file: they may be too long, or use a name that only another
+// of the seed's choices defines. The text is then the source with this seed.
+std::string replayable_text(const Scenario& fixed);
+
 // The lines of a scenario file that are neither blank nor only a comment.
 std::size_t count_content_lines(std::string_view text);
 

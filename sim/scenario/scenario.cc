@@ -115,7 +115,7 @@ bool has_disaster(const Scenario& scenario) {
                                               &CallFault::kind) > 0);
 }
 
-Scenario drawn(Scenario scenario, std::uint64_t seed) {
+Scenario drawn(Scenario scenario, std::uint64_t seed, ScenarioUse use) {
   scenario.seed = seed;
   draw(seed, "cluster", 0, scenario.cluster);
   // Overlapping ranges could give timeouts that Raft rejects.
@@ -143,15 +143,16 @@ Scenario drawn(Scenario scenario, std::uint64_t seed) {
     draw(seed, "clients", i, scenario.clients[i]);
   }
   if (scenario.service) draw(seed, "service", 0, *scenario.service);
-  unroll_steps(scenario);
-  choose_in_steps(scenario);
+  unroll_steps(scenario, use);
+  const std::vector<std::uint64_t> places = places_for_draws(scenario.steps);
+  choose_in_steps(scenario, places, use);
   for (std::size_t i = 0; i < scenario.steps.size(); ++i) {
-    Drawer drawer(seed, hash64(as_bytes("step"), i));
+    Drawer drawer(seed, hash64(as_bytes("step"), places[i]));
     std::visit([&](auto& action) { action.keys(drawer); }, scenario.steps[i].action);
     drawer.field("for", scenario.steps[i].lasts);
-    Drawer(seed, hash64(as_bytes("step.time"), i)).field("time", scenario.steps[i].time);
+    Drawer(seed, hash64(as_bytes("step.time"), places[i])).field("time", scenario.steps[i].time);
   }
-  draw_nemesis(scenario);
+  draw_nemesis(scenario, use);
   return scenario;
 }
 

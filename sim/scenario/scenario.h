@@ -132,10 +132,14 @@ struct Step {
   std::optional<Range<Duration>> lasts;
   // The step is skipped if its fault would leave no healthy quorum (quorum_guard.h).
   bool keep_quorum = false;
-  // `drawn` resolves these two: the seed chooses among `action` and its alternatives, and a step
-  // that repeats becomes one step for each round.
+  // `drawn` resolves these three: the seed chooses among `action` and its alternatives, and among
+  // the lists for the key `node`, and a step that repeats becomes one step for each round.
   std::vector<Action> alternatives;
+  std::vector<std::vector<Selector>> node_choices;
   std::optional<Repetition> repeats;
+  // Machines by number. When the step runs, each of its random words takes the first ones that fit
+  // (random/node_words.h). `drawn` fills this list if the nodes cannot be known before the run.
+  std::vector<Selector> order;
   // 0: not a part of a repetition. Steps of different rounds may have the same name, and a step or
   // an expectation sees the names and values of its own round.
   std::uint64_t round = 0;
@@ -265,7 +269,7 @@ bool has_users(const Scenario& scenario);
 // Replaces every range by a number drawn for this seed, and all repeated and random steps by fixed
 // ones. Each draw depends on its place in the file, so adding or removing a range does not change
 // the others. Ensures: the result has this seed.
-Scenario drawn(Scenario scenario, std::uint64_t seed);
+Scenario drawn(Scenario scenario, std::uint64_t seed, ScenarioUse use = ScenarioUse::kRun);
 // The world that the scenario describes. Requires: the scenario is drawn.
 WorldConfig world_config_of(const Scenario& scenario);
 

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/text.h"
 #include "sim/scenario/fields.h"
 #include "sim/scenario/text.h"
 
@@ -14,11 +15,17 @@ namespace vesper::sim {
 
 namespace {
 
+// TOML allows only UTF-8, so other bytes, as in the name of a file, become U+FFFD.
 std::string quoted(std::string_view text) {
   std::string out = "\"";
-  for (const char c : text) {
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const char c = text[at];
     const auto byte = static_cast<unsigned char>(c);
-    if (c == '"' || c == '\\') {
+    if (byte >= 0x80) {
+      const std::size_t length = first_utf8_sequence(text.substr(at)).length;
+      out += length == 0 ? "\\uFFFD" : text.substr(at, length);
+      at += std::max<std::size_t>(length, 1) - 1;
+    } else if (c == '"' || c == '\\') {
       out += '\\';
       out += c;
     } else if (byte < 0x20 || byte == 0x7f) {
@@ -275,8 +282,10 @@ class Writer {
     std::vector<std::string> words;
     for (const Action& action : actions) words.emplace_back(word_of(action).name);
     line("do", words.size() == 1 ? text_of(words[0]) : list_of(words));
+    if (!step.node_choices.empty()) line("node", text_of(step.node_choices));
     for (const Action& action : actions)
       lines(std::visit([](const auto& each) { return pairs_of(each); }, action));
+    if (!step.order.empty()) line("order", list_of(step.order));
     if (step.lasts) line("for", text_of(step.lasts));
     if (step.optional) line("optional", "true");
     if (step.keep_quorum) line("keep_quorum", "true");

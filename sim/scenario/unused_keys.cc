@@ -6,6 +6,22 @@ namespace vesper::sim {
 
 namespace {
 
+constexpr const char* kStopsEarly =
+    "after the default duration, although other lines make the run longer: set \"duration\"";
+
+// Whether the file has not changed `duration`, but names a later time.
+bool outlasts_default_duration(const Scenario& scenario) {
+  const auto is_late = [&](const Step& step) {
+    const Repetition repeats = step.repeats.value_or(Repetition());
+    const auto more_rounds = static_cast<std::int64_t>(repeats.times.value_or(1)) - 1;
+    const Duration last = step.time.low + repeats.every.value_or(Duration()).low * more_rounds;
+    return !step.optional && repeats.until.value_or(last) > scenario.duration;
+  };
+  return scenario.duration == Scenario().duration &&
+         (std::ranges::any_of(scenario.steps, is_late) ||
+          (scenario.nemesis && scenario.nemesis->until > scenario.duration));
+}
+
 class UnusedKeyFinder {
  public:
   explicit UnusedKeyFinder(const Scenario& scenario) : scenario_(scenario) {}
@@ -24,10 +40,18 @@ class UnusedKeyFinder {
     if (scenario_.service && !scenario_.service->has_clients())
       add({"think_time", "fault_every"}, "without random clients, such as writers");
     if (use == ScenarioUse::kRun && !has_users(scenario_)) add({"token_seconds"}, "without users");
+    const bool stops_early = use == ScenarioUse::kRun && outlasts_default_duration(scenario_);
     for (std::size_t i = 0; i < scenario_.steps.size(); ++i) {
       table_ = fmt::format("step[{}]", i);
       in_step(scenario_.steps[i]);
+      const std::optional<Repetition>& repeats = scenario_.steps[i].repeats;
+      if (stops_early && repeats && !repeats->until && !repeats->times) add({"every"}, kStopsEarly);
     }
+    table_.clear();
+    if (stops_early && scenario_.nemesis && !scenario_.nemesis->until)
+      add({"nemesis"}, kStopsEarly);
+    if (use == ScenarioUse::kRun)
+      add({"fault_model"}, "without serve: it limits only the faults that serve plans");
     return std::move(found_);
   }
 

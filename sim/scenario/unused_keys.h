@@ -10,7 +10,7 @@
 namespace vesper::sim {
 
 struct UnusedKey {
-  std::string table;  // as a path: "cluster", "clients[0]"
+  std::string table;  // as a path: "cluster", "clients[0]"; empty: the top level
   std::string key;
   std::string why;  // completes the warning "KEY has no effect ..."
 };

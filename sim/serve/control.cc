@@ -66,7 +66,7 @@ Result<Scenario> Controller::parse(const char* table, const std::string& keys) c
   file.duration = Scenario().duration;
   const Result<Scenario> parsed =
       parse_scenario(fmt::format("{}\n[[{}]]\n{}", serialize_scenario(file), table, keys), "");
-  if (parsed.ok()) return drawn(parsed.value(), file.seed);
+  if (parsed.ok()) return drawn(parsed.value(), file.seed, ScenarioUse::kServe);
   const std::string& located = parsed.error().message;
   return Error{ErrorCode::kInvalid, located.substr(located.find(' ') + 1)};
 }

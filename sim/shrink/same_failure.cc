@@ -13,6 +13,10 @@ constexpr std::uint64_t kSeedsToConfirm = 5;
 // fail with the first kFailingSeedsKept of those seeds.
 constexpr std::size_t kFailingSeedsKept = 4;
 
+bool is_same_line(const RunResult& a, const RunResult& b) {
+  return a.violation == b.violation && a.line == b.line;
+}
+
 }  // namespace
 
 bool is_own_rule(const RunResult& result) {
@@ -26,8 +30,10 @@ bool is_same_violation(const RunResult& a, const RunResult& b) {
   return a.detail == b.detail || !(is_own_rule(a) || a.violation == "crash");
 }
 
-SameFailure::SameFailure(RunResult original, RunScenarios run)
-    : original_(std::move(original)), run_(std::move(run)) {}
+SameFailure::SameFailure(RunResult original, RunScenarios run, std::function<bool()> is_time_over)
+    : original_(std::move(original)),
+      run_(std::move(run)),
+      is_time_over_(std::move(is_time_over)) {}
 
 void SameFailure::require_cure(std::function<bool(const Scenario&)> is_cured) {
   cures_.push_back(std::move(is_cured));
@@ -66,6 +72,7 @@ void SameFailure::learn_controls(const Scenario& failing) {
     if (each.control.is_broad || std::ranges::any_of(again, is_it)) checks_.push_back(each);
   }
   checks_.insert(checks_.end(), again.begin(), again.end());
+  has_learned_ = !is_time_over();
 }
 
 std::vector<std::string> SameFailure::known_cures() const {
@@ -79,7 +86,7 @@ std::vector<std::string> SameFailure::known_cures() const {
 
 std::optional<FailedCandidate> SameFailure::find(const std::vector<Scenario>& candidates) const {
   const auto is_same = [this](const RunResult& result) {
-    return is_same_violation(result, original_) && result.line == original_.line;
+    return is_same_violation(result, original_) && is_same_line(result, original_);
   };
   for (auto next = candidates.begin(); next != candidates.end();) {
     const std::vector<RunResult> results = run_({next, candidates.end()}, std::not_fn(is_same));
@@ -100,7 +107,7 @@ std::optional<Scenario> SameFailure::prepare(const Check& check, const Scenario&
 }
 
 bool SameFailure::is_expected(const Check& check, const RunResult& result) const {
-  return check.passes ? result.passed : result.violation == original_.violation;
+  return check.passes ? result.passed : is_same_line(result, original_);
 }
 
 std::vector<SameFailure::Check> SameFailure::confirmed(const std::vector<Check>& checks,
@@ -108,6 +115,7 @@ std::vector<SameFailure::Check> SameFailure::confirmed(const std::vector<Check>&
   std::vector<Check> tried;
   std::vector<Scenario> runs;
   for (const Check& check : checks) {
+    if (is_time_over()) return {};
     std::optional<Scenario> changed = prepare(check, scenario);
     if (!changed || std::ranges::count(runs, *changed) != 0) continue;
     tried.push_back(check);
@@ -127,7 +135,7 @@ std::vector<std::uint64_t> SameFailure::other_failing_seeds(const Scenario& fail
   const std::vector<RunResult> results = run_(others, [](const RunResult&) { return true; });
   std::vector<std::uint64_t> seeds;
   for (std::size_t i = 0; i < results.size(); ++i) {
-    if (results[i].violation == original_.violation && results[i].detail == original_.detail)
+    if (is_same_line(results[i], original_) && results[i].detail == original_.detail)
       seeds.push_back(others[i].seed);
   }
   return seeds;
@@ -137,6 +145,7 @@ bool SameFailure::passes_checks(const Scenario& candidate) const {
   std::vector<const Check*> checks;
   std::vector<Scenario> runs;
   for (const Check& check : checks_) {
+    if (is_time_over()) return false;
     std::optional<Scenario> changed = prepare(check, candidate);
     // The candidate has just failed, so a control that leaves the candidate unchanged, or cannot be
     // applied, is no cure.

@@ -33,7 +33,12 @@ bool is_same_violation(const RunResult& a, const RunResult& b);
 
 class SameFailure {
  public:
-  SameFailure(RunResult original, RunScenarios run);
+  // Once `is_time_over` is true, no more scenarios are prepared or run. It may be empty.
+  SameFailure(RunResult original, RunScenarios run, std::function<bool()> is_time_over = {});
+
+  bool is_time_over() const { return is_time_over_ && is_time_over_(); }
+  // Whether learn_controls has had the time to try all controls.
+  bool has_learned() const { return has_learned_; }
 
   // Makes find() reject each candidate for which `is_cured` returns false.
   void require_cure(std::function<bool(const Scenario&)> is_cured);
@@ -65,6 +70,8 @@ class SameFailure {
 
   RunResult original_;
   RunScenarios run_;
+  std::function<bool()> is_time_over_;
+  bool has_learned_ = false;
   std::vector<Check> checks_;
   std::vector<std::function<bool(const Scenario&)>> cures_;
 };

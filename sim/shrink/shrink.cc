@@ -56,17 +56,33 @@ class Shrinker {
   }
 
  private:
-  // Adopts the first candidate that fails. Returns false if none does.
-  bool try_all(std::vector<Candidate> candidates) {
-    if (failure_.is_time_over && failure_.is_time_over()) return false;
+  bool has_time() const { return !failure_.is_time_over || !failure_.is_time_over(); }
+
+  // Adopts the first of `count` candidates that fails. Returns false if none does. Each candidate
+  // is a copy of the scenario, so only a few are made at a time.
+  bool try_each(std::size_t count, const std::function<Candidate(std::size_t)>& make) {
+    if (!has_time()) return false;
     const std::size_t lines = failure_.is_handwritten ? lines_of(shrunk_.scenario) : 0;
-    std::erase_if(candidates, [&](const Candidate& each) {
-      return !is_a_file(each.scenario) ||
-             (failure_.is_handwritten && lines_of(each.scenario) > lines);
-    });
-    if (candidates.empty()) return false;
-    if (adopt_first(candidates, 0, 1)) return true;
-    return other_seeds_ > 0 && adopt_first(candidates, 1, other_seeds_);
+    const auto is_worth_a_run = [&](const Scenario& each) {
+      return each != shrunk_.scenario && is_a_file(each) &&
+             (!failure_.is_handwritten || lines_of(each) <= lines);
+    };
+    const auto try_seeds = [&](std::size_t offset, std::size_t seeds) {
+      for (std::size_t next = 0; next < count && has_time();) {
+        std::vector<Candidate> batch;
+        while (next < count && batch.size() < kBatch && has_time()) {
+          if (Candidate each = make(next++); is_worth_a_run(each.scenario))
+            batch.push_back(std::move(each));
+        }
+        if (!batch.empty() && adopt_first(batch, offset, seeds)) return true;
+      }
+      return false;
+    };
+    return try_seeds(0, 1) || (other_seeds_ > 0 && try_seeds(1, other_seeds_));
+  }
+
+  bool try_all(const std::vector<Candidate>& candidates) {
+    return try_each(candidates.size(), [&](std::size_t i) { return candidates[i]; });
   }
 
   // Tries `each` seeds for every candidate, from its own plus `offset` on.
@@ -87,7 +103,7 @@ class Shrinker {
   }
 
   void take_away() {
-    for (int round = 0; round < kRounds; ++round) {
+    for (int round = 0; round < kRounds && has_time(); ++round) {
       const Scenario before = shrunk_.scenario;
       cut_time();
       remove_each(Grain::kClient, "single clients");
@@ -110,6 +126,7 @@ class Shrinker {
   }
 
   void remove_operations(const ListTurns& list_turns) {
+    if (!has_time()) return;
     Scenario listed = list_turns(shrunk_.scenario);
     if (listed == shrunk_.scenario) return;
     // If the failure depends on timing, it needs most turns before it. Another seed may have fewer.
@@ -141,17 +158,17 @@ class Shrinker {
 
   // Begins at the way that worked last: those before it wait for the next round.
   bool simplify(const std::vector<Simplification>& ways) {
-    std::vector<Candidate> candidates;
-    for (std::size_t i = place_; i < ways.size(); ++i) {
+    const std::size_t first = std::min(place_, ways.size());
+    return try_each(ways.size() - first, [&](std::size_t offset) {
+      const std::size_t i = first + offset;
       Candidate candidate{shrunk_.scenario, ways[i].what, i};
       ways[i].apply(candidate.scenario);
       // A [[link]] that only lists lost frames keeps following [network].
       for (LinkOverride& link : candidate.scenario.links) {
         if (link.link == shrunk_.scenario.network) link.link = candidate.scenario.network;
       }
-      if (!(candidate.scenario == shrunk_.scenario)) candidates.push_back(std::move(candidate));
-    }
-    return try_all(std::move(candidates));
+      return candidate;
+    });
   }
 
   // Removes the time after the violation. A violation at the end may also come at an earlier end.
@@ -181,12 +198,13 @@ class Shrinker {
   }
 
   bool remove_an_end() {
+    if (!has_time()) return false;
     std::vector<Candidate> candidates;
     for (std::vector<Step>& steps : with_fewer_ends(shrunk_.scenario.steps)) {
       candidates.push_back({shrunk_.scenario, "nodes at the ends of links"});
       candidates.back().scenario.steps = std::move(steps);
     }
-    return try_all(std::move(candidates));
+    return try_all(candidates);
   }
 
   // Large groups first, then smaller ones, down to one: most unneeded steps are neighbours.
@@ -194,17 +212,17 @@ class Shrinker {
     std::size_t size = std::max<std::size_t>(spans_of(shrunk_.scenario.steps).size(), 1);
     while (size > 0) {
       const std::vector<StepSpan> spans = spans_of(shrunk_.scenario.steps);
-      std::vector<Candidate> candidates;
-      for (std::size_t begin = 0; begin < spans.size(); begin += size) {
+      const auto without_group = [&](std::size_t group) {
+        const std::size_t begin = group * size;
         const std::size_t end = std::min(begin + size, spans.size());
         Candidate candidate{shrunk_.scenario, {}};
         candidate.scenario.steps =
             without(shrunk_.scenario.steps, {spans[begin].begin, spans[end - 1].end});
         candidate.removed =
             fmt::format("{} steps {}", spans[end - 1].end - spans[begin].begin, how);
-        candidates.push_back(std::move(candidate));
-      }
-      if (!try_all(std::move(candidates))) size /= 2;
+        return candidate;
+      };
+      if (!try_each((spans.size() + size - 1) / size, without_group)) size /= 2;
     }
   }
 
@@ -212,13 +230,13 @@ class Shrinker {
   void remove_each(Grain grain, const char* what) {
     std::size_t count = count_listed(shrunk_.scenario, grain);
     for (std::size_t size = (count + 1) / 2; size > 0; size = std::min(size / 2, count)) {
-      for (std::size_t begin = 0; begin < count;) {
+      for (std::size_t begin = 0; begin < count && has_time();) {
         std::vector<Candidate> candidates;
         for (; begin < count && candidates.size() < kBatch; begin += size) {
           candidates.push_back({shrunk_.scenario, what, begin});
           remove_listed(candidates.back().scenario, grain, begin, begin + size);
         }
-        if (!try_all(std::move(candidates))) continue;
+        if (!try_all(candidates)) continue;
         begin = place_;
         count = count_listed(shrunk_.scenario, grain);
       }

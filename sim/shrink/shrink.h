@@ -36,6 +36,11 @@ struct Shrunk {
   std::size_t tried = 0;             // candidates
 };
 
+// Removes the steps that had not begun at the failure, at the cost of one run. Requires: the
+// scenario is drawn, and `failed` is its result with RunOptions::tells_story.
+Shrunk drop_steps_after_failure(Scenario scenario, const RunResult& failed,
+                                const FindFailed& find_failed);
+
 struct Failure {
   Instant at;
   // Optional. Once it is true, no more candidates are tried.
@@ -52,7 +57,6 @@ Shrunk shrink_scenario(Scenario scenario, const Failure& failure, const FindFail
 
 // Requires: the scenario is drawn, and fails as `same` knows it, with is_own_rule. Ensures: as for
 // shrink_scenario, but the seed stays, and `same` has learned its controls.
-Shrunk shrink_own_rule(Scenario scenario, SameFailure& same,
-                       const std::function<bool()>& is_time_over = {});
+Shrunk shrink_own_rule(Scenario scenario, SameFailure& same);
 
 }  // namespace vesper::sim

@@ -14,41 +14,6 @@ namespace vesper::sim {
 
 namespace {
 
-using StepPlaces = std::set<std::size_t>;
-
-// False only if the two steps clearly work on different nodes.
-bool may_share_nodes(const Action& fault, const Action& ending) {
-  const OnNodes* const struck = nodes_of(fault);
-  const OnNodes* const healed = nodes_of(ending);
-  if (struck == nullptr || healed == nullptr) return true;
-  return std::ranges::any_of(healed->nodes, [&](const Selector& node) {
-    if (node.kind == Selector::Kind::kName && node.name == struck->as) return true;
-    return std::ranges::any_of(struck->nodes, [&](const Selector& other) {
-      const bool are_comparable = node.kind == other.kind && node.is_one();
-      return are_comparable ? node == other : node.kind != Selector::Kind::kName;
-    });
-  });
-}
-
-// The first later step that ends the fault, unless the fault ends by itself.
-std::optional<std::size_t> ending_of(const std::vector<Step>& steps, std::size_t fault) {
-  for (std::size_t i = fault + 1; i < steps.size() && !steps[fault].lasts; ++i) {
-    if (can_undo(steps[i].action, steps[fault].action) &&
-        may_share_nodes(steps[fault].action, steps[i].action))
-      return i;
-  }
-  return std::nullopt;
-}
-
-// Whether an expectation may depend on this step. For example, a key gets its expected value only
-// if the put remains in the scenario.
-bool may_help(const Step& step) {
-  const auto* named = std::get_if<actions::ByClient>(&step.action);
-  if (named != nullptr) return !named->is<verbs::Get>();
-  return node::is_any_of<actions::Put, actions::Clients, actions::Members, actions::Transfer>(
-      step.action);
-}
-
 // Removes a step. If the step waited for a condition, a next step with `after` inherits the
 // condition, because later steps rely on that wait.
 std::vector<Step> without_step(std::vector<Step> steps, std::size_t gone) {
@@ -69,8 +34,8 @@ std::string describe_step(const Step& step) {
 
 class OwnRuleShrinker {
  public:
-  OwnRuleShrinker(Scenario scenario, SameFailure& same, const std::function<bool()>& is_time_over)
-      : same_(same), is_time_over_(is_time_over), shrunk_{.scenario = std::move(scenario)} {}
+  OwnRuleShrinker(Scenario scenario, SameFailure& same)
+      : same_(same), shrunk_{.scenario = std::move(scenario)} {}
 
   Shrunk run() {
     // Remove the other rules first. Otherwise a run could still fail on another rule after an edit
@@ -89,10 +54,12 @@ class OwnRuleShrinker {
 
  private:
   const std::vector<Step>& steps() const { return shrunk_.scenario.steps; }
+  // Every loop asks this, because even making a candidate of a long scenario takes time.
+  bool has_time() const { return !same_.is_time_over(); }
 
   bool adopt(const Result<Scenario>& candidate, std::string what) {
-    if (!candidate.ok() || candidate.value() == shrunk_.scenario || !is_a_file(candidate.value()) ||
-        (is_time_over_ && is_time_over_()))
+    if (!has_time() || !candidate.ok() || candidate.value() == shrunk_.scenario ||
+        !is_a_file(candidate.value()))
       return false;
     ++shrunk_.tried;
     if (!same_.find({candidate.value()})) return false;
@@ -107,7 +74,7 @@ class OwnRuleShrinker {
   }
 
   void remove_other_rules() {
-    for (std::size_t i = shrunk_.scenario.expectations.size(); i-- > 0;) {
+    for (std::size_t i = shrunk_.scenario.expectations.size(); i-- > 0 && has_time();) {
       const auto place = static_cast<std::ptrdiff_t>(i);
       adopt([&](Scenario& s) { s.expectations.erase(s.expectations.begin() + place); },
             "an expectation");
@@ -159,7 +126,8 @@ class OwnRuleShrinker {
   // which few matter, so try to remove large groups of chains first.
   void remove_chains() {
     for (std::size_t size = chains_of(steps()).size() / 2; size > 0; size /= 2) {
-      for (std::size_t end = chains_of(steps()).size(); end > 0; end -= std::min(end, size)) {
+      for (std::size_t end = chains_of(steps()).size(); end > 0 && has_time();
+           end -= std::min(end, size)) {
         const std::vector<StepSpan> chains = chains_of(steps());
         StepPlaces gone;
         for (std::size_t i = chains[end - std::min(end, size)].begin; i < chains[end - 1].end; ++i)
@@ -174,7 +142,7 @@ class OwnRuleShrinker {
 
   bool remove_single_steps() {
     bool any = false;
-    for (std::size_t i = steps().size(); i-- > 0;) {
+    for (std::size_t i = steps().size(); i-- > 0 && has_time();) {
       const std::string what = describe_step(steps()[i]);
       const std::optional<std::size_t> ending = ending_of(steps(), i);
       any |= (ending && remove({i, *ending}, what + " and " + describe_step(steps()[*ending]))) ||
@@ -185,7 +153,7 @@ class OwnRuleShrinker {
 
   // Turns a fault into a `note` if the scenario needs only the step's name or timing.
   void take_effects_out() {
-    for (std::size_t i = 0; i < steps().size(); ++i) {
+    for (std::size_t i = 0; i < steps().size() && has_time(); ++i) {
       if (!is_fault(steps()[i].action) || !may_lose(StepPlaces{i})) continue;
       adopt([&](Scenario& s) { s.steps[i] = without_effect(s.steps[i]); },
             "the effect of " + describe_step(steps()[i]));
@@ -193,7 +161,9 @@ class OwnRuleShrinker {
   }
 
   void remove_settings() {
-    for (std::size_t i = tables_of(shrunk_.scenario).size(); i-- > 0;) {
+    const Tables before = tables_of(shrunk_.scenario);
+    for (std::size_t i = before.size(); i-- > 0 && has_time();) {
+      if (!is_setting(before[i].header)) continue;
       const Tables tables = tables_of(shrunk_.scenario);
       if (i >= tables.size() || !may_lose(tables[i])) continue;
       const TableText& table = tables[i];
@@ -204,7 +174,7 @@ class OwnRuleShrinker {
       // the scenario no simpler than the author's value does.
       if (table.header.starts_with("[[")) continue;
       for (const TableText::Pair& pair : table.pairs) {
-        if (pair.key == "nodes" || pair.key == "spares") continue;
+        if (pair.key == "nodes" || pair.key == "spares" || !has_time()) continue;
         const auto edit = [&](Tables& all) {
           for (TableText& each : all) {
             if (each.header != table.header) continue;
@@ -237,16 +207,14 @@ class OwnRuleShrinker {
   }
 
   SameFailure& same_;
-  const std::function<bool()>& is_time_over_;
   Shrunk shrunk_;
   bool has_cure_ = false;
 };
 
 }  // namespace
 
-Shrunk shrink_own_rule(Scenario scenario, SameFailure& same,
-                       const std::function<bool()>& is_time_over) {
-  return OwnRuleShrinker(std::move(scenario), same, is_time_over).run();
+Shrunk shrink_own_rule(Scenario scenario, SameFailure& same) {
+  return OwnRuleShrinker(std::move(scenario), same).run();
 }
 
 }  // namespace vesper::sim

@@ -23,6 +23,14 @@ struct StepSpan {
 std::vector<StepSpan> chains_of(const std::vector<Step>& steps);
 std::vector<StepSpan> single_steps_of(const std::vector<Step>& steps);
 
+using StepPlaces = std::set<std::size_t>;
+
+// The first later step that ends the fault, unless the fault ends by itself.
+std::optional<std::size_t> ending_of(const std::vector<Step>& steps, std::size_t fault);
+// Whether an expectation may depend on this step. For example, a key gets its expected value only
+// if the put remains in the scenario.
+bool may_help(const Step& step);
+
 std::set<std::string> named_clients_of(const std::vector<Step>& steps);
 
 // An `after` step behind the removed ones keeps its time, if it is known.

@@ -2,6 +2,41 @@
 
 namespace vesper::sim {
 
+namespace {
+
+// False only if the two steps clearly work on different nodes.
+bool may_share_nodes(const Action& fault, const Action& ending) {
+  const OnNodes* const struck = nodes_of(fault);
+  const OnNodes* const healed = nodes_of(ending);
+  if (struck == nullptr || healed == nullptr) return true;
+  return std::ranges::any_of(healed->nodes, [&](const Selector& node) {
+    if (node.kind == Selector::Kind::kName && node.name == struck->as) return true;
+    return std::ranges::any_of(struck->nodes, [&](const Selector& other) {
+      const bool are_comparable = node.kind == other.kind && node.is_one();
+      return are_comparable ? node == other : node.kind != Selector::Kind::kName;
+    });
+  });
+}
+
+}  // namespace
+
+std::optional<std::size_t> ending_of(const std::vector<Step>& steps, std::size_t fault) {
+  if (steps[fault].lasts || !is_fault(steps[fault].action)) return std::nullopt;
+  for (std::size_t i = fault + 1; i < steps.size(); ++i) {
+    if (can_undo(steps[i].action, steps[fault].action) &&
+        may_share_nodes(steps[fault].action, steps[i].action))
+      return i;
+  }
+  return std::nullopt;
+}
+
+bool may_help(const Step& step) {
+  const auto* named = std::get_if<actions::ByClient>(&step.action);
+  if (named != nullptr) return !named->is<verbs::Get>();
+  return node::is_any_of<actions::Put, actions::Clients, actions::Members, actions::Transfer>(
+      step.action);
+}
+
 std::vector<StepSpan> chains_of(const std::vector<Step>& steps) {
   std::vector<StepSpan> chains;
   for (std::size_t i = 0; i < steps.size(); ++i) {

@@ -62,6 +62,8 @@ Starter::Starter(WorldImpl& world, Member& member, node::NodeConfig config, Rand
       }
     }
     if (options_.join.empty()) options_.join = {name_of(NodeId(0))};
+    // A recovery names the node by the id of its directory, which may be a substitute's.
+    if (world.disasters.count > 0 && has_data(member.disk)) options_.id = member.id;
   } else if (options_.auto_replaces) {
     for (NodeId id; id.value() < world.config.nodes; id = id.next())
       options_.ip_list.push_back(name_of(id));

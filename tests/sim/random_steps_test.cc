@@ -8,6 +8,8 @@
 #include "sim/run/script.h"
 #include "sim/scenario/random/hunt_faults.h"
 #include "sim/scenario/random/nemesis.h"
+#include "sim/scenario/random/node_words.h"
+#include "sim/scenario/rewriter.h"
 #include "sim/scenario/serializer.h"
 #include "tests/sim/written_scenario.h"
 
@@ -82,6 +84,117 @@ TEST_CASE("a name that a step gives keeps its meaning, even if it is a random wo
       "step = [{at = '1s', do = 'crash', node = 'n3', as = 'random'},"
       "{after = '1s', do = 'restart', node = 'random'}]");
   CHECK(nodes_of(steps[1].action)->nodes.at(0).name == "random");
+}
+
+TEST_CASE("a random word avoids the leader if the step names the leader too") {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    CHECK(
+        verdict(run("cluster.nodes = 3\nfinal.that = 'running == 1'\n"
+                    "step = [{when = 'leader exists', do = 'crash', node = ['leader', 'random']}]",
+                    seed)) == "pass");
+  }
+}
+
+TEST_CASE("a random follower is one that is up") {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    CHECK(verdict(run("final.that = 'running == 1'\nstep = [{at = '4s', do = 'crash', node = "
+                      "['follower[0]', 'follower[1]', 'follower[2]']}, {after = '0s', do = "
+                      "'crash', node = 'follower[random]'}]",
+                      seed)) == "pass");
+  }
+}
+
+TEST_CASE("a minority and a majority hold in both halves of a joint configuration") {
+  // The voters change from n0, n1 and n2 to n2, n3 and n4.
+  raft::Configuration members = Roster::before_run(3).members;
+  for (const std::uint32_t id : {3U, 4U}) {
+    members = members.with_learner(fmt::format("n{}", id)).value();
+    members = members.with_incarnation(NodeId(id), Incarnation(id)).value();
+  }
+  Roster roster = Roster::before_run(3);
+  roster.members = members.with_change({{NodeId(3), NodeId(4)}, {NodeId(0), NodeId(1)}}).value();
+  const auto chosen = [&](const std::string& word, const std::string& order) {
+    const Step step =
+        written::scenario(
+            fmt::format("step = [{{at = '1s', do = 'crash', node = '{}', order = [{}]}}]", word,
+                        order))
+            .steps[0];
+    const Step fixed = with_nodes_chosen(step, roster, {}).value();
+    std::string text;
+    for (const Selector& each : nodes_of(fixed.action)->nodes) text += format_selector(each);
+    return text;
+  };
+  CHECK(chosen("minority", "'n0', 'n1', 'n2', 'n3', 'n4'") == "n0n3");
+  CHECK(chosen("minority", "'n2', 'n1', 'n0', 'n3', 'n4'") == "n2");
+  CHECK(chosen("majority", "'n0', 'n1', 'n3', 'n4', 'n2'") == "n0n1n3n4");
+}
+
+TEST_CASE("shapes and the nemesis follow a change of members") {
+  const std::string replaced =
+      "duration = '30s'\ncluster = {nodes = 3, spares = 3}\nclients = [{rate = '10/s'}]\n"
+      "[[step]]\nat = '2s'\ndo = 'members'\nnode = ['n3', 'n4', 'n5']\n";
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    CHECK(verdict(run(replaced +
+                          "[[step]]\nname = 'cut'\nat = '10s'\nevery = '6s'\ndo = 'partition'\n"
+                          "shape = 'minority'\nfor = '5s'\n[[expect]]\nafter = 'cut'\n"
+                          "within = '4900ms'\nthat = 'successes > successes at cut + 5'",
+                      seed)) == "pass");
+    const RunResult result =
+        run_scenario(written::scenario(replaced + "[nemesis]\nfrom = '10s'\nkinds = ['pause']"),
+                     {.seed = seed, .tells_story = true});
+    int pauses = 0;
+    for (const StepMoment& step : result.story.steps) {
+      if (step.action != "pause" || step.nodes.size() != 1) continue;
+      CHECK(step.nodes[0] >= NodeId(3));
+      ++pauses;
+    }
+    CHECK(pauses > 3);
+  }
+}
+
+TEST_CASE("a note does not change the random choices of later steps") {
+  const std::string random =
+      "{every = ['1s', '2s'], do = 'pause', node = 'random', for = ['1ms', '1s']}]";
+  std::vector<Step> with_note = steps_of("step = [{at = '1s', do = 'note'}, " + random);
+  with_note.erase(with_note.begin());
+  CHECK(with_note == steps_of("step = [" + random));
+}
+
+TEST_CASE("rounds that change nothing are counted, and do not fail a strict run") {
+  const RunResult result = run_scenario(
+      written::scenario("step = [{every = '2s', do = 'crash', node = 'n0'}]"), {.strict = true});
+  CHECK(result.passed);
+  REQUIRE(result.remarks.size() == 1);
+  CHECK(result.remarks[0].text == "the step crash changed nothing in 3 of 4 rounds");
+}
+
+TEST_CASE("a repetition that ends before the run, and a fault model without serve, get a warning") {
+  for (const char* body :
+       {"step = [{every = '2s', do = 'heal'}, {at = '30s', do = 'heal'}]",
+        "nemesis = {}\nstep = [{at = '30s', do = 'heal'}]", "fault_model.longest = '1s'"})
+    CHECK(written::scenario(body).warnings.value.size() == 1);
+}
+
+TEST_CASE("a step's name after `at` may have several words, or quotes") {
+  for (const char* name : {"leader dies", "'leader dies'", "\\\"leader dies\\\""}) {
+    CHECK(verdict(run(fmt::format(
+              "step = [{{name = 'leader dies', at = '3s', do = 'crash', node = 'leader'}}]\n"
+              "final.that = \"running at {0} > running and running at {0} == 5\"",
+              name))) == "pass");
+  }
+}
+
+TEST_CASE("a seed whose fixed steps are no valid file is saved as its source") {
+  const Scenario random = written::scenario(
+      "step = [{at = '1s', do = ['crash', 'heal'], node = 'n0', as = 'victim'},"
+      "{after = '1s', do = 'restart', node = 'victim', optional = true}]");
+  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+    Scenario fixed = drawn(random, seed);
+    fixed.description = "a name in Latin-1: \xe4";
+    const Result<Scenario> read = parse_scenario(replayable_text(fixed), "saved");
+    REQUIRE(read.ok());
+    CHECK(drawn(read.value(), read.value().seed).steps == fixed.steps);
+  }
 }
 
 // For each node, the nodes that its messages reach.

@@ -218,6 +218,10 @@ void add_step(Page& page) {
   step.may({"for", "ends the fault after this time"}, usual.lasts);
   step.may({"optional", "the step need not happen, or change anything"}, usual.optional);
   step.may({"keep_quorum", "skips a fault that would leave no healthy quorum"}, usual.keep_quorum);
+  step.may({"order",
+            "[random words](../simulate/scenarios.md#what-the-seed-chooses) take the first of "
+            "these nodes that fit; default: drawn"},
+           usual.order);
   Repetition().keys(step);
   step.may({"round",
             "marks a round of [a repeated step](../simulate/scenarios.md#repeated-steps) that is "

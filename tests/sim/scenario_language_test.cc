@@ -410,7 +410,7 @@ TEST_CASE("the error about an unknown key names its line and the valid keys") {
   REQUIRE(!parsed.ok());
   CHECK(parsed.error().message ==
         "f:7:1: [[step]]: unknown key \"time\" of the action pause: expected one of name, at, do, "
-        "node, as, for, optional, keep_quorum, every, times, until, round");
+        "node, as, for, optional, keep_quorum, every, times, until, round, order");
 }
 
 TEST_CASE("a scenario is the same after it is written and read back") {

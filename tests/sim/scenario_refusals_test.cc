@@ -131,7 +131,7 @@ TEST_CASE("a text that would exhaust the TOML library is refused before it is re
       {"description = \"\"\"\n\"\"\"\n\"a\" . " + dotted(17) + " = 1\n",
        "f:5:36: expected a key of at most 16 parts"},
       {"description = \"" + std::string(bounds::kTextBytes, 'x') + "\"\n",
-       "f:1:1: a text of 1048616 bytes: expected at most 1048576"},
+       "f:1:1: a text of 67108904 bytes: expected at most 67108864"},
   });
 }
 

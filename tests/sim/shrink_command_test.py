@@ -67,7 +67,7 @@ class Shrink(unittest.TestCase):
         self.assertIn('election_timeout_min = "3s"  # far too long\n', self.small())
         self.assertIn('# The outage.\n[[step]]\nname = "outage"\n', self.small())
         self.assertNotIn("Noise", self.small())
-        self.assertIn("like the original, it passes with more time", said)
+        self.assertIn("both the original and the result pass: with more time", said)
         self.assertIn("FAIL scenario=slow_1_small seed=1 ", said)
         line = int(re.search(r"^expectation: .* \(line (\d+)\)$", said, re.MULTILINE).group(1))
         self.assertEqual(self.small().splitlines()[line - 1], "[[expect]]")

@@ -46,11 +46,16 @@ std::vector<Suspect> suspects_of(const sim::Scenario& scenario) {
   return all;
 }
 
-// Returns the scenario without the suspects for which `goes` returns true. `goes` gets each suspect
-// and its index in suspects_of(). Later faults are removed first, so a removal does not shift the
-// positions of the remaining suspects.
-sim::Scenario without_suspects(const sim::Scenario& whole,
-                               const std::function<bool(std::size_t, const Suspect&)>& goes) {
+using SuspectFilter = std::function<bool(std::size_t, const Suspect&)>;
+
+bool is_readable(const sim::Scenario& scenario) {
+  return sim::parse_scenario(sim::serialize_scenario(scenario), "").ok();
+}
+
+// Later faults are removed first, so a removal does not shift the positions of the remaining
+// suspects. With `checks_each`, a step stays if the rest of the file refers to it.
+sim::Scenario remove_suspects(const sim::Scenario& whole, const SuspectFilter& goes,
+                              bool checks_each) {
   sim::Scenario rest = whole;
   std::vector<sim::CallFault> faults = std::exchange(rest.call_faults, {});
   std::size_t place = 0;
@@ -62,11 +67,18 @@ sim::Scenario without_suspects(const sim::Scenario& whole,
     }
     std::vector<sim::Step> before = std::exchange(rest.steps, sim::without(rest.steps, each.steps));
     const bool is_from_file = before[each.steps.begin].line.value != 0;
-    if (is_from_file && !sim::parse_scenario(sim::serialize_scenario(rest), "").ok())
-      rest.steps = std::move(before);
+    if (checks_each && is_from_file && !is_readable(rest)) rest.steps = std::move(before);
   }
+  if (!checks_each && rest.steps.size() < whole.steps.size() && !is_readable(rest))
+    return remove_suspects(whole, goes, true);
   rest.call_faults = std::move(faults);
   return rest;
+}
+
+// Returns the scenario without the suspects for which `goes` returns true. `goes` gets each suspect
+// and its index in suspects_of().
+sim::Scenario without_suspects(const sim::Scenario& whole, const SuspectFilter& goes) {
+  return remove_suspects(whole, goes, false);
 }
 
 // Selects `count` suspects, starting at the index `first`. With `is_kept`, the scenario to try has

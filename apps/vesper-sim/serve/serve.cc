@@ -21,6 +21,7 @@
 #include "apps/vesper-sim/serve/reduce.h"
 #include "core/base/text.h"
 #include "sim/scenario/text.h"
+#include "sim/serve/served_scenario.h"
 
 namespace vesper::app {
 
@@ -125,8 +126,7 @@ class Serving {
   // Runs the command once without faults, to learn whether it passes, which calls it makes, and how
   // long it takes.
   void rehearse(std::uint64_t seed) {
-    std::optional plan =
-        TrialPlan{sim::drawn(base_, seed), source_of(FaultSource::Kind::kRehearsal)};
+    std::optional plan = TrialPlan{served_.drawn(seed), source_of(FaultSource::Kind::kRehearsal)};
     trials_.run([&] { return std::exchange(plan, std::nullopt); },
                 [&](TrialResult result) {
                   if (!result.run.passed) return take(std::move(result));
@@ -145,7 +145,7 @@ class Serving {
     const auto next = [&]() -> std::optional<TrialPlan> {
       if (seeds.count() == 0 && !goes_on()) return std::nullopt;
       const std::uint64_t seed = seeds.first++;
-      TrialPlan plan{.scenario = sim::drawn(base_, seed), .is_shown = is_alone};
+      TrialPlan plan{.scenario = served_.drawn(seed), .is_shown = is_alone};
       if (command_.no_faults) plan.scenario = without_faults(plan.scenario);
       if (draws_ && command_.words.empty()) plan.source = source_of(FaultSource::Kind::kRandom);
       if (planner_) {
@@ -176,16 +176,18 @@ class Serving {
       return false;
     }
     ++runs_;
-    const FaultReport& faults = result.report.faults;
+    FaultReport& faults = result.report.faults;
+    faults.unfired += served_.ended_early(run.at - Instant());
     if (faults.effective.empty()) ++calm_runs_;
     for (const std::string& word : faults.effective) ++fired_[word];
     if (const auto planned = strikes_.extract(run.seed))
       planner_->learn(planned.mapped(), result.report.findings);
-    if (command_.strict && run.passed && (!faults.unfired.empty() || !run.remarks.empty())) {
+    const auto remark = std::ranges::find_if(run.remarks, &sim::Remark::fails_strict_run);
+    if (command_.strict && run.passed && (!faults.unfired.empty() || remark != run.remarks.end())) {
       result.run.passed = false;
       result.run.violation = sim::kStrict;
       result.run.detail = faults.unfired.empty()
-                              ? run.remarks[0].text
+                              ? remark->text
                               : faults.unfired.substr(0, faults.unfired.find('\n'));
     }
     const std::string notes = faults.unfired + result.report.notes;
@@ -354,6 +356,7 @@ class Serving {
 
   const ServeCommand& command_;
   const sim::Scenario base_;
+  const sim::ServedScenario served_{base_, time_for_faults(command_)};
   const bool draws_;  // whether faults are generated for each seed
   const std::string name_;
   Trials trials_;

@@ -454,6 +454,17 @@ void Trials::run(const std::function<std::optional<TrialPlan>()>& next,
   }
 }
 
+std::optional<Duration> time_for_faults(const ServeCommand& command) {
+  constexpr double kDaySeconds = 24 * 3600;
+  if (command.no_faults) return std::nullopt;
+  const double usual =
+      command.words.empty()
+          ? kDaySeconds
+          : std::max(kDefaultSeconds, command.max_seconds.value_or(0)) + kExtensionMost;
+  const double seconds = command.run_seconds.value_or(command.timeout.value_or(usual));
+  return Duration::milliseconds(std::llround(std::ceil(std::min(seconds, kDaySeconds) * 1000)));
+}
+
 std::string path_of(const net::FileDescriptor& file) {
   return fmt::format("/proc/self/fd/{}", file.get());
 }

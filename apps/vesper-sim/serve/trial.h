@@ -84,6 +84,10 @@ class Trials {
   mutable TrialLimits limits_;  // the first run that ends sets `seconds`
 };
 
+// For how long the repeated faults of a scenario file may be needed in one run. Nothing if the
+// command asks for no faults.
+std::optional<Duration> time_for_faults(const ServeCommand& command);
+
 // A path that opens `file`, valid only in this process and its forks.
 std::string path_of(const net::FileDescriptor& file);
 // Prints without buffering. Bytes that a terminal would not show as text are escaped as \xNN.

@@ -82,6 +82,11 @@ std::optional<Answer> Admission::append(Proposal proposal, Instant now) {
   if (proposal.has_put && !proposal.is_urgent &&
       wait > in_.call_timeout * policy::kCommitWaitOfTimeout)
     return Overloaded{Overload::kCommit};
+  // Puts leave a part of Raft's limit free, so that deletes and the ends of leases overtake them.
+  const std::size_t limit = in_.raft.config().uncommitted_bytes_max;
+  if (proposal.has_put && std::get<raft::Leader>(in_.raft.role()).uncommitted_bytes >=
+                              limit - std::min(limit / 2, limits::kAppendBytes))
+    return Overloaded{Overload::kCommit};
   if (!in_.wal.has_room(storage::Wal::Use::kClientWrite, command.size())) {
     in_.disk_health.on_refused_by_log();
     return in_.wal.is_full() ? Answer(DiskFull()) : Answer(Overloaded{Overload::kDisk});

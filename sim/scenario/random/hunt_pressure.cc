@@ -157,7 +157,10 @@ Duration feed_far_member(Dice& draws, Scenario& scenario) {
         node_number(0), node_number(1), node_number(2), node_number(3)};
   } else {
     const Selector away = node_number(draws.below(3));
-    add_step<actions::Crash>(scenario, Trigger::kAt, ms(2000)).nodes = {away};
+    // A bootstrap needs all nodes, and another fault may have delayed it.
+    add_step<actions::Note>(scenario, Trigger::kAt, ms(2000));
+    add_step<actions::Crash>(scenario, Trigger::kWhen, {}).nodes = {away};
+    scenario.steps.back().when = Condition::parse("leader exists").value();
     add_step<actions::Restart>(scenario, Trigger::kWhen, {}).nodes = {away};
   }
   scenario.steps.back().when =

@@ -1,9 +1,11 @@
 #include "sim/scenario/random/nemesis.h"
 
 #include <algorithm>
+#include <map>
 
 #include "sim/faults/quorum_guard.h"
 #include "sim/scenario/random/hunt_episodes.h"
+#include "sim/scenario/random/node_words.h"
 #include "sim/scenario/random/repetition.h"
 
 namespace vesper::sim {
@@ -20,7 +22,7 @@ void partition_in_shape(StepChain& chain, const Selector& who) {
   using enum PartitionShape;
   auto& partition = chain.on<actions::Partition>(who);
   partition.shapes = {kIsolated, kMinority, kBridge, kRing, kOneWay};
-  choose_shape(chain, chain.nodes, partition);
+  NodeDrawer(chain.scenario, ScenarioUse::kRun).draw(chain, chain.scenario.steps.back(), {});
   chain.lasts(chain.some_time() * 2);
 }
 
@@ -71,6 +73,39 @@ std::function<bool(const Step&)> permits_only(std::vector<std::string> kinds,
   };
 }
 
+// An episode names its nodes by the numbers of the initial members. In a cluster whose members can
+// change, this replaces each such number by a name, which new steps at the episode's beginning give
+// to different members of that moment. An episode with a step `members` keeps its numbers.
+void aim_at_members(StepChain& chain, const NodeDrawer& drawer, std::size_t first) {
+  std::vector<Step>& steps = chain.scenario.steps;
+  const std::span<Step> episode = std::span(steps).subspan(first);
+  if (std::ranges::any_of(episode, [](const Step& step) {
+        return std::holds_alternative<actions::Members>(step.action);
+      }))
+    return;
+  std::map<std::uint32_t, Selector> names;
+  for (Step& step : episode) {
+    visit_node_lists(step, [&](std::vector<Selector>& list) {
+      for (Selector& each : list) {
+        if (each.kind != Selector::Kind::kNode || each.number >= chain.nodes) continue;
+        each = names[each.number] = named(fmt::format("x{}-{}", first, each.number));
+      }
+    });
+  }
+  std::vector<Step> namers;
+  std::vector<Selector> nodes{named("random")};  // the names after this word are avoided by it
+  for (const auto& [number, name] : names) {
+    Step& step = namers.emplace_back();
+    step.trigger = Trigger::kAfter;
+    step.optional = true;
+    step.action = actions::Note{{.nodes = nodes, .as = name.name}};
+    drawer.draw(chain, step, {});
+    nodes.push_back(name);
+  }
+  steps.insert(steps.begin() + static_cast<std::ptrdiff_t>(first) + 1, namers.begin(),
+               namers.end());
+}
+
 // Copies the line, `name` and `keep_quorum` of [nemesis] to the new steps, which begin at `first`.
 void label_faults(Scenario& scenario, std::size_t first, const NemesisSpec& spec) {
   std::uint64_t round = last_round(scenario.steps);
@@ -103,7 +138,7 @@ std::vector<std::string> nemesis_kinds() {
   return kinds;
 }
 
-void draw_nemesis(Scenario& scenario) {
+void draw_nemesis(Scenario& scenario, ScenarioUse use) {
   if (!scenario.nemesis) return;
   const NemesisSpec spec = *std::exchange(scenario.nemesis, std::nullopt);
   std::vector<std::string> kinds = spec.kinds.value_or(usual_nemesis_kinds());
@@ -116,13 +151,17 @@ void draw_nemesis(Scenario& scenario) {
   StepChain chain(choices_for(scenario.seed, "nemesis", 0), scenario);
   chain.permits = permits_only(kinds, scenario);
   chain.length = spec.lasts;
+  const NodeDrawer drawer(scenario, ScenarioUse::kRun);
   for (Duration at = spec.from; at < until; at = at + draw_interval(chain, spec.every)) {
+    const std::size_t episode = scenario.steps.size();
     chain.begin(at);
     hunt::draw_episode(chain, faults_of_kind(kinds[chain.below(kinds.size())]), false);
+    if (drawer.follows_members()) aim_at_members(chain, drawer, episode);
   }
   add_step<actions::Calm>(scenario, Trigger::kAt, until);
   scenario.steps.back().name = spec.end_name;
-  scenario.steps.back().optional = false;
+  // Without an end of its own, the nemesis lasts for as long as a served program runs.
+  scenario.steps.back().optional = use == ScenarioUse::kServe && !spec.until;
   label_faults(scenario, first, spec);
 }
 

@@ -16,6 +16,6 @@ std::vector<std::string> usual_nemesis_kinds();
 
 // Appends the steps for the scenario's seed, and removes the table. Requires: all other random
 // choices of the scenario have been made.
-void draw_nemesis(Scenario& scenario);
+void draw_nemesis(Scenario& scenario, ScenarioUse use);
 
 }  // namespace vesper::sim

@@ -1,0 +1,46 @@
+// What a run has done with the lines of its scenario file, for a picture of the run.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "core/base/time.h"
+#include "core/base/types.h"
+
+namespace vesper::sim {
+
+// A step that has happened.
+struct StepMoment {
+  Instant at;
+  std::uint32_t line = 0;     // of its table in the file; 0: not from a file
+  std::string name;           // empty if the step has none
+  std::string action;         // as in the key `do`
+  std::string client;         // for the step of a named client
+  std::vector<NodeId> nodes;  // what its key `node` has meant
+  std::uint64_t round = 0;    // Step::round
+  bool has_effect = true;
+};
+
+// One application of an expectation. After a repeated step, each round has its own.
+struct ExpectationMoment {
+  enum class Outcome : std::uint8_t {
+    kMet,        // `within` or `eventually`: the condition became true at `at`
+    kHeld,       // `always` or `never`: nothing broke it from `since` until `at`
+    kFailed,     // at `at`
+    kUndecided,  // the run ended first
+  };
+  Outcome outcome = Outcome::kUndecided;
+  Instant since;  // when it began to apply
+  Instant at;
+  std::uint32_t line = 0;
+  std::string text;   // such as "within 3s: leader exists, after crashed"
+  std::string found;  // for kMet and kFailed: the values of the condition at that moment
+};
+
+struct Story {
+  std::vector<StepMoment> steps;  // in the order in which they happened
+  std::vector<ExpectationMoment> expectations;
+};
+
+}  // namespace vesper::sim
