@@ -45,6 +45,8 @@ sim_commands = static_library('sim_commands',
 serve_command = static_library('serve_command',
   'vesper-sim/serve/account.cc', 'vesper-sim/serve/cluster_process.cc', 'vesper-sim/serve/control_socket.cc',
   'vesper-sim/serve/program.cc', 'vesper-sim/serve/reduce.cc', 'vesper-sim/serve/serve.cc',
+  'vesper-sim/serve/failure_report.cc', 'vesper-sim/serve/progress_file.cc', 'vesper-sim/serve/search.cc',
+  'vesper-sim/serve/search_effort.cc',
   'vesper-sim/serve/served_port.cc', 'vesper-sim/serve/stand_in.cc', 'vesper-sim/serve/trial.cc',
   dependencies: [sim, net, openssl], override_options: cold)
 vesper_sim = executable('vesper-sim',

@@ -105,5 +105,5 @@ sim = declare_dependency(link_with: sim_libs, include_directories: root, depende
 property_header = files('property/vesper/property.h')
 property_sources = files(
   'property/calls.cc', 'property/case.cc', 'property/generators.cc', 'property/history.cc', 'property/node_faults.cc',
-  'property/pair_search.cc', 'property/plan_shape.cc', 'property/plan_limits.cc',
+  'property/pair_search.cc', 'property/parts.cc', 'property/plan_shape.cc', 'property/plan_limits.cc',
   'property/process.cc', 'property/summary.cc', 'property/values.cc', 'property/watchers.cc')

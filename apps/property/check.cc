@@ -3,6 +3,7 @@
 // shrinking may end at a different failure, and it replays a shrunk case by first running all
 // larger versions of that case.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <cerrno>
 #include <chrono>
@@ -11,9 +12,8 @@
 #include <fstream>
 #include <set>
 
-#include "apps/property/guard.h"
-#include "apps/property/replay.h"
-#include "core/base/hash.h"
+#include "apps/property/trials.h"
+#include "core/base/text.h"
 #include "sim/picture/pack.h"
 #include "sim/picture/page.h"
 #include "sim/picture/picture.h"
@@ -28,106 +28,23 @@ namespace {
 
 constexpr const char* kMaxTimeVariable = "VESPER_MAX_TIME";
 // Without a time budget, the planned cases (see Search) have a budget of simulator events. Each
-// random case that passes adds this many events to that budget.
+// random case that passes adds this many events to that budget, for each part of the program.
 constexpr std::uint64_t kEventsPerRandomCase = 20'000;
-constexpr std::uint64_t kEventsOfSetUp = 300;        // the cost of starting a case, in events
 constexpr std::uint64_t kPlannedPerRandomCase = 25;  // applies only with a time budget
-constexpr int kShrinkRunsMax = 5000;
-constexpr int kOtherCasesMax = 100;
-constexpr int kOtherFailuresMax = 3;
-
-// A case that has run.
-struct Trial {
-  Replay replay;
-  rc::Shrinkable<detail::Case> input;
-  CaseReport report;
-};
-
-std::uint32_t sum_of(const detail::Case& one) {
-  return crc32c(as_bytes(one.input));
-}
-
-// Prints a line to standard error every few seconds, so that a long search does not look stuck.
-class SearchProgress {
- public:
-  void count(const std::string& name, bool is_shrinking) {
-    ++(is_shrinking ? shrinking_runs_ : cases_);
-    const auto now = std::chrono::steady_clock::now();
-    if (now - shown_at_ < 5s) return;
-    shown_at_ = now;
-    fmt::print(
-        stderr, "{}: {} cases{} so far\n", quote(name), cases_,
-        is_shrinking ? fmt::format(" and {} runs to shrink a failure", shrinking_runs_) : "");
-  }
-
- private:
-  std::chrono::steady_clock::time_point shown_at_ = std::chrono::steady_clock::now();
-  std::uint64_t cases_ = 0;
-  std::uint64_t shrinking_runs_ = 0;
-};
-
-// Runs the cases of one property.
-struct Trials {
-  const std::string& name;
-  const Guard guard{};
-  // Set while a failure is being shrunk: a line with the command that replays the original failure.
-  // The guard prints this line if a smaller case never returns.
-  std::string shrinking;
-  mutable SearchProgress progress{};
-
-  Trial run(Replay replay, const rc::Shrinkable<detail::Case>& input,
-            const sim::Observers& observers = {}) const {
-    const detail::Case one = input.value();
-    progress.count(name, !shrinking.empty());
-    replay.version = this_version();
-    replay.input_sum = sum_of(one);
-    const std::string lines = fmt::format("replay: {}\n{}", command_for(replay), shrinking);
-    return {replay, input, guard.run(name, one, lines, observers)};
-  }
-};
 
 std::string seconds_of(Time time) {
   return fmt::format("{}.{:03}s", time / 1s, (time % 1s).count());
-}
-
-void shrink(const Trials& trials, Trial& failed) {
-  auto candidates = failed.input.shrinks();
-  std::size_t place = 0;
-  for (int runs = 0; runs < kShrinkRunsMax; ++runs) {
-    const auto candidate = candidates.next();
-    if (!candidate) return;
-    Replay replay = failed.replay;
-    replay.shrinks.push_back(place++);
-    try {
-      Trial trial = trials.run(replay, *candidate);
-      if (!trial.report.fails_like(failed.report)) continue;
-      failed = std::move(trial);
-    } catch (const rc::GenerationFailure&) {
-      continue;  // a filter of the user's generator has found no value
-    }
-    candidates = failed.input.shrinks();
-    place = 0;
-  }
-}
-
-// Shrinking can end in a local minimum. So this also shrinks a few other cases that fail in the
-// same way, and keeps the one with the shortest history.
-void shrink_best_of_several(const Trials& trials, Trial& best, const std::function<Trial()>& draw) {
-  shrink(trials, best);
-  for (int drawn = 0, found = 0; drawn < kOtherCasesMax && found < kOtherFailuresMax; ++drawn) {
-    Trial other = draw();
-    if (!other.report.fails_like(best.report)) continue;
-    ++found;
-    shrink(trials, other);
-    if (other.report.history.lines.size() < best.report.history.lines.size())
-      best = std::move(other);
-  }
 }
 
 void print_case(const std::string& name, const Trial& trial) {
   const History& history = trial.report.history;
   std::fflush(stdout);
   print_story(trial.input.value().input, history);
+  if (!trial.report.drawn_values.empty()) {
+    fmt::print("drawn inside the property, and not shrunk: {:.1000}\n",
+               fmt::to_string(fmt::join(trial.report.drawn_values, ", ")));
+  }
+  for (const std::string& line : split(trial.report.log, '\n')) fmt::print("log: {}\n", line);
   const sim::RunResult& result = trial.report.result;
   const bool has_failed = trial.report.has_failed();
   for (const auto& [who, call] : history.open_writes) {
@@ -148,7 +65,7 @@ void print_case(const std::string& name, const Trial& trial) {
 }
 
 // Runs the failed case again to record its picture, and writes the picture to an HTML file.
-void write_picture(const Trials& trials, const Trial& failed) {
+void write_picture(Trials& trials, const Trial& failed) {
   const sim::RunResult& known = failed.report.result;
   if (known.event == 0) return;  // the case failed before its simulation began
   sim::Picture picture(known.event - std::min(known.event, sim::Picture::kEventsMost));
@@ -160,7 +77,7 @@ void write_picture(const Trials& trials, const Trial& failed) {
   }
   const std::string file = failed.replay.property + ".html";
   std::ofstream out(file, std::ios::binary);
-  out << sim::page_with(sim::pack(picture.json(trials.name, again.result))) << std::flush;
+  out << sim::page_with(sim::pack(picture.json(trials.name(), again.result))) << std::flush;
   if (!out) return fmt::print("picture: cannot write {}: {}\n", file, std::strerror(errno));
   fmt::print("picture: {}\n", file);
 }
@@ -178,8 +95,8 @@ void print_advice(const CaseReport& failed) {
 }
 
 // Returns whether the case has passed.
-bool report_case(const Trials& trials, const Trial& trial) {
-  print_case(trials.name, trial);
+bool report_case(Trials& trials, const Trial& trial) {
+  print_case(trials.name(), trial);
   if (!trial.report.has_failed()) return true;
   print_advice(trial.report);
   write_picture(trials, trial);
@@ -201,7 +118,7 @@ bool replay_case(const std::string& name, const rc::Gen<detail::Case>& cases,
         "the generators no longer make the case in {}; give the printed plan to rc::gen::just",
         kReplayVariable));
   }
-  const Trials trials{name};
+  Trials trials(name);
   return report_case(trials, trials.run(replay, *input));
 }
 
@@ -230,8 +147,11 @@ class Search {
     if (drawn_limits_.clients > 0) pairs_.emplace(drawn_limits_.within(run_limits_), params_.seed);
     // Without a time budget, the search is limited by its number of simulator events, so that the
     // result depends only on the seed, and not on the machine's speed.
-    const std::uint64_t events_max = kEventsPerRandomCase * static_cast<std::uint64_t>(passed_);
-    while (budget_ ? has_time(1) : planned_events_ < events_max) {
+    const std::uint64_t events_before = trials_.events();
+    const std::uint64_t events_of_part = kEventsPerRandomCase * static_cast<std::uint64_t>(passed_);
+    while (budget_
+               ? has_time(1)
+               : pairs_ && trials_.events() - events_before < events_of_part * pairs_->parts()) {
       const std::optional<PairSearch::Attempt> attempt = pairs_ ? pairs_->next() : std::nullopt;
       if (!attempt && !budget_) break;
       if (!attempt && pairs_) pairs_->begin_again();
@@ -249,7 +169,7 @@ class Search {
           "note: only random cases were tried. The systematic search begins with plans of one to "
           "six operations without faults, but the property discards these, or they make no call\n");
     }
-    fmt::print("{}", summary_.verdict(trials_.name));
+    fmt::print("{}", summary_.verdict(trials_.name()));
     return summary_.passes();
   }
 
@@ -259,14 +179,14 @@ class Search {
     return !budget_ || (std::chrono::steady_clock::now() - start_) * divisor < *budget_;
   }
 
-  Trial run_case(const Replay& replay) const {
+  Trial run_case(const Replay& replay) {
     return trials_.run(replay, cases_(rc::Random(replay.seed), replay.size));
   }
 
   Trial draw() {
     const auto size =
         std::min<std::int64_t>(++drawn_, params_.maxSuccess) * params_.maxSize / params_.maxSuccess;
-    return run_case({.property = file_name_of(trials_.name),
+    return run_case({.property = file_name_of(trials_.name()),
                      .seed = seeds_.next(),
                      .size = static_cast<int>(size)});
   }
@@ -278,8 +198,8 @@ class Search {
       return draw();
     }();
     if (trial.report.has_failed()) {
-      fmt::print("{} fails in case {}.", quote(trials_.name), passed_ + 1);
-      return report(trial, [&] { shrink_best_of_several(trials_, trial, [&] { return draw(); }); });
+      fmt::print("{} fails in case {}.", quote(trials_.name()), passed_ + 1);
+      return report(trial, [&] { return draw(); });
     }
     if (trial.report.is_discarded) {
       if (++discarded_ / std::max<std::int64_t>(params_.maxSuccess, passed_) <
@@ -295,23 +215,21 @@ class Search {
   }
 
   bool try_planned(const PairSearch::Attempt& attempt) {
-    const Replay replay{.property = file_name_of(trials_.name),
+    const Replay replay{.property = file_name_of(trials_.name()),
                         .seed = attempt.seed,
                         .size = params_.maxSize,
                         .shape = attempt.shape};
     const ShapeScope scope(replay.shape);
     ++planned_;
-    planned_events_ += kEventsOfSetUp;
     std::optional<Trial> trial;
     try {
       trial.emplace(run_case(replay));
     } catch (const rc::GenerationFailure&) {
       return true;
     }
-    planned_events_ += trial->report.result.counts.events;
     if (trial->report.has_failed()) {
-      fmt::print("{} fails in planned case {}.", quote(trials_.name), planned_);
-      return report(*trial, [&] { shrink(trials_, *trial); });
+      fmt::print("{} fails in planned case {}.", quote(trials_.name()), planned_);
+      return report(*trial, {});
     }
     if (trial->report.is_discarded) return true;
     pairs_->learn(attempt, trial->report);
@@ -319,11 +237,11 @@ class Search {
     return true;
   }
 
-  bool report(Trial& failed, const std::function<void()>& make_small) {
+  bool report(Trial& failed, const std::function<Trial()>& draw_other) {
     fmt::print("{}\n", params_.disableShrinking ? "" : " After shrinking:");
-    trials_.shrinking = fmt::format("while shrinking: {}\n", command_for(failed.replay));
+    trials_.begin_shrinking(failed.replay);
     try {
-      if (!params_.disableShrinking) make_small();
+      if (!params_.disableShrinking) shrink_failure(trials_, failed, draw_other);
     } catch (const rc::GenerationFailure&) {
       // A generator gave up during shrinking. Report the smallest failure found so far.
     }
@@ -346,7 +264,6 @@ class Search {
   std::int64_t passed_ = 0;
   std::int64_t discarded_ = 0;
   std::uint64_t planned_ = 0;
-  std::uint64_t planned_events_ = 0;
 };
 
 bool search_or_replay(const std::string& name, const rc::Gen<detail::Case>& cases) {

@@ -86,6 +86,8 @@ struct ServeCommand {
   std::optional<double> shrink_seconds;
   std::uint16_t port = 0;  // of the first member; 0: any
   std::string out = "vesper-failures";
+  std::string known_failures;  // a folder of scenarios that run first
+  std::string progress_file;   // of --resume
   std::string recording;
   std::string picture_file;
   std::string junit_file;

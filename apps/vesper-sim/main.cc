@@ -162,6 +162,21 @@ void add_suite_options(CLI::App& serve, ServeCommand& command) {
   group(serve, "Existing suites", {"--etcd", "--env", "--unset", "--port", "--no-errors"});
 }
 
+void add_regression_options(CLI::App& serve, ServeCommand& command) {
+  serve
+      .add_option("--known-failures", command.known_failures,
+                  "Folder of scenarios that once failed. They run first, and the search starts "
+                  "only if all pass. With --no-faults, only they run")
+      ->type_name("DIR");
+  serve
+      .add_option("--resume", command.progress_file,
+                  "Tries only the pairs that earlier searches with this file have left, and "
+                  "updates the file. Begins again once the plan is complete")
+      ->excludes("--seed", "--seeds", "--no-faults")
+      ->type_name("FILE");
+  group(serve, "Repeated searches", {"--known-failures", "--resume"});
+}
+
 void add_remark_options(CLI::App& serve, ServeCommand& command) {
   serve.add_flag("--fail-on-remarks", command.fails_on_remarks,
                  "Fails a run whose calls show a mistake, such as a watch that is never resumed");
@@ -244,16 +259,17 @@ void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words)
   serve
       .add_option("--max-time", command->max_seconds,
                   "Ends the whole search, with its reruns, after this time, in seconds. Without "
-                  "--seeds, the search uses all of it, instead of 100s")
+                  "--seeds, the search uses all of it, instead of 100s for each test")
       ->transform(CLI::Validator(to_seconds, ""))
       ->type_name("TIME");
+  add_regression_options(serve, *command);
   serve.add_flag("--keep-going", command->keep_going, "Does not stop at the first failed seed");
   add_jobs(serve, command->jobs, "Number of runs at the same time, each with its own cluster");
   serve
       .add_option("--timeout", command->timeout,
                   "Ends a run after this time, in seconds (default: 20s more than three "
-                  "times the run without faults, which gets 2m or a longer --max-time; faults and "
-                  "leases extend it)")
+                  "times the run without faults, which gets 2m or a longer --max-time; a fault "
+                  "adds at least 42s)")
       ->transform(CLI::Validator(to_seconds, ""))
       ->type_name("TIME");
   serve

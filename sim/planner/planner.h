@@ -5,6 +5,9 @@
 // ones. Sites that appear only after a fault are recovery code. The caller offers them like any
 // other site, so the search covers a second fault during recovery too.
 //
+// A bug lives in one *part* of a program: in one test, or in the operations that share some keys.
+// So each part has its own order of faults, as if the part ran alone.
+//
 // The planner runs nothing, and knows sites, faults and places only as numbers. The caller observes
 // a run, offers the pairs that its fault model allows, and turns each pick into a run.
 #pragma once
@@ -13,6 +16,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,10 +40,20 @@ class Planner {
     // once at each place. For pairs in recovery code, the minimum is `recovery_attempts`.
     std::size_t attempts = 1;
     std::size_t recovery_attempts = 1;
+    // Whether a pair gets no more attempts once it has been tried. That covers a plan soonest.
+    bool tries_once = false;
+    std::size_t first_place = 0;  // the first attempt at a pair takes its place with this index
   };
+  // A number from 0 that the caller chooses.
+  using Part = std::size_t;
   struct Pick {
     std::size_t pair = 0;
     std::size_t place = 0;  // a value that was passed to offer()
+  };
+  struct PartCoverage {
+    std::string name;
+    std::size_t pairs = 0;
+    std::size_t tried = 0;
   };
   struct Coverage {
     std::size_t pairs = 0;
@@ -48,26 +62,35 @@ class Planner {
     std::vector<std::string> next_untried;  // the labels of a few untried pairs
     // Every pair has had all its attempts. A pair may still be untried if its fault never struck.
     bool is_exhausted = false;
+    std::vector<PartCoverage> parts;  // those that have pairs
 
-    // The lines "tried: ..." and, if any pair is left, "not tried: ...". `advice` says how to try
-    // more.
+    // The line "tried: ...".
+    std::string total() const;
+    // That line, a line for each of several parts, and "not tried: ..." if any pair is left.
+    // `advice` says how to try more.
     std::string text(std::string_view advice) const;
   };
 
   explicit Planner(Limits limits) : limits_(limits) {}
 
+  // Gives the part a name for reports.
+  void name_part(Part part, std::string name);
   // Reports that the site occurred at `place`, and that the group's fault fits there. `label` is
   // called only for a new pair. Pairs of a group are tried in the order of their first offer.
   // Returns false if a limit is reached; the caller can then forget this place.
-  bool offer(const Group& group, std::uint64_t site, std::size_t place,
+  bool offer(Part part, const Group& group, std::uint64_t site, std::size_t place,
              const std::function<std::string()>& label);
+  // The number of this pair, as in Pick::pair; nullopt if the pair was never offered.
+  std::optional<std::size_t> find(Part part, std::uint64_t group, std::uint64_t site) const;
 
-  // Returns the picks for one run, all from one group; none if every pair has had all its attempts.
-  // `joins` decides for each candidate whether it joins the run, and must accept the first
-  // candidate. Without `joins`, a run has one pick.
-  std::vector<Pick> next(const std::function<bool(const Pick&)>& joins = {});
+  // Returns the part's picks for one run, all from one group; none if each of the part's pairs has
+  // had all its attempts. `joins` decides for each candidate whether it joins the run, and must
+  // accept the first candidate. Without `joins`, a run has one pick.
+  std::vector<Pick> next(Part part, const std::function<bool(const Pick&)>& joins = {});
   // Marks the pair as tried: its fault has really struck its site.
   void confirm(std::size_t pair);
+  // Takes over what an earlier search has done with the pair.
+  void restore(std::size_t pair, std::size_t attempts, bool is_tried);
   // Resets the counts of attempts, so that next() picks every pair again. This is useful for a
   // program that may behave differently in each run.
   void begin_again();
@@ -91,12 +114,18 @@ class Planner {
     std::uint64_t turn() const { return group.rank + group.cost * runs; }
   };
 
+  struct PartState {
+    std::string name;
+    std::map<std::uint64_t, GroupState> groups;
+  };
+
+  PartState& state_of(Part part);
   bool is_due(const GroupState& state, const Pair& pair) const;
   bool has_due_pair(const GroupState& state) const;
 
   Limits limits_;
   std::vector<Pair> pairs_;
-  std::map<std::uint64_t, GroupState> groups_;
+  std::vector<PartState> parts_;
 };
 
 }  // namespace vesper::sim

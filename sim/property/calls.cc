@@ -334,11 +334,11 @@ Task<std::vector<KeyValue>> Process::take_changes(Watch open, std::optional<Time
   const Watchers::Position position = watchers_->position_of(open);
   std::vector<History::Call>& calls = shared_.history.calls;
   const std::size_t place = calls.size();
-  calls.push_back({watchers_->call(),
-                   id_,
-                   {Keys::with_prefix(position.prefix)},
-                   History::Call::Kind::kWatch,
-                   position.after});
+  note_call({watchers_->call(),
+             id_,
+             {Keys::with_prefix(position.prefix)},
+             History::Call::Kind::kWatch,
+             position.after});
   const std::function<bool()> has_come = [this, open] { return watchers_->has_news(open); };
   co_await wait(timeout, has_come);
   std::vector<KeyValue> changes = watchers_->take(open);

@@ -22,6 +22,10 @@ struct CaseReport {
   History history;
   std::map<std::string, bool> sometimes;  // whether each sometimes() condition has held
   sim::CallRemarks remarks;               // mistakes seen in the calls; they never fail a case
+  // What the property has done with RapidCheck's own macros and operators.
+  std::set<std::string> tags;             // of RC_TAG and RC_CLASSIFY
+  std::string log;                        // of RC_LOG
+  std::vector<std::string> drawn_values;  // of `*generator`
 
   bool has_failed() const { return !is_discarded && !is_accepted && !result.violation.empty(); }
   bool fails_like(const CaseReport& other) const {

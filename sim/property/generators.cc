@@ -216,14 +216,15 @@ rc::Shrinkable<Cluster> simplest(rc::Shrinkable<Cluster> cluster) {
   return cluster;
 }
 
-// Builds the draft that `shape` describes. The value of an operation depends only on `source` and
-// on the operation's number `what`, so the same number gives the same value in different shapes.
+// Builds the draft that `shape` describes. The value of an operation depends only on a seed and on
+// the operation's number `what`, so the same number gives the same value in different shapes.
 Draft shaped_draft(const PlanShape& shape, const rc::Gen<std::any>& operations,
                    const gen::PlanOptions& options, rc::Random source, int size) {
   const rc::Shrinkable<Cluster> cluster = options.clusters(source.split(), size);
   Draft draft{.cluster = shape.keeps_cluster ? cluster : simplest(cluster),
               .background_faults = shape.plan.background_faults};
   for (const Fault& fault : shape.plan.faults) draft.faults.push_back(rc::shrinkable::just(fault));
+  if (shape.values_seed != 0) source = rc::Random(shape.values_seed);
   std::vector<rc::Random> sources;
   for (const Operation<int>& each : shape.plan.operations) {
     const auto number = static_cast<std::size_t>(each.what);

@@ -29,6 +29,8 @@ struct History {
     // The call's answer reflects the changes of `keys` in the revisions (after, revision].
     Revision after = 0;
     Revision revision = 0;  // 0 if the call has no answer
+    int operation = 0;      // as in Visit
+    Time at = 0ms;          // as in Visit
   };
   // One call of the user's program, for the systematic search (pair_search.h).
   struct Visit {

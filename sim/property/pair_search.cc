@@ -77,6 +77,15 @@ std::size_t client_faults_in(const Plan<int>& plan) {
 
 // --- One plan ---
 
+// The survey has at most this many cases, and ends early once each part has enough values. Rivals
+// from outside the victim's part get the numbers after those of the survey.
+constexpr int kSurveyCasesMax = 64;
+constexpr int kOperationsOfCalmCase = 6;
+constexpr int kSurveyedValuesMax = kSurveyCasesMax * kOperationsOfCalmCase;
+constexpr std::size_t kValuesOfPart = 24;
+// Two parts may share what no case without faults shows, so some rivals come from anywhere.
+constexpr std::uint64_t kOutsidersPercent = 10;
+
 // A plan cannot contain a time above kTimeMax, so such a length becomes Fault::kLong. This happens
 // if the program has a lease of half an hour or more.
 Time in_plan(Time length) {
@@ -89,11 +98,12 @@ Time in_plan(Time length) {
 class Arrangement {
  public:
   Arrangement(PlanShape seen_in, const Visit& visit, Time long_fault, const PlanLimits& limits,
-              RandomStream& draws)
+              std::span<const int> values, RandomStream& draws)
       : shape_(std::move(seen_in)),
         visit_(visit),
         long_fault_(long_fault),
         limits_(limits),
+        values_(values),
         draws_(draws) {}
 
   // Returns the new plan, or nullopt if the victim cannot be found because the user's generator has
@@ -165,9 +175,18 @@ class Arrangement {
   // if `at` is above kTimeMax.
   Operation<int>* add(Time at, std::optional<int> client = {}) {
     if (operations().size() >= limits_.operations || at > kTimeMax) return nullptr;
-    next_value_ += static_cast<int>(draws_.below(3));
-    return &operations().emplace_back(
-        Operation<int>{client ? *client : rival_client(), at, next_value_++});
+    const int value = rival_value();
+    return &operations().emplace_back(Operation<int>{client ? *client : rival_client(), at, value});
+  }
+
+  int rival_value() {
+    if (shape_.values_seed == 0) {
+      next_value_ += static_cast<int>(draws_.below(3));
+      return next_value_++;
+    }
+    if (values_.empty() || percent(kOutsidersPercent))
+      return static_cast<int>(draws_.between(kSurveyedValuesMax, kShapeListMax));
+    return values_[draws_.below(values_.size())];
   }
 
   // Adds rivals at random times, because the timing that breaks the program is unknown. The most
@@ -212,6 +231,7 @@ class Arrangement {
   const Visit& visit_;
   const Time long_fault_;
   const PlanLimits& limits_;
+  std::span<const int> values_;  // of the victim's part
   RandomStream& draws_;
   Time began_ = 0ms;  // when the victim's operation began
   int next_value_ = 0;
@@ -226,52 +246,120 @@ constexpr std::uint64_t kStruckCasesPerCalmOne = 30;
 PairSearch::PairSearch(PlanLimits limits, std::uint64_t seed)
     : limits_(std::move(limits)),
       draws_(Random(seed), {Purpose::kScenario}),
-      planner_({.places = 24, .attempts = 24, .recovery_attempts = 6}) {}
+      planner_({.places = 24, .attempts = 24, .recovery_attempts = 6}),
+      values_seed_(static_cast<std::uint32_t>(mix64(seed, 0)) | 1) {}
+
+bool PairSearch::needs_survey() const {
+  const auto lacks_values = [](const Parts::Part& part) {
+    return !part.values.empty() && part.values.size() < kValuesOfPart;
+  };
+  return surveyed_cases_ < kSurveyCasesMax &&
+         (surveyed_values_ < int{kValuesOfPart} || std::ranges::any_of(parts_.all(), lacks_values));
+}
+
+// Runs new values one after another, to learn their keys.
+PairSearch::Attempt PairSearch::survey_attempt() {
+  ++surveyed_cases_;
+  Attempt attempt{.seed = draws_.below(UINT64_MAX), .shape = {.values_seed = values_seed_}};
+  const auto count =
+      static_cast<int>(std::clamp<std::size_t>(limits_.operations / 2, 1, kOperationsOfCalmCase));
+  for (int i = 0; i < count; ++i)
+    attempt.shape.plan.operations.push_back({i % limits_.clients, 100ms * i, surveyed_values_++});
+  return attempt;
+}
+
+void PairSearch::end_survey() {
+  cases_.resize(std::max<std::size_t>(parts_.all().size(), 1));
+  for (std::size_t part = 0; part < parts_.all().size(); ++part)
+    planner_.name_part(part, "the part with " + parts_.all()[part].keys.text());
+}
+
+// A program that has only one part is not limited to the surveyed values.
+std::span<const int> PairSearch::values_of(std::size_t part) const {
+  if (parts_.all().size() < 2) return {};
+  return parts_.all()[part].values;
+}
 
 // Makes a small plan without faults, to discover call sites. The gap between the operations varies
 // from plan to plan, so that they run in sequence, all at once, or partly overlapping.
-PairSearch::Attempt PairSearch::calm_attempt() {
+PairSearch::Attempt PairSearch::calm_attempt(std::size_t part) {
   constexpr Time kGaps[] = {500ms, 0ms, 500ms, 5ms, 20s, 100ms};
-  const Time gap = kGaps[calm_cases_++ % std::size(kGaps)];
-  Attempt attempt{.seed = draws_.below(UINT64_MAX)};
+  const Time gap = kGaps[cases_[part].calm++ % std::size(kGaps)];
+  Attempt attempt{.seed = draws_.below(UINT64_MAX), .part = part};
+  const std::span<const int> values = values_of(part);
+  if (!values.empty()) attempt.shape.values_seed = values_seed_;
   attempt.shape.keeps_cluster = limits_.of_clients.contains(ClientFault::kLagMember) ||
                                 limits_.of_clients.contains(ClientFault::kCutMember);
   // At least half of the operations that a plan may have are left for rivals.
-  const std::uint64_t most = std::clamp<std::uint64_t>(limits_.operations / 2, 1, 6);
-  const auto count = static_cast<int>(std::min(draws_.between(1, 6), most));
-  for (int i = 0; i < count; ++i)
-    attempt.shape.plan.operations.push_back({i % limits_.clients, gap * i, i});
+  const auto most = std::clamp<std::uint64_t>(limits_.operations / 2, 1, kOperationsOfCalmCase);
+  const auto count = static_cast<int>(std::min(draws_.between(1, kOperationsOfCalmCase), most));
+  for (int i = 0; i < count; ++i) {
+    const int value = values.empty() ? i : values[draws_.below(values.size())];
+    attempt.shape.plan.operations.push_back({i % limits_.clients, gap * i, value});
+  }
   return attempt;
 }
 
 std::optional<PairSearch::Attempt> PairSearch::next() {
   if (limits_.of_clients.empty()) return std::nullopt;
-  if (calm_cases_ < kFirstCalmCases + struck_cases_ / kStruckCasesPerCalmOne) return calm_attempt();
-  for (auto picks = planner_.next(); !picks.empty(); picks = planner_.next()) {
-    const Place& place = places_[picks.front().place];
-    std::optional<PlanShape> shape =
-        Arrangement(place.seen_in->shape, place.visit, place.long_fault, limits_, draws_)
-            .with(kPairMoves[place.move]);
-    if (!shape) continue;
-    ++struck_cases_;
-    return Attempt{place.seen_in->seed,
-                   std::move(*shape),
-                   picks.front().pair,
-                   {place.visit.site, kPairMoves[place.move].kind}};
+  if (cases_.empty() && needs_survey()) return survey_attempt();
+  if (cases_.empty()) end_survey();
+  for (std::size_t left = cases_.size(); left > 0; --left) {
+    if (auto attempt = next_in(turn_++ % cases_.size())) return attempt;
   }
   return std::nullopt;
 }
 
+std::optional<PairSearch::Attempt> PairSearch::next_in(std::size_t part) {
+  CaseCounts& cases = cases_[part];
+  if (cases.calm < kFirstCalmCases + cases.struck / kStruckCasesPerCalmOne)
+    return calm_attempt(part);
+  for (auto picks = planner_.next(part); !picks.empty(); picks = planner_.next(part)) {
+    const Place& place = places_[picks.front().place];
+    std::optional<PlanShape> shape = Arrangement(place.seen_in->shape, place.visit,
+                                                 place.long_fault, limits_, values_of(part), draws_)
+                                         .with(kPairMoves[place.move]);
+    if (!shape) continue;
+    ++cases.struck;
+    return Attempt{.seed = place.seen_in->seed,
+                   .shape = std::move(*shape),
+                   .part = part,
+                   .pair = picks.front().pair,
+                   .victim = place.visit,
+                   .fault = kPairMoves[place.move].kind};
+  }
+  return std::nullopt;
+}
+
+// Whether other code has used the victim's keys from the fault on. A victim that has crashed before
+// its first request has no keys, and a plan with one operation has no rival.
+bool PairSearch::has_met_rival(const History::Visit& victim, const History& history) const {
+  Footprint own;
+  Footprint rivals;
+  for (const History::Call& call : history.calls) {
+    if (has_same_origin(call, victim)) {
+      own.add(call);
+    } else if (call.at >= victim.at) {
+      rivals.add(call);
+    }
+  }
+  return limits_.operations < 2 || (own.is_empty() ? !rivals.is_empty() : own.overlaps(rivals));
+}
+
 void PairSearch::learn(const Attempt& attempt, const CaseReport& report) {
+  if (!attempt.part) return parts_.survey(attempt.shape, report.history);
+  const std::size_t part = *attempt.part;
   const std::size_t faults = client_faults_in(attempt.shape.plan);
-  if (attempt.pair && report.history.strikes.contains(attempt.strike))
+  if (attempt.pair && report.history.strikes.contains({attempt.victim.site, attempt.fault}) &&
+      has_met_rival(attempt.victim, report.history))
     planner_.confirm(*attempt.pair);
   if (faults >= limits_.client_faults) return;
   // Choose one random visit of each site (reservoir sampling).
   std::vector<std::string> sites;
   std::map<std::string, std::pair<const Visit*, std::uint64_t>> chosen;
   for (const Visit& visit : report.history.visits) {
-    if (visit.at > kTimeMax || (attempt.pair && calm_sites_.contains(visit.site))) continue;
+    if (visit.at > kTimeMax || (attempt.pair && calm_sites_.contains({part, visit.site}))) continue;
+    if (parts_.is_foreign(visit, attempt.shape, part)) continue;
     auto& [kept, count] = chosen[visit.site];
     if (count == 0) sites.push_back(visit.site);
     // Sample only the first 12 visits. Later visits are mostly those of a background program that
@@ -280,12 +368,12 @@ void PairSearch::learn(const Attempt& attempt, const CaseReport& report) {
   }
   const auto seen_in = std::make_shared<const Attempt>(attempt);
   for (const std::string& site : sites) {
-    if (!attempt.pair) calm_sites_.insert(site);
-    offer({seen_in, *chosen[site].first, report.history.long_fault}, faults);
+    if (!attempt.pair) calm_sites_.emplace(part, site);
+    offer(part, {seen_in, *chosen[site].first, report.history.long_fault}, faults);
   }
 }
 
-void PairSearch::offer(const Place& seen, std::size_t earlier_faults) {
+void PairSearch::offer(std::size_t part, const Place& seen, std::size_t earlier_faults) {
   const bool is_recovery = earlier_faults > 0;
   for (std::size_t move = 0; move < std::size(kPairMoves); ++move) {
     const PairMove& each = kPairMoves[move];
@@ -297,7 +385,7 @@ void PairSearch::offer(const Place& seen, std::size_t earlier_faults) {
       continue;
     const sim::Planner::Group group{2 * move + (is_recovery ? 1 : 0), move, each.cost, is_recovery};
     const auto label = [&] { return words_of(each) + " at " + seen.visit.site; };
-    if (planner_.offer(group, hash64(as_bytes(seen.visit.site)), places_.size(), label))
+    if (planner_.offer(part, group, hash64(as_bytes(seen.visit.site)), places_.size(), label))
       places_.emplace_back(seen).move = move;
   }
 }

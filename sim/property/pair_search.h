@@ -5,15 +5,20 @@
 // during and after the fault. Cases are deterministic, so the fault usually hits the intended call.
 // Sites that appear only after a fault are recovery code, and get a further fault in the same way.
 //
+// Before all that, a survey divides the program into parts (parts.h). The parts then take turns,
+// and a plan's operations and most of its rivals come from one part.
+//
 // This class only proposes cases and learns from their reports; apps/property runs them.
 #pragma once
 
 #include <memory>
 #include <set>
+#include <span>
 
 #include "core/base/random.h"
 #include "sim/planner/planner.h"
 #include "sim/property/case.h"
+#include "sim/property/parts.h"
 #include "sim/property/plan_limits.h"
 #include "sim/property/plan_shape.h"
 
@@ -24,8 +29,10 @@ class PairSearch {
   struct Attempt {
     std::uint64_t seed = 0;  // for the user's generator
     PlanShape shape;
-    std::optional<std::size_t> pair;                   // empty for a plan without faults
-    std::pair<std::string, ClientFault::Kind> strike;  // the pair's site and fault
+    std::optional<std::size_t> part;  // empty during the survey
+    std::optional<std::size_t> pair;  // empty for a plan without faults
+    History::Visit victim;            // the call at which the pair's fault strikes
+    ClientFault::Kind fault = ClientFault::kPauseBefore;
   };
 
   // `limits` describe what the random plans have contained. The search stays within them.
@@ -38,6 +45,8 @@ class PairSearch {
   // Gives all pairs further attempts, with other rivals.
   void begin_again() { planner_.begin_again(); }
   sim::Planner::Coverage coverage() const { return planner_.coverage(); }
+  // At least 1.
+  std::size_t parts() const { return std::max<std::size_t>(cases_.size(), 1); }
 
  private:
   // One visit to a site, and the fault to inject there. `move` is an index into kPairMoves.
@@ -48,16 +57,32 @@ class PairSearch {
     std::size_t move = 0;
   };
 
-  Attempt calm_attempt();
-  void offer(const Place& seen, std::size_t earlier_faults);
+  struct CaseCounts {
+    std::uint64_t calm = 0;
+    std::uint64_t struck = 0;
+  };
+
+  bool needs_survey() const;
+  void end_survey();
+  Attempt survey_attempt();
+  Attempt calm_attempt(std::size_t part);
+  std::optional<Attempt> next_in(std::size_t part);
+  // The numbers of the part's values. Empty: any value will do.
+  std::span<const int> values_of(std::size_t part) const;
+  bool has_met_rival(const History::Visit& victim, const History& history) const;
+  void offer(std::size_t part, const Place& seen, std::size_t earlier_faults);
 
   const PlanLimits limits_;
   RandomStream draws_;
   sim::Planner planner_;
   std::vector<Place> places_;
-  std::set<std::string> calm_sites_;
-  std::uint64_t calm_cases_ = 0;
-  std::uint64_t struck_cases_ = 0;
+  std::set<std::pair<std::size_t, std::string>> calm_sites_;  // with their parts
+  Parts parts_;
+  const std::uint32_t values_seed_;
+  int surveyed_cases_ = 0;
+  int surveyed_values_ = 0;
+  std::vector<CaseCounts> cases_;  // by part; empty until the survey is over
+  std::size_t turn_ = 0;           // the part that plans the next case
 };
 
 }  // namespace vesper::property

@@ -13,9 +13,6 @@ namespace {
 
 const PlanShape* current_shape = nullptr;
 
-// The upper limit for the length of each list in a shape, and for Operation::what.
-constexpr std::int64_t kShapeListMax = 1000;
-
 // Passes each number of a shape to `number`, which reads it or overwrites it.
 class ShapeWalker {
  public:
@@ -23,7 +20,7 @@ class ShapeWalker {
 
   void walk(PlanShape& shape) {
     walk_all(shape.keeps_cluster, shape.plan.faults, shape.plan.operations,
-             shape.plan.background_faults);
+             shape.plan.background_faults, shape.values_seed);
   }
 
  private:
@@ -38,7 +35,7 @@ class ShapeWalker {
     if (operation.fault) first.push_back(*operation.fault);
     walk_all(operation.client, operation.at, operation.what, first, operation.more_faults);
     if (!first.empty()) operation.fault = first.front();
-    operation.what = std::clamp(operation.what, 0, int{kShapeListMax});
+    operation.what = std::clamp(operation.what, 0, kShapeListMax);
   }
   void walk(Time& time) {
     std::int64_t count = time.count();
@@ -81,6 +78,7 @@ std::string encode_shape(const PlanShape& shape) {
   std::vector<std::int64_t> numbers;
   PlanShape copy = shape;
   ShapeWalker([&](std::int64_t& each) { numbers.push_back(each); }).walk(copy);
+  if (shape.values_seed == 0) numbers.pop_back();  // so that the commands of 0.5.0 stay valid
   return fmt::format("{}", fmt::join(numbers, "."));
 }
 

@@ -13,6 +13,9 @@
 
 namespace vesper::property {
 
+// The upper limit for the length of each list in a shape, and for Operation::what.
+inline constexpr int kShapeListMax = 1000;
+
 struct PlanShape {
   // Each Operation::what is an index into the sequence of values that the user's generator draws.
   // `plan.cluster` is not used.
@@ -20,6 +23,9 @@ struct PlanShape {
   // If true, the drawn cluster is used as it is. Otherwise it is shrunk as far as possible, because
   // the simplest cluster runs fastest.
   bool keeps_cluster = false;
+  // The seed of that sequence of values, so that a search can use a value again in another case.
+  // With 0, the sequence follows from the seed of the case.
+  std::uint32_t values_seed = 0;
 };
 
 class ShapeScope {

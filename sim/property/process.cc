@@ -187,6 +187,12 @@ void Process::note_visit(CallKind kind) {
                     .at = to_time(world_.now()) - to_time(started_)});
 }
 
+void Process::note_call(History::Call call) {
+  call.operation = begun_operations_ - 1;
+  call.at = to_time(world_.now()) - to_time(started_);
+  shared_.history.calls.push_back(std::move(call));
+}
+
 void Process::note_failure(const CallError& failed) {
   shared_.history.open_writes.erase(name_);
   recovers_until_ = calls_ + kRecoveryCalls;
@@ -207,7 +213,7 @@ Task<sim::Response> Process::send(const Request& request) {
   using Kind = History::Call::Kind;
   std::vector<History::Call>& calls = shared_.history.calls;
   const std::size_t place = calls.size();
-  calls.push_back(
+  note_call(
       {sent, id_, request.keys, request.proof == Proof::kAnyError ? Kind::kRead : Kind::kWrite});
   co_await suspend();
   if (response.reply) calls[place].revision = response.reply->revision;

@@ -120,6 +120,7 @@ class Process final : public Client {
   using CallKind = History::Visit::Kind;
   Task<> begin_call(std::string text, CallKind kind);
   void note_visit(CallKind kind);
+  void note_call(History::Call call);
   void note_failure(const CallError& failed);
   Task<> interrupt(ClientFault::Kind pause, ClientFault::Kind crash);
   // Wraps every call: records the call, and injects pauses and crashes. `work` is the call itself.

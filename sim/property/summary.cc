@@ -27,6 +27,7 @@ void Summary::add_planned(const CaseReport& report) {
 void Summary::count(const CaseReport& report, std::uint64_t Count::*of_its_kind) {
   for (const auto& [name, has_held] : report.sometimes)
     sometimes_[name].*of_its_kind += has_held ? 1 : 0;
+  for (const std::string& tag : report.tags) ++(tags_[tag].*of_its_kind);
   std::set<sim::CallRemark::Kind> kinds;
   for (const sim::CallRemark& each : report.remarks) {
     if (each.is_certain && kinds.insert(each.kind).second)
@@ -58,6 +59,8 @@ std::string Summary::details() const {
                     sim::kCallRemarkWords[static_cast<std::size_t>(kind)], words_of(remarked.cases),
                     remarked.first.source.client, remarked.first.text);
   }
+  for (const auto& [tag, cases] : tags_)
+    text += fmt::format("tag: {} in {}\n", quote(tag), words_of(cases));
   for (const auto& [name, cases] : sometimes_)
     text += fmt::format("sometimes: {} held in {}\n", quote(name), words_of(cases));
   return text;

@@ -13,11 +13,11 @@ class Summary {
  public:
   // Adds a random case that has passed.
   void add(const CaseReport& report);
-  // Adds a case of the systematic search that has passed. Such a case counts only for the remarks
-  // and for sometimes(), because the other figures describe the user's own generator.
+  // Adds a case of the systematic search that has passed. Such a case counts only for the remarks,
+  // the tags and sometimes(), because the other figures describe the user's own generator.
   void add_planned(const CaseReport& report);
 
-  // Lines for the uncaught errors, the remarks and the conditions of sometimes().
+  // Lines for the uncaught errors, the remarks, the tags and the conditions of sometimes().
   std::string details() const;
   bool passes() const;
   // Returns the line that begins with PASS or FAIL. Throws if no operation has completed and some
@@ -41,6 +41,7 @@ class Summary {
   std::uint64_t cases_ = 0;
   History sum_;
   std::map<std::string, Count> sometimes_;
+  std::map<std::string, Count> tags_;
   std::map<sim::CallRemark::Kind, Remarked> remarks_;
 };
 

@@ -175,6 +175,8 @@ void Run::complete_remarks() {
     if (!at) continue;
     if (decides_on_messages(scenario_.steps[step].action) && !script_.has_decided(step))
       remark(Remark::kNoEffect, step, *at, "changed nothing");
+    if (script_.short_of_nodes().contains(step))
+      remark(Remark::kNoEffect, step, *at, "found too few members for its random words");
     if (!script_.passed_over().contains(step)) continue;
     remark(Remark::kSameInstant, step, *at,
            "did not count a message sent during the previous step: set same_instant to true or "
@@ -219,7 +221,8 @@ void Run::remark_on_idle_rounds() {
   std::map<std::uint32_t, Rounds> of_lines;
   for (std::size_t place = 0; place < scenario_.steps.size(); ++place) {
     const Step& step = scenario_.steps[place];
-    if (step.round == 0 || step.line.value == 0) continue;
+    if (step.round == 0 || step.line.value == 0 || node::is_any_of<actions::Note>(step.action))
+      continue;
     if (!script_.ran_at(place) && !script_.is_overdue(place)) continue;
     Rounds& rounds = of_lines[step.line.value];
     if (!step.optional) rounds.required = &step;

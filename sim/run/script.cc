@@ -292,7 +292,7 @@ std::vector<std::uint64_t> Script::steps_to_come() const {
   return later;
 }
 
-std::optional<Step> Script::with_present_nodes(const Step& step) const {
+std::optional<ChosenStep> Script::with_present_nodes(const Step& step) const {
   GivenNames given;
   for (const auto& [word, place] : redefined_) {
     if (place < place_of(step)) given.insert(word);
@@ -326,10 +326,11 @@ std::string Script::why_waiting(const Step& step) const {
   if (step.trigger == Trigger::kWhen && !step.when.holds(in_round(step.round)))
     return fmt::format("it waits for \"{}\", and at the end {}", step.when.text(),
                        step.when.values(in_round(step.round)));
-  const std::optional<Step> chosen = step.order.empty() ? step : with_present_nodes(step);
+  const std::optional<ChosenStep> chosen =
+      step.order.empty() ? ChosenStep{step} : with_present_nodes(step);
   if (!chosen) return "too few members are left for its random words";
   MissingNode missing{stage_, step.round, {}};
-  std::visit([&](auto each) { each.keys(missing); }, chosen->action);
+  std::visit([&](auto each) { each.keys(missing); }, chosen->step.action);
   if (!missing.name.empty()) return fmt::format("no node is \"{}\"", missing.name);
   return obstacle_of(step.action, stage_, place_of(step));
 }
@@ -352,9 +353,9 @@ void Script::aim(Rule& rule) const {
     return selectors.empty() ? ~nodes : nodes;
   };
   const Step& listed = scenario_.steps[rule.step];
-  const std::optional<Step> chosen =
+  const std::optional<ChosenStep> chosen =
       listed.order.empty() ? std::nullopt : with_present_nodes(listed);
-  const Step& step = chosen ? *chosen : listed;
+  const Step& step = chosen ? chosen->step : listed;
   rule.from = step.disk.node ? matched_by({&*step.disk.node, 1}) : matched_by(step.message.from);
   rule.to = matched_by(step.message.to);
 }
@@ -492,9 +493,10 @@ void Script::remember(const Step& step) {
 
 bool Script::run(const Step& step) {
   if (step.order.empty()) return run(step, step.action);
-  std::optional<Step> chosen = with_present_nodes(step);
-  if (!chosen) return false;
-  return run(step, chosen_[place_of(step)] = std::move(chosen->action));
+  std::optional<ChosenStep> chosen = with_present_nodes(step);
+  if (!chosen || !run(step, chosen_[place_of(step)] = std::move(chosen->step.action))) return false;
+  if (chosen->lacks_nodes) short_of_nodes_.insert(place_of(step));
+  return true;
 }
 
 bool Script::run(const Step& step, const Action& action) {

@@ -19,6 +19,7 @@ namespace vesper::sim {
 
 class NamedKeys;
 class StoreModel;
+struct ChosenStep;
 
 class StepWatcher {
  public:
@@ -64,6 +65,8 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   // The steps that have run, in that order. A step that `keep_quorum` has skipped is not listed.
   const std::vector<std::size_t>& history() const { return history_; }
   const std::set<std::size_t>& skipped() const { return skipped_; }
+  // The steps whose random words have got fewer nodes than they ask for.
+  const std::set<std::size_t>& short_of_nodes() const { return short_of_nodes_; }
   // When the last step ran or the last fault ended by itself, or when a fault will yet do so.
   Instant last_change() const;
   // When the last timed step that is not optional is due; nothing if there is none.
@@ -140,7 +143,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   // Changes whenever a word such as "leader" or "follower[0]" may mean another node.
   std::uint64_t roles_version() const { return world_.roles_version() + world_.members_version(); }
   // The step with its random words replaced by nodes of this moment; nullopt if a node is lacking.
-  std::optional<Step> with_present_nodes(const Step& step) const;
+  std::optional<ChosenStep> with_present_nodes(const Step& step) const;
   std::string why_waiting(const Step& step) const;
   void arm(std::size_t step);
   void arm_early(std::size_t step);
@@ -184,6 +187,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   // For each random word that a step redefines with `as`: the first such step.
   std::map<std::string, std::size_t> redefined_;
   std::set<std::size_t> skipped_;
+  std::set<std::size_t> short_of_nodes_;
   Instant changed_at_;  // by the last step or the last end of a fault
   std::set<std::size_t> deciders_;
   std::set<std::size_t> passed_over_;

@@ -423,6 +423,7 @@ class Parser {
       step.action = action;
       report(reader, repetitions_.check(step, actions.size()));
       check_random_words(reader, step);
+      check_node_choices(reader, step);
       report(reader, rules_.check(step));
       report(reader, check_disasters(scenario_, step));
       name_node(reader, step);
@@ -442,21 +443,30 @@ class Parser {
     }
   }
 
-  // The cluster may grow before the step, so it is enough that any possible size fits the words.
-  void check_random_words(TableReader& reader, Step step) {
-    const ClusterSpec& cluster = scenario_.cluster;
+  // The first list is checked as the step's own `node`. The rules remember what they have seen, and
+  // only one of the lists will run, so each further list gets a copy of them.
+  void check_node_choices(TableReader& reader, Step step) {
     const auto choices = step.node_choices;
-    for (std::size_t choice = 0; choice < std::max<std::size_t>(choices.size(), 1); ++choice) {
-      if (!choices.empty()) set_nodes(step.action, choices[choice]);
-      for (std::uint64_t nodes = cluster.nodes.low; nodes <= cluster.nodes.high; ++nodes) {
-        std::uint64_t size = nodes;
-        while (size <= nodes + cluster.spares.low && !has_enough_nodes(step, size, names_)) ++size;
-        if (size <= nodes + cluster.spares.low) continue;
-        reader.problem(fmt::format(
-            "its random words need more than the {} nodes. To let the seed choose one of the "
-            "words, put each into a list, as in node = [[\"minority\"], [\"majority\"]]",
-            nodes + cluster.spares.low));
-      }
+    for (std::size_t choice = 1; choice < choices.size(); ++choice) {
+      set_nodes(step.action, choices[choice]);
+      check_random_words(reader, step);
+      report(reader, Rules(rules_).check(step));
+      report(reader, check_disasters(scenario_, step));
+    }
+  }
+
+  // The cluster may grow before the step, so it is enough that any possible size fits the words.
+  void check_random_words(TableReader& reader, const Step& step) {
+    const ClusterSpec& cluster = scenario_.cluster;
+    for (std::uint64_t nodes = cluster.nodes.low; nodes <= cluster.nodes.high; ++nodes) {
+      const std::uint64_t machines = nodes + cluster.spares.low;
+      std::uint64_t size = nodes;
+      while (size <= machines && !has_enough_nodes(step, size, names_)) ++size;
+      if (size <= machines) continue;
+      reader.problem(fmt::format(
+          "its random words need more than the {} nodes. To let the seed choose one of the words, "
+          "put each into a list, as in node = [[\"minority\"], [\"majority\"]]",
+          machines));
     }
   }
 

@@ -50,6 +50,9 @@ class UnusedKeyFinder {
     table_.clear();
     if (stops_early && scenario_.nemesis && !scenario_.nemesis->until)
       add({"nemesis"}, kStopsEarly);
+    if (use == ScenarioUse::kServe && scenario_.nemesis && !scenario_.nemesis->until &&
+        !scenario_.nemesis->end_name.empty())
+      add({"nemesis"}, "after \"duration\", because \"end_name\" needs an end: set \"until\"");
     if (use == ScenarioUse::kRun)
       add({"fault_model"}, "without serve: it limits only the faults that serve plans");
     return std::move(found_);

@@ -14,6 +14,7 @@ constexpr Duration kLongestCalm = Duration::seconds(5);
 Status Controller::carry_out(const inputs::Control& request, const Injector::Then& done) {
   using enum inputs::Control::Kind;
   World& world = cluster_.world;
+  bool ends_faults = false;
   switch (request.kind) {
     case kCalm:
       return calm(done);
@@ -41,6 +42,7 @@ Status Controller::carry_out(const inputs::Control& request, const Injector::The
       break;
     }
     case kTest:
+      ends_faults = has_fault_of_test();
       cluster_.faults.begin_test(request.text);
       [[fallthrough]];
     case kFail:
@@ -49,8 +51,18 @@ Status Controller::carry_out(const inputs::Control& request, const Injector::The
       world.audience().tell<&WorldObserver::on_call_step>(
           world.now(), CallStep{0, CallStep::Noted{text}, kTestsName});
   }
+  if (ends_faults) return calm(done);
   world.after({}, done);
   return {};
+}
+
+// Each test is planned as if it ran alone, so a fault that was aimed at one test must not reach the
+// next. In an outage, the last member stays down for longer than the fault's length.
+bool Controller::has_fault_of_test() const {
+  return std::ranges::any_of(cluster_.faults.fired(), [&](const FiredFault& each) {
+    return !each.is_asked_for && !each.fault.aim.test.empty() && each.at >= calmed_at_ &&
+           each.at + each.lasts * 5 / 4 > cluster_.world.now();
+  });
 }
 
 // Parses `keys` as a table at the end of the run's scenario file, so that the table may use the
@@ -107,6 +119,7 @@ Status Controller::add_step(const std::string& keys) {
 Status Controller::calm(const Injector::Then& done) {
   if (std::exchange(needs_calm_, false)) VESPER_TRY(add_step("after = '0s'\ndo = 'calm'"));
   cluster_.faults.calm();
+  calmed_at_ = cluster_.world.now();
   const auto all_serve = [&world = cluster_.world] {
     return world.leader() && std::ranges::all_of(world.members().members(), [&](const auto& each) {
              return each.id.value() >= world.config().nodes ||

@@ -28,6 +28,7 @@ class Controller {
   Result<Scenario> parse(const char* table, const std::string& keys) const;
   void keep_names(const Step& step);
   Status add_step(const std::string& keys);
+  bool has_fault_of_test() const;
   Status calm(const Injector::Then& done);
 
   Cluster& cluster_;
@@ -37,6 +38,7 @@ class Controller {
   // A placeholder step for each name that a step from the control URL has defined.
   std::vector<Step> namers_;
   std::size_t asked_steps_ = 0;
+  Instant calmed_at_;
   bool needs_calm_ = false;
 };
 

@@ -10,14 +10,16 @@ namespace {
 
 using Harm = Move::Harm;
 
-constexpr std::size_t kStrikesOfRunMax = 32;
+constexpr std::size_t kStrikesOfTestMax = 32;
 // In any window of this many consecutive calls, at most two calls get a fault, because a correct
 // program may limit its retries.
 constexpr std::uint64_t kCallsForTwoFaults = 8;
 constexpr std::size_t kRecoverySitesMax = 6;  // after one strike
+// A search that covers the plan gives up a pair whose fault has not struck in so many attempts.
+constexpr std::size_t kAttemptsUntilTried = 2;
 constexpr Duration kTimeToRecover = Duration::seconds(5);
-// The faults of one run may last this long in total, plus half the duration of the rehearsal (the
-// run without faults). A run's first strike is allowed whatever its length.
+// The faults of one test may last this long in total, plus half of the test's duration in the
+// rehearsal (the run without faults). A test's first strike is allowed whatever its length.
 constexpr Duration kFaultAllowance = Duration::seconds(3);
 constexpr Duration kUsualFaultTime = Duration::milliseconds(500);
 
@@ -61,11 +63,11 @@ Duration time_of(const PlannedStrike& strike) {
          (strike.second ? strike.second->fault.length.value_or(kUsualFaultTime) : Duration());
 }
 
+// `run` has the other strikes in the same test.
 bool has_room(const PlannedRun& run, const PlannedStrike& strike) {
   const bool needs_recovery = strike.second || harm_of_move(strike.first.move) > Harm::kCall;
   std::size_t near = 0;
   for (const PlannedStrike& other : run) {
-    if (other.first.fault.aim.test != strike.first.fault.aim.test) continue;
     const auto [early, late] =
         std::minmax(strike.first.place, other.first.place,
                     [](const CallPlace& a, const CallPlace& b) { return a.order < b.order; });
@@ -73,18 +75,64 @@ bool has_room(const PlannedRun& run, const PlannedStrike& strike) {
         (needs_recovery && late.at - early.at < kTimeToRecover))
       ++near;
   }
-  return run.size() < kStrikesOfRunMax && near < (needs_recovery ? 1u : 2u);
+  return run.size() < kStrikesOfTestMax && near < (needs_recovery ? 1u : 2u);
 }
 
 }  // namespace
 
 // --- Planning ---
 
-CallPlanner::CallPlanner(const RunFindings& rehearsal) : calls_(rehearsal.calls) {
+CallPlanner::CallPlanner(const RunFindings& rehearsal, const std::optional<PlanProgress>& earlier)
+    : calls_(rehearsal.calls),
+      planner_(earlier ? Planner::Limits{.attempts = kAttemptsUntilTried,
+                                         .recovery_attempts = kAttemptsUntilTried,
+                                         .tries_once = true,
+                                         .first_place = earlier->pass}
+                       : Planner::Limits()) {
+  std::map<std::uint64_t, std::string> test_of_site;
+  for (const Sighting& seen : rehearsal.sightings) {
+    if (!seen.offers.empty()) test_of_site[seen.place.site] = seen.offers.front().fault.aim.test;
+  }
+  for (const CallPlace& call : calls_) {
+    const auto name = test_of_site.find(call.site);
+    if (name == test_of_site.end()) continue;
+    const Planner::Part part = find_test(name->second).value_or(tests_.size());
+    if (part == tests_.size()) {
+      tests_.push_back({name->second, call.at});
+      planner_.name_part(part, name->second.empty() ? "the calls before the first test"
+                                                    : "the test " + name->second);
+    }
+    tests_[part].last_call = call.at;
+  }
   for (const Sighting& seen : rehearsal.sightings) {
     for (const auto& [move, fault] : seen.offers)
       offer(group_of_move(move), seen.place.site, {.first = {seen.place, move, fault}});
   }
+  if (!earlier) return;
+  progress_.pass = earlier->pass;
+  for (const PairProgress& each : earlier->pairs) restore(each);
+}
+
+// Searches from the end, because most calls belong to the latest test.
+std::optional<Planner::Part> CallPlanner::find_test(const std::string& name) const {
+  for (Planner::Part part = tests_.size(); part-- > 0;) {
+    if (tests_[part].name == name) return part;
+  }
+  return std::nullopt;
+}
+
+void CallPlanner::restore(const PairProgress& earlier) {
+  const PlannedFault& first = earlier.strike.first;
+  const std::optional<Planner::Part> part = find_test(first.fault.aim.test);
+  if (!part || first.move >= all_moves().size() ||
+      !planner_.find(*part, group_of_move(first.move).id, first.place.site))
+    return;
+  if (earlier.strike.second) offer(earlier.group, earlier.site, earlier.strike);
+  const std::optional<std::size_t> pair = planner_.find(*part, earlier.group.id, earlier.site);
+  if (!pair) return;
+  planner_.restore(*pair, earlier.attempts, earlier.is_tried);
+  progress_.pairs[*pair].attempts = earlier.attempts;
+  progress_.pairs[*pair].is_tried = earlier.is_tried;
 }
 
 void CallPlanner::offer(const Planner::Group& group, std::uint64_t site, PlannedStrike strike) {
@@ -92,20 +140,30 @@ void CallPlanner::offer(const Planner::Group& group, std::uint64_t site, Planned
     const std::string first = describe(strike.first.fault);
     return strike.second ? describe(strike.second->fault) + " after " + first : first;
   };
-  if (planner_.offer(group, site, places_.size(), label)) places_.push_back(std::move(strike));
+  const Planner::Part part = find_test(strike.first.fault.aim.test).value();
+  if (!planner_.offer(part, group, site, places_.size(), label)) return;
+  if (planner_.find(part, group.id, site) == progress_.pairs.size())
+    progress_.pairs.push_back({.group = group, .site = site, .strike = strike});
+  places_.push_back(std::move(strike));
 }
 
-PlannedRun CallPlanner::pick_run() {
+PlannedRun CallPlanner::pick_for(Planner::Part test) {
   PlannedRun run;
-  Duration left = kFaultAllowance;
-  if (!calls_.empty()) left = left + (calls_.back().at - calls_.front().at) / 2;
-  planner_.next([&](const Planner::Pick& pick) {
+  Duration left = kFaultAllowance + (tests_[test].last_call - tests_[test].first_call) / 2;
+  planner_.next(test, [&](const Planner::Pick& pick) {
     const PlannedStrike& strike = places_[pick.place];
     if (!run.empty() && (time_of(strike) > left || !has_room(run, strike))) return false;
     left = left - time_of(strike);
     run.emplace_back(strike).pair = pick.pair;
     return true;
   });
+  return run;
+}
+
+PlannedRun CallPlanner::pick_run() {
+  PlannedRun run;
+  for (Planner::Part test = 0; test < tests_.size(); ++test)
+    std::ranges::move(pick_for(test), std::back_inserter(run));
   return run;
 }
 
@@ -123,8 +181,13 @@ void CallPlanner::skip(std::uint64_t runs) {
   }
 }
 
-void CallPlanner::learn(const PlannedRun& run, const RunFindings& findings) {
-  for (const std::size_t strike : findings.landed) planner_.confirm(run.at(strike).pair);
+void CallPlanner::learn(const PlannedRun& run, const RunFindings& findings, bool has_passed) {
+  for (const std::size_t strike : findings.landed) {
+    planner_.confirm(run.at(strike).pair);
+    if (has_passed) progress_.pairs.at(run[strike].pair).is_tried = true;
+  }
+  for (const PlannedStrike& strike : run)
+    progress_.pairs.at(strike.pair).attempts += has_passed ? 1 : 0;
   for (const Sighting& seen : findings.sightings) {
     const PlannedFault& first = run.at(seen.after_strike.value()).first;
     for (const auto& [move, fault] : seen.offers) {

@@ -1,6 +1,7 @@
 // Plans the runs of `vesper-sim serve` (apps/manual/simulate/serve.md) with the planner that
 // property tests use too (sim/planner/planner.h). The planner proposes pairs of a site in the
-// program and a fault. Runs take real time, so one run tries the same fault at several sites.
+// program and a fault. Runs take real time, so one run tries the same fault at several sites. Each
+// named test is a part of its own, and gets its own next fault in every run.
 // CallPlanner works in the process that starts the runs, and PlannedChooser in the process that
 // simulates the cluster of one run.
 #pragma once
@@ -26,7 +27,7 @@ struct PlannedStrike {
   PlannedFault first;
   std::optional<PlannedFault> second;
 };
-// All strikes of a run use the same move (moves.h), because different faults can mask each other.
+// All strikes in one test use the same move (moves.h), because different faults can mask each other.
 using PlannedRun = std::vector<PlannedStrike>;
 
 // What a run has shown.
@@ -36,10 +37,29 @@ struct RunFindings {
   std::vector<std::size_t> landed;  // the strikes whose last fault has had an effect
 };
 
+// What the runs that have passed have done with one pair.
+struct PairProgress {
+  Planner::Group group;
+  std::uint64_t site = 0;
+  std::uint64_t attempts = 0;
+  bool is_tried = false;
+  // The rehearsal does not show recovery code, so a later search needs the pair's whole strike.
+  PlannedStrike strike;
+};
+
+// Lets one search go on where another has ended.
+struct PlanProgress {
+  std::uint64_t pass = 0;  // how often the whole plan has been covered before
+  std::vector<PairProgress> pairs;
+};
+
 class CallPlanner {
  public:
-  // `rehearsal` has the findings of the run without faults.
-  explicit CallPlanner(const RunFindings& rehearsal);
+  // `rehearsal` has the findings of the run without faults. With `earlier`, the planner tries each
+  // pair only once, and leaves out those that earlier searches have tried. It forgets the pairs
+  // whose calls the program no longer makes.
+  explicit CallPlanner(const RunFindings& rehearsal,
+                       const std::optional<PlanProgress>& earlier = {});
 
   const std::vector<CallPlace>& rehearsed_calls() const { return calls_; }
   // Returns an empty run if no fault fits any call. Starts over once all pairs have had their
@@ -47,16 +67,31 @@ class CallPlanner {
   PlannedRun next();
   // Passes over the first runs, for a search that does not begin with seed 1.
   void skip(std::uint64_t runs);
-  void learn(const PlannedRun& run, const RunFindings& findings);
+  // The pairs of a run that has failed are no progress: a later search must try them again.
+  void learn(const PlannedRun& run, const RunFindings& findings, bool has_passed = true);
   Planner::Coverage coverage() const { return planner_.coverage(); }
+  const PlanProgress& progress() const { return progress_; }
+  std::size_t tests() const { return tests_.size(); }
 
  private:
+  // A named test, or the calls outside of any test.
+  struct Test {
+    std::string name;
+    Duration first_call;
+    Duration last_call;
+  };
+
+  std::optional<Planner::Part> find_test(const std::string& name) const;
   void offer(const Planner::Group& group, std::uint64_t site, PlannedStrike strike);
+  void restore(const PairProgress& earlier);
+  PlannedRun pick_for(Planner::Part test);
   PlannedRun pick_run();
 
   std::vector<CallPlace> calls_;
-  Planner planner_{{}};
+  std::vector<Test> tests_;  // by part
+  Planner planner_;
   std::vector<PlannedStrike> places_;
+  PlanProgress progress_;  // its pairs have the planner's numbers
 };
 
 // The FaultChooser of one planned run.

@@ -1,6 +1,5 @@
 // The first and cheapest reduction: a step that had not begun when the run failed is not the cause.
-#include <fmt/format.h>
-
+#include <algorithm>
 #include <set>
 
 #include "sim/shrink/shrink.h"
@@ -53,7 +52,15 @@ void keep_used_names(const Scenario& scenario, StepPlaces& gone) {
   }
 }
 
-Scenario without_steps(Scenario scenario, const StepPlaces& gone) {
+// A step after `duration` prolongs the run, so without that step the duration must reach `failure`.
+Scenario without_steps(Scenario scenario, const StepPlaces& gone, Instant failure) {
+  constexpr Duration kSecond = Duration::seconds(1);
+  const Duration needed = kSecond * (failure.nanoseconds() / kSecond.nanoseconds() + 1);
+  const auto prolongs = [&](std::size_t i) {
+    const Step& step = scenario.steps[i];
+    return !step.optional && step.trigger == Trigger::kAt && step.time.value() > scenario.duration;
+  };
+  if (std::ranges::any_of(gone, prolongs)) scenario.duration = std::max(scenario.duration, needed);
   std::vector<Step> all = std::exchange(scenario.steps, {});
   for (std::size_t i = 0; i < all.size(); ++i) {
     if (!gone.contains(i)) scenario.steps.push_back(std::move(all[i]));
@@ -67,17 +74,15 @@ Shrunk drop_steps_after_failure(Scenario scenario, const RunResult& failed,
                                 const FindFailed& find_failed) {
   StepPlaces gone(failed.steps_to_come.begin(), failed.steps_to_come.end());
   if (is_own_rule(failed)) keep_for_a_fix(scenario.steps, gone);
-  Scenario candidate = without_steps(scenario, gone);
+  Scenario candidate = without_steps(scenario, gone, failed.at);
   if (!is_a_file(candidate)) {
     keep_used_names(scenario, gone);
     if (is_own_rule(failed)) keep_for_a_fix(scenario.steps, gone);
-    candidate = without_steps(scenario, gone);
+    candidate = without_steps(scenario, gone, failed.at);
   }
   if (gone.empty() || !is_a_file(candidate)) return {.scenario = std::move(scenario)};
   if (!find_failed({candidate})) return {.scenario = std::move(scenario), .tried = 1};
-  return {.scenario = std::move(candidate),
-          .removed = {fmt::format("{} steps after the failure", gone.size())},
-          .tried = 1};
+  return {.scenario = std::move(candidate), .removed = {"the steps after the failure"}, .tried = 1};
 }
 
 }  // namespace vesper::sim

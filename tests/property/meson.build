@@ -16,6 +16,10 @@ test('property_fatal', find_program('python3'),
   args: [files('fatal_test.py'), executable('fatal', 'fatal.cc', dependencies: property, override_options: cold)],
   suite: 'property', timeout: 300)
 
+test('property_habits', find_program('python3'),
+  args: [files('habits_test.py'), executable('habits', 'habits.cc', dependencies: property, override_options: cold)],
+  suite: 'property', timeout: 300)
+
 # The test itself builds 'examples/lock.cc', from the installed files.
 compiler = cpp.cmd_array() + get_option('cpp_link_args')
 if get_option('b_sanitize') != 'none'

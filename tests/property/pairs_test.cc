@@ -69,6 +69,45 @@ TEST_CASE("a paused holder writes while its rival acts") {
   CHECK(fixed.coverage.tried > 30);
 }
 
+TEST_CASE(
+    "operations on different keys are parts of their own, and rivals share the victim's keys") {
+  const Outcome outcome = search(
+      [](Simulation& simulation, const Plan<int>& plan) {
+        simulation.run(plan, [](Client& client, int what) -> Task<> {
+          const std::string key = what == 1 ? "counter" : "jobs/" + std::to_string(what);
+          const KeyValue old = co_await client.get(key);
+          co_await client.put(key, std::to_string(old.number() + 1));
+        });
+      },
+      {}, 150);
+  REQUIRE(outcome.coverage.parts.size() == 2);
+  for (const auto& part : outcome.coverage.parts) CHECK(part.tried > 10);
+  int rivals = 0;
+  int strangers = 0;
+  for (const Plan<int>& plan : outcome.passed) {
+    const auto victim = std::ranges::find_if(
+        plan.operations, [](const auto& each) { return each.fault.has_value(); });
+    if (victim == plan.operations.end()) continue;
+    for (const Operation<int>& each : plan.operations)
+      ++((each.what == 1) == (victim->what == 1) ? rivals : strangers);
+  }
+  CHECK(strangers * 5 < rivals);
+}
+
+TEST_CASE("a pair is not tried if no rival uses the victim's keys") {
+  const Outcome outcome = search(
+      [](Simulation& simulation, const Plan<int>& plan) {
+        std::string key = "own ";
+        simulation.run(plan, [&](Client& client, int) -> Task<> {
+          key += 'x';
+          co_await client.put(std::string(key), "1");
+        });
+      },
+      {.without_faults = {"crash"}}, 120);
+  CHECK(outcome.coverage.pairs > 10);
+  CHECK(outcome.coverage.tried == 0);
+}
+
 TEST_CASE("a call that appears only after an error meets a second fault") {
   const Property tries_twice = [](Simulation& simulation, const Plan<int>& plan) {
     simulation.run(plan, [](Client& client, int) -> Task<> {

@@ -105,6 +105,35 @@ class Serve(ServeCase):
         self.assertIn("violation=command calls=3 faults=1", again)
         self.serve(file, "--no-faults", *shell(script))
 
+    def test_a_failure_is_kept_and_replayed_and_its_cause_comes_last(self):
+        search = ["--faults", "lose_reply", "--shrink-seconds", "0"]
+        for script in A, B, A, B:
+            text = self.serve(*search, *shell(script), status=1)
+        self.assertRegex(text, r"Put on b was lost after its commit\nrerun: .*\nseeds=1 .*\n$")
+        self.assertNotRegex(text, "not tried|fired:|--max-time")
+        self.assertIn('key = "b"', read("vesper-failures/serve_1.toml"))
+        self.assertIn("Put on a", read("vesper-failures/serve_1_earlier.txt"))
+        saved = sorted(pathlib.Path("vesper-failures").glob("*.toml"))
+        self.assertEqual(len(saved), 3)
+
+        known = ["--known-failures", "vesper-failures"]
+        self.assertIn("FAIL scenario=serve_1_earlier", self.serve(*known, *shell(A), status=1))
+        self.assertEqual(sorted(pathlib.Path("vesper-failures").glob("*.toml")), saved)
+        self.assertEqual(self.serve(*known, "--no-faults", *shell(f"{A} || {A}")).count("PASS"), 3)
+        self.assertIn("not a folder", self.serve("--known-failures", "none", *shell(A), status=2))
+
+    def test_a_search_goes_on_where_the_last_one_ended(self):
+        search = ["--resume", "plan", "--faults", "lose_reply,lose_request"]
+        self.assertIn("FAIL scenario=serve seed=1", self.serve(*search, "--shrink-seconds", "0", *shell(A), status=1))
+        text = self.serve(*search, *shell(f"{A}; true"))
+        self.assertRegex(text, r"(?s)seed=2 .*tried: 2 of 2 .*the plan is complete.*seeds=2 ")
+        self.assertRegex(self.serve(*search, *shell(f"{A}; true")), r"(?s)begins it again.*seed=4 ")
+        pathlib.Path("plan").write_bytes(pathlib.Path("plan").read_bytes()[:-1])
+        self.assertIn("is damaged", self.serve(*search, *shell(A), status=2))
+        pathlib.Path("plan").write_text("my notes")
+        self.assertIn("name another file", self.serve(*search, *shell(A), status=2))
+        self.assertEqual(read("plan"), "my notes")
+
     def test_a_failure_that_needs_two_faults(self):
         self.serve(scenario(lose_replies("abc")), "--jobs", "2", *shell(f"{B}; {A} || {C}"), status=1)
         self.assertEqual(re.findall(r'key = "(.)"', read("vesper-failures/my faults_1.toml")), ["a", "c"])

@@ -1,7 +1,7 @@
 # `python` is that of tests/cluster: it has etcd's client.
 foreach name : ['command', 'examples', 'helpers', 'remarks', 'suites']
   test('serve_' + name, python, args: [files(name + '_test.py'), '--vesper-sim', vesper_sim],
-    env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: ['serve'] + (name == 'examples' ? ['short'] : []), timeout: 300,
+    env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: ['serve'] + (name == 'examples' ? ['short'] : []), timeout: 600,
     priority: name == 'examples' ? 1 : 0)
 endforeach
 test('serve_protocols', python,

@@ -77,6 +77,16 @@ class Suites(ServeCase):
         cases = {each.get("name"): each.find("failure") is None for each in ElementTree.parse("junit.xml").getroot()}
         self.assertEqual(cases, {"serve seed 1: <one>": True, "serve seed 1: two": False, "serve seed 1": False})
 
+    def test_a_failure_keeps_only_the_faults_of_its_test(self):
+        script = f"{control('test', 'one')} {A}; {control('test', 'two')} {A}"
+        text = self.serve("--faults", "lose_reply", "--shrink-seconds", "0", *shell(TOOLS + script), status=1)
+        self.assertRegex(text, r"(?s)faults=2 .*test two fails\nat [^\n]*\nrerun: ")
+        self.assertEqual(re.findall(r'test = "(\w+)"', read("vesper-failures/serve_1.toml")), ["two"])
+
+    def test_a_fault_that_is_aimed_at_a_test_ends_with_that_test(self):
+        outage = '[[fault]]\non_call = { method = "Put", test = "one" }\ndo = "outage"\nfor = "1h"\n'
+        self.serve(scenario(outage), *shell(f"{TOOLS}{control('test', 'one')} {A}; {control('test', 'two')} {A}"))
+
     def test_errors_with_and_without_effect(self):
         text = self.controlled(fault("error", "Put", error="too_many_requests") + "at 1 put a 1; "
                                + fault("error_reply", "Put") + "at 1 put b 2; echo keys $(at 1 get '' --prefix); "

@@ -11,12 +11,12 @@ constexpr Planner::Group kQuick{.id = 1, .rank = 0, .cost = 2};
 constexpr Planner::Group kSlow{.id = 2, .rank = 1, .cost = 10};
 
 void offer(Planner& planner, const Planner::Group& group, std::uint64_t site, std::size_t place) {
-  planner.offer(group, site, place, [&] { return "site " + std::to_string(site); });
+  planner.offer(0, group, site, place, [&] { return "site " + std::to_string(site); });
 }
 
 std::vector<std::size_t> all_places(Planner& planner) {
   std::vector<std::size_t> places;
-  for (auto picks = planner.next(); !picks.empty(); picks = planner.next())
+  for (auto picks = planner.next(0); !picks.empty(); picks = planner.next(0))
     places.push_back(picks.front().place);
   return places;
 }
@@ -49,16 +49,31 @@ TEST_CASE("one run may take several pairs of one group") {
   for (std::uint64_t site = 0; site < 3; ++site) offer(planner, kQuick, site, site);
   offer(planner, kSlow, 0, 9);
 
-  CHECK(planner.next([](const Planner::Pick& pick) { return pick.place != 1; }).size() == 2);
+  CHECK(planner.next(0, [](const Planner::Pick& pick) { return pick.place != 1; }).size() == 2);
   CHECK(all_places(planner) == std::vector<std::size_t>{9, 1});
+}
+
+TEST_CASE("each part has its own order of faults, and its own coverage") {
+  Planner planner({});
+  for (const Planner::Part part : {0U, 1U}) {
+    planner.name_part(part, "part " + std::to_string(part));
+    planner.offer(part, kQuick, 1, 10 + part, [] { return "quick"; });
+    planner.offer(part, kSlow, 1, 20 + part, [] { return "slow"; });
+  }
+  CHECK(all_places(planner) == std::vector<std::size_t>{10, 20});
+  const Planner::Pick first = planner.next(1).front();
+  CHECK(first.place == 11);
+  planner.confirm(first.pair);
+  CHECK(planner.coverage().text("").find("\n  0 of 2 in part 0\n  1 of 2 in part 1\n") !=
+        std::string::npos);
 }
 
 TEST_CASE("a pair counts as tried only when its fault has struck") {
   Planner planner({});
   offer(planner, kQuick, 1, 0);
   offer(planner, {.id = 3, .rank = 5, .is_recovery = true}, 2, 0);
-  planner.confirm(planner.next().front().pair);
-  planner.next();
+  planner.confirm(planner.next(0).front().pair);
+  planner.next(0);
 
   CHECK(planner.coverage().text("") ==
         "tried: 1 of 2 pairs of a call and a fault, and 1 are left; 1 of the pairs are in recovery "

@@ -95,6 +95,14 @@ TEST_CASE("a random word avoids the leader if the step names the leader too") {
   }
 }
 
+TEST_CASE("a word that gets too few nodes is named") {
+  const RunResult result = run(
+      "cluster = {nodes = 3, spares = 2}\n"
+      "step = [{at = '3s', do = 'pause', node = ['majority', 'random', 'random'], for = '1s'}]");
+  REQUIRE(result.remarks.size() == 1);
+  CHECK(result.remarks[0].text.ends_with("found too few members for its random words"));
+}
+
 TEST_CASE("a random follower is one that is up") {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     CHECK(verdict(run("final.that = 'running == 1'\nstep = [{at = '4s', do = 'crash', node = "
@@ -119,7 +127,7 @@ TEST_CASE("a minority and a majority hold in both halves of a joint configuratio
             fmt::format("step = [{{at = '1s', do = 'crash', node = '{}', order = [{}]}}]", word,
                         order))
             .steps[0];
-    const Step fixed = with_nodes_chosen(step, roster, {}).value();
+    const Step fixed = with_nodes_chosen(step, roster, {}).value().step;
     std::string text;
     for (const Selector& each : nodes_of(fixed.action)->nodes) text += format_selector(each);
     return text;
@@ -388,6 +396,7 @@ TEST_CASE("a wrong repetition or nemesis is refused with its reason") {
       {"step = [{at = '1s', do = 'crash', node = ['n0', 'minority', 'majority']}]",
        "more than the 5"},
       {"nemesis = {kinds = ['network'], keep_quorum = true}", "would always skip it"},
+      {"step = [{on_disk = {}, do = 'crash', node = [['writer'], ['n1']]}]", "is allowed only for"},
       {"nemesis.from = '20s'", "earlier than"},
       {"nemesis.every = '1ms'", "the limit is 6000"},
   };

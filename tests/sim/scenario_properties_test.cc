@@ -271,7 +271,10 @@ TEST_CASE("a shrunk file is no longer than its original, and fails at the same e
     RC_PRE(failed.violation == "expectation");
     const std::string small = rewrite_scenario(shrunk_within(between(1, 8), large, failed));
     RC_ASSERT(count_content_lines(small) <= count_content_lines(rewrite_scenario(large)));
-    RC_ASSERT(run_once(accepted(small)).detail == failed.detail);
+    const RunResult again = run_once(accepted(small));
+    RC_ASSERT(again.detail == failed.detail);
+    // Each fault ends by itself, so at most the first round of each step has a name to keep.
+    RC_ASSERT(again.steps_to_come.size() <= 2U);
   }));
 }
 

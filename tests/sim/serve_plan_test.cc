@@ -41,8 +41,9 @@ Calls counted(Calls calls) {
 // Plans as `serve` does, for a program that makes the same calls in each run.
 class Search {
  public:
-  explicit Search(const Calls& calls, const AllowedFaults& allowed = {})
-      : allowed_(allowed), planner_(rehearse(calls, allowed)) {}
+  explicit Search(const Calls& calls, const AllowedFaults& allowed = {},
+                  const std::optional<PlanProgress>& earlier = {})
+      : allowed_(allowed), planner_(rehearse(calls, allowed), earlier) {}
 
   Faults run(const Calls& calls) {
     const PlannedRun planned = planner_.next();
@@ -61,6 +62,7 @@ class Search {
     return faults;
   }
   Planner::Coverage coverage() const { return planner_.coverage(); }
+  const PlanProgress& progress() const { return planner_.progress(); }
 
  private:
   static RunFindings rehearse(const Calls& calls, const AllowedFaults& allowed) {
@@ -176,6 +178,43 @@ TEST_CASE("serve plan: each named test has its own faults in one run") {
   Calls calls(4, call("Put", "a"));
   for (std::size_t i = 0; i < calls.size(); ++i) calls[i].test = std::to_string(i);
   CHECK(hits_of(calls, 1)[kLoseReply].size() == 4);
+}
+
+TEST_CASE("serve plan: each test of a suite gets the faults that it gets alone") {
+  Calls suite;
+  for (const char* const name : {"first", "second", "third"}) {
+    for (Target each : cache()) {
+      each.test = name;
+      suite.push_back(each);
+    }
+  }
+  const auto alone = hits_of(cache(), 15);
+  const auto together = hits_of(suite, 15);
+  REQUIRE(alone.contains(kOutage));
+  for (const auto& [kind, places] : alone) {
+    std::set<std::size_t> tests;
+    for (const std::size_t place : together.at(kind)) tests.insert(place / cache().size());
+    CHECK(tests.size() == 3);
+  }
+}
+
+TEST_CASE("serve plan: searches of three runs each cover as much as one long search") {
+  Search whole(cache(), {}, PlanProgress());
+  while (!whole.coverage().is_exhausted) whole.run(cache());
+  REQUIRE(whole.coverage().tried > 20);
+
+  PlanProgress progress;
+  for (int nights = 0;; ++nights) {
+    REQUIRE(nights < 200);
+    Search night(cache(), {}, progress);
+    for (int run = 0; run < 3 && !night.coverage().is_exhausted; ++run) night.run(cache());
+    progress = night.progress();
+    if (!night.coverage().is_exhausted) continue;
+    CHECK(nights > 2);
+    CHECK(night.coverage().tried * 10 >= whole.coverage().tried * 9);
+    break;
+  }
+  CHECK(Search({call("Put", "other")}, {}, progress).coverage().tried == 0);
 }
 
 TEST_CASE("serve plan: without errors, calls only wait or lag") {

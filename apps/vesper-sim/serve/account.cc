@@ -70,36 +70,46 @@ std::string account_of(const TrialResult& failed) {
   const sim::RunResult& run = failed.run;
   std::string tests;
   std::string repeaters;
+  bool has_own_message = false;
   for (const TestResult& test : failed.tests) {
     if (test.failure) (repeats_error(test) ? repeaters : tests) += account_of(test);
+    has_own_message = has_own_message || (test.failure && !test.failure->empty());
   }
   tests += repeaters;
+  if (const TestResult* test = failed.failed_test(); test != nullptr && tests.empty())
+    tests = fmt::format("test {} fails\n{}", test->name, test->story);
+  // A suite's last lines are about later tests, so a test's own message replaces them.
+  const bool shows_output = !has_own_message || run.violation != kCommandFailed;
+  // If the failed test has met no fault, those of the earlier tests may be the cause.
+  const bool shows_all = failed.failed_test() == nullptr || failed.failed_test()->story.empty();
   return fmt::format("{}: {}{}\n{}{}{}{}{}{}", run.violation, run.detail,
                      run.line == 0 ? "" : fmt::format(" (line {})", run.line),
                      run.found.empty() ? "" : "found: " + run.found + '\n', run.explanation,
-                     tail_of(failed.output), tests.empty() ? failed.story : tests,
-                     lines_of_remarks(failed.remarks) + lines_of_suspicions(failed.remarks),
-                     repeats_error(failed) ? "it seems to repeat only the injected error. For "
-                                             "tests that expect no errors, pass --no-errors\n"
-                                           : "");
+                     shows_output ? tail_of(failed.output) : "", tests,
+                     shows_all ? failed.story : "",
+                     lines_of_remarks(failed.remarks) + lines_of_suspicions(failed.remarks));
 }
 
 std::string advice_on_faults(const TrialResult& failed) {
   const FaultReport& faults = failed.report.faults;
-  if (faults.fired.empty()) return {};
+  if (failed.scenario.call_faults.empty()) return {};
+  const char* const errors = repeats_error(failed)
+                                 ? "it seems to repeat only the injected error. "
+                                   "For tests that expect no errors, pass --no-errors\n"
+                                 : "";
   if (!faults.lasting.empty() && failed.run.violation == kCommandFailed) {
     return fmt::format(
         "the command gave up while the fault {0} still lasted. If it need not wait so long, bound "
-        "the faults with --longest-fault TIME, or pass --without {0}\n",
-        faults.lasting);
+        "the faults with --longest-fault TIME, or pass --without {0}\n{1}",
+        faults.lasting, errors);
   }
   std::set<std::string_view> kinds;
-  for (const sim::CallFault& each : faults.fired) {
+  for (const sim::CallFault& each : failed.scenario.call_faults) {
     kinds.insert(each.error ? sim::kCallErrorWords[static_cast<std::size_t>(*each.error)]
                             : row_of(each.kind).word);
   }
-  return fmt::format("if your program need not survive this, pass --without {}\n",
-                     fmt::join(kinds, ","));
+  return fmt::format("if your program need not survive this, pass --without {}\n{}",
+                     fmt::join(kinds, ","), errors);
 }
 
 }  // namespace vesper::app

@@ -145,7 +145,8 @@ class LiveClients final : public sim::RemoteClients {
           target.method == "Watch" || target.method == "Lock" || target.method == "Campaign";
       awaits_lease_until_ = waits ? target.at + lease : Instant();
     }
-    if (!run_.options.chooser || is_controlled_ || is_past(Duration())) return std::nullopt;
+    if (!run_.options.chooser || is_controlled_ || is_over_ || is_past(Duration()))
+      return std::nullopt;
     const auto choice = run_.options.chooser(target);
     if (choice) run_.recording.write(sim::recording::Choice{questions_, *choice});
     return choice;
@@ -154,6 +155,7 @@ class LiveClients final : public sim::RemoteClients {
     if (accepted.kind != Control::Kind::kFail && accepted.kind != Control::Kind::kClear &&
         accepted.kind != Control::Kind::kModel)
       is_controlled_ = accepted.kind != Control::Kind::kTest;
+    is_over_ |= accepted.kind == Control::Kind::kFail && run_.options.ends_at_failed_test;
     run_.has_steps |= accepted.kind == Control::Kind::kStep;
     if (accepted.kind != Control::Kind::kCalm) end_pause();
     run_.options.tell(accepted);
@@ -191,8 +193,8 @@ class LiveClients final : public sim::RemoteClients {
     const std::optional<Duration> usual = run_.options.usual_pause;
     if (!usual || !run_.faults_end || !called_at_ || controller_->has_timed_step()) return;
     if (!hangs_at_ && now > std::max(*called_at_ + *usual + kQuietUntilCalm, *run_.faults_end)) {
-      hangs_at_ =
-          std::max({now + *usual, awaits_lease_until_, reconnects_until_}) + kQuietUntilHang;
+      hangs_at_ = std::max({now + *usual, awaits_lease_until_, reconnects_until_}) +
+                  kQuietUntilHang + run_.options.grace;
       pass(Control{Control::Kind::kCalm});
     } else if (hangs_at_ && now > *hangs_at_) {
       hangs_at_ = Instant::never();
@@ -331,6 +333,7 @@ class LiveClients final : public sim::RemoteClients {
   SocketContext shared_;
   std::map<std::uint64_t, std::unique_ptr<ServedSocket>> sockets_;
   std::uint64_t accepted_ = 0;
+  bool is_over_ = false;        // a test has failed, and further faults would only delay the report
   bool is_controlled_ = false;  // the current test chooses the faults itself
   bool is_clearing_ = false;    // the store is being cleared for a new stand-in (stand_in.h)
   bool has_run_enough_ = false;

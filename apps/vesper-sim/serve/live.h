@@ -47,8 +47,11 @@ struct LiveOptions {
   // longer after a fault, the run ends all faults. If there is still no call, the run reports
   // news::Hangs.
   std::optional<Duration> usual_pause;
-  std::optional<Duration> run_for;  // after this time, the chooser is no longer asked
-  int stop_descriptor = -1;         // the run stops when this is readable or closed
+  // How much longer a command that seems to hang may wait, so that a test meets its own deadline.
+  Duration grace;
+  bool ends_at_failed_test = false;  // once a test has failed, the chooser is no longer asked
+  std::optional<Duration> run_for;   // after this time, the chooser is no longer asked
+  int stop_descriptor = -1;          // the run stops when this is readable or closed
   std::function<void(const LiveNews&)> tell;
   sim::Observers observers;
 };

@@ -108,6 +108,34 @@ class Reducer {
 
   Reduced reduce(TrialResult failed) {
     keep(std::move(failed));
+    const std::vector<sim::CallFault> all = best_.smallest.scenario.call_faults;
+    drop_faults_of_other_tests();
+    const bool is_narrowed = best_.smallest.scenario.call_faults.size() < all.size();
+    const std::uint64_t first_hash = best_.smallest.run.hash;
+    search();
+    // The test may fail because of what a fault has left behind in an earlier test.
+    if (is_narrowed && best_.smallest.run.hash == first_hash && best_.reruns > 0 &&
+        best_.failed_reruns == 0) {
+      best_.smallest.scenario.call_faults = all;
+      best_.reruns = 0;
+      search();
+    }
+    return std::move(best_);
+  }
+
+ private:
+  // Needs no rerun, because the faults that are aimed at a test end with that test.
+  void drop_faults_of_other_tests() {
+    const TestResult* const test = best_.smallest.failed_test();
+    if (test == nullptr) return;
+    const auto is_of_other_test = [&](const sim::CallFault& each) {
+      return !each.aim.test.empty() && each.aim.test != test->name;
+    };
+    std::vector<sim::CallFault>& faults = best_.smallest.scenario.call_faults;
+    if (!std::ranges::all_of(faults, is_of_other_test)) std::erase_if(faults, is_of_other_test);
+  }
+
+  void search() {
     find_smaller({kNoSuspect});
     for (std::size_t tries = 0; tries < kTries;) {
       if (find_smaller(smaller_subsets(suspects_of(best_.smallest.scenario).size()))) continue;
@@ -118,10 +146,8 @@ class Reducer {
       if (best_.failed_reruns < best_.reruns) find_smaller({kNoSuspect, kNoSuspect});
       if (is_late_ || trials_.is_out_of_time()) break;
     }
-    return std::move(best_);
   }
 
- private:
   void keep(TrialResult failed) {
     const std::vector<std::size_t>& run = failed.report.faults.steps_run;
     // Drop the fault steps that never ran. The run's picture and report remain valid without them.

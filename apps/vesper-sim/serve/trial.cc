@@ -32,7 +32,7 @@ volatile sig_atomic_t ending_signal = 0;
 constexpr std::size_t kTextKept = 512 * 1024;
 // After this many seconds, a note says that the command is still running.
 constexpr double kQuietSeconds = 20;
-// Faults extend a default timeout by at most this many seconds.
+// The faults of one test extend a default timeout by at most this many seconds.
 constexpr double kExtensionMost = 600;
 constexpr std::size_t kTestsKept = 100'000;
 // The default timeout of a run, until the duration of a run without faults is known.
@@ -99,6 +99,8 @@ class Trial {
       options.stand_in_folder = folder_ =
           create_temporary([](char* path) { return mkdtemp(path) != nullptr; });
     if (!command.timeout && !command.words.empty()) options.usual_pause = limits.usual_pause;
+    options.grace = limits.grace;
+    options.ends_at_failed_test = !command.keep_going;
     if (command.run_seconds) {
       options.usual_pause.reset();
       options.run_for = Duration::milliseconds(std::llround(*command.run_seconds * 1000));
@@ -223,7 +225,8 @@ class Trial {
     // expire.
     fault_seconds_ += 2.5 * in_seconds(fault.lasts) + 1;
     if (!command_.timeout)
-      extension_ = std::min(fault_seconds_ + in_seconds(fault.lease), kExtensionMost);
+      extension_ = in_seconds(limits_.grace) + of_earlier_tests_ +
+                   std::min(fault_seconds_ + in_seconds(fault.lease), kExtensionMost);
   }
 
   void take(const news::Hangs& /*news*/) { is_quiet_ = true; }
@@ -242,6 +245,7 @@ class Trial {
     if (request.kind == kCalm && !result_.tests.empty()) result_.tests.back().has_calmed = true;
     if (request.kind != kTest || result_.tests.size() == kTestsKept) return;
     end_test();
+    of_earlier_tests_ += std::min(std::exchange(fault_seconds_, 0), kExtensionMost);
     result_.tests.push_back({request.text});
   }
 
@@ -389,7 +393,8 @@ class Trial {
   const TrialLimits& limits_;
   std::optional<double> first_fault_at_;
   double extension_ = 0;
-  double fault_seconds_ = 0;
+  double fault_seconds_ = 0;  // the extension for the faults of the current test
+  double of_earlier_tests_ = 0;
   double test_began_ = 0;
   double start_ = wall_seconds();
   TrialResult result_;
@@ -411,6 +416,13 @@ class Trial {
 
 }  // namespace
 
+const TestResult* TrialResult::failed_test() const {
+  auto found =
+      std::ranges::find_if(tests, [](const auto& each) { return each.failure.has_value(); });
+  if (found == tests.end() && !tests.empty() && tests.back().cut_off) --found;
+  return found == tests.end() ? nullptr : &*found;
+}
+
 Trials::Trials(const ServeCommand& command)
     : command_(command), deadline_(wall_seconds() + command.max_seconds.value_or(1e9)) {
   struct sigaction action {};
@@ -429,6 +441,12 @@ int Trials::interruption() {
 
 void Trials::expect(const TrialResult& usual) {
   limits_ = {limit_after(usual), usual.report.traffic.longest_pause};
+}
+
+Trials Trials::without_grace() const {
+  Trials copy = *this;
+  copy.limits_.grace = Duration();
+  return copy;
 }
 
 void Trials::run(const std::function<std::optional<TrialPlan>()>& next,
@@ -457,10 +475,10 @@ void Trials::run(const std::function<std::optional<TrialPlan>()>& next,
 std::optional<Duration> time_for_faults(const ServeCommand& command) {
   constexpr double kDaySeconds = 24 * 3600;
   if (command.no_faults) return std::nullopt;
-  const double usual =
-      command.words.empty()
-          ? kDaySeconds
-          : std::max(kDefaultSeconds, command.max_seconds.value_or(0)) + kExtensionMost;
+  const double usual = command.words.empty()
+                           ? kDaySeconds
+                           : std::max(kDefaultSeconds, command.max_seconds.value_or(0)) +
+                                 kExtensionMost + in_seconds(TrialLimits().grace);
   const double seconds = command.run_seconds.value_or(command.timeout.value_or(usual));
   return Duration::milliseconds(std::llround(std::ceil(std::min(seconds, kDaySeconds) * 1000)));
 }

@@ -43,6 +43,9 @@ struct TrialResult {
     return report.faults.steps_run.size() + scenario.call_faults.size();
   }
 
+  // The test to blame: the first with a failure of its own, or else the one that was cut off.
+  const TestResult* failed_test() const;
+
   sim::RunResult run;
   sim::Scenario scenario;  // its call_faults are exactly the faults that fired
   ClusterReport report;
@@ -58,6 +61,9 @@ struct TrialResult {
 struct TrialLimits {
   std::optional<double> seconds;  // the timeout; nullopt until the first run has ended
   Duration usual_pause = Duration::seconds(50);
+  // Is added to both limits. A test that waits for up to a minute can then fail with its own
+  // message, which says more than the report of a hang.
+  Duration grace = Duration::seconds(42);
 };
 
 class Trials {
@@ -70,6 +76,8 @@ class Trials {
   // Derives the time limits of later runs from `usual`, a run without faults. --timeout overrides
   // these limits.
   void expect(const TrialResult& usual);
+  // A copy for the reruns of a hang, which has already shown that the command sets no deadline.
+  Trials without_grace() const;
   // Whether --max-time has passed. Then no run starts, and the runs in progress give no result.
   bool is_out_of_time() const { return wall_seconds() >= deadline_; }
 

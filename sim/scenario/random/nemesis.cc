@@ -151,7 +151,7 @@ void draw_nemesis(Scenario& scenario, ScenarioUse use) {
   StepChain chain(choices_for(scenario.seed, "nemesis", 0), scenario);
   chain.permits = permits_only(kinds, scenario);
   chain.length = spec.lasts;
-  const NodeDrawer drawer(scenario, ScenarioUse::kRun);
+  const NodeDrawer drawer(scenario, use);
   for (Duration at = spec.from; at < until; at = at + draw_interval(chain, spec.every)) {
     const std::size_t episode = scenario.steps.size();
     chain.begin(at);

@@ -53,17 +53,24 @@ class NodePicker {
     for (const Selector& each : step.order) {
       if (!raft::has(free_, NodeId(each.number))) free_.emplace_back(each.number);
     }
+    for (const raft::Member& each : roster.members.members()) {
+      if (!raft::has(free_, each.id) && each.id.value() < roster.machines) free_.push_back(each.id);
+    }
     for (const Selector& each : all_selectors(step)) {
       if (is_open_word(each, given)) continue;
       if (const std::optional<NodeId> node = roster.find(each)) std::erase(free_, *node);
     }
   }
 
+  bool lacks_nodes() const { return lacks_nodes_; }
+
   std::vector<Selector> take_word(std::string_view word) {
-    if (word == "follower[random]") return take(1, roster_.is_follower);
-    if (word == "random")
-      return take(1, [&](NodeId node) { return roster_.members.find(node) != nullptr; });
-    return word == "minority" ? take_minority() : take_majority();
+    if (is_random_group(word)) return word == "minority" ? take_minority() : take_majority();
+    const auto is_member = [&](NodeId node) { return roster_.members.find(node) != nullptr; };
+    std::vector<Selector> one =
+        word == "random" ? take(1, is_member) : take(1, roster_.is_follower);
+    lacks_nodes_ = lacks_nodes_ || one.empty();
+    return one;
   }
 
   std::vector<Selector> take_voters() {
@@ -107,18 +114,22 @@ class NodePicker {
 
   std::vector<Selector> take_minority() {
     std::vector<Side> sides = sides_for("minority");
-    return take_group(sides, [&](NodeId node) {
+    std::vector<Selector> taken = take_group(sides, [&](NodeId node) {
       return std::ranges::all_of(
           sides, [&](const Side& side) { return side.left > 0 || !votes_in(side, node); });
     });
+    lacks_nodes_ = lacks_nodes_ || std::min(sides[0].left, sides[1].left) > 0;
+    return taken;
   }
 
   std::vector<Selector> take_majority() {
     std::vector<Side> sides = sides_for("majority");
-    return take_group(sides, [&](NodeId node) {
+    std::vector<Selector> taken = take_group(sides, [&](NodeId node) {
       return std::ranges::any_of(
           sides, [&](const Side& side) { return side.left > 0 && votes_in(side, node); });
     });
+    lacks_nodes_ = lacks_nodes_ || std::max(sides[0].left, sides[1].left) > 0;
+    return taken;
   }
 
   std::vector<Selector> take(std::size_t most, const std::function<bool(NodeId)>& fits) {
@@ -136,6 +147,7 @@ class NodePicker {
 
   const Roster& roster_;
   std::vector<NodeId> free_;
+  bool lacks_nodes_ = false;
 };
 
 // Whether the step has a shape whose nodes are not all listed yet.
@@ -149,6 +161,7 @@ bool has_open_shape(const Step& step) {
 
 Roster Roster::before_run(std::uint64_t nodes) {
   return {.members = raft::Configuration::of_founders(std::vector<Incarnation>(nodes)),
+          .machines = nodes,
           .is_follower = [](NodeId /*node*/) { return false; },
           .find = [](const Selector& selector) -> std::optional<NodeId> {
             if (selector.kind != Selector::Kind::kNode) return std::nullopt;
@@ -159,6 +172,7 @@ Roster Roster::before_run(std::uint64_t nodes) {
 Roster Roster::of(const Stage& stage, std::uint64_t round) {
   return {
       .members = stage.world.members(),
+      .machines = stage.world.config().all_nodes(),
       .is_follower = [&stage](NodeId node) { return stage.is_follower(node); },
       .find = [&stage, round](const Selector& selector) { return stage.find(selector, round); }};
 }
@@ -194,7 +208,8 @@ bool has_enough_nodes(Step step, std::uint64_t nodes, const GivenNames& given) {
          (random_followers == 0 || random_followers + named_followers.size() < nodes);
 }
 
-std::optional<Step> with_nodes_chosen(Step step, const Roster& roster, const GivenNames& given) {
+std::optional<ChosenStep> with_nodes_chosen(Step step, const Roster& roster,
+                                            const GivenNames& given) {
   NodePicker picker(step, roster, given);
   bool is_complete = true;
   // The words with the fewest candidates choose first, so that "random" cannot take their nodes.
@@ -220,7 +235,7 @@ std::optional<Step> with_nodes_chosen(Step step, const Roster& roster, const Giv
     partition.nodes.insert(partition.nodes.end(), others.begin(), others.end());
   }
   step.order.clear();
-  return step;
+  return ChosenStep{std::move(step), picker.lacks_nodes()};
 }
 
 bool has_fixed_members(const Scenario& scenario, ScenarioUse use) {
@@ -259,7 +274,8 @@ void NodeDrawer::draw(Dice& dice, Step& step, const GivenNames& given) const {
     partition->loses = dice.percent(50) ? LostMessages::kIncoming : LostMessages::kOutgoing;
   }
   if (step.order.empty() || !is_known_before_run(step, given)) return;
-  step = with_nodes_chosen(step, Roster::before_run(nodes_), given).value_or(step);
+  std::optional<ChosenStep> chosen = with_nodes_chosen(step, Roster::before_run(nodes_), given);
+  if (chosen && !chosen->lacks_nodes) step = std::move(chosen->step);
 }
 
 // A random word must avoid the other nodes of its step, so those must be known too.

@@ -25,6 +25,7 @@ struct Roster {
   static Roster of(const Stage& stage, std::uint64_t round);
 
   raft::Configuration members;
+  std::uint64_t machines = 0;  // a served program can add a member that has no machine
   std::function<bool(NodeId)> is_follower;
   std::function<std::optional<NodeId>(const Selector&)> find;
 };
@@ -36,10 +37,14 @@ bool has_random_word(Step step, const GivenNames& given);
 // Whether so many members can give different nodes to all random words of the step.
 bool has_enough_nodes(Step step, std::uint64_t nodes, const GivenNames& given);
 
-// Replaces the random words by nodes, none of which the step names twice, and clears Step::order. A
-// word gets fewer nodes than it asks for if no others are left. Returns nullopt if a key would have
-// no node at all.
-std::optional<Step> with_nodes_chosen(Step step, const Roster& roster, const GivenNames& given);
+struct ChosenStep {
+  Step step;
+  bool lacks_nodes = false;  // a word has got fewer nodes than it asks for, because none were left
+};
+// Replaces the random words by nodes, none of which the step names twice, and clears Step::order.
+// Members that the order does not list come last. Returns nullopt if a key would have no node.
+std::optional<ChosenStep> with_nodes_chosen(Step step, const Roster& roster,
+                                            const GivenNames& given);
 
 // Whether the initial members stay the voters during the whole run.
 bool has_fixed_members(const Scenario& scenario, ScenarioUse use);

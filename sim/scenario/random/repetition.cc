@@ -32,13 +32,17 @@ bool is_plain_note(const Step& step) {
 }
 
 // A run waits only for steps that are not optional. So if `until` is after the duration, a `note`
-// marks that time.
+// marks that time. The note goes before the last round, which has just been appended: a step with
+// another trigger than `at` must follow that round, and the file's comment belongs to the first.
 void prolong_run_for(const Step& repeated, Scenario& scenario) {
   const Repetition& repeats = *repeated.repeats;
-  if (repeats.times || repeated.optional || repeats.until <= scenario.duration) return;
-  Step& end = scenario.steps.emplace_back();
+  if (repeats.times || repeats.until <= scenario.duration) return;
+  Step end;
   end.time = *repeats.until;
   end.line = repeated.line;
+  const auto last_round =
+      std::ranges::find(scenario.steps, scenario.steps.back().round, &Step::round);
+  scenario.steps.insert(last_round, end);
 }
 
 // Expands one repeated step into its rounds (repetitions). `body` is that step and the following
@@ -124,9 +128,9 @@ void unroll_steps(Scenario& scenario, ScenarioUse use) {
     }
     while (end < listed.size() && listed[end].trigger != Trigger::kAt && !repeats(listed[end]))
       ++end;
-    if (use == ScenarioUse::kRun) prolong_run_for(listed[begin], scenario);
     Unroller(scenario, places[begin], std::span(listed).subspan(begin, end - begin))
         .append_to(scenario.steps, round);
+    if (use == ScenarioUse::kRun) prolong_run_for(listed[begin], scenario);
   }
 }
 

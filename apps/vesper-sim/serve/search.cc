@@ -1,0 +1,329 @@
+#include "apps/vesper-sim/serve/search.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <filesystem>
+
+#include "apps/vesper-sim/bad_input.h"
+#include "apps/vesper-sim/clocks.h"
+#include "apps/vesper-sim/serve/account.h"
+#include "apps/vesper-sim/serve/failure_report.h"
+#include "apps/vesper-sim/serve/progress_file.h"
+#include "apps/vesper-sim/serve/reduce.h"
+#include "apps/vesper-sim/serve/search_effort.h"
+#include "core/base/version.h"
+#include "sim/serve/served_scenario.h"
+
+namespace vesper::app {
+
+namespace {
+
+// After its first seeds, a search without --seeds continues while the planner has untried pairs of
+// a call site and a fault: until --max-time, or else for this time per test, up to a limit.
+constexpr double kSearchSecondsOfTest = 100;
+constexpr double kSearchSecondsMost = 600;
+constexpr std::size_t kReducedMost = 10;
+
+class Serving {
+ public:
+  Serving(const ServeCommand& command, const ServedSearch& search, Junit& junit)
+      : command_(command),
+        base_(search.scenario),
+        draws_(search.draws),
+        is_known_failure_(search.is_known_failure),
+        seeds_(search.seeds),
+        name_(command.scenario.empty() ? "serve"
+                                       : std::filesystem::path(command.scenario).stem().string()),
+        trials_(command),
+        junit_(junit) {}
+
+  // The cause of a failure comes last, where a reader looks.
+  int run() {
+    if (const Status resumed = resume(); !resumed.ok())
+      return refuse_input(resumed.error().message);
+    if (draws_ && !command_.words.empty()) rehearse(seeds_.first);
+    if (status_ == kExitPassed) search(seeds_);
+    print_as_text(coverage());
+    std::stable_partition(failed_.begin(), failed_.end(),
+                          [](const TrialResult& each) { return !repeats_error(each); });
+    FailureReporter reporter = this->reporter();
+    std::string reports;
+    for (TrialResult& each : failed_) {
+      print_as_text(std::exchange(reports, {}));
+      reports = reporter.explain(each);
+      junit_.add_failed(case_of(each), each.seconds, reports);
+      last_ = std::move(each);
+    }
+    if (last_) print_as_text(reporter.save(*last_, command_.recording, command_.picture_file));
+    if (reporter.has_failed_to_write()) status_ = kExitBadInput;
+    report_early_end();
+    print_as_text(failures_ == 0 ? fired_faults() : reports);
+    if (seeds_.count() > 1 && status_ != kExitBadInput)
+      print_as_text(
+          fmt::format("seeds={} failures={} without_faults={} wall={:.1f}s repeated_errors={}\n",
+                      runs_, failures_, calm_runs_, wall_seconds() - start_, repeated_errors_));
+    return status_;
+  }
+
+ private:
+  FailureReporter reporter() const {
+    return {
+        command_, trials_, {name_, seeds_.first, draws_, planner_.has_value(), is_known_failure_}};
+  }
+
+  // Reads the file of --resume, and goes on with the seed after its last one.
+  Status resume() {
+    if (command_.progress_file.empty()) return {};
+    const Result<std::optional<SavedSearch>> read = read_search(command_.progress_file);
+    if (!read.ok()) return read.error();
+    const std::string setting =
+        fmt::format("{}{}{}", kVesperVersion, command_.no_errors ? " --no-errors" : "",
+                    options_for(base_.fault_model.combined_with(command_.model)));
+    saved_ = read.value().value_or(SavedSearch{setting});
+    if (saved_->is_complete || saved_->setting != setting) {
+      print_as_text(fmt::format(
+          "note: the plan in {} {}, so this search begins it again\n", command_.progress_file,
+          saved_->setting == setting ? "is complete" : "is for another version or fault model"));
+      saved_ = {setting, saved_->next_seed, false, {.pass = saved_->plan.pass + 1}};
+    }
+    seeds_ = {saved_->next_seed, saved_->next_seed + seeds_.count() - 1};
+    return {};
+  }
+
+  // Is called after each seed, because a nightly job may be killed at any time.
+  void save_progress(std::uint64_t seed) {
+    if (!saved_) return;
+    saved_->next_seed = std::max(saved_->next_seed, seed + 1);
+    saved_->plan = planner_->progress();
+    saved_->is_complete = planner_->coverage().is_exhausted && strikes_.empty() && failures_ == 0;
+    const Status written = write_search(command_.progress_file, *saved_);
+    if (written.ok()) return;
+    status_ = refuse_input(written.error().message);
+    saved_.reset();
+  }
+
+  std::string coverage() const {
+    if (planner_ && seeds_.count() == 1 && seeds_.first > 1 && status_ == kExitPassed)
+      return "note: within a search, this seed may have other faults, which are planned from the "
+             "runs before it. To repeat a failure, use its line \"rerun:\"\n";
+    if (!planner_ || seeds_.count() == 1) return {};
+    const sim::Planner::Coverage all = planner_->coverage();
+    if (all.pairs == 0) return {};
+    // A failure has ended the search, so more time would not help.
+    if (status_ != kExitPassed) return all.total();
+    const char* const advice =
+        saved_           ? "The same command goes on with these"
+        : command_.seeds ? "To try more, give --max-time instead of --seeds"
+                         : "To try more, raise --max-time, or let --resume FILE carry the "
+                           "plan from one search to the next";
+    return all.text(advice) + (saved_ && saved_->is_complete ? "the plan is complete\n" : "") +
+           effort_->advice_on_jobs(command_, all);
+  }
+
+  void report_early_end() {
+    if (trials_.is_out_of_time()) {
+      print_as_text(fmt::format("note: --max-time is over after {}\n", progress()));
+      if (runs_ == 0) {
+        status_ = kExitBadInput;
+        junit_.add_failed(name_, wall_seconds() - start_, "no seed finished within --max-time");
+      }
+    }
+    if (Trials::interruption() != 0 && !command_.words.empty()) {
+      const std::string text = fmt::format("interrupted after {}\n", progress());
+      print_as_text(text);
+      junit_.add_undecided("interrupted", 0, text);
+    }
+  }
+
+  std::string fired_faults() const {
+    std::vector<std::string> kinds;
+    for (const auto& [kind, count] : fired_) kinds.push_back(fmt::format("{} {}", kind, count));
+    if (!kinds.empty()) return fmt::format("fired: {}\n", fmt::join(kinds, ", "));
+    if (status_ != kExitPassed || runs_ == 0 || command_.no_faults ||
+        (!draws_ && command_.scenario.empty()))
+      return {};
+    return fmt::format("note: no fault fired, so none was tested{}\n",
+                       draws_ || has_faults(base_) ? "" : ". Add some with --seeds");
+  }
+
+  std::string progress() const {
+    return runs_ >= seeds_.count() || saved_ ? fmt::format("{} seeds", runs_)
+                                             : fmt::format("{} of {} seeds", runs_, seeds_.count());
+  }
+
+  FaultSource source_of(FaultSource::Kind kind) const {
+    return {kind, {base_.fault_model.combined_with(command_.model), !command_.no_errors}};
+  }
+
+  // Whether a search without --seeds gets another seed.
+  bool goes_on() const {
+    if (command_.seed || command_.seeds || !planner_ || planner_->coverage().is_exhausted)
+      return false;
+    const double seconds = kSearchSecondsOfTest * static_cast<double>(planner_->tests());
+    return command_.max_seconds || wall_seconds() - start_ < std::min(seconds, kSearchSecondsMost);
+  }
+
+  // Runs the command once without faults, to learn whether it passes, which calls it makes, and how
+  // long it takes.
+  void rehearse(std::uint64_t seed) {
+    std::optional plan = TrialPlan{served_.drawn(seed), source_of(FaultSource::Kind::kRehearsal)};
+    trials_.run([&] { return std::exchange(plan, std::nullopt); },
+                [&](TrialResult result) {
+                  if (!result.run.passed) return take(std::move(result));
+                  print_as_text(fmt::format("without faults it passes: calls={} wall={:.3f}s\n",
+                                            result.report.traffic.calls, result.seconds));
+                  trials_.expect(result);
+                  planner_.emplace(result.report.findings,
+                                   saved_ ? std::optional(saved_->plan) : std::nullopt);
+                  if (!saved_) planner_->skip(seed - 1);
+                  effort_.emplace(planner_->coverage().tried);
+                  return true;
+                });
+  }
+
+  void search(Seeds seeds) {
+    const bool is_alone = seeds.count() == 1 && !is_known_failure_;
+    const auto next = [&]() -> std::optional<TrialPlan> {
+      // A resumed search has no least number of seeds, so that it ends with its plan.
+      if ((seeds.count() == 0 || saved_) && !goes_on()) return std::nullopt;
+      const std::uint64_t seed = seeds.first++;
+      TrialPlan plan{.scenario = served_.drawn(seed), .is_shown = is_alone};
+      if (command_.no_faults) plan.scenario = without_faults(plan.scenario);
+      if (draws_ && command_.words.empty()) plan.source = source_of(FaultSource::Kind::kRandom);
+      if (planner_) {
+        plan.source = source_of(FaultSource::Kind::kPlan);
+        plan.source.rehearsed = &planner_->rehearsed_calls();
+        plan.source.strikes = strikes_[seed] = planner_->next();
+      }
+      return plan;
+    };
+    trials_.run(next, [&](TrialResult result) {
+      const std::uint64_t seed = result.run.seed;
+      const bool goes_on = take(std::move(result));
+      if (planner_) save_progress(seed);
+      return goes_on && status_ != kExitBadInput;
+    });
+    if (planner_ && runs_ == 0) save_progress(0);
+  }
+
+  // Counts and prints the result of one trial. Returns false if the search must stop.
+  bool take(TrialResult result) {
+    const sim::RunResult& run = result.run;
+    if (run.violation == kInterrupted) {
+      print_as_text(account_of(result), STDERR_FILENO);
+      last_ = std::move(result);
+      return false;
+    }
+    if (is_undecided(run)) return take_undecided(result);
+    if (run.violation == kNotTested) {
+      const std::string text = account_of(result);
+      print_as_text(text, STDERR_FILENO);
+      junit_.add_failed(case_of(result), result.seconds, text);
+      status_ = kExitBadInput;
+      last_ = std::move(result);
+      return false;
+    }
+    ++runs_;
+    FaultReport& faults = result.report.faults;
+    faults.unfired += served_.ended_early(run.at - Instant());
+    if (faults.effective.empty()) ++calm_runs_;
+    for (const std::string& word : faults.effective) ++fired_[word];
+    const auto remark = std::ranges::find_if(run.remarks, &sim::Remark::fails_strict_run);
+    if (command_.strict && run.passed && (!faults.unfired.empty() || remark != run.remarks.end())) {
+      result.run.passed = false;
+      result.run.violation = sim::kStrict;
+      result.run.detail = faults.unfired.empty()
+                              ? remark->text
+                              : faults.unfired.substr(0, faults.unfired.find('\n'));
+    }
+    if (const auto planned = strikes_.extract(run.seed)) {
+      planner_->learn(planned.mapped(), result.report.findings, run.passed);
+      effort_->add_run(result.seconds);
+    }
+    const std::string notes = faults.unfired + result.report.notes;
+    print_as_text(
+        fmt::format("{} scenario={} seed={}{} calls={} faults={} wall={:.3f}s hash={:016x}\n{}",
+                    run.passed ? "PASS" : "FAIL", name_, run.seed,
+                    run.passed ? "" : " violation=" + run.violation, result.report.traffic.calls,
+                    faults.effective.size(), result.seconds, run.hash, notes));
+    add_tests(result);
+    if (run.passed) {
+      junit_.add_passed(case_of(result), result.seconds, result.story + notes);
+      last_ = std::move(result);
+      return true;
+    }
+    status_ = kExitViolation;
+    ++failures_;
+    if (repeats_error(result)) ++repeated_errors_;
+    if (run.violation != sim::kStrict && failed_.size() < kReducedMost) {
+      failed_.push_back(std::move(result));
+    } else {
+      junit_.add_failed(case_of(result), result.seconds, account_of(result));
+      last_ = std::move(result);
+    }
+    return command_.keep_going;
+  }
+
+  bool take_undecided(const TrialResult& result) {
+    const std::string text =
+        fmt::format("{}UNDECIDED scenario={} seed={}\nrerun: {}\n", account_of(result), name_,
+                    result.run.seed, reporter().rerun_line(command_.scenario, result));
+    print_as_text(text);
+    junit_.add_undecided(case_of(result), result.seconds, text);
+    if (status_ == kExitPassed) status_ = kExitUndecided;
+    return command_.keep_going;
+  }
+
+  std::string case_of(const TrialResult& result) const {
+    return fmt::format("{} seed {}", name_, result.run.seed);
+  }
+
+  void add_tests(const TrialResult& result) {
+    for (const TestResult& test : result.tests) {
+      const std::string name = case_of(result) + ": " + test.name;
+      if (!test.failure && test.cut_off) {
+        junit_.add_failed(name, test.seconds, *test.cut_off + '\n' + test.story);
+        continue;
+      }
+      if (!test.failure) {
+        junit_.add_passed(name, test.seconds, test.story);
+        continue;
+      }
+      const std::string text = account_of(test);
+      junit_.add_failed(name, test.seconds, text);
+      print_as_text("  " + text.substr(0, text.find('\n') + 1));
+    }
+  }
+
+  const ServeCommand& command_;
+  const sim::Scenario base_;
+  const sim::ServedScenario served_{base_, time_for_faults(command_)};
+  const bool draws_;  // whether faults are generated for each seed
+  const bool is_known_failure_;
+  Seeds seeds_;
+  const std::string name_;
+  Trials trials_;
+  Junit& junit_;
+  int status_ = kExitPassed;
+  std::uint64_t runs_ = 0;
+  std::uint64_t calm_runs_ = 0;
+  std::uint64_t failures_ = 0;
+  std::uint64_t repeated_errors_ = 0;
+  const double start_ = wall_seconds();
+  std::optional<sim::CallPlanner> planner_;           // set once the run without faults has passed
+  std::map<std::uint64_t, sim::PlannedRun> strikes_;  // the planned faults of each running seed
+  std::map<std::string, std::uint64_t> fired_;        // the number of effective faults of each kind
+  std::optional<SearchEffort> effort_;                // set with planner_
+  std::optional<SavedSearch> saved_;                  // set with --resume
+  std::vector<TrialResult> failed_;
+  std::optional<TrialResult> last_;  // for --record and --html
+};
+
+}  // namespace
+
+int run_search(const ServeCommand& command, const ServedSearch& search, Junit& junit) {
+  return Serving(command, search, junit).run();
+}
+
+}  // namespace vesper::app
