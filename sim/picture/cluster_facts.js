@@ -1,7 +1,7 @@
 // Finds what a run shows by itself, and says it in sentences: elections, a lost quorum, overwritten entries, snapshots
 // and changes of members. moments.js describes a fact.
 /* global ARRIVED, linkName, grouped */
-/* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(clusterFacts|counted|leaderReachText)$"}] */
+/* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(clusterFacts|membersOfLeaders|counted|leaderReachText|keepsQuorum)$"}] */
 
 const CANDIDATE = 2, LEADER = 3;
 const isRunning = state => state.up && !state.paused && !state.stopped;
@@ -126,6 +126,16 @@ function quorumFacts(run, changes) {
   return facts;
 }
 
+// Whether faults have happened, and a quorum has certainly outlasted them all. nodesWithQuorum() does not see what
+// faults of disks or of single messages do, so a run with those gets no such claim.
+function keepsQuorum(run) {
+  const isSeen = ({text}) => /^(crash|restart|start|stop|pause|resume|cut|clog|unclog|mend|partition|members) n\d/.test(text) ||
+      ["heal", "end the partition"].includes(text);
+  return run.faults.length > 0 && run.faults.every(isSeen) && !run.skipped && run.members.length > 0 &&
+      !run.story.steps.some(step => ["drop", "delay", "hold"].includes(step.action)) &&
+      !run.bands.flat().some(band => band.doubt || band.full) && !quorumFacts(run, run.members).length;
+}
+
 // A node also restores its own snapshot when it starts. So only one that has arrived in messages counts.
 function snapshotFacts(run) {
   const isPiece = run.patterns.map(words => /^Snapshot(?!Reply)/.test(words)), pieces = run.states.map(() => []), facts = [];
@@ -144,7 +154,7 @@ function snapshotFacts(run) {
 }
 
 function clusterFacts(run) {
-  const facts = [], members = membersOfLeaders(run);
+  const facts = [], {members} = run;
   for (const [node, states] of run.states.entries()) {
     for (let i = 1; i < states.length; ++i) {
       const then = states[i - 1], now = states[i];

@@ -149,22 +149,38 @@ function drawFrames(c) {
     label(c, text, x, y, colour(frame.term));
   }
 }
-// The faults of one moment share a label.
+// Puts each label {x, texts} into the first of three rows that has room for its text of this length (0 is the longest).
+// Returns those that have found room, with `text`, `left` and `row`.
+function placeFaultLabels(c, labels, length) {
+  const placed = [];
+  for (const each of labels) {
+    const text = each.texts[length], size = c.measureText(text).width + 6;
+    const left = Math.max(1, Math.min(each.x - 4, measured.width - size));
+    const row = [0, 1, 2].find(i => placed.every(other => other.row !== i || other.end <= left || left + size <= other.left));
+    if (row !== undefined) placed.push({...each, text, left, end: left + size, row});
+  }
+  return placed;
+}
+// The faults of one moment share a label. Repairs get the room that the others leave, and those get shorter until all fit.
 function drawFaults(c) {
-  const ends = [0, 0, 0];
+  const labels = [];
   const inView = run.faults.filter(fault => px(fault.m) >= measured.left - 2 && px(fault.m) <= measured.width);
   for (const [m, all] of grouped(inView, fault => fault.m)) {
     const x = px(m), strong = all.filter(fault => !switches.led || causes.faults.has(fault));
     c.fillStyle = strong.length ? "#b3122b50" : "#b3122b18";
     c.fillRect(x, TOP - 8, 1.2, run.states.length * laneHeight() + 8);
     if (!strong.length) continue;
-    const more = strong.length > 3 ? `, and ${strong.length - 1} more` : "";
-    const text = "⚡ " + strong.slice(0, more ? 1 : 3).map(fault => fault.text).join(", ") + more, size = c.measureText(text).width;
-    const left = Math.max(1, Math.min(x - 4, measured.width - size - 4)), row = ends.findIndex(end => end < left);
-    if (row < 0) continue;
-    ends[row] = left + size + 8;
-    c.fillStyle = "#b3122b";
-    c.fillText(text, left, 12 + row * 13);
+    const harm = strong.find(fault => !isRepair(fault)), {text} = harm ?? strong[0], verb = text.split(" ")[0];
+    const short = /^\w+ n\d+$/.test(text) || !/^(partition|cut|clog|mend|unclog|members)$/.test(verb) ? text : verb;
+    labels.push({x, harm, texts: ["⚡ " + faultsInBrief(strong), "⚡ " + short, short, verb]});
+  }
+  const harms = labels.filter(each => each.harm), repairs = labels.filter(each => !each.harm);
+  const length = [0, 1, 2].find(each => placeFaultLabels(c, harms, each).length === harms.length) ?? 3;
+  c.fillStyle = "#b3122b";
+  for (const {text, left, row} of placeFaultLabels(c, [...harms, ...repairs], length)) c.fillText(text, left, 12 + row * 13);
+  // However short a crash or a pause is, its lane shows it.
+  for (const {m, nodes} of inView.filter(fault => /^(crash|pause|stop) n\d+$/.test(fault.text))) {
+    c.fillText("⚡", px(m) - 4, laneY(nodes[0]) - 9);
   }
 }
 function drawMap() {

@@ -1,6 +1,6 @@
 // Draws the part of a picture below the nodes' lanes: the time axis, the witnesses (the operations that show the
 // violation), and the rows of rows.js.
-/* global run, causes, xs, view, measured, px, width, laneY, countWhile, withAnswer */
+/* global run, causes, switches, xs, view, measured, px, width, laneY, countWhile, withAnswer */
 /* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(drawBelowNodes|heightBelowNodes)$"}] */
 
 const LOOKS = {done: "#b5dcc3", failed: "#d9d9d9", unknown: "#f3d98f", open: "#e6e6f0", mark: "#f6cdd3", change: "#555", lease: "#c5ddf2",
@@ -44,7 +44,9 @@ function drawAxis(c, top) {
   };
   const scale = (view.to - view.from) / width(), timeAt = x => between(xs, run.times, view.from + (x - measured.left) * scale);
   c.fillStyle = "#666";
-  c.fillText("time", 6, top + 16);
+  setFont(c, "10px");
+  (switches.true ? ["time"] : ["time, not", "to scale"]).forEach((text, i) => c.fillText(text, 4, top + 11 + i * 10));
+  setFont(c, "11px");
   c.fillRect(measured.left, top, width(), 1);
   for (let x = measured.left; x < measured.width - 90; x += 110) {
     const from = timeAt(x), to = timeAt(x + 50), digits = [0, 1, 2, 3, 4, 5, 6].find(n => to - to % 10 ** (6 - n) > from);
@@ -52,7 +54,7 @@ function drawAxis(c, top) {
     const time = to - to % 10 ** (6 - digits), at = measured.left + (between(run.times, xs, time) - view.from) / scale;
     const text = (time / 1e6).toFixed(digits) + " s";
     c.fillRect(at, top, 1, 5);
-    c.fillText(text, at - c.measureText(text).width / 2, top + 16);
+    c.fillText(text, Math.max(at - c.measureText(text).width / 2, 56), top + 16);
   }
 }
 

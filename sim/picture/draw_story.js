@@ -5,30 +5,50 @@
 /* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(drawMoments|drawOutages|drawTraffic|outagesOf)$"}] */
 
 const OUTAGE_ROW = 20;
+const MARKER = 16;  // the height of a moment's number, in pixels
 const COLUMN = 12;  // pixels
 const ARROWS_MOST = 30;  // that begin in three neighbouring columns
 
-// A number that would cover another one moves to the right, as long as it stays near its place.
+// Places the numbers of these moments in two rows, so that none covers another: {first, last, left, size, text, isUpper}.
+// The lower row has single numbers, and always that of the current moment. A number without room there goes to the
+// upper row, where neighbours that are too close become one range, such as "9–12".
+function placeMarkers(c, moments, current) {
+  const marker = (first, last = first) => {
+    const text = first === last ? `${first.place + 1}` : `${first.place + 1}–${last.place + 1}`;
+    return {first, last, text, left: px(first.m) - MARKER / 2, size: Math.max(MARKER, c.measureText(text).width + 4)};
+  };
+  const isBefore = (a, b) => !a || a.left + a.size + 2 <= b.left;
+  const fixed = moments.includes(current) ? [marker(current)] : [], lower = [], upper = [];
+  for (const moment of moments.filter(each => each !== current)) {
+    const own = marker(moment), above = upper.at(-1), isFreeAbove = isBefore(above, own);
+    const isFree = isBefore(lower.at(-1), own) && fixed.every(each => isBefore(each, own) || isBefore(own, each));
+    if (isFree && (isFreeAbove || above.first === above.last)) lower.push(own);
+    else if (isFreeAbove) upper.push(own);
+    else upper[upper.length - 1] = marker(above.first, moment);
+  }
+  // A range grows to the right, but must not leave the canvas.
+  upper.reduceRight((end, each) => (each.left = Math.min(each.left, end - each.size)) - 2, measured.width);
+  return [...upper.map(each => ({...each, isUpper: true})), ...lower, ...fixed];
+}
+
 function drawMoments(c) {
-  const current = currentMoment(), y = TOP - 13;
+  const current = currentMoment();
   const inView = run.moments.filter(each => px(each.m) >= measured.left - 1 && px(each.m) <= measured.width);
-  let free = 0;
   c.save();
   c.textAlign = "center";
   setFont(c, "bold 10px");
-  for (const moment of [...inView.filter(each => each !== current), ...inView.filter(each => each === current)]) {
-    const at = px(moment.m), isCurrent = moment === current, x = isCurrent ? at : Math.max(at, free);
-    c.fillStyle = "#0002";
-    c.fillRect(at, TOP - 4, 1, inView.length > 40 ? 6 : run.states.length * laneHeight() + 4);
-    const isCovered = inView.includes(current) && Math.abs(x - px(current.m)) < 15;
-    if (!isCurrent && (x - at > 9 || isCovered || moment.fold && inView.length > 40)) continue;
-    free = x + 17;
-    c.fillStyle = isCurrent && moment.m === cursor ? "#ffc933" : "#555";
+  c.fillStyle = "#0002";
+  for (const {m} of inView) c.fillRect(px(m), TOP - 4, 1, inView.length > 40 ? 6 : run.states.length * laneHeight() + 4);
+  for (const {first, left, size, text, isUpper} of placeMarkers(c, inView, current)) {
+    const top = TOP - 5 - MARKER - (isUpper ? MARKER + 2 : 0), isAtCursor = first === current && first.m === cursor;
+    c.fillStyle = "#999";
+    if (isUpper) c.fillRect(px(first.m), top + MARKER, 1, MARKER + 3);
+    c.fillStyle = isAtCursor ? "#ffc933" : "#555";
     c.beginPath();
-    c.arc(x, y, moment.place < 99 ? 8 : 11, 0, 7);
+    c.roundRect(left, top, size, MARKER, MARKER / 2);
     c.fill();
-    c.fillStyle = isCurrent && moment.m === cursor ? "#222" : "#fff";
-    c.fillText(moment.place + 1, x, y + 4);
+    c.fillStyle = isAtCursor ? "#222" : "#fff";
+    c.fillText(text, left + size / 2, top + 12);
   }
   c.restore();
 }
@@ -53,13 +73,16 @@ function drawOutages(c, top) {
     c.fillStyle = "#f6cdd3";
     c.fillRect(left, top + 1, Math.max(right - left, 1), OUTAGE_ROW - 5);
     c.fillStyle = "#b3122b";
-    if (right - left > 30) c.fillText(fitted(c, text, right - left - 6), left + 3, top + 12);
+    const room = Math.min(run.outages[i + 1] ? px(run.outages[i + 1].from) : Infinity, measured.width) - right;
+    // A narrow bar gets only the kind of its outage, which may reach beyond it.
+    const isNarrow = right - left < 50, kind = text.split(" ")[0];
+    if (!isNarrow) c.fillText(fitted(c, text, right - left - 6), left + 3, top + 12);
+    else if (c.measureText(kind).width + 5 < right - left + room) c.fillText(kind, left + 1, top + 12);
     for (let node = 1; groups.length && node < run.states.length; ++node) {
       if (groups.some(group => group.includes(node - 1) && group.includes(node))) continue;
       for (let x = left; x < right - 3; x += 9) c.fillRect(x, laneY(node) - laneHeight() / 2, 5, 1.5);
     }
-    if (!isHealed || px(to) > measured.width) continue;
-    const room = Math.min(run.outages[i + 1] ? px(run.outages[i + 1].from) : Infinity, measured.width) - right;
+    if (isNarrow || !isHealed || px(to) > measured.width) continue;
     c.fillStyle = "#2c7a4b";
     c.fillRect(right, top + 1, 2, OUTAGE_ROW - 5);
     if (room > 14) c.fillText(room > 44 ? "healed" : "✓", right + 4, top + 12);

@@ -125,6 +125,8 @@ function openRun(data) {
   cursor = rowsShown.first = 0;
   hovered = found = null;
   run.outages = outagesOf(run);
+  run.members = membersOfLeaders(run);
+  run.keepsQuorum = keepsQuorum(run);
   run.moments = momentsOf(run);
   foldRepetitions(run.moments);
   describeResult();

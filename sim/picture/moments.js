@@ -1,14 +1,16 @@
 // Builds the numbered moments that tell a run's story, and folds those that repeat earlier ones.
 //
 // A fact has a place `m` in the run, a `topic` and a `text`. It may also have the `name` and the `line` of its table in
-// the scenario's file, a `verdict`, and a condition (`code`) with the words before it (`lead`). Facts with the same
-// `key`, by default the topic, are repetitions of each other. A moment has all facts of one instant.
-/* global clusterFacts, scenarioFacts, grouped, counted, spanText */
-/* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(momentsOf|foldRepetitions|foldText|tellingMoment)$"}] */
+// the scenario's file, a `verdict`, and a condition (`code`) with the words before it (`lead`) and the meaning of its
+// names (`gloss`). A fact about faults lists those that are no repairs as `harms`. Facts with the same `key`, by default
+// the topic, are repetitions of each other. A moment has all facts of one instant.
+/* global clusterFacts, scenarioFacts, grouped, counted, spanText, faultsInBrief */
+/* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(momentsOf|foldRepetitions|foldText|foldFaultsText|tellingMoment)$"}] */
 
 const UNFOLDED_MOST = 18;  // a list of this length is never folded
 const TOLD_TIMES = 2;  // a fact is a repetition after it was told so often
 const FOLD_LEAST = 3;
+const FOLD_FAULTS_MOST = 10;  // that a folded line names
 
 function momentsOf(run) {
   const {steps, faults, requests, expectations, ends} = scenarioFacts(run), explained = new Set();
@@ -50,6 +52,13 @@ function foldText(fold) {
   return [[...rounds, faults, ...others].filter(Boolean).join(", ") || "More of the same",
           expected.length && `${met.length} of ${counted(expected.length, "expectation")} met` +
               (slowest ? `, the slowest after ${spanText(slowest)}` : "")].filter(Boolean).join(". ") + ".";
+}
+
+// Whom the faults of a fold have hit, and when.
+function foldFaultsText(run, fold) {
+  const hits = fold.flatMap(moment => moment.facts).filter(fact => fact.harms?.length), more = hits.length - FOLD_FAULTS_MOST;
+  const told = hits.slice(0, FOLD_FAULTS_MOST).map(({m, harms}) => `${Number((run.times[m] / 1e6).toFixed(3))}\u00a0s: ${faultsInBrief(harms)}`);
+  return hits.length ? `At ${told.join("; ")}${more > 0 ? `; and ${more} more` : ""}.${run.keepsQuorum ? " A quorum remained throughout." : ""}` : "";
 }
 
 // The moment at which the logs say most about a passing run. At its end they are all equal.

@@ -2,7 +2,7 @@
 // sim/picture/story_json.h writes `run.story`, and moments.js describes a fact.
 /* global DONE, FIRST_LOSS, LEADER, grouped, listed, nodeList, counted, withAnswer, statesAt, isRunning,
    leaderReachText */
-/* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^scenarioFacts$"}] */
+/* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(scenarioFacts|faultsInBrief)$"}] */
 
 const MET = 0, HELD = 1, FAILED = 2;  // ExpectationMoment::Outcome
 const spanText = time => time < 1e6 ? `${Number((time / 1e3).toPrecision(3))} ms` : `${Number((time / 1e6).toFixed(2))} s`;
@@ -27,6 +27,16 @@ const FAULT_SENTENCES = [
 function linksText(pairs) {
   const has = (from, to) => pairs.some(([a, b]) => a === from && b === to);
   return pairs.filter(([a, b]) => a < b || !has(b, a)).map(([a, b]) => `n${a}${has(b, a) ? "↔" : "→"}n${b}`).sort().join(", ");
+}
+
+const isRepair = fault => /^(restart|resume|mend|unclog|heal|release|end the partition)\b/.test(fault.text);
+
+// A few words for faults that happen at once, such as "crash n1, cut n0↔n2".
+function faultsInBrief(faults) {
+  const linkVerb = fault => /^(\w+) n\d+ -> n\d+$/.exec(fault.text)?.[1];
+  const parts = [...grouped(faults, fault => linkVerb(fault) ?? fault.text)].map(([words, same]) =>
+    linkVerb(same[0]) ? `${words} ${linksText(same.map(fault => fault.nodes)).replaceAll(",", "")}` : words);
+  return parts.length > 3 ? `${parts[0]}, and ${parts.length - 1} more` : parts.join(", ");
 }
 
 const nameWithOffice = (node, {up, role, term}) => `n${node}${up && role === LEADER ? ` (leader of term ${term})` : ""}`;
@@ -81,14 +91,35 @@ function clientFacts(run) {
   });
 }
 
+// Says which node a condition means by a name from the key `as`. Such a name stands for the first target of a step, but
+// the data does not say of which step. So this says nothing unless all steps that could have given it agree.
+function namedNodeText(run, condition, round = 0) {
+  const words = condition.replace(/"(\\.|[^"\\])*"|\w\([^)]*\)/g, " ").match(/(?<![\w.-])[a-z_][\w-]*(?=\.[a-z])/gi) ?? [];
+  const names = [...new Set(words)].filter(word => !/^(n\d+|leader|followers|all|up|down|rest)$/.test(word));
+  if (!names.length || run.isOfProgram) return "";
+  run.targets = run.targets ?? [...grouped(run.story.steps.filter(step => step.nodes.length), step => step.line).values()].map(same =>
+    ({ever: [...new Set(same.map(step => step.nodes[0]))], byRound: grouped(same, step => step.round)}));
+  const nodes = new Set(run.targets.flatMap(({ever, byRound}) => round && byRound.get(round)?.map(step => step.nodes[0]) || ever));
+  return nodes.size === 1 ? `Here ${listed(names.map(name => `“${name}”`))} ${names.length > 1 ? "are" : "is"} n${[...nodes][0]}.` : "";
+}
+
+// The words before a condition. `kind` is "always", "never", "eventually", or "within" with a span of time.
+function expectedText(kind, after, until) {
+  const isLasting = ["always", "never"].includes(kind);
+  return ["Expected to", isLasting ? `stay ${kind === "always"}` : "become true", kind.startsWith("within") && kind,
+          after && `${isLasting ? "from" : "after"} step “${after}”${isLasting && !until ? " on" : ""}`,
+          until && `${isLasting ? "until" : "before"} step “${until}”`].filter(Boolean).join(" ") + ":";
+}
+
 function expectationFact(run, {time, since, outcome, line, text, found}) {
   const [, kind, that, after, until] = /^([^:]*): (.*?)(?:, after (.*?))?(?:, until (.*))?$/s.exec(text);
   const isInstant = outcome === MET && time === since;
-  const span = [!isInstant && kind, after && !isInstant && `after “${after}”`, until && `until “${until}”`].filter(Boolean);
+  const round = run.story.steps.find(step => step.time === since && step.name === after)?.round;
   const result = outcome === MET ? isInstant ? "" : `Met after ${spanText(time - since)}`
       : outcome === HELD ? `Held for ${spanText(time - since)}` : outcome === FAILED ? "Failed" : "The run ended first";
   return {m: run.momentAtTime(time), topic: "expectation", key: text, line, took: outcome === MET ? time - since : 0,
-          verdict: ["good", "good", "bad", "open"][outcome], lead: `Expected ${span.join(", ")}`.trim() + ":", code: that,
+          verdict: ["good", "good", "bad", "open"][outcome], lead: isInstant ? "Expected:" : expectedText(kind, after, until), code: that,
+          gloss: namedNodeText(run, that, round),
           text: result && `${result}${found && outcome === FAILED ? ": " + found : ""}.`, title: found};
 }
 
@@ -98,6 +129,7 @@ function passedText(run) {
   const commits = statesAt(run, run.lastMoment).filter(isRunning).map(state => state.commit);
   const isLevel = commits.length > 1 && commits.every(commit => commit === commits[0]);
   return ["The run has passed: no two leaders in a term, and no committed entry lost.",
+          run.keepsQuorum && "The quorum was never lost: a majority of the voters was always running and connected.",
           isLevel && `All ${commits.length} running nodes have committed up to entry ${commits[0]}.`,
           asked.length > 10 && `${done.toLocaleString("en")} of ${counted(asked.length, "request")} succeeded` +
               (run.story.isLinearizable ? ", and the history is linearizable." : ".")].filter(Boolean).join(" ");
@@ -110,7 +142,8 @@ function endFacts(run) {
   if (!run.hasScenario || run.isOfProgram) return [{...end, text: "The run ends."}];
   // After a disaster, committed entries may be gone. And a picture that begins late knows only a part of the run.
   const hasDisaster = run.faults.some(fault => /^(restore|force a new)/.test(fault.text));
-  const expected = run.story.final ? [{...end, verdict: "good", lead: "Expected at the end:", code: run.story.final}] : [];
+  const code = run.story.final;
+  const expected = code ? [{...end, verdict: "good", lead: "Expected at the end:", code, gloss: namedNodeText(run, code)}] : [];
   return [...expected, {...end, verdict: "good", text: hasDisaster || run.skipped ? "The run has passed." : passedText(run)}];
 }
 
@@ -120,7 +153,8 @@ function scenarioFacts(run) {
     m: run.momentAtTime(step.time), topic: "step", line: step.line, name: step.name, action: step.hasEffect ? step.action : "no effect",
     key: step.name || run.story.comments[step.line] ? `step ${step.line} ${step.name}` : "step",
     text: stepText(run, step, faults.has(step.time))}));
-  return {steps, faults: [...faults.values()].map(same => ({m: same.at(-1).m, topic: "fault", text: faultsText(run, same)})),
+  return {steps, faults: [...faults.values()].map(same => ({m: same.at(-1).m, topic: "fault", text: faultsText(run, same),
+                                                           harms: same.filter(fault => !isRepair(fault))})),
           requests: clientFacts(run), ends: endFacts(run),
           expectations: run.story.expectations.filter(isShown).map(each => expectationFact(run, each))};
 }

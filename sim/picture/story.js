@@ -1,5 +1,5 @@
 // Shows the scenario's description and the list of moments, and moves the picture to a moment.
-/* global $, run, causes, xs, cursor, show, select, foldText, countWhile */
+/* global $, run, causes, xs, cursor, show, select, foldText, foldFaultsText, countWhile */
 /* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(tellStory|markMoment|stepMoment)$"}] */
 
 // A string among the children stays text.
@@ -13,14 +13,15 @@ const clockText = m => (run.times[m] / 1e6).toFixed(3) + " s";
 // The last moment that is not after the cursor.
 const currentMoment = () => run.moments[run.place(run.moments, cursor)];
 
-function factWords({verdict, lead, code, text, title}) {
+function factWords({verdict, lead, code, gloss, text, title}) {
   const words = element(verdict ? "p" : "span", verdict ? "verdict " + verdict : "",
-                        ...code ? [lead + " ", element("code", "", code), text ? ". " : ""] : [], text ? text + " " : "");
+                        ...code ? [lead + " ", element("code", "", code), text || gloss ? ". " : ""] : [],
+                        gloss ? gloss + " " : "", text ? text + " " : "");
   if (title) words.title = title;
   return words;
 }
 function momentWords({m, names, facts, comments}) {
-  return [element("time", "", clockText(m)), ...names.map(name => element("b", "", name + ": ")),
+  return [element("time", "", clockText(m)), ...names.map(name => element("b", "", `Step “${name}”: `)),
           ...facts.filter(fact => !fact.verdict).map(factWords), ...comments.map(text => element("p", "comment", text)),
           ...facts.filter(fact => fact.verdict).map(factWords)];
 }
@@ -36,7 +37,7 @@ function momentItem(moment) {
 function foldItem(fold) {
   const [first, last] = [fold[0], fold.at(-1)], items = element("ol", "");
   const details = element("details", "", element("summary", "", element("time", "", `to ${clockText(last.m)}`),
-      element("b", "", `${first.place + 1} to ${last.place + 1}: `), foldText(fold)), items);
+      element("b", "", `${first.place + 1} to ${last.place + 1}: `), foldText(fold), element("p", "", foldFaultsText(run, fold))), items);
   fold.open = () => {
     if (!items.firstChild) for (const moment of fold) items.append(momentItem(moment));
     details.open = true;

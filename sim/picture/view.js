@@ -29,7 +29,7 @@ function spreadMoments() {
     for (let m = from + 1; m <= bounds[i + 1]; ++m) xs[m] = xs[from] + (size && (old[m] - old[from]) / size * share * scale);
   }
 }
-const TOP = 66;
+const TOP = 84;  // above the lanes: three rows for the labels of faults, and two for the numbers of moments
 const measured = {width: 0, left: 0, laneHeight: 0};  // once for each drawing
 function measure() {
   measured.width = lanes.clientWidth;

@@ -8,10 +8,15 @@ const roleOf = state => !state.begun ? "unused" : !state.up ? "down" : state.sto
     : ROLES[state.role];
 const knownStates = () => [...run.states.keys()].filter(node => run.isKnown(node)).map(node => [node, run.stateAt(node, cursor)]);
 
+// A node goes by the members in its own log, which may lag behind the leader's.
+function nonVoterText(node, {members}) {
+  if (run.members[run.place(run.members, cursor)]?.members.voters.includes(node)) return "a voter in the leader's log, not yet in its own";
+  return members?.learners.includes(node) ? "a learner, without a vote" : "not a voter";
+}
 function tellNodes() {
   const rows = knownStates().map(([node, s]) => {
     const isSaved = s.term === s.diskTerm && s.vote === s.diskVote;
-    const more = [s.doubt && "in doubt", s.full && "disk full", s.up && !s.voters.includes(node) && "not a voter",
+    const more = [s.doubt && "in doubt", s.full && "disk full", s.up && !s.voters.includes(node) && nonVoterText(node, s),
                   !isSaved && `disk: term ${s.diskTerm}, vote ${voteName(s.diskVote)}`].filter(Boolean).join(", ");
     const use = [run.busyTimes[node].length && `CPU ${run.busyPercent(node, cursor)} %`,
                  s.size && `disk ${Math.round(s.used / 1024)} of ${Math.round(s.size / 1024)} KiB`].filter(Boolean).join(", ");
@@ -46,13 +51,15 @@ function shownIndexes(states) {
 function tellLogs() {
   $("logs").hidden = $("nodes").hidden = run.isOfProgram && switches.led;
   const states = knownStates(), indexes = shownIndexes(states);
+  const isOfMembers = (term, index) => run.entryTexts.get(term + "/" + index)?.startsWith("members ");
+  const showsMembers = states.some(([, state]) => indexes.some(index => isOfMembers(heldTerm(state, index), index)));
   const cell = (node, state, index) => {
     const term = heldTerm(state, index), was = replacedTerm(node, index);
     if (!term) return index <= state.base ? "<td title='in the snapshot'>·" : "<td>";
     const differs = states.some(([, other]) => heldTerm(other, index) && heldTerm(other, index) !== term);
     const text = escaped(run.entryTexts.get(term + "/" + index) ?? "");
     return `<td class="${index <= state.commit ? "committed" : ""}"><i style="background:${colour(term)}"
-      class="${differs ? "differs" : ""} ${index > state.saved ? "soft" : ""}"
+      class="${differs ? "differs" : ""} ${index > state.saved ? "soft" : ""} ${isOfMembers(term, index) ? "members" : ""}"
       title="entry ${index} of term ${term}: ${text}">${was ? `<s>${was}</s> ` : ""}${term}</i>`;
   };
   const row = ([node, state]) => `<tr><th>n${node}` + (state.last && state.last < indexes[0]
@@ -60,7 +67,7 @@ function tellLogs() {
   $("logs").innerHTML = !indexes.length ? "" : "<table><tr><th>log" +
       indexes.map(index => `<th class="${run.entries.includes(index) ? "named" : ""}">${index}`).join("") + states.map(row).join("") +
       `</table><small>Each box is an entry, with its term. Underlined: committed. Red frame: the logs differ. Pale: not on disk.
-      Dot: in a snapshot.</small>`;
+      Dot: in a snapshot.${showsMembers ? " Round, with ◆: changes the members." : ""}</small>`;
 }
 function tellLines() {
   const middle = found?.m === cursor ? run.lines.indexOf(found) : run.place(run.lines, cursor), shown = [];

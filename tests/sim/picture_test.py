@@ -136,7 +136,8 @@ class Pictures(unittest.TestCase):
         self.assertIn("healed", browser.painted(self.tab))
         moments = browser.check_moments(self.tab)
         self.assertRegex("\n".join(moments), r"(?s)network splits.*n0 is elected leader of term 4.*three of five.*"
-                         r"n0 is dead: n0 \(leader of term 4\) crashes.*Held for.*n4 is elected.*n2 overwrites.*Met after.*passed")
+                         r"Step “n0 is dead”: n0 \(leader of term 4\) crashes.*stay false until step “n0 is dead”.*Held for.*"
+                         r"n4 is elected.*n2 overwrites.*Met after.*passed")
         self.assertEqual(self.second_entries(), ["3"] * 5)
         number = next(place for place, text in enumerate(moments, 1) if "n2 overwrites" in text)
         self.tab.click(f".moment:nth-child({number})")
@@ -146,7 +147,7 @@ class Pictures(unittest.TestCase):
 
     def test_tells_what_a_run_shows_by_itself(self):
         for scenario, wanted in (("split_vote", "term 1 is split: n0 and n1 for n0; n2 and n3 for n2"),
-                                 ("snapshot_to_a_dead_follower", r"n\d installs a snapshot from n\d"),
+                                 ("snapshot_to_a_dead_follower", r"(?s)n\d installs a snapshot from n\d.*“lost” is n\d"),
                                  ("members_joint_leader_dies", "(?s)learner.*Joint consensus.*voters are now"),
                                  ("incident_paused_lock_holder_fenced", "(?s)alice is paused.*expires.*bob: lock")):
             with self.subTest(scenario):
@@ -157,14 +158,16 @@ class Pictures(unittest.TestCase):
         self.open(self.draw_text(MARKUP))
         self.assertEqual(self.tab.text("#description"), "<img> in a description</script>")
         told = "\n".join(browser.check_moments(self.tab))
-        self.assertRegex(told, "(?s)<img> in a step: .*quorum is lost.*<img> in a comment of two lines.*connected again")
+        self.assertRegex(told, "(?s)<img> in a step”: .*quorum is lost.*<img> in a comment of two lines.*connected again")
         self.assertNotIn("Not about", told)
+        self.assertNotIn("never lost", told)
         self.assertEqual(self.tab.value("document.images.length"), 0)
 
     def test_folds_the_rounds_of_a_repeated_step(self):
         self.open(self.draw_text(ROUNDS))
         self.assertLess(self.tab.value("$('moments').children.length"), 12)
         self.assertRegex(self.tab.text(".fold"), r"“nap” (3\d) more times \(\1 × pause\)\. \1 of \1 expectations met")
+        self.assertRegex(self.tab.text(".fold"), r"At [\d.]+\ss: pause n\d; .*and \d+ more\. A quorum remained")
         self.assertGreater(len(browser.check_moments(self.tab)), 70)
 
     def test_draws_dense_traffic_as_a_band_until_the_reader_zooms_in(self):
