@@ -70,6 +70,7 @@ function stepText(run, step, hasFaults) {
     return frame ? `A message from n${frame.from} to n${frame.to} is lost: ${run.words(frame).replace(/^#\d+ /, "")}.`
         : `A message is ${{drop: "lost", delay: "delayed", hold: "held back", duplicate: "duplicated"}[step.action]}.`;
   }
+  if (SHAPE_SENTENCES.has(step.shape)) return SHAPE_SENTENCES.get(step.shape).replace("NODE", step.nodes.length ? `n${step.nodes[0]}` : "one node");
   return hasFaults ? "" : `Step: ${step.action}${step.nodes.length ? " of " + nodeList(step.nodes) : ""}.`;
 }
 
@@ -93,14 +94,17 @@ function clientFacts(run) {
 
 // Says which node a condition means by a name from the key `as`. Such a name stands for the first target of a step, but
 // the data does not say of which step. So this says nothing unless all steps that could have given it agree.
-function namedNodeText(run, condition, round = 0) {
-  const words = condition.replace(/"(\\.|[^"\\])*"|\w\([^)]*\)/g, " ").match(/(?<![\w.-])[a-z_][\w-]*(?=\.[a-z])/gi) ?? [];
-  const names = [...new Set(words)].filter(word => !/^(n\d+|leader|followers|all|up|down|rest)$/.test(word));
-  if (!names.length || run.isOfProgram) return "";
-  run.targets = run.targets ?? [...grouped(run.story.steps.filter(step => step.nodes.length), step => step.line).values()].map(same =>
-    ({ever: [...new Set(same.map(step => step.nodes[0]))], byRound: grouped(same, step => step.round)}));
-  const nodes = new Set(run.targets.flatMap(({ever, byRound}) => round && byRound.get(round)?.map(step => step.nodes[0]) || ever));
-  return nodes.size === 1 ? `Here ${listed(names.map(name => `“${name}”`))} ${names.length > 1 ? "are" : "is"} n${[...nodes][0]}.` : "";
+// The shapes of partitions that a list of links does not make plain.
+const SHAPE_SENTENCES = new Map([
+  ["bridge", "The network splits in two halves, and only NODE reaches both."],
+  ["ring", "The network becomes a ring, in which each node reaches only its neighbours."]]);
+
+// Says which nodes the names in a condition have meant at this time.
+function namedNodeText(run, condition, time = Infinity) {
+  run.namers = run.namers ?? grouped(run.story.steps.filter(step => step.as && step.nodes.length), step => step.as);
+  const words = new Set(condition.replace(/"(\\.|[^"\\])*"/g, " ").match(/[\w-]+/g));
+  const namers = [...words].map(word => run.namers.get(word)?.findLast(step => step.time <= time)).filter(Boolean);
+  return namers.length ? `Here ${listed(namers.map(step => `“${step.as}” is n${step.nodes[0]}`))}.` : "";
 }
 
 // The words before a condition. `kind` is "always", "never", "eventually", or "within" with a span of time.
@@ -114,12 +118,11 @@ function expectedText(kind, after, until) {
 function expectationFact(run, {time, since, outcome, line, text, found}) {
   const [, kind, that, after, until] = /^([^:]*): (.*?)(?:, after (.*?))?(?:, until (.*))?$/s.exec(text);
   const isInstant = outcome === MET && time === since;
-  const round = run.story.steps.find(step => step.time === since && step.name === after)?.round;
   const result = outcome === MET ? isInstant ? "" : `Met after ${spanText(time - since)}`
       : outcome === HELD ? `Held for ${spanText(time - since)}` : outcome === FAILED ? "Failed" : "The run ended first";
   return {m: run.momentAtTime(time), topic: "expectation", key: text, line, took: outcome === MET ? time - since : 0,
           verdict: ["good", "good", "bad", "open"][outcome], lead: isInstant ? "Expected:" : expectedText(kind, after, until), code: that,
-          gloss: namedNodeText(run, that, round),
+          gloss: namedNodeText(run, that, time),
           text: result && `${result}${found && outcome === FAILED ? ": " + found : ""}.`, title: found};
 }
 

@@ -47,6 +47,7 @@ inline RawJson story_json(const Scenario& scenario, const Story& story) {
   for (const StepMoment& step : story.steps) {
     json.object().add("time", step.at.nanoseconds() / 1000).add("line", step.line);
     json.add("name", step.name).add("action", step.action).add("client", step.client);
+    json.add("as", step.as).add("shape", step.shape);
     json.add("nodes", step.nodes).add("round", step.round).add("hasEffect", step.has_effect).end();
   }
   json.end().array("expectations");

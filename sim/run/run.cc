@@ -87,6 +87,9 @@ Story Run::story() const {
   for (const std::size_t place : script_.history()) {
     const Step& step = scenario_.steps[place];
     const auto* named = std::get_if<actions::ByClient>(&step.action);
+    const auto* partition = std::get_if<actions::Partition>(&step.action);
+    const bool has_shape = partition != nullptr && !partition->shapes.empty();
+    const OnNodes* const on = nodes_of(step.action);
     const auto targets = targets_.find(place);
     story.steps.push_back(
         {.at = script_.ran_at(place).value(),
@@ -95,6 +98,10 @@ Story Run::story() const {
          .action = std::string(word_of(step.action).name),
          .client = named == nullptr ? "" : named->client,
          .nodes = targets == targets_.end() ? std::vector<NodeId>() : targets->second,
+         .as = on == nullptr ? "" : on->as,
+         .shape = std::string(
+             has_shape ? kNames<PartitionShape>[static_cast<std::size_t>(partition->shapes[0])]
+                       : ""),
          .round = step.round,
          .has_effect = has_effect(place)});
   }

@@ -18,6 +18,8 @@ struct StepMoment {
   std::string action;         // as in the key `do`
   std::string client;         // for the step of a named client
   std::vector<NodeId> nodes;  // what its key `node` has meant
+  std::string as;             // the name that the step gives to the first of `nodes`, if any
+  std::string shape;          // for a partition that has one
   std::uint64_t round = 0;    // Step::round
   bool has_effect = true;
 };
