@@ -269,6 +269,7 @@ PairSearch::Attempt PairSearch::survey_attempt() {
 }
 
 void PairSearch::end_survey() {
+  parts_.share_keyless(surveyed_values_);
   cases_.resize(std::max<std::size_t>(parts_.all().size(), 1));
   for (std::size_t part = 0; part < parts_.all().size(); ++part)
     planner_.name_part(part, "the part with " + parts_.all()[part].keys.text());

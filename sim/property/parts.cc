@@ -125,6 +125,21 @@ void Parts::add(Part seen) {
   absorb(seen);
 }
 
+void Parts::share_keyless(int count) {
+  std::vector<int> keyless;
+  for (int value = 0; value < count; ++value) {
+    const auto has_it = [&](const Part& part) {
+      return std::ranges::count(part.values, value) > 0;
+    };
+    if (std::ranges::none_of(parts_, has_it)) keyless.push_back(value);
+  }
+  std::size_t next = 0;
+  for (Part& part : parts_) {
+    for (auto left = std::min(keyless.size(), (part.values.size() + 3) / 4); left > 0; --left)
+      part.values.push_back(keyless[next++ % keyless.size()]);
+  }
+}
+
 bool Parts::is_foreign(const History::Visit& visit, const PlanShape& shape,
                        std::size_t part) const {
   if (parts_.size() < 2) return false;

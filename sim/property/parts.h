@@ -50,6 +50,9 @@ class Parts {
 
   // Adds the operations and background programs of a case without faults. Parts may merge.
   void survey(const PlanShape& shape, const History& history);
+  // Hands out the values below `count` whose operations have used no key, such as one that only
+  // revokes a lease. Such an operation may matter to any part, so each part gets a few of them.
+  void share_keyless(int count);
 
   const std::vector<Part>& all() const { return parts_; }
   // Whether the visit was made by the code of another part than this one.

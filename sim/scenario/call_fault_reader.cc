@@ -41,6 +41,7 @@ CallFault read_call_fault(const toml::table& table, const Scenario& scenario, Pr
   reader.needs("do", fault.kind);
   reader.may("for", fault.length);
   reader.may("error", fault.error);
+  reader.may("ends_with_test", fault.ends_with_test);
   reader.finish();
   const bool may_commit =
       fault.kind == CallFault::Kind::kErrorReply && fault.error <= CallError::kStopped;

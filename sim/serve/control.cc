@@ -51,16 +51,15 @@ Status Controller::carry_out(const inputs::Control& request, const Injector::The
       world.audience().tell<&WorldObserver::on_call_step>(
           world.now(), CallStep{0, CallStep::Noted{text}, kTestsName});
   }
-  if (ends_faults) return calm(done);
-  world.after({}, done);
+  ends_faults ? end_faults(done) : world.after({}, done);
   return {};
 }
 
-// Each test is planned as if it ran alone, so a fault that was aimed at one test must not reach the
-// next. In an outage, the last member stays down for longer than the fault's length.
+// Each test is planned as if it ran alone, so a planned fault of one test must not reach the next
+// test. In an outage, the last member stays down for longer than the fault's length.
 bool Controller::has_fault_of_test() const {
   return std::ranges::any_of(cluster_.faults.fired(), [&](const FiredFault& each) {
-    return !each.is_asked_for && !each.fault.aim.test.empty() && each.at >= calmed_at_ &&
+    return each.fault.ends_with_test && each.at >= calmed_at_ &&
            each.at + each.lasts * 5 / 4 > cluster_.world.now();
   });
 }
@@ -118,7 +117,14 @@ Status Controller::add_step(const std::string& keys) {
 
 Status Controller::calm(const Injector::Then& done) {
   if (std::exchange(needs_calm_, false)) VESPER_TRY(add_step("after = '0s'\ndo = 'calm'"));
-  cluster_.faults.calm();
+  cluster_.faults.disarm();
+  end_faults(done);
+  return {};
+}
+
+// Ends the faults of calls, and calls `done` once the cluster serves again.
+void Controller::end_faults(const Injector::Then& done) {
+  cluster_.faults.end_fired();
   calmed_at_ = cluster_.world.now();
   const auto all_serve = [&world = cluster_.world] {
     return world.leader() && std::ranges::all_of(world.members().members(), [&](const auto& each) {
@@ -127,7 +133,6 @@ Status Controller::calm(const Injector::Then& done) {
            });
   };
   cluster_.faults.wait(kLongestCalm, done, all_serve);
-  return {};
 }
 
 }  // namespace vesper::sim

@@ -30,6 +30,7 @@ class Controller {
   Status add_step(const std::string& keys);
   bool has_fault_of_test() const;
   Status calm(const Injector::Then& done);
+  void end_faults(const Injector::Then& done);
 
   Cluster& cluster_;
   OpenScenario& run_;

@@ -110,7 +110,7 @@ CallPlanner::CallPlanner(const RunFindings& rehearsal, const std::optional<PlanP
   }
   if (!earlier) return;
   progress_.pass = earlier->pass;
-  for (const PairProgress& each : earlier->pairs) restore(each);
+  for (const PairProgress& each : earlier->pairs) restore(each, *earlier);
 }
 
 // Searches from the end, because most calls belong to the latest test.
@@ -121,14 +121,33 @@ std::optional<Planner::Part> CallPlanner::find_test(const std::string& name) con
   return std::nullopt;
 }
 
-void CallPlanner::restore(const PairProgress& earlier) {
+// A program that draws its keys at random has other sites in each run. Such a call is recognized by
+// its position among its test's calls of the same method.
+std::optional<std::size_t> CallPlanner::find_renamed(const PlannedFault& earlier,
+                                                     const PlanProgress& saved) const {
+  const auto found = std::ranges::find_if(progress_.pairs, [&](const PairProgress& each) {
+    const PlannedFault& now = each.strike.first;
+    return !each.strike.second && now.move == earlier.move &&
+           now.place.nth_of_method == earlier.place.nth_of_method &&
+           now.fault.aim.method == earlier.fault.aim.method &&
+           now.fault.aim.test == earlier.fault.aim.test &&
+           std::ranges::count(saved.pairs, each.site, &PairProgress::site) == 0;
+  });
+  if (found == progress_.pairs.end()) return std::nullopt;
+  return static_cast<std::size_t>(found - progress_.pairs.begin());
+}
+
+void CallPlanner::restore(const PairProgress& earlier, const PlanProgress& saved) {
   const PlannedFault& first = earlier.strike.first;
   const std::optional<Planner::Part> part = find_test(first.fault.aim.test);
-  if (!part || first.move >= all_moves().size() ||
-      !planner_.find(*part, group_of_move(first.move).id, first.place.site))
-    return;
-  if (earlier.strike.second) offer(earlier.group, earlier.site, earlier.strike);
-  const std::optional<std::size_t> pair = planner_.find(*part, earlier.group.id, earlier.site);
+  if (!part || first.move >= all_moves().size()) return;
+  std::optional<std::size_t> pair =
+      planner_.find(*part, group_of_move(first.move).id, first.place.site);
+  if (!pair) pair = find_renamed(first, saved);
+  if (pair && earlier.strike.second) {
+    offer(earlier.group, earlier.site, earlier.strike);
+    pair = planner_.find(*part, earlier.group.id, earlier.site);
+  }
   if (!pair) return;
   planner_.restore(*pair, earlier.attempts, earlier.is_tried);
   progress_.pairs[*pair].attempts = earlier.attempts;
@@ -162,8 +181,15 @@ PlannedRun CallPlanner::pick_for(Planner::Part test) {
 
 PlannedRun CallPlanner::pick_run() {
   PlannedRun run;
-  for (Planner::Part test = 0; test < tests_.size(); ++test)
-    std::ranges::move(pick_for(test), std::back_inserter(run));
+  Duration fault_time;
+  for (std::size_t left = tests_.size(); left > 0; --left) {
+    if (!run.empty() && fault_time_of_run_ && fault_time >= *fault_time_of_run_) break;
+    for (PlannedStrike& strike : pick_for(next_test_)) {
+      fault_time = fault_time + time_of(strike);
+      run.push_back(std::move(strike));
+    }
+    next_test_ = (next_test_ + 1) % tests_.size();
+  }
   return run;
 }
 

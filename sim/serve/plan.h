@@ -61,6 +61,9 @@ class CallPlanner {
   explicit CallPlanner(const RunFindings& rehearsal,
                        const std::optional<PlanProgress>& earlier = {});
 
+  // Once the faults of a run last this long in total, further tests get their turn in the next run.
+  void limit_runs(Duration fault_time) { fault_time_of_run_ = fault_time; }
+
   const std::vector<CallPlace>& rehearsed_calls() const { return calls_; }
   // Returns an empty run if no fault fits any call. Starts over once all pairs have had their
   // attempts.
@@ -83,12 +86,16 @@ class CallPlanner {
 
   std::optional<Planner::Part> find_test(const std::string& name) const;
   void offer(const Planner::Group& group, std::uint64_t site, PlannedStrike strike);
-  void restore(const PairProgress& earlier);
+  std::optional<std::size_t> find_renamed(const PlannedFault& earlier,
+                                          const PlanProgress& saved) const;
+  void restore(const PairProgress& earlier, const PlanProgress& saved);
   PlannedRun pick_for(Planner::Part test);
   PlannedRun pick_run();
 
   std::vector<CallPlace> calls_;
-  std::vector<Test> tests_;  // by part
+  std::vector<Test> tests_;      // by part
+  Planner::Part next_test_ = 0;  // the test that picks first in the next run
+  std::optional<Duration> fault_time_of_run_;
   Planner planner_;
   std::vector<PlannedStrike> places_;
   PlanProgress progress_;  // its pairs have the planner's numbers

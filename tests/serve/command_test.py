@@ -120,6 +120,9 @@ class Serve(ServeCase):
         self.assertIn("FAIL scenario=serve_1_earlier", self.serve(*known, *shell(A), status=1))
         self.assertEqual(sorted(pathlib.Path("vesper-failures").glob("*.toml")), saved)
         self.assertEqual(self.serve(*known, "--no-faults", *shell(f"{A} || {A}")).count("PASS"), 3)
+        self.assertIn("Put on b", read("vesper-failures/serve_1.txt"))
+        pathlib.Path("empty").mkdir()
+        self.assertIn("no scenario", self.serve("--known-failures", "empty", "--no-faults", *shell(f"! {A}"), status=1))
         self.assertIn("not a folder", self.serve("--known-failures", "none", *shell(A), status=2))
 
     def test_a_search_goes_on_where_the_last_one_ended(self):

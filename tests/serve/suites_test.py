@@ -78,14 +78,23 @@ class Suites(ServeCase):
         self.assertEqual(cases, {"serve seed 1: <one>": True, "serve seed 1: two": False, "serve seed 1": False})
 
     def test_a_failure_keeps_only_the_faults_of_its_test(self):
-        script = f"{control('test', 'one')} {A}; {control('test', 'two')} {A}"
+        script = f"{control('test', 'one')} {A}; {control('calm')} {control('test', 'two')} {A}"
         text = self.serve("--faults", "lose_reply", "--shrink-seconds", "0", *shell(TOOLS + script), status=1)
         self.assertRegex(text, r"(?s)faults=2 .*test two fails\nat [^\n]*\nrerun: ")
         self.assertEqual(re.findall(r'test = "(\w+)"', read("vesper-failures/serve_1.toml")), ["two"])
 
-    def test_a_fault_that_is_aimed_at_a_test_ends_with_that_test(self):
+    def test_no_test_is_blamed_if_the_suite_does_not_say_which_one_failed(self):
+        script = f"{control('test', 'one')} {A}; status=$?; {control('test', 'two')} {A} || {A}; exit $status"
+        text = self.serve("--faults", "lose_reply", "--shrink-seconds", "0", *shell(TOOLS + script), status=1)
+        self.assertNotIn("test two fails", text)
+        self.serve("--known-failures", "vesper-failures", "--no-faults", *shell(TOOLS + script), status=1)
+
+    def test_a_fault_ends_with_its_test_only_if_it_says_so(self):
         outage = '[[fault]]\non_call = { method = "Put", test = "one" }\ndo = "outage"\nfor = "1h"\n'
-        self.serve(scenario(outage), *shell(f"{TOOLS}{control('test', 'one')} {A}; {control('test', 'two')} {A}"))
+        first, second = f"{TOOLS}{control('test', 'one')} {A};", control("test", "two")
+        self.serve(scenario(outage), *shell(f"{first} {second} ! etcdctl --command-timeout 1s put a b"))
+        asked = f"{first} {fault('error', 'Put')} {second} ! {A} && {A}"
+        self.serve(scenario(outage + "ends_with_test = true\n"), *shell(asked))
 
     def test_errors_with_and_without_effect(self):
         text = self.controlled(fault("error", "Put", error="too_many_requests") + "at 1 put a 1; "
@@ -136,7 +145,7 @@ class Suites(ServeCase):
 
     def test_a_suite_without_retries(self):
         command = ["--shrink-seconds", "0", *shell(TOOLS + "at 1 put a 1 && at 1 get a")]
-        self.assertRegex(self.serve(*command, status=1), "(?s)pass --no-errors.*not tried: .*repeated_errors=1")
+        self.assertRegex(self.serve(*command, status=1), "(?s)tried: 1 of .*pass --no-errors.*repeated_errors=1")
         self.assertRegex(self.serve("--no-errors", "--seeds", "1..2", *command), "(?s)tried: 2 of 2 .*without_faults=0")
 
     def test_the_fault_model_comes_from_options_a_file_and_the_control_url(self):

@@ -38,6 +38,12 @@ Calls counted(Calls calls) {
   return calls;
 }
 
+RunFindings rehearse(const Calls& calls, const AllowedFaults& allowed) {
+  CallLog log;
+  for (const Target& each : counted(calls)) log.add(each);
+  return {log.places(), log.sightings(counted(calls).back().at, allowed)};
+}
+
 // Plans as `serve` does, for a program that makes the same calls in each run.
 class Search {
  public:
@@ -65,12 +71,6 @@ class Search {
   const PlanProgress& progress() const { return planner_.progress(); }
 
  private:
-  static RunFindings rehearse(const Calls& calls, const AllowedFaults& allowed) {
-    CallLog log;
-    for (const Target& each : counted(calls)) log.add(each);
-    return {log.places(), log.sightings(counted(calls).back().at, allowed)};
-  }
-
   AllowedFaults allowed_;
   CallPlanner planner_;
 };
@@ -214,7 +214,28 @@ TEST_CASE("serve plan: searches of three runs each cover as much as one long sea
     CHECK(night.coverage().tried * 10 >= whole.coverage().tried * 9);
     break;
   }
-  CHECK(Search({call("Put", "other")}, {}, progress).coverage().tried == 0);
+  CHECK(Search({call("DeleteRange", "other")}, {}, progress).coverage().tried == 0);
+}
+
+TEST_CASE("serve plan: a later search recognizes calls whose keys are drawn at random") {
+  const Calls first{call("Put", "qx"), call("Put", "qy")};
+  Search earlier(first, {}, PlanProgress());
+  for (int run = 0; run < 3; ++run) earlier.run(first);
+  REQUIRE(earlier.coverage().tried > 0);
+  const Search later({call("Put", "zx"), call("Put", "zy")}, {}, earlier.progress());
+  CHECK(later.coverage().tried == earlier.coverage().tried);
+}
+
+TEST_CASE("serve plan: tests take turns if a run has no time for the faults of all tests") {
+  Calls calls(3, call("Put", "a"));
+  for (std::size_t i = 0; i < calls.size(); ++i) calls[i].test = std::string(i + 1, 't');
+  CallPlanner planner(rehearse(calls, {}));
+  planner.limit_runs(Duration());
+  for (const Target& each : calls) {
+    const PlannedRun run = planner.next();
+    REQUIRE(run.size() == 1);
+    CHECK(run[0].first.fault.aim.test == each.test);
+  }
 }
 
 TEST_CASE("serve plan: without errors, calls only wait or lag") {

@@ -113,7 +113,7 @@ std::string FailureReporter::explain(TrialResult& failed) {
   const std::string findings = reduce(failed);
   const std::string stem =
       fs::path(command_.out) / (search_.is_known_failure
-                                    ? search_.name
+                                    ? "known_" + search_.name
                                     : fmt::format("{}_{}", search_.name, failed.run.seed));
   std::error_code error;  // writing the files will report any error
   fs::create_directories(command_.out, error);

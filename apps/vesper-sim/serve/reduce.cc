@@ -124,12 +124,12 @@ class Reducer {
   }
 
  private:
-  // Needs no rerun, because the faults that are aimed at a test end with that test.
+  // Needs no rerun, because the faults that are planned for a test end with that test.
   void drop_faults_of_other_tests() {
     const TestResult* const test = best_.smallest.failed_test();
     if (test == nullptr) return;
     const auto is_of_other_test = [&](const sim::CallFault& each) {
-      return !each.aim.test.empty() && each.aim.test != test->name;
+      return each.ends_with_test && !each.aim.test.empty() && each.aim.test != test->name;
     };
     std::vector<sim::CallFault>& faults = best_.smallest.scenario.call_faults;
     if (!std::ranges::all_of(faults, is_of_other_test)) std::erase_if(faults, is_of_other_test);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <cmath>
 #include <filesystem>
 
 #include "apps/vesper-sim/bad_input.h"
@@ -23,6 +24,9 @@ namespace {
 // a call site and a fault: until --max-time, or else for this time per test, up to a limit.
 constexpr double kSearchSecondsOfTest = 100;
 constexpr double kSearchSecondsMost = 600;
+// The faults of one run may take this share of the search's time. Otherwise a suite with many tests
+// might finish no run at all.
+constexpr double kFaultShareOfRun = 1.0 / 3;
 constexpr std::size_t kReducedMost = 10;
 
 class Serving {
@@ -43,7 +47,7 @@ class Serving {
     if (const Status resumed = resume(); !resumed.ok())
       return refuse_input(resumed.error().message);
     if (draws_ && !command_.words.empty()) rehearse(seeds_.first);
-    if (status_ == kExitPassed) search(seeds_);
+    if (status_ == kExitPassed) search();
     print_as_text(coverage());
     std::stable_partition(failed_.begin(), failed_.end(),
                           [](const TrialResult& each) { return !repeats_error(each); });
@@ -117,8 +121,11 @@ class Serving {
         : command_.seeds ? "To try more, give --max-time instead of --seeds"
                          : "To try more, raise --max-time, or let --resume FILE carry the "
                            "plan from one search to the next";
-    return all.text(advice) + (saved_ && saved_->is_complete ? "the plan is complete\n" : "") +
-           effort_->advice_on_jobs(command_, all);
+    if (!saved_ || !saved_->is_complete)
+      return all.text(advice) + effort_->advice_on_jobs(command_, all);
+    return fmt::format(
+        "{}the plan is complete{}\n", all.text(advice),
+        all.tried < all.pairs ? ", except for the pairs whose fault never struck" : "");
   }
 
   void report_early_end() {
@@ -156,12 +163,17 @@ class Serving {
     return {kind, {base_.fault_model.combined_with(command_.model), !command_.no_errors}};
   }
 
-  // Whether a search without --seeds gets another seed.
-  bool goes_on() const {
-    if (command_.seed || command_.seeds || !planner_ || planner_->coverage().is_exhausted)
-      return false;
-    const double seconds = kSearchSecondsOfTest * static_cast<double>(planner_->tests());
-    return command_.max_seconds || wall_seconds() - start_ < std::min(seconds, kSearchSecondsMost);
+  // Whether the search gets another seed, after it has begun `begun` seeds.
+  bool goes_on(std::uint64_t begun) const {
+    const bool has_fixed_seeds = command_.seed || command_.seeds || !planner_;
+    if (has_fixed_seeds || begun == 0) return begun < seeds_.count();
+    const double seconds = wall_seconds() - start_;
+    if (seconds >= command_.max_seconds.value_or(kSearchSecondsMost)) return false;
+    // A resumed search has no least number of seeds, so that it ends with its plan.
+    if (begun < seeds_.count() && !saved_) return true;
+    return !planner_->coverage().is_exhausted &&
+           (command_.max_seconds ||
+            seconds < kSearchSecondsOfTest * static_cast<double>(planner_->tests()));
   }
 
   // Runs the command once without faults, to learn whether it passes, which calls it makes, and how
@@ -176,18 +188,21 @@ class Serving {
                   trials_.expect(result);
                   planner_.emplace(result.report.findings,
                                    saved_ ? std::optional(saved_->plan) : std::nullopt);
+                  const double seconds =
+                      std::min(command_.max_seconds.value_or(kSearchSecondsMost), 1e6);
+                  planner_->limit_runs(Duration::seconds(std::llround(seconds * kFaultShareOfRun)));
                   if (!saved_) planner_->skip(seed - 1);
                   effort_.emplace(planner_->coverage().tried);
                   return true;
                 });
   }
 
-  void search(Seeds seeds) {
-    const bool is_alone = seeds.count() == 1 && !is_known_failure_;
+  void search() {
+    const bool is_alone = seeds_.count() == 1 && !is_known_failure_;
+    std::uint64_t begun = 0;
     const auto next = [&]() -> std::optional<TrialPlan> {
-      // A resumed search has no least number of seeds, so that it ends with its plan.
-      if ((seeds.count() == 0 || saved_) && !goes_on()) return std::nullopt;
-      const std::uint64_t seed = seeds.first++;
+      if (!goes_on(begun)) return std::nullopt;
+      const std::uint64_t seed = seeds_.first + begun++;
       TrialPlan plan{.scenario = served_.drawn(seed), .is_shown = is_alone};
       if (command_.no_faults) plan.scenario = without_faults(plan.scenario);
       if (draws_ && command_.words.empty()) plan.source = source_of(FaultSource::Kind::kRandom);
@@ -204,7 +219,6 @@ class Serving {
       if (planner_) save_progress(seed);
       return goes_on && status_ != kExitBadInput;
     });
-    if (planner_ && runs_ == 0) save_progress(0);
   }
 
   // Counts and prints the result of one trial. Returns false if the search must stop.

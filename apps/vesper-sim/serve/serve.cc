@@ -152,8 +152,12 @@ int serve_command(const ServeCommand& command) {
   Junit junit;
   const double start = wall_seconds();
   int status = replay_known_failures(command, junit);
-  // Without faults to add, the known failures are all that there is to run.
-  const bool has_search = command.known_failures.empty() || !command.no_faults;
+  const bool has_folder = !command.known_failures.empty();
+  const bool has_known_failures = has_folder && !scenario_files_in(command.known_failures).empty();
+  if (has_folder && !has_known_failures && status == kExitPassed)
+    print_as_text(fmt::format("note: {} has no scenario to replay\n", command.known_failures));
+  // With --no-faults, the replays of known failures take the place of the run without faults.
+  const bool has_search = !has_known_failures || !command.no_faults;
   if (status == kExitPassed && Trials::interruption() == 0 && has_search) {
     ServeCommand rest = command;
     if (rest.max_seconds) *rest.max_seconds -= wall_seconds() - start;

@@ -320,16 +320,19 @@ class Trial {
       result_.tests.back().cut_off = result_.run.violation + ": " + result_.run.detail;
   }
 
-  // Whether the command, which has failed with this wait status, died during its last test. The
-  // status alone does not tell: a suite that runs to its end also fails if an earlier test failed.
-  bool has_died_in_test(int status) const {
-    const std::vector<TestResult>& tests = result_.tests;
-    if (tests.empty()) return false;
+  // Marks the last test as cut off if the command, which has failed with this wait status, may have
+  // died during that test. The status alone does not tell: a suite that runs to its end also fails
+  // if an earlier test failed.
+  void blame_last_test(int status, const std::string& how) {
+    std::vector<TestResult>& tests = result_.tests;
+    if (tests.empty()) return;
     // A shell reports a child's death by a signal as 128 plus the signal's number.
-    if (WIFSIGNALED(status) || WEXITSTATUS(status) > 128) return true;
-    if (tests.back().has_calmed) return false;
-    const bool ends_tests_with_calm = tests.size() > 1 && tests[tests.size() - 2].has_calmed;
-    return ends_tests_with_calm || !has_failed_test();
+    const bool is_killed = WIFSIGNALED(status) || WEXITSTATUS(status) > 128;
+    if (!is_killed && tests.back().has_calmed) return;
+    const bool is_sure = is_killed || (tests.size() > 1 && tests[tests.size() - 2].has_calmed);
+    if (!is_sure && has_failed_test()) return;
+    tests.back().cut_off = how;
+    tests.back().may_be_innocent = !is_sure && tests.size() > 1;
   }
 
   bool has_failed_test() const {
@@ -378,7 +381,7 @@ class Trial {
     how += advice(is_absent);
     if (is_late_ && !result_.tests.empty()) result_.tests.back().failure = how;
     if (is_late_) return fail(kCommandHangs, how);
-    if (status != 0 && has_died_in_test(status)) result_.tests.back().cut_off = how;
+    if (status != 0) blame_last_test(status, how);
     if (status == 0 && !has_failed_test()) {
       if (is_absent) fail(kNotTested, how + ". go test needs -count=1 against cached results");
     } else if (result_.run.passed || is_absent) {
@@ -419,7 +422,9 @@ class Trial {
 const TestResult* TrialResult::failed_test() const {
   auto found =
       std::ranges::find_if(tests, [](const auto& each) { return each.failure.has_value(); });
-  if (found == tests.end() && !tests.empty() && tests.back().cut_off) --found;
+  if (found == tests.end() && !tests.empty() && tests.back().cut_off &&
+      !tests.back().may_be_innocent)
+    --found;
   return found == tests.end() ? nullptr : &*found;
 }
 

@@ -85,9 +85,11 @@ struct CallFault {
   std::optional<Duration> length;
   std::uint32_t line = 0;          // in the scenario file; operator== ignores it
   std::optional<CallError> error;  // for kError and kErrorReply; the default is a timeout
+  bool ends_with_test = false;     // under `serve`, the fault ends when the next test begins
 
   bool operator==(const CallFault& other) const {
-    return kind == other.kind && aim == other.aim && length == other.length && error == other.error;
+    return kind == other.kind && aim == other.aim && length == other.length &&
+           error == other.error && ends_with_test == other.ends_with_test;
   }
 };
 

@@ -189,10 +189,13 @@ void Injector::end_waits() {
   });
 }
 
-void Injector::calm() {
+void Injector::disarm() {
   for (Listed& each : listed_) {
     if (each.is_asked_for) each.seen = each.fault.aim.nth;
   }
+}
+
+void Injector::end_fired() {
   for (Wait& each : waits_) each.until = cluster_.world.now();
   end_waits();
 }

@@ -32,8 +32,9 @@ struct FaultChoice {
 
   // This choice as a CallFault that hits the same call in another run.
   CallFault at(const Target& call) const {
-    return {
-        kind, {std::string(call.method), call.prefix, call.nth, {}, call.test}, length, 0, error};
+    return {kind,   {std::string(call.method), call.prefix, call.nth, {}, call.test},
+            length, 0,
+            error,  !call.test.empty()};
   }
 };
 // Called for each target that no fault from Injector::add() hits. If the returned kind does not fit
@@ -65,8 +66,10 @@ class Injector {
   const std::vector<FiredFault>& fired() const { return fired_; }
   // The faults from add() that have not fired.
   std::vector<CallFault> unfired() const;
-  // Ends the faults that have fired, and disarms those that a test has asked for.
-  void calm();
+  // Ends the faults that have fired.
+  void end_fired();
+  // Disarms the faults that a test has asked for.
+  void disarm();
   // Ends all faults, and begins no more.
   void stop();
   void begin_test(std::string name) {
