@@ -247,8 +247,18 @@ def unusual_requests_get_etcds_answers(programs):
                               ('"nan"', None)):
             check_equal(ask(client.address, "POST", "/v3/lease/grant", f'{{"TTL": {text}}}').json.get("TTL"),
                         seconds, text)
-        check_equal(ask(client.address, "POST", "/v3/kv/txn", '{"success": [], "success": []}').status, 400,
-                    "a list twice")
+        put, delete = '"request_put": {"key": "bmV3"}', '"requestDeleteRange": {"key": "b2xk"}'
+        post(client, "kv/put", key=b64("old"))
+        for path, body in (("txn", '{"success": [], "success": []}'), ("txn", f'{{"success": [{{{put}, {delete}}}]}}'),
+                           ("txn", '{"compare": [{"key": "YQ==", "version": 1, "value": "YQ=="}]}'),
+                           ("deleterange", '{"key": "YQ==", "key": "b2xk"}'),
+                           ("deleterange", '{"key": "b2xk", "prev_kv": null, "prevKv": true}')):
+            check_equal(ask(client.address, "POST", "/v3/kv/" + path, body).status, 400, body)
+        check_equal(post(client, "kv/range", key=b64("old"))["count"], "1", "the key after ambiguous requests")
+        check_equal(ask(client.address, "POST", "/v3/kv/txn", f'{{"success": [{{{put}, "request_txn": null}}]}}').status,
+                    200, "null sets no field of a choice")
+        compare = {"key": b64("old"), "target": "VERSION", "version": 1, "mod_revision": "0", "value": ""}
+        check(post(client, "kv/txn", compare=[compare])["succeeded"], "zeros beside the operand of a compare")
         leases = [post(client, "lease/grant", TTL=900)["ID"] for _ in range(300)]
         check_equal([each["ID"] for each in post(client, "lease/leases")["leases"]][-300:], leases,
                     "the order of leases")

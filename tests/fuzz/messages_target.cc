@@ -201,10 +201,11 @@ bool check_messages(std::string_view bytes) {
       .ok();
 }
 
-// JSON with every field of the message.
+// JSON with every field of the message, but only the last field of its choice.
 std::string example_of(const etcd::Message& message) {
   std::string json;
   for (const etcd::Field& field : message.fields) {
+    if (message.choice.has(field) && field.number != message.choice.last) continue;
     // "1000" is valid as a number, as a string and as base64.
     std::string value = field.type == etcd::Type::kBool ? "true" : R"("1000")";
     if (!field.values.empty()) value = '"' + std::string(field.values.back()) + '"';

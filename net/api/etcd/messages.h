@@ -35,6 +35,13 @@ struct Field {
 
 struct Message {
   std::span<const Field> fields;
+  // The numbers of the first and the last field of protobuf's `oneof`: a request may set only one
+  // field in this range. No message of etcd's API has two such choices.
+  struct Choice {
+    std::uint32_t first = 0;
+    std::uint32_t last = 0;
+    bool has(const Field& field) const { return field.number >= first && field.number <= last; }
+  } choice = {0, 0};
 
   consteval const Field& operator[](std::string_view name) const {
     std::size_t at = 0;
@@ -96,7 +103,7 @@ inline constexpr Field kCompareFields[] = {
     {8, "lease"},
     {64, "range_end", Type::kBytes},
 };
-inline constexpr Message kCompare{kCompareFields};
+inline constexpr Message kCompare{kCompareFields, {4, 8}};
 
 extern const Message kTxnRequest;
 inline constexpr Field kRequestOpFields[] = {
@@ -105,7 +112,7 @@ inline constexpr Field kRequestOpFields[] = {
     {3, "request_delete_range", Type::kMessage, &kDeleteRequest},
     {4, "request_txn", Type::kMessage, &kTxnRequest},
 };
-inline constexpr Message kRequestOp{kRequestOpFields};
+inline constexpr Message kRequestOp{kRequestOpFields, {1, 4}};
 
 inline constexpr Field kTxnRequestFields[] = {
     {1, "compare", Type::kList, &kCompare},
@@ -158,7 +165,7 @@ inline constexpr Field kWatchRequestFields[] = {
     {2, "cancel_request", Type::kMessage, &kWatchCancel},
     {3, "progress_request", Type::kMessage, &kEmpty},
 };
-inline constexpr Message kWatchRequest{kWatchRequestFields};
+inline constexpr Message kWatchRequest{kWatchRequestFields, {1, 3}};
 
 // Lock, Leader and Observe have its first fields.
 inline constexpr Field kCampaignRequestFields[] = {

@@ -17,7 +17,7 @@ namespace {
 // A nested transaction takes two levels.
 constexpr std::size_t kMessageDepth = 2 * limits::kTransactionOperations + 2;
 
-constexpr std::size_t kFieldNumbers = 64;  // of lists
+constexpr std::size_t kFieldsMax = 32;  // of one message
 
 // As in the table (range_end), or in camel case (rangeEnd).
 bool is_named(const Field& field, std::string_view name) {
@@ -30,9 +30,38 @@ bool is_named(const Field& field, std::string_view name) {
   return name.empty();
 }
 
-Error is_not(const Field& field, const char* what) {
+Error is_not(const Field& field, const std::string& what) {
   return {ErrorCode::kInvalid, "the field " + std::string(field.name) + " is not " + what};
 }
+
+// Refuses an object that sets a field twice, or two fields of one choice. Protobuf would keep only
+// the last, and so carry out half of the request.
+class SeenFields {
+ public:
+  explicit SeenFields(const Message& message) : message_(message) {}
+
+  Status add(const Field& field) {
+    const auto place = static_cast<std::size_t>(&field - message_.fields.data());
+    if (seen_.test(place)) return is_not(field, "allowed twice");
+    seen_.set(place);
+    return {};
+  }
+
+  // `protobuf`: the field's tag and value. A zero or an empty string makes no choice, because some
+  // clients send all operands of a compare.
+  Status choose(const Field& field, std::string_view protobuf) {
+    const bool is_zero = field.message == nullptr && protobuf.size() == 2 && protobuf[1] == '\0';
+    if (is_zero || !message_.choice.has(field)) return {};
+    const Field* const earlier = std::exchange(chosen_, &field);
+    if (earlier == nullptr) return {};
+    return is_not(field, "allowed in the same object as " + std::string(earlier->name));
+  }
+
+ private:
+  const Message& message_;
+  std::bitset<kFieldsMax> seen_;
+  const Field* chosen_ = nullptr;
+};
 
 // After an error in the JSON itself, all loops end; the caller asks the reader.
 class Transcoder {
@@ -43,19 +72,20 @@ class Transcoder {
     if (depth > kMessageDepth)
       return Error{ErrorCode::kInvalid, "the request is nested too deeply"};
     in_.begin_object();
-    std::bitset<kFieldNumbers> lists;
+    SeenFields seen(message);
     for (std::string name; in_.next_member(name);) {
       const auto field = std::find_if(message.fields.begin(), message.fields.end(),
                                       [&](const Field& each) { return is_named(each, name); });
-      if (field == message.fields.end() || in_.peek() == JsonReader::Kind::kNull) {
+      const bool is_known = field != message.fields.end();
+      if (is_known) VESPER_TRY(seen.add(*field));
+      if (!is_known || in_.peek() == JsonReader::Kind::kNull) {
         raw_value();
       } else if (field->type == Type::kList) {
-        // Both would run, and a reader of the JSON would see only one.
-        if (lists.test(field->number)) return is_not(*field, "allowed twice");
-        lists.set(field->number);
         for (in_.begin_array(); in_.next_element();) VESPER_TRY(value(*field, depth, out));
       } else {
+        const std::size_t start = out.size();
         VESPER_TRY(value(*field, depth, out));
+        VESPER_TRY(seen.choose(*field, std::string_view(out).substr(start)));
       }
     }
     return {};
