@@ -259,10 +259,10 @@ void GrpcCall::send_error(const GrpcError& error, std::string_view http_status) 
 // Every gRPC status is sent by this function, so that RetryGuard sees all of them.
 void GrpcCall::send_status(const std::optional<GrpcError>& error, std::string_view http_status) {
   const GrpcError told =
-      error ? RetryGuard::status_for(*error, effect(), head_.method) : GrpcError{GrpcCode::kOk, {}};
+      error ? RetryGuard::status_for(*error, effect(), head_) : GrpcError{GrpcCode::kOk, {}};
   code_ = told.code;
   if (code_ == GrpcCode::kUnavailable && context_.handler.sends_clients_away())
-    context_.framer.go_away();
+    context_.framer.announce_goaway();
   if (std::exchange(has_response_, true)) return context_.framer.send_trailers(id_, told);
   context_.framer.send_only_status(id_, told, effect(), http_status);
 }

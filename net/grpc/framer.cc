@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <nghttp2/nghttp2.h>
 
+#include <algorithm>
+#include <array>
 #include <cstring>
 
 namespace vesper::net {
@@ -21,6 +23,8 @@ constexpr std::size_t kFrameHeaderBytes = 9;
 // GOAWAY.
 constexpr int kAbandonedBurst = 10'000;
 constexpr std::chrono::milliseconds kAbandonedInterval{1};
+// The payload of the PING that measures the round trip after announce_goaway().
+constexpr std::array<std::uint8_t, 8> kPingBeforeGoaway{'g', 'o', 'a', 'w', 'a', 'y'};
 
 std::string_view text_at(const std::uint8_t* data, std::size_t size) {
   return {reinterpret_cast<const char*>(data), size};
@@ -75,6 +79,13 @@ struct GrpcFramer::Callbacks {
     const bool may_end = frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA;
     return may_end && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
   }
+  static bool announces_goaway(const nghttp2_frame* frame) {
+    return frame->hd.type == NGHTTP2_GOAWAY && frame->goaway.last_stream_id == INT32_MAX;
+  }
+  static bool confirms_announcement(const nghttp2_frame* frame) {
+    return frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0 &&
+           std::ranges::equal(frame->ping.opaque_data, kPingBeforeGoaway);
+  }
 
   static int on_begin(nghttp2_session*, const nghttp2_frame* frame, void* framer) {
     if (!opens(frame) || listener(framer).on_open(frame->hd.stream_id)) return 0;
@@ -97,13 +108,14 @@ struct GrpcFramer::Callbacks {
   static int on_frame(nghttp2_session*, const nghttp2_frame* frame, void* framer) {
     if (opens(frame)) listener(framer).on_headers_end(frame->hd.stream_id);
     if (ends(frame)) listener(framer).on_input_end(frame->hd.stream_id);
+    if (confirms_announcement(frame)) self(framer).go_away();
     return 0;
   }
   // Checks each outgoing frame with RetryGuard, because nghttp2 also generates frames by itself. A
   // forbidden frame ends the connection instead of being sent.
   static int before_send(nghttp2_session*, const nghttp2_frame* frame, void* framer) {
     bool is_allowed = true;
-    if (frame->hd.type == NGHTTP2_GOAWAY) {
+    if (frame->hd.type == NGHTTP2_GOAWAY && !announces_goaway(frame)) {
       self(framer).guard_.close();
       is_allowed = self(framer).guard_.allows_goaway(frame->goaway.last_stream_id);
     } else if (frame->hd.type == NGHTTP2_RST_STREAM) {
@@ -120,6 +132,8 @@ struct GrpcFramer::Callbacks {
     if (ends(frame) && nghttp2_session_get_stream_remote_close(h2, frame->hd.stream_id) == 0) {
       nghttp2_submit_rst_stream(h2, 0, frame->hd.stream_id, NGHTTP2_NO_ERROR);
     }
+    // nghttp2 sends a PING ahead of all other frames, so this PING is not submitted any earlier.
+    if (announces_goaway(frame)) nghttp2_submit_ping(h2, 0, kPingBeforeGoaway.data());
     return 0;
   }
   static int on_close(nghttp2_session*, Id id, std::uint32_t /*code*/, void* framer) {
@@ -221,6 +235,11 @@ void GrpcFramer::count_abandoned() {
 
 void GrpcFramer::go_away() {
   send_goaway(NGHTTP2_NO_ERROR);
+}
+
+void GrpcFramer::announce_goaway() {
+  if (!guard_.is_closed() && !std::exchange(has_announced_goaway_, true))
+    nghttp2_submit_shutdown_notice(session_);
 }
 
 void GrpcFramer::ping() {

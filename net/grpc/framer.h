@@ -47,6 +47,9 @@ class GrpcFramer {
   bool wants_input() const;
   bool has_output() const;
   void go_away();
+  // Closes in two steps (RFC 9113 section 6.8): a first GOAWAY excludes no call, and go_away() follows
+  // one round trip later. So the calls that are already on their way still get their answers.
+  void announce_goaway();
   void ping();
   nghttp2_session& session() { return *session_; }
 
@@ -77,6 +80,7 @@ class GrpcFramer {
   Listener& listener_;
   RetryGuard guard_;
   nghttp2_session* session_ = nullptr;
+  bool has_announced_goaway_ = false;
   struct {
     std::string* text = nullptr;
     std::size_t wanted = 0;

@@ -5,11 +5,14 @@
 #include <algorithm>
 #include <array>
 
+#include "net/grpc/call_head.h"
+
 namespace vesper::net {
 
 namespace {
 
 // etcd's Go client (clientv3) retries these writes after any UNAVAILABLE, as if they were reads.
+// Other clients need that code to fail over to another member.
 constexpr std::array<std::string_view, 4> kRetriedWrites{
     "/etcdserverpb.Maintenance/Alarm", "/etcdserverpb.Lease/LeaseGrant",
     "/etcdserverpb.Lease/LeaseRevoke", "/etcdserverpb.Maintenance/MoveLeader"};
@@ -17,9 +20,9 @@ constexpr std::array<std::string_view, 4> kRetriedWrites{
 }  // namespace
 
 service::RpcError RetryGuard::status_for(const service::RpcError& error, Effect effect,
-                                         std::string_view method) {
-  return service::without_retry_signal(error, effect,
-                                       std::ranges::count(kRetriedWrites, method) > 0);
+                                         const CallHead& head) {
+  return service::without_retry_signal(
+      error, effect, head.is_of_go_client && std::ranges::count(kRetriedWrites, head.method) > 0);
 }
 
 bool RetryGuard::allows_reset(std::uint32_t code, Effect effect) {

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstdint>
-#include <string_view>
 
 #include "core/service/status.h"
 
@@ -13,11 +12,13 @@ namespace vesper::net {
 
 using service::Effect;
 
+struct CallHead;
+
 class RetryGuard {
  public:
   // The status that the client gets for this error.
   static service::RpcError status_for(const service::RpcError& error, Effect effect,
-                                      std::string_view method);
+                                      const CallHead& head);
   // Whether the status may be sent without response headers before it ("Trailers-Only"). gRPC's
   // retry policies apply only to such responses.
   static bool allows_trailers_only(Effect effect) { return effect == Effect::kNone; }

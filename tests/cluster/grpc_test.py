@@ -160,13 +160,20 @@ def a_write_in_doubt_gets_no_status_on_which_clients_repeat_it(programs):
         Client(cluster, leader).range(**ALL)  # a leader that has not caught up submits no write
         cluster.kill(1 - leader)
         client = Connection(cluster.addresses[leader])
-        for method, body, statuses in (("Put", put_of(b"k"), [None, b"14"]), ("Lease/LeaseGrant", grant, [None, b"2"]),
+        for method, body, statuses in (("Put", put_of(b"k"), [None, b"14"]), ("Lease/LeaseGrant", grant, [None, b"14"]),
                                        ("Auth/UserAdd", user, [None, b"14"]), ("Put", put_of(b""), [b"3"]),
                                        ("Range", framed(KEY), [b"4"]), ("Lease/LeaseLeases", framed(b""), [b"4"]),
                                        ("Maintenance/Snapshot", None, [b"4"])):
             client.call(body, method, {"grpc-timeout": "50m"})
             blocks = [dict(event.headers) for event in client.until(h2.events.StreamEnded) if hasattr(event, "headers")]
             check_equal([each.get(b"grpc-status") for each in blocks], statuses, f"headers and trailers of {method}")
+    with Cluster(programs, 2) as cluster:
+        leader = cluster.start_all()
+        Client(cluster, leader).range(**ALL)
+        cluster.kill(1 - leader)
+        of_go_client = {"grpc-timeout": "50m", "client-api-version": "3.5"}
+        check_equal(Connection(cluster.addresses[leader]).status(grant, "Lease/LeaseGrant", of_go_client), (200, 2),
+                    "a grant of etcd's Go client, which repeats it after UNAVAILABLE")
 
 
 def only_a_read_is_reset_with_cancel(programs):
