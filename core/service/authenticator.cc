@@ -57,6 +57,7 @@ std::uint64_t Authenticator::new_expiry() const {
 // Verifies the token, and renews it if renewal is enabled. Returns null if the token has expired,
 // or is not genuine.
 const Authenticator::KnownToken* Authenticator::use(const Token& token) {
+  if (!accepts_passwords_) return nullptr;  // another member may have issued the token
   const std::uint64_t now = clock_.seconds_since_1970();
   const std::pair name(hash64(std::as_bytes(std::span(token.proof))), token);
   const std::uint64_t epoch = users().token_epoch();
@@ -171,6 +172,7 @@ void Authenticator::admit(const Credentials& credentials, Need need,
 }
 
 void Authenticator::log_in(const Password& given, std::uint64_t client, const Then<Login>& then) {
+  if (!accepts_passwords_) return then(wrong_password());
   const Password used = significant_part(given, verifier_of(given.user));
   if (const Login* const login = known_login(used, client)) return then(*login);
   // The two functions below get the untruncated password, because they restart the login if the

@@ -27,6 +27,7 @@ class Authenticator {
         clock_(environment.wall_clock),
         token_seconds_(config.token_seconds),
         renews_tokens_(config.renews_tokens),
+        accepts_passwords_(config.accepts_passwords),
         remembered_max_(config.remembered_max),
         bcrypt_cost_(config.bcrypt_cost),
         scheme_(environment.crypto),
@@ -88,6 +89,7 @@ class Authenticator {
   const WallClock& clock_;
   const std::uint64_t token_seconds_;
   const bool renews_tokens_;
+  const bool accepts_passwords_;
   const std::size_t remembered_max_;
   const int bcrypt_cost_;
   PasswordScheme scheme_;

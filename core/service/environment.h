@@ -20,7 +20,8 @@ using ChooseConverter = std::function<std::unique_ptr<SnapshotConverter>(const S
 
 struct Config {
   std::uint64_t token_seconds = std::uint64_t{24} * 3600;
-  bool renews_tokens = true;  // if true, token_seconds counts from the last use, not the login
+  bool renews_tokens = true;      // if true, token_seconds counts from the last use, not the login
+  bool accepts_passwords = true;  // if false, passwords and tokens fail; certificates still work
   // The memory limit for all streams together: 4 KiB per stream, plus watchers and keep-alives.
   std::size_t stream_bytes = std::size_t{256} * 1024 * 1024;
   // The target size of a watch message. It is well below the 4 MiB that most clients accept.

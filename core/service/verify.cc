@@ -87,6 +87,7 @@ void HashQueue::verify() const {
 
 void Authenticator::verify() const {
   hashes_.verify();
+  VESPER_CHECK(accepts_passwords_ || (tokens_.empty() && logins_.empty()));
   // Eviction removes a quarter of the tokens, rounded down, so it does nothing below four tokens.
   constexpr std::size_t kLeastBound = 4;
   VESPER_CHECK(tokens_.size() <= std::max(remembered_max_, kLeastBound));

@@ -60,6 +60,7 @@ Router::Router(Runtime& runtime, RouterOptions options)
       service_(
           {.token_seconds = static_cast<std::uint64_t>(options.token_time.count()),
            .renews_tokens = options.renews_tokens,
+           .accepts_passwords = options.accepts_passwords,
            .stream_bytes = MemoryPlan(runtime.config().store.memory_limit).buffers(),
            .bcrypt_cost = options.snapshot_form == SnapshotForm::kEtcd ? options.bcrypt_cost : 0,
            .choose_converter = etcd::converter_for(options.snapshot_form, runtime.logger()),

@@ -28,10 +28,27 @@ def tokens_without_passwords_are_refused(programs):
         public = "jwt,sign-method=ES256,pub-key=issuer.crt"
         cluster.sign("issuer", None)
         open(cluster.dir + "/empty.key", "w").close()
-        for value in "", public, public + ",priv-key=", public + ",priv-key=empty.key":
+        for value in public, public + ",priv-key=", public + ",priv-key=empty.key":
             cluster.refuses([*cluster.words(), "--auth-token=" + value], "no passwords")
             cluster.refuses(cluster.write(yaml(cluster.place() | {"auth-token": f"'{value}'"})), "no passwords")
         cluster.serve(f"--auth-token={public},priv-key=issuer.key")
+
+
+def an_empty_auth_token_refuses_passwords_and_tokens(programs):
+    login = {"name": "root", "password": "secret"}
+    with Deployment(programs) as cluster:
+        def post(path, body, **headers):
+            return ask(cluster.addresses[0], "POST", "/v3/" + path, json.dumps(body), headers=headers)
+
+        cluster.serve()
+        for path, body in ("user/add", login), ("user/grant", {"user": "root", "role": "root"}), ("enable", {}):
+            check_equal(post("auth/" + path, body).status, 200, path)
+        token = post("auth/authenticate", login).json["token"]
+        check_equal(post("kv/put", KEY, Authorization=token).status, 200, "a token without the flag")
+        cluster.kill(0)
+        cluster.serve("--auth-token=")
+        check("authentication failed" in post("auth/authenticate", login).json["message"], "a password")
+        check_equal(post("kv/put", KEY, Authorization=token).status, 401, "an earlier token")
 
 
 def token_options_that_fail_in_etcd_are_refused(programs):
@@ -236,6 +253,7 @@ def a_probe_with_bare_line_feeds_is_answered(programs):
 if __name__ == "__main__":
     main([
         tokens_without_passwords_are_refused,
+        an_empty_auth_token_refuses_passwords_and_tokens,
         token_options_that_fail_in_etcd_are_refused,
         only_the_origins_in_cors_are_served,
         cors_for_all_origins_works_over_http2,

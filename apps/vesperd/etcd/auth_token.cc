@@ -119,6 +119,7 @@ std::string flaw_of_jwt(std::map<std::string, std::string> options) {
 
 Status check_auth_token(const Values& values) {
   const std::vector<std::string> parts = split_exactly(values.text("auth-token", "simple"));
+  if (parts.size() == 1 && parts[0].empty()) return {};  // switches passwords off
   if (parts[0] != "simple" && parts[0] != "jwt")
     return values.error("auth-token", "must begin with simple or jwt");
   std::map<std::string, std::string> options;

@@ -177,6 +177,11 @@ Status adapt_logins(const Values& values, VesperdOptions& options) {
   const std::vector<std::string> token = split_exactly(values.text("auth-token", "simple"));
   std::int64_t seconds = values.number("auth-token-ttl");
   if (seconds < 0) return values.error("auth-token-ttl", "must not be negative");
+  if (token[0].empty()) {
+    options.service.accepts_passwords = false;
+    options.warn(
+        values.about("auth-token", "is empty, so this node refuses all passwords and tokens"));
+  }
   if (token[0] == "jwt") {
     seconds = 0;
     for (const std::string& option : token) {

@@ -75,10 +75,6 @@ Status Values::set(const Flag& flag, std::string_view text, const std::string& p
   };
   if (value.empty() && !text.empty() && flag.treatment == Treatment::kProtects)
     return wrong("is blank; give it a value, or remove it");
-  if (value.empty() && flag.name == "auth-token")
-    return wrong(
-        "is empty, with which etcd accepts no passwords. vesper cannot switch them off. To allow "
-        "them, remove this setting");
   // A comma-separated list may span several lines, but one element may not.
   for (const std::string& element : split(value)) {
     if (has_control_character(element) && flag.treatment != Treatment::kIgnored)
@@ -97,7 +93,8 @@ Status Values::set(const Flag& flag, std::string_view text, const std::string& p
   if (type == Type::kDuration && !is_signed_duration(value))
     return wrong("must be a duration with a unit, such as 5s or 1h30m");
   values_.erase(flag.name);
-  if (!value.empty()) values_.emplace(flag.name, Value{&flag, value, place});
+  if (!value.empty() || flag.name == "auth-token")
+    values_.emplace(flag.name, Value{&flag, value, place});
   return {};
 }
 

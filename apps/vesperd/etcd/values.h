@@ -23,14 +23,15 @@ class Values {
  public:
   struct Value {
     const Flag* flag;
-    // Never empty. A boolean is "true" or "false", and a list of names has one name per line.
+    // Empty only for auth-token. A boolean is "true" or "false", and a list of names has one name
+    // per line.
     std::string text;
     std::string place;  // "--name", "ETCD_NAME" or "FILE:LINE: name"
     bool is_off() const { return text == "false" || text == "off"; }
   };
 
   // Sets the flag, replacing any earlier value. An empty `text` unsets a text flag, but is an error
-  // for a list of names and for auth-token. Errors: kInvalid.
+  // for a list of names, and a value of its own for auth-token. Errors: kInvalid.
   Status set(const Flag& flag, std::string_view text, const std::string& place);
   // Sets a flag of Type::kNames. Spaces are not trimmed, so they count when a name is compared with
   // a certificate. Errors: kInvalid.
