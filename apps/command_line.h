@@ -120,6 +120,21 @@ inline std::string find_mistyped(const CLI::App& command, const MisplacedOptions
   return inner.empty() ? "" : find_mistyped(*inner.front(), misplaced);
 }
 
+// `help COMMAND` means `COMMAND --help`. Further words are dropped, so that none can be executed.
+inline void turn_help_into_option(const CLI::App& app, std::vector<std::string>& words) {
+  if (words.empty() || words[0] != "help") return;
+  words.erase(words.begin());
+  auto word = words.begin();
+  for (const CLI::App* command = &app; word != words.end(); ++word) {
+    const auto named =
+        command->get_subcommands([&](const CLI::App* each) { return each->get_name() == *word; });
+    if (named.empty()) break;
+    command = named.front();
+  }
+  words.erase(word, words.end());
+  words.emplace_back("--help");
+}
+
 // Prints the help, the version or the error that ended the parsing. Returns the exit status, 0 or
 // 2. If a word is mistyped, a message about that word is printed instead of CLI11's error, because
 // CLI11 usually reports only a consequence of the typo.
@@ -132,6 +147,11 @@ inline int report_parsing(CLI::App& app, const CLI::ParseError& error,
     std::cout << (is_help ? lay_out(help_of(command)) : error.what() + std::string("\n"));
     if (!mistyped.empty()) std::cerr << app.get_name() << ": " << mistyped << '\n';
     return 0;
+  }
+  if (mistyped.empty() && error.get_name() == "RequiredError" &&
+      command.get_require_subcommand_min() > 0) {
+    std::cerr << lay_out(help_of(command)) << '\n' << full_name(command) << ": name a command\n";
+    return 2;
   }
   std::cerr << app.get_name() << ": " << (mistyped.empty() ? escape_typed(error.what()) : mistyped)
             << "\nSee " << full_name(app.remaining_size() > 0 ? app : command) << " --help.\n";

@@ -90,6 +90,12 @@ void add_hunt(CLI::App& app, Work& work) {
       ->check(CLI::Range(0.01, 100'000.0))
       ->type_name("TIME")
       ->excludes(&seeds);
+  const auto set_minutes = [command](double seconds) { command->minutes = seconds / 60; };
+  hunt.add_option_function<double>("--max-time", set_minutes, "Like --minutes, but in seconds")
+      ->transform(time_in(kSeconds, Duration::milliseconds(600), Duration::seconds(6'000'000)))
+      ->check(CLI::Range(0.6, 6'000'000.0))
+      ->type_name("TIME")
+      ->excludes(&seeds, &minutes);
   add_strict(hunt, command->strict);
   command->report.jobs = std::clamp<std::uint64_t>(usable_cores(), 1, kJobsMost);
   add_jobs(hunt, command->report.jobs, "Number of processes (default: one for each usable core)")
@@ -104,7 +110,7 @@ void add_hunt(CLI::App& app, Work& work) {
                 "Also writes a smaller scenario that fails in the same way, for each failed seed");
   CLI::Option& shard =
       *hunt.add_option("--shard", command->shard, "I/N: runs only the seeds s with s mod N = I");
-  shard.excludes("--stop-at-first")->excludes("--shrink")->excludes(&minutes);
+  shard.excludes("--stop-at-first")->excludes("--shrink")->excludes("--minutes", "--max-time");
   hunt.add_option("--out", command->out,
                   "With --shard: the file for the results, or a folder (ends with /). Runs whose "
                   "results are already there are not repeated")
@@ -116,7 +122,8 @@ void add_hunt(CLI::App& app, Work& work) {
       ->excludes(&shard);
   add_junit(hunt, command->junit_file).excludes(&shard);
   group(hunt, "Search",
-        {"--seeds", "--minutes", "--strict", "--jobs", "--stop-at-first", "--known-failures"});
+        {"--seeds", "--max-time", "--minutes", "--strict", "--jobs", "--stop-at-first",
+         "--known-failures"});
   group(hunt, "Output", {"--json", "--matrix", "--write-failures", "--shrink", "--junit"});
   group(hunt, "Sharding", {"--shard", "--out"});
   hunt.callback([command, &work] { work = [command] { return hunt_command(*command); }; });
@@ -331,12 +338,16 @@ void add_shrink(CLI::App& app, Work& work) {
       ->check(kSeeds);
   add_jobs(shrink, command->jobs);
   shrink.add_option("--out", command->file, "File to write (default: STEM_SEED_small.toml)");
-  shrink
-      .add_option("--seconds", command->seconds,
-                  "Stops making it smaller after this time, in seconds, and runs the result twice")
-      ->transform(whole_seconds())
-      ->type_name("TIME")
-      ->capture_default_str();
+  for (const auto& [name, what] :
+       {std::pair("--max-time",
+                  "Stops making it smaller after this time, in seconds, and runs the result twice"),
+        std::pair("--seconds", "The same as --max-time")}) {
+    shrink.add_option(name, command->seconds, what)
+        ->transform(whole_seconds())
+        ->type_name("TIME")
+        ->capture_default_str();
+  }
+  shrink.get_option("--seconds")->excludes("--max-time");
   shrink
       .add_option("--cure", command->cure,
                   "An edit that makes the scenario pass, and must make the result pass too, such "
@@ -438,7 +449,7 @@ void add_words(CLI::App& app, Work& work) {
   CLI::App& words = *app.add_subcommand(
       "words", "Lists what a step of a scenario can do, or explains a violation");
   words.add_option("NAME", *action,
-                   "An action, to see an example and all its keys; or the violation in a FAIL "
+                   "An action or a fault of a call, to see an example; or the violation in a FAIL "
                    "line, to see what it means");
   words.callback([action, &work] { work = [action] { return words_command(*action); }; });
 }
@@ -475,7 +486,9 @@ int run_main(int argc, char** argv) {
       "under the installation's prefix, such as /usr.");
   try {
     refuse_ambiguous_values(app, {argv, argv + argc});
-    app.parse(static_cast<int>(dashes - argv), argv);
+    std::vector<std::string> words(argv + std::min(argc, 1), dashes);
+    turn_help_into_option(app, words);
+    app.parse(std::vector(words.rbegin(), words.rend()));
     if (end - dashes == 1) throw CLI::ValidationError("a command must follow --");
   } catch (const CLI::ParseError& error) {
     return report_parsing(app, error);

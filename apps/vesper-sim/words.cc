@@ -6,6 +6,7 @@
 #include "core/base/text.h"
 #include "sim/check/meanings.h"
 #include "sim/faults/list.h"
+#include "sim/service/faults/call_fault_rows.h"
 
 namespace vesper::app {
 
@@ -37,8 +38,21 @@ void print_action(sim::Action action) {
   if (!keys.needed.empty() || !keys.others.empty()) fmt::print("\n");
 }
 
+void print_call_fault(sim::CallFault::Kind kind) {
+  const sim::call_faults::Row row = sim::row_of(kind);
+  const char* const method = sim::fits(kind, "Put")     ? "Put"
+                             : sim::fits(kind, "Watch") ? "Watch"
+                                                        : "Range";
+  const sim::CallFault fault{.kind = kind, .aim = {.method = method, .key = "jobs/"}};
+  constexpr Duration kLeaseTime = Duration::seconds(10);
+  fmt::print(
+      "{0}: a fault of a call. For example: {1}\n\n"
+      "[[fault]]\non_call = {{ method = \"{2}\", key = \"jobs/\" }}\ndo = \"{0}\"\n",
+      row.word, sim::tell_of(fault, row.usual_length.with(kLeaseTime), true), method);
+}
+
 std::vector<std::string> all_words() {
-  std::vector<std::string> words;
+  std::vector<std::string> words(sim::kCallFaultWords.begin(), sim::kCallFaultWords.end());
   for (const sim::Action& action : sim::all_actions())
     words.emplace_back(sim::word_of(action).name);
   for (const sim::Meaning& each : sim::all_meanings()) words.emplace_back(each.violation);
@@ -55,6 +69,7 @@ int words_command(const std::string& name) {
       fmt::print("{:<19}{}{}\n", word.name, is_named ? "a named client " : "", word.effect);
     }
     fmt::print("\nvesper-sim words ACTION shows an example and all keys.\n");
+    fmt::print("vesper-sim words FAULT explains a fault of a call, such as lose_reply.\n");
     fmt::print("vesper-sim words VIOLATION says what the violation in a FAIL line means.\n");
     return kExitPassed;
   }
@@ -64,13 +79,18 @@ int words_command(const std::string& name) {
     if (std::exchange(is_known, true)) fmt::print("\n");
     print_action(action);
   }
+  for (std::size_t kind = 0; kind < sim::kCallFaultKinds; ++kind) {
+    if (sim::kCallFaultWords[kind] != name) continue;
+    if (std::exchange(is_known, true)) fmt::print("\n");
+    print_call_fault(static_cast<sim::CallFault::Kind>(kind));
+  }
   if (const sim::Meaning* const meaning = sim::meaning_of(name)) {
     fmt::print("{}violation {}: {}\n", is_known ? "\n" : "", name, meaning->text);
     is_known = true;
   }
   if (is_known) return kExitPassed;
   const std::string hint = suggestion(name, all_words());
-  return refuse_input(fmt::format("{}: no action or violation has this name{}", name,
+  return refuse_input(fmt::format("{}: no action, fault or violation has this name{}", name,
                                   hint.empty() ? "; vesper-sim words lists the actions" : hint));
 }
 

@@ -5,8 +5,10 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <csignal>
+#include <cstdio>
 #include <filesystem>
 #include <string>
+#include <system_error>
 #include <vector>
 
 #include "apps/command_line.h"
@@ -37,6 +39,35 @@ void accept_host_and_port(CLI::App& command) {
   }
 }
 
+// Whether the command uses a whole list of members, instead of one member of the list.
+bool takes_all_members(const CLI::App& command) {
+  const std::string& name = command.get_name();
+  return name == "import" || name == "undo" || name == "backup";
+}
+
+// The argument that the environment can supply, or nullptr.
+CLI::Option* address_argument(CLI::App& command) {
+  for (const char* const name : {"ADDRESS", "PLACE", "SOURCE"}) {
+    if (CLI::Option* const found = command.get_option_no_throw(name)) return found;
+  }
+  return nullptr;
+}
+
+// Lets the address be a list of members. A file that exists wins. A list without a scheme could be
+// a KEY, which must not be taken for hosts to connect to.
+void accept_list(CLI::App& command) {
+  for (CLI::App* const inner : command.get_subcommands({})) accept_list(*inner);
+  CLI::Option* const address = address_argument(command);
+  if (address == nullptr || takes_all_members(command)) return;
+  const bool has_key = command.get_option_no_throw("KEY") != nullptr;
+  address->transform([has_key](const std::string& word) {
+    std::error_code ignored;
+    const bool is_other =
+        (has_key && !looks_like_address(word)) || std::filesystem::exists(word, ignored);
+    return is_other ? word : one_of_list(word);
+  });
+}
+
 void add_commands(CLI::App& app, Work& work) {
   app.name("vesperctl");
   app.description(
@@ -55,6 +86,7 @@ void add_commands(CLI::App& app, Work& work) {
     add(app, work);
   }
   for (CLI::App* const command : app.get_subcommands({})) accept_host_and_port(*command);
+  accept_list(app);
   group(app, "Key-value commands", {"get", "put", "del", "txn", "compact", "watch", "lease"});
   group(app, "Cluster commands",
         {"status", "doctor", "top", "move-leader", "member", "bench", "cluster", "certs",
@@ -135,15 +167,8 @@ int run_get_or_put(const std::vector<std::string>& words) {
     if (!endpoints.ok()) return refuse_usage(endpoints.error().message);
     options.value().address = choose_endpoint(endpoints.value());
   }
+  options.value().address = one_of_list(options.value().address);
   return run_request(options.value());
-}
-
-// The argument that the environment can supply, or nullptr.
-CLI::Option* address_argument(CLI::App& command) {
-  for (const char* const name : {"ADDRESS", "PLACE", "SOURCE"}) {
-    if (CLI::Option* const found = command.get_option_no_throw(name)) return found;
-  }
-  return nullptr;
 }
 
 // The word that was parsed as the address, if that word is host:port and could also be the next
@@ -183,6 +208,22 @@ int report(CLI::App& app, const CLI::ParseError& error) {
   return vesper::app::report_parsing(app, error, misplaced_options());
 }
 
+// Runs a parsed command, unless one of its ids is ambiguous.
+int run_parsed(CLI::App& command, const std::vector<std::string>& words, const Work& work) {
+  const auto has_argument = [&](const char* name) {
+    return command.get_option_no_throw(name) != nullptr;
+  };
+  const bool has_ids = has_argument("NODE") || has_argument("OLD_ID") ||
+                       (has_argument("ID") && command.get_parent()->get_name() == "member");
+  if (!has_ids) return work();
+  const vesper::Status clear =
+      refuse_ambiguous_ids(address_argument(command)->as<std::string>(), words);
+  if (clear.ok()) return work();
+  const auto& error = clear.error();
+  return error.code == vesper::ErrorCode::kInvalid ? refuse_usage(error.message)
+                                                   : unreachable(error.message);
+}
+
 // Parses the words as if the command had no address argument, and fills it from the environment.
 int run_with_endpoints(const std::vector<std::string>& words, CLI::App& failed) {
   const auto endpoints = endpoints_before(ambiguous_address(failed, words));
@@ -198,7 +239,7 @@ int run_with_endpoints(const std::vector<std::string>& words, CLI::App& failed) 
   // An argument that already has its value takes none of the words.
   CLI::Option& address = *address_argument(command);
   const std::string& name = command.get_name();
-  const bool takes_all = name == "import" || name == "undo" || name == "backup";
+  const bool takes_all = takes_all_members(command);
   const std::vector<std::string>& all = endpoints.value().addresses;
   std::string value = all.front();
   for (std::size_t i = 1; takes_all && i < all.size(); ++i) value += ',' + all[i];
@@ -220,7 +261,7 @@ int run_with_endpoints(const std::vector<std::string>& words, CLI::App& failed) 
     address.clear();
     address.add_result(choose_endpoint(endpoints.value()))->run_callback();
   }
-  return work();
+  return run_parsed(command, words, work);
 }
 
 int run_subcommand(const std::vector<std::string>& words) {
@@ -243,7 +284,22 @@ int run_subcommand(const std::vector<std::string>& words) {
     if (!clear.ok() && looks_like_address(address_argument(command)->as<std::string>()))
       return refuse_usage(clear.error().message);
   }
-  return work();
+  return run_parsed(vesper::app::chosen_command(app), words, work);
+}
+
+// A write to standard output that fails, as to a full disk or a closed pipe, fails the command.
+int run_with_output(const std::vector<std::string>& words) {
+  int status = kSuccess;
+  try {
+    status = is_request(words) ? run_get_or_put(words) : run_subcommand(words);
+  } catch (const std::system_error&) {  // from fmt::print
+    if (std::ferror(stdout) == 0) throw;
+  }
+  const bool is_written = std::fflush(stdout) == 0 && std::ferror(stdout) == 0;
+  if (is_written || status != kSuccess) return status;
+  fail("standard output cannot be written");
+  // For these commands, the status 1 is an answer: the key does not exist, or a compare is false.
+  return !words.empty() && (words[0] == "get" || words[0] == "txn") ? kUnreachable : kFail;
 }
 
 }  // namespace
@@ -254,5 +310,11 @@ int main(int argc, char** argv) {
   std::vector<std::string> words(argv + 1, argv + argc);
   if (const vesper::Status used = take_credentials(words); !used.ok())
     return refuse_usage(used.error().message);
-  return is_request(words) ? run_get_or_put(words) : run_subcommand(words);
+  if (!words.empty() && words[0] == "help") {
+    CLI::App app;
+    Work unused;
+    add_commands(app, unused);
+    vesper::app::turn_help_into_option(app, words);
+  }
+  return run_with_output(words);
 }

@@ -8,6 +8,7 @@ import socket
 import tempfile
 
 from support.certificates import SecureCluster, must
+from support.etcd_deployment import Deployment
 from support.harness import Cluster, check, check_equal, get, main, run, wait_until
 from support.help_texts import help_as_etcd, help_texts, listed_flags
 
@@ -22,7 +23,7 @@ def expect(programs, line, status, text, cwd=None, **variables):
 def a_mistyped_word_is_named_with_the_nearest_one(programs):
     for line, meant in [
         ("vesperctl <stauts>", "status"), ("vesperctl <recover> dir --into new", "recover-with-data-loss"),
-        ("vesperctl member <ad>", "add"), ("vesperctl <memebr> status", "member"), ("vesperctl <help>", "--help"),
+        ("vesperctl member <ad>", "add"), ("vesperctl <memebr> status", "member"),
         ("vesperctl <delete> key", "del"), ("vesperctl <STATUS>", "status"), ("vesperctl <dance>", None),
         ("vesperctl <--usr>=root:secret status", "--user"), ("vesperctl member list <--timout> 5", "--timeout"),
         ("vesperctl get key <--prefx>", "--prefix"), ("vesperctl get <--folower> key", "--follower"),
@@ -39,12 +40,36 @@ def a_mistyped_word_is_named_with_the_nearest_one(programs):
 
 
 def a_misplaced_option_is_not_called_unknown(programs):
-    for line, text in [("vesperctl status --cacert file", "--cacert must come before"),
-                       ("vesperctl --endpoints=a status", "set VESPER_ENDPOINTS"),
+    for line, text in [("vesperctl --endpoints=a status", "set VESPER_ENDPOINTS"),
                        ("vesperctl get key --follower", "directly after get"),
                        ("vesperd 0 list --name a", "--name is a flag of etcd"),
                        ("vesperd --name a --form", "--form: is not a flag of etcd")]:
         expect(programs, line, 2, text)
+
+
+def a_program_without_a_command_lists_its_commands(programs):
+    for line, status, text in (("vesperctl", 2, "doctor"), ("vesperctl member", 2, "promote"),
+                               ("vesperctl help", 0, "doctor"), ("vesperctl help member add", 0, "NEW_ADDRESS"),
+                               ("vesperctl help put 127.0.0.1:1 key", 0, "Usage:"),
+                               ("vesperctl del k --prefix=", 2, "needs true or false")):
+        expect(programs, line, status, text)
+
+
+def commands_take_what_the_programs_print(programs):
+    with Cluster(programs, 3, spare=1) as cluster:
+        cluster.start_all()
+        listed = ",".join([*cluster.spare, *cluster.addresses])
+        for line, text in ((f"{listed} k v", "success"), (f"get {listed} k", '"v"'), (f"del {listed} k", "1"),
+                           (f"status {listed.replace('http://', '')}", "leader: "), (f"member remove {listed} n2", "n2")):
+            expect(programs, "vesperctl " + line, 0, text)
+        done = run(["sh", "-c", shlex.join([str(programs.vesperctl), "member", "list", listed]) + " >/dev/full"])
+        check(done.returncode == 1 and "standard output cannot be written" in done.stderr, done)
+
+
+def a_name_that_looks_like_another_members_id_is_refused(programs):
+    with Deployment(programs) as cluster:
+        cluster.serve("--name=n7", f"--initial-cluster=n7={cluster.place()['initial-advertise-peer-urls']}")
+        expect(programs, f"vesperctl member remove {cluster.addresses[0]} n7", 2, "Write 7 or 0")
 
 
 def typed_text_is_escaped(programs):
@@ -123,6 +148,11 @@ def an_endpoint_without_a_scheme_uses_the_given_certificates(programs):
         cluster.start_all()
         at = cluster.addresses[0]
         expect(programs, f"vesperctl {shlex.join(cluster.client)} status", 0, at, VESPER_ENDPOINTS=at[8:])
+        expect(programs, f"vesperctl status {at} {shlex.join(cluster.client)}", 0, at)
+        expect(programs, f"vesperctl {shlex.join(cluster.client)} put {at} k --key=x", 0, "success")
+        files = {"ETCDCTL_" + name[2:].upper(): str(path) for name, path in zip(cluster.client[::2], cluster.client[1::2])}
+        expect(programs, "vesperctl get k", 0, "--key=x", ETCDCTL_ENDPOINTS=at, **files)
+        expect(programs, f"vesperctl status {at[8:]}", 3, "speaks only TLS", **files)
 
 
 def the_environment_overrides_no_address_and_makes_no_mistake_a_put(programs):
@@ -142,7 +172,8 @@ def the_environment_overrides_no_address_and_makes_no_mistake_a_put(programs):
 
 if __name__ == "__main__":
     main([a_mistyped_word_is_named_with_the_nearest_one, a_misplaced_option_is_not_called_unknown,
-          typed_text_is_escaped, help_is_grouped_and_fits_100_columns,
+          a_program_without_a_command_lists_its_commands, commands_take_what_the_programs_print,
+          a_name_that_looks_like_another_members_id_is_refused, typed_text_is_escaped, help_is_grouped_and_fits_100_columns,
           manual_pages_and_completions_have_all_of_the_help, every_command_takes_its_address_from_the_environment,
           endpoints_are_read_as_people_write_them, an_endpoint_without_a_scheme_uses_the_given_certificates,
           the_environment_overrides_no_address_and_makes_no_mistake_a_put], calm=True)

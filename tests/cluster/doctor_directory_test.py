@@ -184,8 +184,7 @@ def the_owner_lacks_permissions(programs):
 
 
 def a_wrong_address_is_not_taken_for_a_lost_directory(programs):
-    for place, said in (("http://127.0.0.1:1,http://127.0.0.1:2", "give one address, such as http://127.0.0.1:1;"),
-                        ("127.0.0.1:1,127.0.0.1:2", "give one address"), ("https://127.0.0.1:port", "not an address")):
+    for place, said in ("127.0.0.1:1,127.0.0.1:port", "not an address"), ("https://127.0.0.1:port", "not an address"):
         done = run([programs.vesperctl, "doctor", place])
         check(done.returncode == 2 and said in done.stderr and not done.stdout, done)
 

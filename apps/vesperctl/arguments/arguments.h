@@ -10,6 +10,7 @@
 #include "apps/typed_address.h"
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/client/endpoints.h"
+#include "apps/vesperctl/cluster/printed_id.h"
 #include "apps/vesperctl/cluster/status.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/words.h"
@@ -64,7 +65,12 @@ inline void add_json(CLI::App& app, bool& json) {
   app.add_flag("--json", json, "Print JSON instead of text, one object in each line");
 }
 
-inline const CLI::Range kIds(std::uint32_t{0}, vesper::limits::kNodeIds - 1);
+// Takes a node's id as a number, or as the programs print it: n2.
+inline void accept_ids(CLI::Option* option) {
+  option->check(CLI::Range(std::uint32_t{0}, vesper::limits::kNodeIds - 1))
+      ->transform(
+          [](const std::string& word) { return is_printed_id(word) ? word.substr(1) : word; });
+}
 
 // In keys.cc.
 void add_keys(CLI::App& app, Work& work);

@@ -72,9 +72,9 @@ void add_move_leader(CLI::App& app, Work& work) {
       add_command(app, work, "move-leader", "Make another node the leader, and print which one",
                   run_move_leader, options);
   add_address(move, options->address);
-  move.add_option("NODE", options->to,
-                  "Id of the new leader. Default: the node with the most complete log")
-      ->check(kIds);
+  accept_ids(move.add_option(
+      "NODE", options->to,
+      "Id of the new leader, as n2 or 2. Default: the node with the most complete log"));
   add_json(move, options->json);
   add_timeout(move, options->timeout, "How long to look for a leader, in ms");
 }
@@ -110,19 +110,17 @@ void add_member(CLI::App& app, Work& work) {
 
   options = std::make_shared<MemberOptions>();
   options->timeout = std::chrono::minutes(1);
-  add_member_command(member, work, "promote",
-                     "Make learners voters. Waits until they have joined and caught up",
-                     run_member_promote, options)
-      .add_option("ID", options->ids, "Ids of the learners")
-      ->required()
-      ->check(kIds);
+  accept_ids(add_member_command(member, work, "promote",
+                                "Make learners voters. Waits until they have joined and caught up",
+                                run_member_promote, options)
+                 .add_option("ID", options->ids, "Ids of the learners, as n2 or 2")
+                 ->required());
 
   options = std::make_shared<MemberOptions>();
-  add_member_command(member, work, "remove", "Remove members. Their processes end",
-                     run_member_remove, options)
-      .add_option("ID", options->ids, "Ids of the members")
-      ->required()
-      ->check(kIds);
+  accept_ids(add_member_command(member, work, "remove", "Remove members. Their processes end",
+                                run_member_remove, options)
+                 .add_option("ID", options->ids, "Ids of the members, as n2 or 2")
+                 ->required());
 
   options = std::make_shared<MemberOptions>();
   options->timeout = std::chrono::minutes(10);
@@ -134,9 +132,9 @@ void add_member(CLI::App& app, Work& work) {
       "has the old member's address, the old member is removed first. If interrupted, "
       "run it again",
       run_member_replace, options);
-  replace.add_option("OLD_ID", options->ids.front(), "Id of the member to remove")
-      ->required()
-      ->check(kIds);
+  accept_ids(
+      replace.add_option("OLD_ID", options->ids.front(), "Id of the member to remove, as n2 or 2")
+          ->required());
   add_new_address(replace, options->new_address,
                   "Address of the new node, as http://host:port. It may be the address of the old "
                   "member, which is then removed first");

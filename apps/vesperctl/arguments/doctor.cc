@@ -18,8 +18,7 @@ std::string check_place(const std::string& place) {
   if (!looks_like_address(completed(first)) || Api::is_address(completed(place)) ||
       std::filesystem::exists(place, ignored))
     return {};
-  if (first == place) return check_address(place);
-  return "give one address, such as " + first + "; the doctor finds the other members itself";
+  return check_address(place);
 }
 
 }  // namespace

@@ -2,13 +2,81 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <map>
 
 #include "apps/vesperctl/client/api.h"
+#include "apps/vesperctl/client/endpoints.h"
+#include "apps/vesperctl/commands.h"
+#include "apps/vesperctl/keys/words.h"
 #include "core/base/text.h"
+#include "net/address/ip_list.h"
 
 namespace vesper::ctl {
+
+namespace {
+
+struct GivenCredentials {
+  net::TlsFiles files;
+  std::string user;
+
+  bool has_files() const {
+    return !files.authority.empty() || !files.certificate.empty() || !files.key.empty();
+  }
+};
+
+std::string variable_text(const std::string& name) {
+  const char* const value = std::getenv(name.c_str());
+  const std::string text = value == nullptr ? "" : value;
+  // A file of variables may leave its line ends in them. A password may end with a space.
+  return text.substr(0, text.find_last_not_of("\r\n") + 1);
+}
+
+net::TlsFiles files_in_variables(const std::string& prefix) {
+  const auto path = [&](const char* name) {
+    return std::string(trim_blanks(variable_text(prefix + name)));
+  };
+  return {path("_CACERT"), path("_CERT"), path("_KEY")};
+}
+
+// Takes the options that begin at `words[at]`, up to the first other word.
+Status take_options_at(std::size_t at, std::vector<std::string>& words, GivenCredentials& given) {
+  const std::map<std::string, std::string*> options{{"--cacert", &given.files.authority},
+                                                    {"--cert", &given.files.certificate},
+                                                    {"--key", &given.files.key},
+                                                    {"--user", &given.user}};
+  while (at < words.size()) {
+    const auto word = words.begin() + static_cast<std::ptrdiff_t>(at);
+    const std::size_t equals = word->find('=');
+    const auto option = options.find(word->substr(0, equals));
+    if (option == options.end()) break;
+    const bool is_one_word = equals != std::string::npos;
+    if (!is_one_word && at + 1 == words.size()) return invalid(*word + " needs a value");
+    *option->second = is_one_word ? word->substr(equals + 1) : word[1];
+    words.erase(word, word + (is_one_word ? 1 : 2));
+  }
+  return {};
+}
+
+// etcdctl's TLS variables belong to the members in ETCDCTL_ENDPOINTS, so no other address uses them.
+bool goes_to_members_of_etcdctl(const std::vector<std::string>& words) {
+  const Result<Endpoints> listed = read_endpoints();
+  if (words.empty() || words[0] == "import" || !listed.ok() ||
+      listed.value().variable != "ETCDCTL_ENDPOINTS" ||
+      !listed.value().addresses.front().starts_with("https:"))
+    return false;
+  std::string given;
+  if (is_request(words)) {
+    if (const auto request = parse_request(words); request.ok()) given = request.value().address;
+  } else if (const auto word = std::ranges::find_if(words, looks_like_address);
+             word != words.end()) {
+    given = net::tidy_address(*word);
+  }
+  return given.empty() || std::ranges::count(listed.value().addresses, split_exactly(given)[0]) > 0;
+}
+
+}  // namespace
 
 Result<std::string> with_password(const std::string& login) {
   if (login.find(':') != std::string::npos) return login;
@@ -20,36 +88,24 @@ Result<std::string> with_password(const std::string& login) {
 }
 
 Status take_credentials(std::vector<std::string>& words) {
-  const auto variable = [](const char* name) {
-    const char* const value = std::getenv(name);
-    const std::string text = value == nullptr ? "" : value;
-    // A file of variables may leave its line ends in them. A password may end with a space.
-    return text.substr(0, text.find_last_not_of("\r\n") + 1);
-  };
-  const auto path = [&](const char* name) { return std::string(trim_blanks(variable(name))); };
-  net::TlsFiles files{path("VESPERCTL_CACERT"), path("VESPERCTL_CERT"), path("VESPERCTL_KEY")};
-  std::string user = variable("VESPERCTL_USER");
-  const std::map<std::string, std::string*> options{{"--cacert", &files.authority},
-                                                    {"--cert", &files.certificate},
-                                                    {"--key", &files.key},
-                                                    {"--user", &user}};
-  while (!words.empty()) {
-    const std::size_t equals = words[0].find('=');
-    const auto option = options.find(words[0].substr(0, equals));
-    if (option == options.end()) break;
-    const bool is_one_word = equals != std::string::npos;
-    if (!is_one_word && words.size() == 1)
-      return Error{ErrorCode::kInvalid, words[0] + " needs a value"};
-    *option->second = is_one_word ? words[0].substr(equals + 1) : words[1];
-    words.erase(words.begin(), words.begin() + (is_one_word ? 1 : 2));
+  GivenCredentials given{files_in_variables("VESPERCTL"), variable_text("VESPERCTL_USER")};
+  VESPER_TRY(take_options_at(0, words, given));
+  if (!is_request(words) || !parse_request(words).ok()) {
+    for (std::size_t at = 1; at < words.size() && words[at - 1] != "--"; ++at)
+      VESPER_TRY(take_options_at(at, words, given));
   }
-  if (!user.empty()) {
-    const Result<std::string> login = with_password(user);
+  const GivenCredentials of_etcdctl{files_in_variables("ETCDCTL")};
+  if (!given.has_files() && of_etcdctl.has_files() && goes_to_members_of_etcdctl(words)) {
+    // The command may need no connection at all, so unusable files are no error.
+    if (const Status used = Api::use_tls(of_etcdctl.files); !used.ok())
+      fail("warning: etcdctl's TLS variables are not used: " + used.error().message);
+  }
+  if (!given.user.empty()) {
+    const Result<std::string> login = with_password(given.user);
     if (!login.ok()) return login.error();
     Api::use_password(login.value());
   }
-  const bool has_none = files.authority.empty() && files.certificate.empty() && files.key.empty();
-  return has_none ? Status() : Api::use_tls(files);
+  return given.has_files() ? Api::use_tls(given.files) : Status();
 }
 
 }  // namespace vesper::ctl

@@ -1,5 +1,4 @@
-// The options that say who the client is. They stand before all other words, because after an
-// address any word may be a key or a value (words.h).
+// The options that say who the client is. Every command takes them, in any position.
 #pragma once
 
 #include <string>
@@ -10,13 +9,16 @@
 namespace vesper::ctl {
 
 inline constexpr const char* kCredentialsUsage =
-    "With TLS or RBAC, put these before all other words, or into the environment:\n"
+    "With TLS or RBAC, set these variables, or give the options. In a get or a put, write the\n"
+    "options first, because a word after KEY may be taken for the VALUE.\n"
     "--cacert FILE  VESPERCTL_CACERT  the CA's certificate\n"
     "--cert FILE    VESPERCTL_CERT    your certificate, from vesperctl certs client\n"
     "--key FILE     VESPERCTL_KEY     its key\n"
-    "--user NAME    VESPERCTL_USER    NAME:PASSWORD; with only NAME, it asks for the password";
+    "--user NAME    VESPERCTL_USER    NAME:PASSWORD; with only NAME, it asks for the password\n"
+    "The members in ETCDCTL_ENDPOINTS otherwise get ETCDCTL_CACERT, ETCDCTL_CERT and ETCDCTL_KEY.";
 
-// Removes them from the front, and passes them to Api. Errors: kInvalid.
+// Removes these options from the words, and passes them to Api. A get or a put that is complete as
+// it stands keeps its words, because its KEY or VALUE may look like an option. Errors: kInvalid.
 Status take_credentials(std::vector<std::string>& words);
 // NAME:PASSWORD. If there is only a name, asks on the terminal. Errors: kInvalid.
 Result<std::string> with_password(const std::string& login);

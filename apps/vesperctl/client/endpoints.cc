@@ -7,6 +7,7 @@
 #include "apps/typed_address.h"
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/commands.h"
+#include "core/base/text.h"
 #include "net/address/ip_list.h"
 #include "net/json/fields.h"
 
@@ -88,6 +89,17 @@ std::optional<std::string> find_endpoint(const std::vector<std::string>& address
   if (!with_leader.empty()) return with_leader;
   if (!answering.empty()) return answering;
   return std::nullopt;
+}
+
+std::string one_of_list(const std::string& word) {
+  std::vector<std::string> addresses;
+  for (const std::string& each : split_exactly(word)) {
+    const std::string typed = net::tidy_address(each);
+    const auto parsed = net::parse_address(full_address(typed));
+    if (!parsed.ok() || typed.find(':') == std::string::npos) return word;
+    addresses.push_back(parsed.value().line);
+  }
+  return addresses.size() == 1 ? word : find_endpoint(addresses).value_or(addresses.front());
 }
 
 std::string choose_endpoint(const Endpoints& endpoints) {

@@ -12,7 +12,7 @@ namespace vesper::ctl {
 
 inline constexpr const char* kEndpointsUsage =
     "An address may be host:port. That means http://, or https:// with --cacert or --cert.\n"
-    "Only import needs https:// to be written out.\n"
+    "Only import needs https:// to be written out. An address may be a list, with commas.\n"
     "After a command, you can omit ADDRESS if VESPER_ENDPOINTS, or else ETCDCTL_ENDPOINTS, lists\n"
     "members, separated by commas. vesperctl uses the first member that knows a leader.\n"
     "backup, import and undo can go on at another member of the list.";
@@ -36,6 +36,9 @@ Result<Endpoints> read_endpoints();
 // Returns the first healthy member that knows a leader. The fallbacks are, in order: any member
 // that knows a leader, any member that answers, and nullopt. A single address is not probed.
 std::optional<std::string> find_endpoint(const std::vector<std::string>& addresses);
+// If the word is a list of addresses with commas, returns the member that find_endpoint() chooses,
+// or else the first. Any other word is returned as it is.
+std::string one_of_list(const std::string& word);
 // Like find_endpoint, but the last fallback is the first address, with a message. The choice is
 // made before the command sends its request, because not every request is safe to retry at another
 // member.

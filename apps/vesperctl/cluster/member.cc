@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "apps/shell_word.h"
 #include "apps/typed_address.h"
 #include "apps/vesperctl/client/operator.h"
 #include "apps/vesperctl/commands.h"
@@ -77,10 +78,14 @@ std::string start_flags(const MemberList& list, const MemberLine& added) {
     const std::string known = member.profile.is_named() ? member.profile.name : name_of(member.id);
     pairs.push_back((member.id == added.id ? "NAME" : known) + "=" + member.address);
   }
+  const std::string members = raft::joined(pairs);
+  const bool is_plain = std::ranges::all_of(list.members, [](const MemberLine& each) {
+    return !each.profile.is_named() || app::shell_word(each.profile.name) == each.profile.name;
+  });
   return fmt::format(
       "--name NAME --initial-advertise-peer-urls {} --initial-cluster {} "
       "--initial-cluster-state existing",
-      added.address, raft::joined(pairs));
+      added.address, is_plain ? members : app::shell_word(members));
 }
 
 std::string start_command(const MemberList& list, const MemberLine& added) {

@@ -6,6 +6,7 @@
 #include <cstdio>
 
 #include <set>
+#include "apps/spelling.h"
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
@@ -58,7 +59,8 @@ std::string shown_role(const NodeStatus& node) {
   return node.is_learner && node.role == "follower" ? "learner" : node.role;
 }
 
-void print_row(const StatusRow& row) {
+// `digits`: the width of a column of log indexes.
+void print_row(const StatusRow& row, std::size_t digits) {
   const NodeStatus& node = row.node;
   const std::string name = row.id ? fmt::format("n{}", *row.id) : "-";
   if (!node.is_reachable) {
@@ -67,15 +69,18 @@ void print_row(const StatusRow& row) {
   }
   const std::string leader = node.leader ? fmt::format("n{}", *node.leader) : "-";
   const std::string lost = node.lost.empty() ? "" : "  in doubt: " + node.lost;
-  fmt::print("{:<5} {:<28} {:<13} {:>6} {:>9} {:>9} {:>9} {:>8} {:>8}{}{}\n", name, node.address,
-             shown_role(node), node.term, node.commit, node.applied, node.last, node.keys, leader,
-             node.is_disk_full ? "  disk full" : "", lost);
+  fmt::print("{:<5} {:<28} {:<13} {:>6} {:>{}} {:>{}} {:>{}} {:>8} {:>8}{}{}\n", name, node.address,
+             shown_role(node), node.term, node.commit, digits, node.applied, digits, node.last,
+             digits, node.keys, leader, node.is_disk_full ? "  disk full" : "", lost);
 }
 
 void print_status_table(const std::vector<StatusRow>& all, const NodeStatus* leader) {
-  fmt::print("{:<5} {:<28} {:<13} {:>6} {:>9} {:>9} {:>9} {:>8} {:>8}\n", "node", "address", "role",
-             "term", "commit", "applied", "last", "keys", "follows");
-  for (const StatusRow& row : all) print_row(row);
+  std::size_t digits = 9;  // a restore raises the indexes far beyond this
+  for (const StatusRow& row : all) digits = std::max(digits, std::to_string(row.node.last).size());
+  fmt::print("{:<5} {:<28} {:<13} {:>6} {:>{}} {:>{}} {:>{}} {:>8} {:>8}\n", "node", "address",
+             "role", "term", "commit", digits, "applied", digits, "last", digits, "keys",
+             "follows");
+  for (const StatusRow& row : all) print_row(row, digits);
   if (leader == nullptr) return fmt::print("no leader\n");
   fmt::print("leader: n{} {} in term {}\n", leader->id, leader->address, leader->term);
 }
@@ -224,11 +229,16 @@ NodeStatus ask_status(const std::string& address, std::chrono::milliseconds time
   NodeStatus status = node_status_in(document_in(reply), address, asked_at);
   status.tls_problem = reply.tls_problem;
   status.is_overloaded = reply.status == 503;
+  if (reply.delivery == Delivery::kAnswered && !status.is_reachable)
+    status.refusal = text_of(reply.body, "message");
   return status;
 }
 
 int run_status(const StatusOptions& options) {
   const NodeStatus asked = ask_status(options.address, options.timeout);
+  if (!asked.refusal.empty())
+    return unreachable(
+        fmt::format("{} answers: {}", options.address, app::escape_typed(asked.refusal)));
   if (!asked.is_reachable) {
     return unreachable(fmt::format("no node could be reached at {} within {} ms", options.address,
                                    options.timeout.count()));

@@ -16,6 +16,7 @@ struct NodeStatus {
   bool is_reachable = false;
   std::string tls_problem;     // why it is not
   bool is_overloaded = false;  // the same
+  std::string refusal;         // the error that the node has sent instead of its status
   std::uint64_t id = 0;
   std::uint64_t pid = 0;
   std::string phase;

@@ -100,9 +100,12 @@ Error unknown_request_option(const std::string& word, Form form) {
 }
 
 Status read_address(const std::string& word, RequestOptions& options) {
-  const auto address = net::parse_address(full_address(word));
-  if (!address.ok()) return invalid("ADDRESS " + app::escape_typed(address.error().message));
-  options.address = address.value().line;
+  options.address.clear();
+  for (const std::string& each : split_exactly(word)) {
+    const auto address = net::parse_address(full_address(each));
+    if (!address.ok()) return invalid("ADDRESS " + app::escape_typed(address.error().message));
+    options.address += (options.address.empty() ? "" : ",") + address.value().line;
+  }
   return {};
 }
 
@@ -130,7 +133,8 @@ Error excess_words(Words words, Form form, RequestOptions options) {
 }  // namespace
 
 const app::MisplacedOptions& misplaced_options() {
-  constexpr const char* kFirst = "must come before all other words";
+  // take_credentials() takes these options anywhere. They are listed here for a mistyped one.
+  constexpr const char* kFirst = "must come before --";
   static const app::MisplacedOptions kOptions{
       {"--cacert", kFirst},
       {"--cert", kFirst},

@@ -42,7 +42,8 @@ bool is_request(std::span<const std::string> words);
 // Whether the words ask for the usage: exactly `ADDRESS --help`, `get --help`, and so on.
 bool is_request_help(std::span<const std::string> words);
 
-// Requires: is_request(words). The address is empty if it was omitted after get or put.
+// Requires: is_request(words). The address is empty if it was omitted after get or put, and may
+// be a list, with commas.
 // Errors: kInvalid, saying what is missing, wrong or too much.
 Result<RequestOptions> parse_request(std::span<const std::string> words);
 
