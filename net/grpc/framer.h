@@ -47,8 +47,8 @@ class GrpcFramer {
   bool wants_input() const;
   bool has_output() const;
   void go_away();
-  // Closes in two steps (RFC 9113 section 6.8): a first GOAWAY excludes no call, and go_away() follows
-  // one round trip later. So the calls that are already on their way still get their answers.
+  // Closes in two steps (RFC 9113 section 6.8): a first GOAWAY excludes no call, and go_away()
+  // follows one round trip later. So the calls that are already on their way get their answers.
   void announce_goaway();
   void ping();
   nghttp2_session& session() { return *session_; }

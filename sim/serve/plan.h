@@ -27,7 +27,7 @@ struct PlannedStrike {
   PlannedFault first;
   std::optional<PlannedFault> second;
 };
-// All strikes in one test use the same move (moves.h), because different faults can mask each other.
+// All strikes in one test use the same move (moves.h), because faults can mask each other.
 using PlannedRun = std::vector<PlannedStrike>;
 
 // What a run has shown.

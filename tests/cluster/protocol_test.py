@@ -276,7 +276,7 @@ def unusual_requests_get_etcds_answers(programs):
             check_equal(raw.status(framed(group + KEY))[1], code, f"the group {group}")
         client.put(b"z")
         for operands, holds in (({"version": 1, "mod_revision": 9}, None), ({"version": 1, "mod_revision": 0}, True),
-                                ({"target": "VALUE", "version": 9, "value": b64("v")}, True)):
+                                ({"target": "VALUE", "version": 0, "value": b64("v")}, True)):
             check_equal(post(client, "kv/txn", compare=[{"key": b64("z"), **operands}]).get("succeeded"), holds,
                         operands)
         anew = [{"request_delete_range": {"key": b"z", "range_end": b"\0"}}, {"request_put": {"key": b"z"}}]

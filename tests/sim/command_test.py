@@ -70,7 +70,7 @@ CASES = [
     (["words", "get"], 0, "keys of expect: error, may_fail, value"),
     (["words"], 0, "vesper-sim words VIOLATION says"),
     (["words", "read-confirmed"], 0, "violation read-confirmed: A read needs a leader that a quorum has confirmed"),
-    (["words", "lose_reply"], 0, "the reply to Put on jobs/ was lost"),
+    (["words", "lose_reply"], 0, "the reply to the first Put on jobs/ was lost"),
     ([], 2, "Simulation commands:"),
     (["help", "hunt"], 0, "--max-time TIME"),
     (["hunt", "--max-time", "1s", "--seeds", "1..2"], 2, "excludes"),

@@ -35,8 +35,8 @@ struct TestResult {
   std::optional<std::string> failure;
   bool has_calmed = false;  // the test has posted to /calm, as test fixtures do at teardown
   std::optional<std::string> cut_off;  // how the run ended while this test was running
-  // The command has exited with an error, and never says where a test ends or which test has failed.
-  // So an earlier test may be the cause of `cut_off`.
+  // The command has exited with an error, and never says where a test ends or which test has
+  // failed. So an earlier test may be the cause of `cut_off`.
   bool may_be_innocent = false;
 };
 

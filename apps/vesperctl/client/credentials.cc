@@ -59,7 +59,7 @@ Status take_options_at(std::size_t at, std::vector<std::string>& words, GivenCre
   return {};
 }
 
-// etcdctl's TLS variables belong to the members in ETCDCTL_ENDPOINTS, so no other address uses them.
+// etcdctl's TLS variables belong to the members in ETCDCTL_ENDPOINTS, so other addresses get none.
 bool goes_to_members_of_etcdctl(const std::vector<std::string>& words) {
   const Result<Endpoints> listed = read_endpoints();
   if (words.empty() || words[0] == "import" || !listed.ok() ||

@@ -230,7 +230,7 @@ NodeStatus ask_status(const std::string& address, std::chrono::milliseconds time
   status.tls_problem = reply.tls_problem;
   status.is_overloaded = reply.status == 503;
   if (reply.delivery == Delivery::kAnswered && !status.is_reachable)
-    status.refusal = text_of(reply.body, "message");
+    status.refusal = text_of(reply.body, "error");
   return status;
 }
 

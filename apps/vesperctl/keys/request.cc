@@ -97,7 +97,8 @@ int Requester::report(const Reply& reply) const {
   } else if (!reply.outcome.empty() && !reply.is_denied()) {
     fmt::print(stderr, "vesperctl: no leader answered within {} ms; the request has no effect\n",
                options_.timeout.count());
-    if (ask_status(options_.address, std::chrono::seconds(1)).phase == "forming") {
+    if (!reply.redirect &&
+        ask_status(options_.address, std::chrono::seconds(1)).phase == "forming") {
       fail("the cluster is still forming, which needs all its nodes. vesperctl doctor " +
            options_.address + " names the missing ones");
     }
