@@ -60,7 +60,8 @@ def commands_take_what_the_programs_print(programs):
         cluster.start_all()
         listed = ",".join([*cluster.spare, *cluster.addresses])
         for line, text in ((f"{listed} k v", "success"), (f"get {listed} k", '"v"'), (f"del {listed} k", "1"),
-                           (f"status {listed.replace('http://', '')}", "leader: "), (f"member remove {listed} n2", "n2")):
+                           (f"status {listed.replace('http://', '')}", "leader: "),
+                           (f"member remove {listed} n2", "n2")):
             expect(programs, "vesperctl " + line, 0, text)
         done = run(["sh", "-c", shlex.join([str(programs.vesperctl), "member", "list", listed]) + " >/dev/full"])
         check(done.returncode == 1 and "standard output cannot be written" in done.stderr, done)
@@ -150,7 +151,8 @@ def an_endpoint_without_a_scheme_uses_the_given_certificates(programs):
         expect(programs, f"vesperctl {shlex.join(cluster.client)} status", 0, at, VESPER_ENDPOINTS=at[8:])
         expect(programs, f"vesperctl status {at} {shlex.join(cluster.client)}", 0, at)
         expect(programs, f"vesperctl {shlex.join(cluster.client)} put {at} k --key=x", 0, "success")
-        files = {"ETCDCTL_" + name[2:].upper(): str(path) for name, path in zip(cluster.client[::2], cluster.client[1::2])}
+        files = {"ETCDCTL_" + name[2:].upper(): str(path)
+                 for name, path in zip(cluster.client[::2], cluster.client[1::2])}
         expect(programs, "vesperctl get k", 0, "--key=x", ETCDCTL_ENDPOINTS=at, **files)
         expect(programs, f"vesperctl status {at[8:]}", 3, "speaks only TLS", **files)
 
@@ -173,7 +175,8 @@ def the_environment_overrides_no_address_and_makes_no_mistake_a_put(programs):
 if __name__ == "__main__":
     main([a_mistyped_word_is_named_with_the_nearest_one, a_misplaced_option_is_not_called_unknown,
           a_program_without_a_command_lists_its_commands, commands_take_what_the_programs_print,
-          a_name_that_looks_like_another_members_id_is_refused, typed_text_is_escaped, help_is_grouped_and_fits_100_columns,
+          a_name_that_looks_like_another_members_id_is_refused,
+          typed_text_is_escaped, help_is_grouped_and_fits_100_columns,
           manual_pages_and_completions_have_all_of_the_help, every_command_takes_its_address_from_the_environment,
           endpoints_are_read_as_people_write_them, an_endpoint_without_a_scheme_uses_the_given_certificates,
           the_environment_overrides_no_address_and_makes_no_mistake_a_put], calm=True)

@@ -255,8 +255,8 @@ def unusual_requests_get_etcds_answers(programs):
                            ("deleterange", '{"key": "b2xk", "prev_kv": null, "prevKv": true}')):
             check_equal(ask(client.address, "POST", "/v3/kv/" + path, body).status, 400, body)
         check_equal(post(client, "kv/range", key=b64("old"))["count"], "1", "the key after ambiguous requests")
-        check_equal(ask(client.address, "POST", "/v3/kv/txn", f'{{"success": [{{{put}, "request_txn": null}}]}}').status,
-                    200, "null sets no field of a choice")
+        with_null = f'{{"success": [{{{put}, "request_txn": null}}]}}'
+        check_equal(ask(client.address, "POST", "/v3/kv/txn", with_null).status, 200, "null sets no field of a choice")
         compare = {"key": b64("old"), "target": "VERSION", "version": 1, "mod_revision": "0", "value": ""}
         check(post(client, "kv/txn", compare=[compare])["succeeded"], "zeros beside the operand of a compare")
         leases = [post(client, "lease/grant", TTL=900)["ID"] for _ in range(300)]
