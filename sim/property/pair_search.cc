@@ -332,19 +332,22 @@ std::optional<PairSearch::Attempt> PairSearch::next_in(std::size_t part) {
   return std::nullopt;
 }
 
-// Whether other code has used the victim's keys from the fault on. A victim that has crashed before
-// its first request has no keys, and a plan with one operation has no rival.
+// Whether other code has used the victim's keys from the fault on. A victim without keys, which uses
+// only leases or has crashed before its first request, meets any rival that makes a call. A plan
+// with one operation has no rival.
 bool PairSearch::has_met_rival(const History::Visit& victim, const History& history) const {
   Footprint own;
   Footprint rivals;
+  bool has_rival = false;
   for (const History::Call& call : history.calls) {
     if (has_same_origin(call, victim)) {
       own.add(call);
     } else if (call.at >= victim.at) {
       rivals.add(call);
+      has_rival = true;
     }
   }
-  return limits_.operations < 2 || (own.is_empty() ? !rivals.is_empty() : own.overlaps(rivals));
+  return limits_.operations < 2 || (own.is_empty() ? has_rival : own.overlaps(rivals));
 }
 
 void PairSearch::learn(const Attempt& attempt, const CaseReport& report) {

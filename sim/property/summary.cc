@@ -59,8 +59,12 @@ std::string Summary::details() const {
                     sim::kCallRemarkWords[static_cast<std::size_t>(kind)], words_of(remarked.cases),
                     remarked.first.source.client, remarked.first.text);
   }
-  for (const auto& [tag, cases] : tags_)
-    text += fmt::format("tag: {} in {}\n", quote(tag), words_of(cases));
+  for (const auto& [tag, cases] : tags_) {
+    // rapidcheck has already quoted a string literal.
+    const bool is_quoted = tag.size() >= 2 && tag.front() == '"' && tag.back() == '"';
+    text += fmt::format("tag: {} in {}\n", quote(is_quoted ? tag.substr(1, tag.size() - 2) : tag),
+                        words_of(cases));
+  }
   for (const auto& [name, cases] : sometimes_)
     text += fmt::format("sometimes: {} held in {}\n", quote(name), words_of(cases));
   return text;

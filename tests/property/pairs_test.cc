@@ -211,7 +211,7 @@ TEST_CASE("a lease of an hour gives valid plans") {
       co_await client.revoke(lease);
     });
   };
-  const Outcome outcome = search(long_lease, {.operations_max = 4}, 20);
+  const Outcome outcome = search(long_lease, {.operations_max = 4}, 60);
   CHECK_FALSE(outcome.failed);
   CHECK(outcome.coverage.tried > 0);
 }
@@ -259,7 +259,7 @@ TEST_CASE("a shape survives the command that replays it, and a damaged one is re
   CHECK(rc::toString(again.plan) == rc::toString(shape.plan));
   CHECK(again.keeps_cluster);
   for (const std::string& damaged :
-       {text + ".1", text.substr(0, 9), std::string("1.x"), std::string()})
+       {text + ".1.1", text.substr(0, 9), std::string("1.x"), std::string()})
     CHECK_FALSE(decode_shape(damaged));
 }
 
