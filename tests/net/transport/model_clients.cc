@@ -211,8 +211,9 @@ std::int32_t GrpcClient::submit(const Method& method, const Headers& metadata) {
   const auto field = [](std::string_view name, std::string_view value) {
     return nghttp2_nv{bytes_of(name), bytes_of(value), name.size(), value.size(), 0};
   };
+  // The model repeats calls as etcd's Go client does, so it sends that client's header.
   std::vector fields{field(":method", "POST"), field(":path", method.path),
-                     field("content-type", "application/grpc")};
+                     field("content-type", "application/grpc"), field("client-api-version", "3.5")};
   for (const auto& [name, value] : metadata) fields.push_back(field(name, value));
   const nghttp2_data_provider body{.source = {}, .read_callback = Callbacks::on_read};
   return nghttp2_submit_request(session_, nullptr, fields.data(), fields.size(), &body, nullptr);
