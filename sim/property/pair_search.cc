@@ -332,9 +332,9 @@ std::optional<PairSearch::Attempt> PairSearch::next_in(std::size_t part) {
   return std::nullopt;
 }
 
-// Whether other code has used the victim's keys from the fault on. A victim without keys, which uses
-// only leases or has crashed before its first request, meets any rival that makes a call. A plan
-// with one operation has no rival.
+// Whether other code has used the victim's keys from the fault on. A victim without keys, which
+// uses only leases or has crashed before its first request, meets any rival that makes a call. A
+// plan with one operation has no rival.
 bool PairSearch::has_met_rival(const History::Visit& victim, const History& history) const {
   Footprint own;
   Footprint rivals;

@@ -180,7 +180,7 @@ def bad_words_are_refused(programs):
     with Cluster(programs, nodes=1) as cluster:
         here = cluster.addresses[0]
         for words in ((), ("list",), ("list", "nowhere"), ("list", here, "more"), ("add", here), ("add", here, "x"),
-                      ("add", here, "http://h"), ("remove", here), ("remove", here, "n1"), ("remove", here, "-1"),
+                      ("add", here, "http://h"), ("remove", here), ("remove", here, "m1"), ("remove", here, "-1"),
                       ("remove", here, "1000000"), ("promote", here), ("replace", here, "1"),
                       ("replace", here, "x", here), ("replace", here, "1", "x"), ("list", here, "--timeout", "-1"),
                       ("change", here)):
