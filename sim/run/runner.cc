@@ -46,8 +46,7 @@ Duration time_after_mount(const Scenario& scenario) {
 // Repeats a run whose cluster has not recovered, without `auto_replace`.
 class ManualRun final : public Run {
  public:
-  ManualRun(const Scenario& scenario, FullChecks& checks, const RunOptions& options)
-      : Run(scenario, checks, options), faults_(checks.liveness().faults()) {}
+  using Run::Run;
 
   // Whether the cluster has a leader at the end, and the machines in `sound` are a working quorum.
   bool serves_among(const std::vector<NodeId>& sound) {
@@ -58,16 +57,9 @@ class ManualRun final : public Run {
     return !failed() && world_.leader() && has_quorum(whole_cluster(world_), works);
   }
 
-  // Whether the lasting faults have met the same cluster in both runs. The same addresses must
-  // vote. If the stuck run still has a leader, that machine must also have led this run when the
-  // last fault struck, because a sick leader hinders a cluster more than a sick follower does.
+  // If other addresses vote than in the stuck run, the quorums of the two runs differ.
   bool is_comparable_to(const World& stuck) const {
-    if (voting_addresses(world_) != voting_addresses(stuck)) return false;
-    const raft::Member* const leader =
-        stuck.leader() ? stuck.members().find(*stuck.leader()) : nullptr;
-    if (leader == nullptr) return true;
-    return faults_.node(world_.occupant_of(stuck.origin_of(*leader))).led_until >=
-           world_.last_fault_at();
+    return voting_addresses(world_) == voting_addresses(stuck);
   }
 
  private:
@@ -78,8 +70,6 @@ class ManualRun final : public Run {
     while (world_.next_at() <= end && take_event()) {
     }
   }
-
-  const FaultLedger& faults_;
 };
 
 // At its end, every step must have run, and the cluster must serve again.

@@ -39,10 +39,7 @@ bool is_replacement_due(const World& world) {
   for (const raft::Member& each : members.members()) {
     if (each.id.value() >= config.all_nodes()) return false;
     const NodeId node = world.occupant_of(world.origin_of(each));
-    // A restored cluster assigns ids again, so a wiped machine may have joined under its old id.
-    const bool has_rejoined =
-        world.had_disaster() && world.is_up(node) && world.view(node).leader == leader;
-    const bool needs_id = (world.is_wiped(node) && !has_rejoined) || members.find(node) == nullptr;
+    const bool needs_id = world.is_wiped(node) || members.find(node) == nullptr;
     if (!needs_id && !(running && running->substitute == each.id)) continue;
     if (!world.is_up(node) || world.is_paused(node) || reach_of(world, node) < Reach::kFair ||
         reach_between(world, node, *leader) < Reach::kFair)
