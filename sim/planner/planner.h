@@ -66,7 +66,7 @@ class Planner {
 
     // The line "tried: ...".
     std::string total() const;
-    // That line, a line for each of several parts, and "not tried: ..." if any pair is left.
+    // The whole report: total(), a line for each part if there are several, and the untried pairs.
     // `advice` says how to try more.
     std::string text(std::string_view advice) const;
   };
