@@ -38,6 +38,7 @@ int run_several(const std::vector<std::string>& names, const RunCommand& command
 struct ReportOptions {
   bool json = false;
   bool matrix = false;
+  bool statistics = false;     // a hunt with random scenarios always prints them
   std::string write_failures;  // a folder for the scenarios of failed seeds
   bool shrink = false;         // also shrink these scenarios
   std::size_t jobs = 1;

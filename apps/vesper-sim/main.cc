@@ -41,8 +41,11 @@ void add_strict(CLI::App& app, bool& strict) {
                "Also fails if a step changes nothing, or an expectation holds only by accident");
 }
 
-void add_matrix(CLI::App& app, bool& matrix) {
-  app.add_flag("--matrix", matrix,
+void add_tables(CLI::App& app, ReportOptions& report) {
+  app.add_flag("--statistics", report.statistics,
+               "Also prints what happened in the runs, and how fast the cluster recovered. A hunt "
+               "without a scenario always does");
+  app.add_flag("--matrix", report.matrix,
                "Also prints how often each fault was injected, and in how many of its runs the "
                "cluster masked all faults, repaired, refused or stopped");
 }
@@ -101,7 +104,7 @@ void add_hunt(CLI::App& app, Work& work) {
   add_jobs(hunt, command->report.jobs, "Number of processes (default: one for each usable core)")
       .default_str("");
   hunt.add_flag("--json", command->report.json, "Prints the last line as JSON");
-  add_matrix(hunt, command->report.matrix);
+  add_tables(hunt, command->report);
   hunt.add_flag("--stop-at-first", command->stop_at_first,
                 "Stops at the first failed or undecided seed, or once too many are poorly served");
   hunt.add_option("--write-failures", command->report.write_failures,
@@ -124,7 +127,8 @@ void add_hunt(CLI::App& app, Work& work) {
   group(hunt, "Search",
         {"--seeds", "--max-time", "--minutes", "--strict", "--jobs", "--stop-at-first",
          "--known-failures"});
-  group(hunt, "Output", {"--json", "--matrix", "--write-failures", "--shrink", "--junit"});
+  group(hunt, "Output",
+        {"--json", "--statistics", "--matrix", "--write-failures", "--shrink", "--junit"});
   group(hunt, "Sharding", {"--shard", "--out"});
   hunt.callback([command, &work] { work = [command] { return hunt_command(*command); }; });
 }
@@ -316,13 +320,13 @@ void add_merge(CLI::App& app, Work& work) {
   merge.add_option("FILE", command->files, "Result files of hunt --shard, or folders with them")
       ->required();
   merge.add_flag("--json", command->report.json, "Prints the last line as JSON");
-  add_matrix(merge, command->report.matrix);
+  add_tables(merge, command->report);
   merge.add_option("--write-failures", command->report.write_failures,
                    "Folder to which the scenario of each failed seed is written");
   merge.add_flag("--shrink", command->report.shrink,
                  "Also writes a smaller scenario that fails in the same way, for each failed seed");
   add_jobs(merge, command->report.jobs, "Number of processes that --shrink runs at the same time");
-  group(merge, "Output", {"--json", "--matrix", "--write-failures", "--shrink"});
+  group(merge, "Output", {"--json", "--statistics", "--matrix", "--write-failures", "--shrink"});
   merge.callback([command, &work] { work = [command] { return merge_command(*command); }; });
 }
 

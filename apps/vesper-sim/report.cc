@@ -216,6 +216,14 @@ void HuntReport::shrink_failed() const {
   }
 }
 
+std::string HuntReport::tables() const {
+  std::string matrix = options_.matrix ? matrix_.report() : "";
+  // Only random scenarios are meant to reach everything.
+  if (!plan_.is_random() && !options_.statistics) return matrix;
+  using enum sim::Coverage::Unreached;
+  return coverage_.report(plan_.is_random() ? kListed : kCounted) + matrix + recoveries_.report();
+}
+
 // If the bug were still there at this rate, so many seeds would all pass in only 1 % of the hunts.
 std::string HuntReport::rate_report() const {
   std::string text;
@@ -322,13 +330,8 @@ int HuntReport::finish(double wall) {
   progress_.clear();
   judge_poor_service();
   if (options_.shrink) shrink_failed();
-  // Only random scenarios are meant to reach everything.
-  using Unreached = sim::Coverage::Unreached;
-  const Unreached unreached = plan_.scenarios().empty() ? Unreached::kListed : Unreached::kCounted;
-  if (!options_.json) fmt::print("{}", coverage_.report(unreached));
-  if (!options_.json && options_.matrix) fmt::print("{}", matrix_.report());
   if (!options_.json)
-    fmt::print("{}{}{}{}{}", recoveries_.report(), stuck_report(), remark_report(), poor_report(),
+    fmt::print("{}{}{}{}{}", tables(), stuck_report(), remark_report(), poor_report(),
                rate_report());
   const std::uint64_t passed = runs_ - failures_ - undecided_;
   if (options_.junit != nullptr && passed > 0)

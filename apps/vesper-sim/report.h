@@ -74,6 +74,7 @@ class HuntReport {
   std::string poor_base(std::size_t run) const;
   std::string poor_report() const;
   std::string last_line(double wall) const;
+  std::string tables() const;
   std::string rate_report() const;
   std::string remark_report() const;
   std::string stuck_report() const;

@@ -176,9 +176,13 @@ class Commands(unittest.TestCase):
         self.assertIn("lost: the link is cut", trace)
         self.assertNotIn("lost on the way", trace)
 
+    def test_a_hunt_of_a_file_prints_no_statistics_by_default(self):
+        self.assertRegex(self.output_of("hunt", "good.toml", "--seeds", "1..1", status=0), r"\Aseeds=1 .*\n\Z")
+        self.assertIn("what happened", self.output_of("hunt", "--seeds", "1..1", status=0))
+
     def test_a_hunt_of_a_file_only_counts_what_never_happened(self):
         counted = r"\nnever happened: \d+ others, which --json lists\n"
-        self.assertRegex(self.output_of("hunt", "good.toml", "--seeds", "1..1", status=0), counted)
+        self.assertRegex(self.output_of("hunt", "good.toml", "--seeds", "1..1", "--statistics", status=0), counted)
         self.assertNotRegex(self.output_of("hunt", "--seeds", "1..1", status=0), counted)
 
     def test_the_summary_counts_calls(self):
