@@ -13,6 +13,7 @@
 #include "apps/vesper-sim/failure_file.h"
 #include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/interrupt.h"
+#include "apps/vesper-sim/json_line.h"
 #include "apps/vesper-sim/picture.h"
 #include "apps/vesper-sim/result.h"
 #include "apps/vesper-sim/scenario_files.h"
@@ -310,7 +311,7 @@ std::string HuntReport::last_line(double wall) const {
     json.add("operations_mean", with_decimals(operations, 1));
     json.add("wall", with_decimals(wall, 1)).add("hash", hash_digits(hash_));
     add_details(json);
-    return json.finish();
+    return finish_json_line(json);
   }
   std::string incomplete = undecided_ == 0 ? "" : fmt::format(" undecided={}", undecided_);
   if (!interruption_.empty()) incomplete += " interrupted=true";

@@ -16,6 +16,7 @@
 #include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/jobs.h"
+#include "apps/vesper-sim/json_line.h"
 #include "apps/vesper-sim/junit.h"
 #include "apps/vesper-sim/picture.h"
 #include "apps/vesper-sim/progress.h"
@@ -103,7 +104,7 @@ void print_json(const std::string& scenario, const sim::RunResult& result, doubl
   json.add("faults", result.counts.faults).add("operations", result.counts.operations);
   json.add("simulated", at).add("wall", with_decimals(wall, 3));
   add_remarks(result, json.add("hash", hash_digits(result.hash)));
-  fmt::print("{}\n", json.finish());
+  fmt::print("{}\n", finish_json_line(json));
 }
 
 void print_result(const Form& form, const sim::RunResult& result, double wall) {
@@ -272,7 +273,7 @@ void print_total(const RunTotal& total, bool json) {
     line.add("passed", total.passed).add("failed", total.failed);
     if (!total.undecided.empty()) line.add("undecided", total.undecided);
     if (total.unfinished > 0) line.add("interrupted", true).add("unfinished", total.unfinished);
-    fmt::print("{}\n", line.finish());
+    fmt::print("{}\n", finish_json_line(line));
     return;
   }
   fmt::print("scenarios: {} passed, {} failed{}{}", total.passed, total.failed.size(),

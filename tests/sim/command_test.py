@@ -185,6 +185,13 @@ class Commands(unittest.TestCase):
         self.assertRegex(self.output_of("hunt", "good.toml", "--seeds", "1..1", "--statistics", status=0), counted)
         self.assertNotRegex(self.output_of("hunt", "--seeds", "1..1", status=0), counted)
 
+    def test_json_parses_although_a_name_is_not_utf8(self):
+        name = os.fsdecode("größe".encode("latin-1") + "é.toml".encode())
+        (self.folder / name).write_text(FILES["broken.toml"])
+        for words in ([name, "--html", "a.html"], [name, "good.toml"]):
+            done = subprocess.run([program, "run", *words, "--json"], cwd=self.folder, capture_output=True)
+            self.assertIn("größeé", str(json.loads(done.stdout.splitlines()[-1])))
+
     def test_the_summary_counts_calls(self):
         good, total = re.search(r"(\d+) of (\d+) operations succeeded", self.output_of("run", "calls.toml", status=0)).groups()
         self.assertGreater(int(good) * 2, int(total))
