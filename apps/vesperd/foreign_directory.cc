@@ -1,4 +1,5 @@
 #include "apps/vesperd/foreign_directory.h"
+#include "apps/shell_word.h"
 
 #include <fmt/format.h>
 
@@ -84,7 +85,7 @@ std::string describe_data(const fs::path& path, int level, NodeId node) {
     return fmt::format(
         "a backup or snapshot. Run vesperctl restore {} NEWDIR --nodes N, and start with "
         "--data-dir NEWDIR/{}. Or move the file away",
-        path.string(), name_of(node));
+        app::shell_word(path.string()), name_of(node));
   }
   return {};
 }

@@ -73,6 +73,16 @@ def a_name_that_looks_like_another_members_id_is_refused(programs):
         expect(programs, f"vesperctl member remove {cluster.addresses[0]} n7", 2, "Write 7 or 0")
 
 
+def a_path_in_a_printed_command_is_quoted(programs):
+    with Cluster(programs, 1) as cluster:
+        expect(programs, "vesperctl certs client 'my certs' root", 1, "certs authority 'my certs'", cluster.dir)
+        cluster.start_all()
+        os.mkdir(f"{cluster.dir}/my data")
+        expect(programs, f"vesperctl backup {cluster.addresses[0]} 'my data/saved'", 0, "", cluster.dir)
+        cluster.terminate(0)
+        expect(programs, "vesperd 0 ip_list.txt --data-dir 'my data'", 1, "my data/saved' NEWDIR", cluster.dir)
+
+
 def typed_text_is_escaped(programs):
     for line in ("vesperctl ", "vesperctl http", "vesperctl put k v ", "vesperctl get k --timeout=", "vesperd --a",
                  "vesperd --name a --b", "vesperd --name a ", "vesper-sim ", "vesper-sim run --seed "):
@@ -175,7 +185,7 @@ def the_environment_overrides_no_address_and_makes_no_mistake_a_put(programs):
 if __name__ == "__main__":
     main([a_mistyped_word_is_named_with_the_nearest_one, a_misplaced_option_is_not_called_unknown,
           a_program_without_a_command_lists_its_commands, commands_take_what_the_programs_print,
-          a_name_that_looks_like_another_members_id_is_refused,
+          a_name_that_looks_like_another_members_id_is_refused, a_path_in_a_printed_command_is_quoted,
           typed_text_is_escaped, help_is_grouped_and_fits_100_columns,
           manual_pages_and_completions_have_all_of_the_help, every_command_takes_its_address_from_the_environment,
           endpoints_are_read_as_people_write_them, an_endpoint_without_a_scheme_uses_the_given_certificates,

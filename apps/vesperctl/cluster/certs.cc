@@ -11,6 +11,7 @@
 #include <cstring>
 #include <filesystem>
 
+#include "apps/shell_word.h"
 #include "apps/vesperctl/backup/part_file.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
@@ -161,7 +162,7 @@ Status read_authority(const std::string& directory, Pair& authority) {
   if (!read.ok()) {
     return Error{ErrorCode::kIo,
                  fmt::format("{}. For a new authority: vesperctl certs authority {}",
-                             read.error().message, directory)};
+                             read.error().message, app::shell_word(directory))};
   }
   if (::X509_cmp_current_time(::X509_get0_notAfter(authority.certificate.get())) > 0) return {};
   return Error{ErrorCode::kInvalid,
