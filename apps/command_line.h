@@ -86,16 +86,25 @@ inline HelpItem help_item(const CLI::App& command, const CLI::Option& option) {
   return item;
 }
 
-inline Help help_of(const CLI::App& command) {
+// A list of commands shows the first sentence of each description, which must fit into one line.
+inline Help help_of(const CLI::App& command, const Examples& examples = {}) {
   Help help{.description = command.get_description(),
             .usage = full_name(command) + " [OPTIONS]",
             .footer = command.get_footer()};
+  if (const auto found = examples.find(full_name(command)); found != examples.end())
+    help.example = found->second;
   for (const CLI::Option* const option : command.get_options()) {
     help.items.push_back(help_item(command, *option));
-    if (option->get_positional()) help.usage += ' ' + CLI::Formatter().make_option_usage(option);
+    if (option->get_positional()) {
+      help.usage += ' ' + CLI::Formatter().make_option_usage(option);
+    } else if (option->get_required()) {
+      help.usage += ' ' + option->get_name() + ' ' + option->get_type_name();
+    }
   }
-  for (const CLI::App* const each : command.get_subcommands({}))
-    help.items.push_back({each->get_group(), each->get_name(), each->get_description()});
+  for (const CLI::App* const each : command.get_subcommands({})) {
+    const std::string text = each->get_description();
+    help.items.push_back({each->get_group(), each->get_name(), text.substr(0, text.find(". "))});
+  }
   if (command.get_require_subcommand_min() > 0) help.usage += " COMMAND";
   return help;
 }
@@ -138,19 +147,20 @@ inline void turn_help_into_option(const CLI::App& app, std::vector<std::string>&
 // Prints the help, the version or the error that ended the parsing. Returns the exit status, 0 or
 // 2. If a word is mistyped, a message about that word is printed instead of CLI11's error, because
 // CLI11 usually reports only a consequence of the typo.
-inline int report_parsing(CLI::App& app, const CLI::ParseError& error,
+inline int report_parsing(CLI::App& app, const CLI::ParseError& error, const Examples& examples,
                           const MisplacedOptions& misplaced = {}) {
   const CLI::App& command = chosen_command(app);
   const std::string mistyped = find_mistyped(app, misplaced);
   if (error.get_exit_code() == 0) {
     const bool is_help = error.get_name() == "CallForHelp";
-    std::cout << (is_help ? lay_out(help_of(command)) : error.what() + std::string("\n"));
+    std::cout << (is_help ? lay_out(help_of(command, examples)) : error.what() + std::string("\n"));
     if (!mistyped.empty()) std::cerr << app.get_name() << ": " << mistyped << '\n';
     return 0;
   }
   if (mistyped.empty() && error.get_name() == "RequiredError" &&
       command.get_require_subcommand_min() > 0) {
-    std::cerr << lay_out(help_of(command)) << '\n' << full_name(command) << ": name a command\n";
+    std::cerr << lay_out(help_of(command, examples)) << '\n'
+              << full_name(command) << ": name a command\n";
     return 2;
   }
   std::cerr << app.get_name() << ": " << (mistyped.empty() ? escape_typed(error.what()) : mistyped)

@@ -56,13 +56,19 @@ std::string item_lines(const HelpItem& item) {
 
 }  // namespace
 
+std::string usage_and_example(const Help& help) {
+  std::string text = "Usage: " + help.usage + "\n\nExample:\n";
+  for (const std::string& line : help.example) text += "  " + line + '\n';
+  return text + '\n';
+}
+
 std::string lay_out(const Help& help) {
   std::vector<std::string> groups{"Options"};
   for (const HelpItem& item : help.items) {
     if (std::find(groups.begin(), groups.end(), item.group) == groups.end())
       groups.insert(groups.end() - 1, item.group);
   }
-  std::string text = wrapped(help.description, 0) + "\nUsage: " + help.usage + '\n';
+  std::string text = usage_and_example(help) + wrapped(help.description, 0);
   for (const std::string& group : groups) {
     text += '\n' + group + ":\n";
     for (const HelpItem& item : help.items) {

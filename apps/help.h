@@ -2,6 +2,7 @@
 // apps/packaging/from_help.py parses this layout.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -16,12 +17,20 @@ struct HelpItem {
   std::vector<std::string> notes;  // such as "default: 5"
 };
 
+// The example of each page, by the command's full name, such as "vesperctl member add". An example
+// is a list of lines for a shell. tests/cluster/help_test.py runs them.
+using Examples = std::map<std::string, std::vector<std::string>>;
+
 struct Help {
   std::string description;
   std::string usage;
+  std::vector<std::string> example;
   std::vector<HelpItem> items;
   std::string footer;
 };
+
+// The beginning of every page.
+std::string usage_and_example(const Help& help);
 
 // Groups appear in the order of their first items, except that "Options" is the last.
 std::string lay_out(const Help& help);

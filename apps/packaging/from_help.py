@@ -12,7 +12,7 @@ SUMMARIES = {"vesperd": "one node of a replicated key-value store", "vesperctl":
              "vesper-sim": "run vesper clusters in a deterministic simulator"}
 FILES = {"apps/manual/README.md": "The index of the manual.", "scenarios": "The scenarios and incidents.",
          "tests/property/examples": "Examples of property tests."}
-SECTION = re.compile(r"^([A-Z][\w ,-]*):\n((?:  .*\n)+)", re.MULTILINE)
+SECTION = re.compile(r"^(?!Example:)([A-Z][\w ,-]*):\n((?:  .*\n)+)", re.MULTILINE)
 # The text begins in the same line after two spaces, or in the next one, and continues in indented lines.
 ITEM = re.compile(r"^  (\S+(?: \S+)*)(.*(?:\n {4,}.*)*)", re.MULTILINE)
 

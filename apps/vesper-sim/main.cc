@@ -8,6 +8,7 @@
 #include "apps/command_line.h"
 #include "apps/version.h"
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/examples.h"
 #include "apps/vesper-sim/explore.h"
 #include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/interrupt.h"
@@ -251,9 +252,10 @@ void add_serve_outputs(CLI::App& serve, ServeCommand& command) {
 // `words`: those after "--".
 void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words) {
   auto command = std::make_shared<ServeCommand>(ServeCommand{.words = words});
-  CLI::App& serve = *app.add_subcommand("serve",
-                                        "Tests any program against a simulated cluster with "
-                                        "faults, on loopback ports: serve [OPTIONS] -- COMMAND...");
+  CLI::App& serve =
+      *app.add_subcommand("serve",
+                          "Tests any program against a simulated cluster with faults. The cluster "
+                          "listens on loopback ports. Write the program's command last, after --");
   serve.add_option("SCENARIO", command->scenario,
                    "Scenario file with the cluster, faults and expectations. If it has no fault, "
                    "--seed and --seeds draw some");
@@ -315,8 +317,7 @@ void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words)
 void add_merge(CLI::App& app, Work& work) {
   auto command = std::make_shared<MergeCommand>();
   CLI::App& merge = *app.add_subcommand(
-      "merge",
-      "Combines the result files of all shards, and prints what a single hunt would print");
+      "merge", "Combines the result files of all shards. Prints what a single hunt would print");
   merge.add_option("FILE", command->files, "Result files of hunt --shard, or folders with them")
       ->required();
   merge.add_flag("--json", command->report.json, "Prints the last line as JSON");
@@ -334,7 +335,7 @@ void add_shrink(CLI::App& app, Work& work) {
   auto command = std::make_shared<ShrinkCommand>();
   CLI::App& shrink = *app.add_subcommand(
       "shrink",
-      "Makes a failing scenario small, and writes it to a file that fails for the same reason");
+      "Makes a failing scenario small. Writes it to a file that fails for the same reason");
   shrink.add_option("SCENARIO", command->scenario,
                     "Scenario file, or a name that the command list shows. Without it: the random "
                     "scenario that hunt draws for --seed");
@@ -364,8 +365,8 @@ void add_shrink(CLI::App& app, Work& work) {
 void add_verify(CLI::App& app, Work& work) {
   auto command = std::make_shared<VerifyCommand>();
   CLI::App& verify = *app.add_subcommand("verify",
-                                         "Runs each scenario twice, in two processes or two "
-                                         "builds, and prints the first event that differs");
+                                         "Runs each scenario twice, and prints the first event "
+                                         "that differs. The runs use two processes, or two builds");
   verify.add_option("SCENARIO", command->scenarios,
                     "Scenario files, or names that the command list shows. Without one: the "
                     "random scenarios that hunt draws for --seeds");
@@ -395,9 +396,10 @@ void add_trail(CLI::App& app, Work& work) {
 
 void add_bench(CLI::App& app, Work& work) {
   auto command = std::make_shared<BenchCommand>();
-  CLI::App& bench = *app.add_subcommand("bench",
-                                        "Measures simulated seconds and events per CPU second, "
-                                        "memory, and the speed with a log of a million entries");
+  CLI::App& bench =
+      *app.add_subcommand("bench",
+                          "Measures the simulator. Prints simulated seconds and events per CPU "
+                          "second, memory, and the speed with a log of a million entries");
   bench.add_flag("--quick", command->quick, "Does a tenth of the work");
   bench.add_option("--only", command->only, "Runs only these benchmarks, separated by commas")
       ->delimiter(',')
@@ -407,8 +409,9 @@ void add_bench(CLI::App& app, Work& work) {
 
 void add_replay(CLI::App& app, Work& work) {
   auto command = std::make_shared<ReplayCommand>();
-  CLI::App& replay = *app.add_subcommand(
-      "replay", "Replays what vesperd --record or serve --record wrote, and compares the result");
+  CLI::App& replay = *app.add_subcommand("replay",
+                                         "Replays a recording, and compares the result. vesperd "
+                                         "--record and serve --record write recordings");
   replay.add_option("FILE", command->recording, "The recording")->required();
   replay.add_flag("--trace", command->trace, "Prints each input and output, one per line");
   replay.add_option("--html", command->picture_file,
@@ -455,10 +458,7 @@ int run_main(int argc, char** argv) {
   if (argc > 2 && argv[1] == kStandInWord)
     return stand_in_command(argv[2], {argv + 3, argv + argc});
   CLI::App app(
-      "Runs clusters in a deterministic simulation, and checks invariants after every event.\n"
-      "Exit status: 0 passed, 1 a violation, 2 bad input, 3 undecided: no violation, but a run has "
-      "no verdict, for example for lack of memory. After Ctrl-C or SIGTERM, a command reports what "
-      "it has. If that is no violation, it ends by the signal (130 or 143 in a shell).",
+      "Runs clusters in a deterministic simulation, and checks invariants after every event.",
       "vesper-sim");
   app.set_version_flag("--version", version_text("vesper-sim"));
   app.require_subcommand(1);
@@ -477,10 +477,12 @@ int run_main(int argc, char** argv) {
   group(app, "Self-test commands", {"verify", "trail", "bench"});
   group(app, "Recording commands", {"replay", "check"});
   app.footer(  // set last, or each command would inherit it
+      "Exit status: 0 passed, 1 a violation, 2 bad input, 3 undecided: no violation, but a run has "
+      "no verdict, for example for lack of memory. After Ctrl-C or SIGTERM, a command reports what "
+      "it has. If that is no violation, it ends by the signal (130 or 143 in a shell).\n\n" +
       std::string(kUnitsUsage) +
       "\n\n"
-      "Begin with the command list. The man page has examples, and the manual is in share/vesper "
-      "under the installation's prefix, such as /usr.");
+      "The manual is in share/vesper under the installation's prefix, such as /usr.");
   try {
     refuse_ambiguous_values(app, {argv, argv + argc});
     std::vector<std::string> words(argv + std::min(argc, 1), dashes);
@@ -488,7 +490,7 @@ int run_main(int argc, char** argv) {
     app.parse(std::vector(words.rbegin(), words.rend()));
     if (end - dashes == 1) throw CLI::ValidationError("a command must follow --");
   } catch (const CLI::ParseError& error) {
-    return report_parsing(app, error);
+    return report_parsing(app, error, kHelpExamples);
   }
   return end_if_interrupted(work());
 }

@@ -15,6 +15,7 @@
 #include "apps/typed_address.h"
 #include "apps/version.h"
 #include "apps/vesperctl/arguments/arguments.h"
+#include "apps/vesperctl/arguments/examples.h"
 #include "apps/vesperctl/client/credentials.h"
 #include "apps/vesperctl/client/endpoints.h"
 #include "apps/vesperctl/commands.h"
@@ -73,10 +74,7 @@ void add_commands(CLI::App& app, Work& work) {
   app.description(
       "Reads and writes keys of a vesper cluster, and operates it.\n\n"
       "vesperctl ADDRESS KEY          gets a key\n"
-      "vesperctl ADDRESS KEY VALUE    puts a key\n\n"
-      "Exit status: 0 success, 1 failed or the key does not exist, 2 wrong usage,\n"
-      "3 no node could be reached, or none answered,\n"
-      "4 the result of undo or history is incomplete");
+      "vesperctl ADDRESS KEY VALUE    puts a key");
   app.set_version_flag("--version", vesper::app::version_text("vesperctl"));
   app.require_subcommand(1);
   for (const auto add : {add_keys,   add_watch,       add_lease,         add_status,  add_doctor,
@@ -108,7 +106,10 @@ std::string common_help() {
 
 int print_request_help(const std::string& command) {
   vesper::app::Help help{
-      .description = kRequestRules, .usage = kRequestUsage, .footer = common_help()};
+      .description = kRequestRules,
+      .usage = kRequestUsage,
+      .example = kHelpExamples.at(command == "get" ? "vesperctl get" : "vesperctl put"),
+      .footer = common_help()};
   help.items.push_back(
       {"Options",
        "--timeout",
@@ -202,10 +203,14 @@ bool omits_address(CLI::App& command, const std::vector<std::string>& words) {
 }
 
 int report(CLI::App& app, const CLI::ParseError& error) {
-  app.footer(common_help());
+  app.footer(
+      "Exit status: 0 success, 1 failed or the key does not exist, 2 wrong usage,\n"
+      "3 no node could be reached, or none answered,\n"
+      "4 the result of undo or history is incomplete\n\n" +
+      common_help());
   if (CLI::Option* const address = address_argument(vesper::app::chosen_command(app)))
     address->required(false)->default_str("from VESPER_ENDPOINTS, or else ETCDCTL_ENDPOINTS");
-  return vesper::app::report_parsing(app, error, misplaced_options());
+  return vesper::app::report_parsing(app, error, kHelpExamples, misplaced_options());
 }
 
 // Runs a parsed command, unless one of its ids is ambiguous.

@@ -17,6 +17,7 @@
 #include "apps/vesperd/etcd/auth_token.h"
 #include "apps/vesperd/etcd/invocation.h"
 #include "apps/vesperd/etcd/security.h"
+#include "apps/vesperd/examples.h"
 #include "apps/vesperd/foreign_directory.h"
 #include "apps/vesperd/io_threads.h"
 #include "apps/vesperd/memory_limit.h"
@@ -603,7 +604,8 @@ ParsedVesperdOptions parse_as_etcd(CLI::App& app, const etcd_start::Invocation& 
     return outcome_of(complete_as_etcd(app, input.value(), raw, options), options);
   const std::string version =
       etcd_start::version_line() + '\n' + app::version_text("vesperd") + '\n';
-  std::fputs((input.value().action == kHelp ? etcd_start::help_text() : version).c_str(), stdout);
+  const std::string help = app::usage_and_example(kHelpAsEtcd) + etcd_start::help_text();
+  std::fputs((input.value().action == kHelp ? help : version).c_str(), stdout);
   return {};
 }
 
@@ -611,12 +613,9 @@ ParsedVesperdOptions parse_as_etcd(CLI::App& app, const etcd_start::Invocation& 
 
 ParsedVesperdOptions parse_vesperd_options(int argc, const char* const* argv) {
   CLI::App app{
-      "vesperd: one node of a replicated key-value store.\n"
+      "Runs one node of a replicated key-value store.\n"
       "Without an id, it takes the flags, variables and file of etcd instead: see "
-      "apps/manual/etcd/flags.md.\n\n"
-      "Exit status: 0 after SIGTERM or SIGINT, 1 if the node must not run (corruption, a failed "
-      "fsync, a data directory or port that it cannot use), 2 for wrong options or a wrong ip "
-      "list, 3 if it was removed from the cluster, 4 if its event loop was stuck.",
+      "apps/manual/etcd/flags.md.",
       "vesperd"};
   RawOptions raw{.directories = app::enter_working_directory()};
   VesperdOptions options;
@@ -629,15 +628,23 @@ ParsedVesperdOptions parse_vesperd_options(int argc, const char* const* argv) {
   add_logging_options(app, options);
   add_other_options(app, raw, options);
   group_options(app);
-  app.footer(app::kUnitsUsage);
+  app.footer(
+      "Exit status: 0 after SIGTERM or SIGINT, 1 if the node must not run (corruption, a failed "
+      "fsync, a data directory or port that it cannot use), 2 for wrong options or a wrong ip "
+      "list, 3 if it was removed from the cluster, 4 if its event loop was stuck.\n\n" +
+      std::string(app::kUnitsUsage));
   try {
     const etcd_start::Invocation invocation = invocation_of(app, argc, argv);
     if (etcd_start::is_meant_for_etcd(invocation))
       return parse_as_etcd(app, invocation, raw, options);
-    app::refuse_ambiguous_values(app, {argv, argv + argc});
-    app.parse(argc, argv);
+    std::vector<std::string> words = invocation.words;
+    if (words.empty())
+      std::fputs(app::usage_and_example(app::help_of(app, kHelpExamples)).c_str(), stderr);
+    app::turn_help_into_option(app, words);
+    app::refuse_ambiguous_values(app, words);
+    app.parse(std::vector(words.rbegin(), words.rend()));
   } catch (const CLI::ParseError& error) {
-    return {std::nullopt, app::report_parsing(app, error, flags_of_etcd())};
+    return {std::nullopt, app::report_parsing(app, error, kHelpExamples, flags_of_etcd())};
   }
   return outcome_of(complete(app, raw, options), options);
 }

@@ -49,6 +49,7 @@ def a_misplaced_option_is_not_called_unknown(programs):
 
 def a_program_without_a_command_lists_its_commands(programs):
     for line, status, text in (("vesperctl", 2, "doctor"), ("vesperctl member", 2, "promote"),
+                               ("vesperd", 2, "vesperd 0 ip_list.txt"), ("vesperd help", 0, "--data-dir"),
                                ("vesperctl help", 0, "doctor"), ("vesperctl help member add", 0, "NEW_ADDRESS"),
                                ("vesperctl help put 127.0.0.1:1 key", 0, "Usage:"),
                                ("vesperctl del k --prefix=", 2, "needs true or false")):

@@ -39,7 +39,7 @@ def every_command_and_flag_exists(programs):
 
 def every_flag_of_etcd_is_still_taken(programs):
     text = must([programs.vesperd, "--name=any", "--help"])
-    taken = " ".join(group for group in text.split("\n\n")[1:] if not group.startswith("Refused")).split()
+    taken = " ".join(group for group in text.split("\n\n")[3:] if not group.startswith("Refused")).split()
     for _, flags in released("etcd"):
         check_equal(flags - set(taken), set(), "flags that are unknown or refused")
 

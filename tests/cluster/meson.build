@@ -13,7 +13,7 @@ foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessio
                 'members_refused', 'record', 'recover', 'large_values', 'documents', 'etcd', 'grpc', 'streams',
                 'maintenance', 'tls', 'protocol', 'users', 'monitoring', 'doctor', 'page', 'top', 'release_data',
                 'etcd_start', 'hosts', 'input_files', 'interfaces', 'memory', 'admission', 'lost_quorum', 'placement',
-                'watchdog', 'command_line', 'names', 'clones', 'lost_files', 'sick_member', 'reference',
+                'watchdog', 'command_line', 'names', 'clones', 'lost_files', 'sick_member', 'reference', 'help',
                 'volume', 'scheduled_backup', 'etcd_parity', 'io_threads', 'auto_replace', 'empty_directory',
                 'doctor_directory', 'doctor_machine', 'doctor_maintenance', 'doctor_quorum', 'doctor_volume', 'both_apis']
   suites = ['cluster'] + (name in over_each_api ? ['api'] : []) + (name in with_threads ? ['threads'] : [])

@@ -63,7 +63,7 @@ def options_are_current(programs):
     environment = {name: value for name, value in os.environ.items() if not name.startswith("ETCD_")}
     text = must([programs.vesperd, "--help"], env=environment)
     generated = ""
-    for title, items in re.findall(r"^(\w.*):\n((?:  .*\n)+)", text, re.MULTILINE):
+    for title, items in re.findall(r"^(?!Example:)(\w.*):\n((?:  .*\n)+)", text, re.MULTILINE):
         options = [re.split(r"\s{2,}", item, maxsplit=1) for item in re.split(r"(?m)^  (?=\S)", items)[1:]]
         generated += f"\n## {'Other options' if title == 'Options' else title}\n"
         # CLI11 supplies the texts of these two options, so they may differ between systems.

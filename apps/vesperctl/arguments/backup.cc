@@ -45,6 +45,7 @@ void add_new_cluster(CLI::App& command, const char* directory, NewCluster& clust
       .add_option(directory, cluster.directory,
                   "Folder to create, with the data directories n0, n1 and so on: one for the "
                   "--data-dir of each node")
+      ->type_name("DIR")
       ->required();
   command
       .add_option("--nodes", cluster.nodes,
@@ -137,10 +138,10 @@ void add_backup(CLI::App& app, Work& work) {
 
 void add_import(CLI::App& app, Work& work) {
   const auto options = std::make_shared<ImportOptions>();
-  CLI::App& command = add_command(app, work, "import",
-                                  "Copy the keys and leases of a running etcd, follow its "
-                                  "changes, and say when to switch",
-                                  run_import, options);
+  CLI::App& command = add_command(
+      app, work, "import",
+      "Copy the keys and leases of a running etcd. Follows its changes, and says when to switch",
+      run_import, options);
   const auto add_members = [&](const char* name, std::vector<std::string>& to, const char* help) {
     const auto set = [&to](const std::string& list) {
       std::istringstream in(list + ',');
@@ -233,8 +234,9 @@ void add_recover(CLI::App& app, Work& work) {
   const auto options = std::make_shared<RecoverOptions>();
   CLI::App& recover = add_command(
       app, work, "recover-with-data-loss",
-      "Make a new cluster from the remaining nodes of a cluster that has lost its quorum "
-      "forever. Writes that only the lost nodes had are gone, even if they were acknowledged. "
+      "Make a new cluster from the nodes that remain of a lost quorum. Use it only if the quorum "
+      "is lost forever. Writes that only the lost nodes had are gone, even if they were "
+      "acknowledged. "
       "Stop all old nodes first, and never start one again, not even a lost node that is found "
       "later: with a quorum, the old cluster would serve beside the new one. Start each new node "
       "with one of the new directories as its --data-dir: "

@@ -188,6 +188,7 @@ void add_cluster(CLI::App& app, Work& work) {
   cluster
       .add_option("--dir", options->directory,
                   "Folder for the data directories, the logs and the ip list")
+      ->type_name("DIR")
       ->required();
   const auto set_port = [options](std::int64_t port) {
     options->base_port = static_cast<std::uint16_t>(port);
