@@ -1,4 +1,4 @@
-// What all three programs add to CLI11: the layout of --help, messages that name a mistyped word,
+// What all three programs add to CLI11: the layout of --help, error messages in plain sentences,
 // and stricter values. By itself, CLI11 would read 0100 as 64, an empty number as 0, and `--flag=`
 // as true. A shell produces `--flag=` from `--flag=$X` if X is unset.
 #pragma once
@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "apps/help.h"
+#include "apps/plain_error.h"
 #include "apps/spelling.h"
 #include "core/base/text.h"
 
@@ -144,6 +145,14 @@ inline void turn_help_into_option(const CLI::App& app, std::vector<std::string>&
   words.emplace_back("--help");
 }
 
+inline std::string explain(CLI::App& app, const CLI::ParseError& error) {
+  std::vector<std::string> extra = app.remaining(true);
+  std::erase(extra, "--");
+  if (dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr && !extra.empty())
+    return "'" + extra.front() + "' is an unexpected argument; remove it";
+  return plain_error(error.what(), help_of(chosen_command(app)));
+}
+
 // Prints the help, the version or the error that ended the parsing. Returns the exit status, 0 or
 // 2. If a word is mistyped, a message about that word is printed instead of CLI11's error, because
 // CLI11 usually reports only a consequence of the typo.
@@ -163,8 +172,10 @@ inline int report_parsing(CLI::App& app, const CLI::ParseError& error, const Exa
               << full_name(command) << ": name a command\n";
     return 2;
   }
-  std::cerr << app.get_name() << ": " << (mistyped.empty() ? escape_typed(error.what()) : mistyped)
-            << "\nSee " << full_name(app.remaining_size() > 0 ? app : command) << " --help.\n";
+  const CLI::App& meant = app.remaining_size() > 0 ? app : command;
+  std::cerr << app.get_name() << ": "
+            << (mistyped.empty() ? escape_typed(explain(app, error)) : mistyped)
+            << "\nUsage: " << help_of(meant).usage << "\nSee " << full_name(meant) << " --help.\n";
   return 2;
 }
 

@@ -23,27 +23,12 @@ std::string wrapped(std::string text, std::size_t indent) {
   }
 }
 
-// Turns "INT in [1 - 64]" into "1 to 64", and "{a,b}" into "a, b".
-std::string allowed_values(const std::string& check) {
-  if (check == "POSITIVE") return "at least 1";
-  std::string values;
-  const std::size_t bracket = check.find_first_of("[{");
-  if (bracket == std::string::npos) return check;
-  for (const char letter : check.substr(bracket + 1, check.find_first_of("]}") - bracket - 1)) {
-    values += letter;
-    if (letter == ',') values += ' ';
-  }
-  const std::size_t dash = values.find(" - ");
-  return dash == std::string::npos ? values : values.replace(dash, 3, " to ");
-}
-
 std::string item_lines(const HelpItem& item) {
-  const std::size_t colon = item.type.find(':');
-  const std::string type = item.type.substr(0, colon);
+  const std::string type = item.type_name();
   std::string head = "  " + item.name;
   if (item.name.starts_with('-') && !type.empty())
     head += type.ends_with("INT") ? " N" : ' ' + type;
-  std::string notes = colon == std::string::npos ? "" : allowed_values(item.type.substr(colon + 1));
+  std::string notes = item.allowed_values();
   for (const std::string& note : item.notes) notes += (notes.empty() ? "" : "; ") + note;
   head += head.size() + 2 > kTextColumn ? '\n' + std::string(kTextColumn, ' ')
                                         : std::string(kTextColumn - head.size(), ' ');
@@ -55,6 +40,21 @@ std::string item_lines(const HelpItem& item) {
 }
 
 }  // namespace
+
+std::string HelpItem::allowed_values() const {
+  const std::size_t colon = type.find(':');
+  std::string check = colon == std::string::npos ? "" : type.substr(colon + 1);
+  if (check == "POSITIVE") return "at least 1";
+  std::string values;
+  const std::size_t bracket = check.find_first_of("[{");
+  if (bracket == std::string::npos) return check;
+  for (const char letter : check.substr(bracket + 1, check.find_first_of("]}") - bracket - 1)) {
+    values += letter;
+    if (letter == ',') values += ' ';
+  }
+  const std::size_t dash = values.find(" - ");
+  return dash == std::string::npos ? values : values.replace(dash, 3, " to ");
+}
 
 std::string usage_and_example(const Help& help) {
   std::string text = "Usage: " + help.usage + "\n\nExample:\n";

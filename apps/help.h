@@ -15,6 +15,10 @@ struct HelpItem {
   std::string text;
   std::string type;                // as CLI11 describes it, such as "UINT:INT in [1 - 64]"
   std::vector<std::string> notes;  // such as "default: 5"
+
+  std::string type_name() const { return type.substr(0, type.find(':')); }
+  // Such as "1 to 64", "at least 1" or "a, b". Empty if the type has no check.
+  std::string allowed_values() const;
 };
 
 // The example of each page, by the command's full name, such as "vesperctl member add". An example

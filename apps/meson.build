@@ -6,7 +6,8 @@ source_id = static_library('source_id', include_directories: root,
 version = static_library('version', include_directories: root,
   sources: vcs_tag(input: 'version.cc.in', output: 'version.cc', fallback: 'unknown',
     command: ['git', '--git-dir', meson.project_source_root() / '.git', 'rev-parse', '--short=12', 'HEAD']))
-usage = static_library('usage', 'help.cc', 'quantity.cc', 'spelling.cc', dependencies: core, override_options: cold)
+usage = static_library('usage', 'help.cc', 'plain_error.cc', 'quantity.cc', 'spelling.cc',
+  dependencies: core, override_options: cold)
 
 etcd_flags = static_library('etcd_flags', 'vesperd/etcd/adapter.cc', 'vesperd/etcd/auth_token.cc',
   'vesperd/etcd/flags.cc', 'vesperd/etcd/invocation.cc', 'vesperd/etcd/security.cc', 'vesperd/etcd/values.cc',

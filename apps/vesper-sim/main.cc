@@ -358,7 +358,7 @@ void add_shrink(CLI::App& app, Work& work) {
           "--fixed-sim", command->fixed_program,
           "Another build of this program, which passes the scenario and must pass the result")
       ->type_name("PROGRAM")
-      ->check(CLI::ExistingFile);
+      ->check(CLI::ExistingFile.description(""));
   shrink.callback([command, &work] { work = [command] { return shrink_command(*command); }; });
 }
 

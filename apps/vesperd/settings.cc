@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <cstdlib>
+#include "apps/command_line.h"
 #include "core/base/text.h"
 #include "net/disk/input_file.h"
 
@@ -50,11 +51,11 @@ Result<Values> values_for(const CLI::Option& option, const Setting& setting) {
   return Values{value};
 }
 
-Status set_values(CLI::Option& option, const Values& values) {
+Status set_values(const CLI::App& command, CLI::Option& option, const Values& values) {
   try {
     if (option.add_result(values)->count() > 0) option.run_callback();
   } catch (const CLI::ParseError& refused) {
-    std::string cause = refused.what();
+    std::string cause = app::plain_error(refused.what(), app::help_of(command));
     if (cause.starts_with(option.get_name() + ": ")) cause.erase(0, option.get_name().size() + 2);
     return invalid(cause);
   }
@@ -115,7 +116,7 @@ Status Settings::apply_file(const std::string& file) {
       return error_in_line(file, setting.line, setting.name + ": " + added.error().message);
   }
   for (const auto& [name, setting] : of_file_) {
-    if (const Status set = set_values(*find(name), setting.values); !set.ok())
+    if (const Status set = set_values(app_, *find(name), setting.values); !set.ok())
       return error(name, set.error().message);
   }
   return {};
@@ -124,7 +125,7 @@ Status Settings::apply_file(const std::string& file) {
 Status Settings::apply_variable(const std::string& name, const std::string& variable) {
   const char* const text = std::getenv(variable.c_str());
   if (text == nullptr || trim_blanks(text).empty() || has(name)) return {};
-  const Status set = set_values(*find(name), {std::string(trim_blanks(text))});
+  const Status set = set_values(app_, *find(name), {std::string(trim_blanks(text))});
   return set.ok() ? set : invalid(variable + ": " + set.error().message);
 }
 

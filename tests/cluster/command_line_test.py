@@ -47,6 +47,30 @@ def a_misplaced_option_is_not_called_unknown(programs):
         expect(programs, line, 2, text)
 
 
+def the_errors_of_the_parser_are_plain_sentences(programs):
+    for line, text in [
+        ("vesperd ip_list.txt 0", "id: 'ip_list.txt' is not allowed; give a whole number"),
+        ("vesperd --cacert a --cacert b", "--cacert is given 2 times; give it once"),
+        ("vesperd --log-format {}", "--log-format: '{}' is not allowed; give one of text, json"),
+        ("vesperd --form=maybe", "--form: 'maybe' is not allowed; give true or false"),
+        ("vesperd --heartbeat", "--heartbeat needs a time from 1ms to 1h after it"),
+        ("vesperctl cluster", "--dir is missing\nUsage: vesperctl cluster [OPTIONS] --dir DIR\n"),
+        ("vesperctl restore a b --nodes 0", "--nodes: '0' is not allowed; give a whole number from 1 to 64"),
+        ("vesperctl wal dump a b c", "'b' is an unexpected argument; remove it"),
+        ("vesper-sim run --html", "--html needs a value after it"),
+        ("vesper-sim explore --order all", "--order: 'all' is not allowed; give one of any or link"),
+        ("vesper-sim explore --append-entries-max 0", "give a whole number of at least 1"),
+        ("vesper-sim shrink --fixed-sim absent", "--fixed-sim: 'absent' does not exist; give a file"),
+        ("vesper-sim shrink --fixed-sim .", "--fixed-sim: '.' is a folder; give a file"),
+        ("vesper-sim hunt --out a", "--out works only with --shard; give both, or neither"),
+        ("vesper-sim hunt --seeds 1 --minutes 1", "--seeds excludes --minutes; remove one"),
+    ]:
+        expect(programs, line, 2, text)
+    with tempfile.TemporaryDirectory() as folder:
+        pathlib.Path(folder, "options").write_text("io-threads = 65\n")
+        expect(programs, "vesperd --config options", 2, "io-threads: '65' is not allowed; give a whole number", folder)
+
+
 def a_program_without_a_command_lists_its_commands(programs):
     for line, status, text in (("vesperctl", 2, "doctor"), ("vesperctl member", 2, "promote"),
                                ("vesperd", 2, "vesperd 0 ip_list.txt"), ("vesperd help", 0, "--data-dir"),
@@ -130,7 +154,7 @@ def every_command_takes_its_address_from_the_environment(programs):
             (f"member add {new}", 0, "--join"), ("member list", 0, new), ("doctor", 1, new),
             ("member promote 0", 0, ""), ("member remove 1", 0, ""), (f"member replace 9 {new}", 1, ""),
             (f"import {at}", 1, "one cluster"), ("bench --clients 1 --seconds 0.5", 0, ""),
-            ("del", 2, "KEY is required"),
+            ("del", 2, "KEY is missing"),
         ]:
             expect(programs, "vesperctl " + line, status, text, cluster.dir, VESPER_ENDPOINTS=f"{down},{at}")
 
@@ -187,7 +211,7 @@ if __name__ == "__main__":
     main([a_mistyped_word_is_named_with_the_nearest_one, a_misplaced_option_is_not_called_unknown,
           a_program_without_a_command_lists_its_commands, commands_take_what_the_programs_print,
           a_name_that_looks_like_another_members_id_is_refused, a_path_in_a_printed_command_is_quoted,
-          typed_text_is_escaped, help_is_grouped_and_fits_100_columns,
+          the_errors_of_the_parser_are_plain_sentences, typed_text_is_escaped, help_is_grouped_and_fits_100_columns,
           manual_pages_and_completions_have_all_of_the_help, every_command_takes_its_address_from_the_environment,
           endpoints_are_read_as_people_write_them, an_endpoint_without_a_scheme_uses_the_given_certificates,
           the_environment_overrides_no_address_and_makes_no_mistake_a_put], calm=True)

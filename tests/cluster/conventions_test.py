@@ -155,7 +155,7 @@ def keys_and_files_may_look_like_host_and_port(programs):
             expect(programs, line, 0, "is not used as ADDRESS", VESPER_ENDPOINTS=at)
             expect(programs, line, 2, "is not used as ADDRESS")
         expect(programs, f"vesperctl move-leader {at} --timeout soon", 2, "not a time")
-        expect(programs, f"vesperctl member remove {at}", 2, "ID is required")
+        expect(programs, f"vesperctl member remove {at}", 2, "ID is missing")
 
 
 def a_script_replaces_a_member_with_tls_and_without_schemes(programs):

@@ -256,8 +256,8 @@ class Shards(unittest.TestCase):
         self.expect(2, "a.jsonl:3: damaged: the line does not match its checksum", *hunt)
         self.write("a.jsonl", [*lines, "x"], end="")
         self.expect(2, "a.jsonl:7: unexpected data after the end", *hunt)
-        for arguments, message in ((["--shard", "0/2"], "--shard requires --out"),
-                                   (["--out", "a"], "--out requires --shard"),
+        for arguments, message in ((["--shard", "0/2"], "--shard works only with --out"),
+                                   (["--out", "a"], "--out works only with --shard"),
                                    (["--shard", "0/2", "--out", "a", "--shrink"], "--shard")):
             self.expect(2, message, "hunt", *arguments)
 

@@ -203,6 +203,7 @@ void add_cluster(CLI::App& app, Work& work) {
   cluster
       .add_option("--base-port", options->base_port,
                   "Like --port, but ignored if --dir already holds a cluster")
+      ->check(CLI::Range(0, 65535))
       ->excludes("--port");
   cluster.add_option("--vesperd", options->program,
                      "Path of the program vesperd (default: beside vesperctl)");
