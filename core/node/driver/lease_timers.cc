@@ -206,7 +206,12 @@ LeaseTimers::Timer* LeaseTimers::first_due(Instant by, kv::Work& work) {
   return nullptr;
 }
 
-// A few at a time, so that the clients' writes do not wait behind many thousands.
+// Only a few ends are in the log at a time, so that the clients' writes do not wait behind many
+// thousands. Below that limit, an end does not wait for the commit of earlier ends.
+std::uint64_t LeaseTimers::ending_max() const {
+  return std::max<std::uint64_t>(in_.options.slice_keys / 4, 8) + 1;
+}
+
 void LeaseTimers::propose_due(Instant by, Instant now) {
   Leading& own = *leading_;
   VESPER_CHECK(own.renewed.empty());  // or the clock would approach their deadlines
@@ -214,10 +219,8 @@ void LeaseTimers::propose_due(Instant by, Instant now) {
   const Duration grace = in_.raft.config().election_timeout_max;
   kv::LeaseCheckpoint checkpoint{.clock = own.clock->reading(by)};
   kv::Work work(in_.options.slice_keys);
-  // A batch costs two round trips, so even a short slice of work must end several leases.
-  const std::uint64_t ends_max = std::max<std::uint64_t>(in_.options.slice_keys / 4, 8);
-  std::uint64_t ends = 0;
-  while (ends <= ends_max && checkpoint.deadlines.size() < in_.options.lease_batch) {
+  while (own.ending.size() < ending_max() &&
+         checkpoint.deadlines.size() < in_.options.lease_batch) {
     Timer* const timer = first_due(by, work);
     if (timer == nullptr) break;
     if (timer->ends > by) {
@@ -231,11 +234,11 @@ void LeaseTimers::propose_due(Instant by, Instant now) {
       own.rests_until = now + policy::kLeaseRetry.in(in_.raft.config());
       break;
     }
-    ++ends;
-    own.awaited = in_.raft.log().last_index();
+    own.ending.push_back(in_.raft.log().last_index());
     own.due.erase(own.due.begin());
     timer->due.reset();
   }
+  if (own.ending.size() >= ending_max()) own.awaited = own.ending.front();
   if (checkpoint.deadlines.empty() && !is_clock_due(by)) return;
   if (!propose(std::move(checkpoint), now)) return;
   own.awaited = in_.raft.log().last_index();
@@ -259,6 +262,7 @@ void LeaseTimers::lead(Instant now, kv::Work& work) {
   Leading& own = *leading_;
   note_stall(std::exchange(own.last_turn, now), now);
   if (own.awaited <= in_.applied) own.awaited.reset();
+  while (!own.ending.empty() && own.ending.front() <= in_.applied) own.ending.pop_front();
   if (!own.clock) {
     if (own.awaited) return;
     own.clock.emplace(in_.machine.store().lease_clock(), now, in_.raft.config());
@@ -287,6 +291,7 @@ void LeaseTimers::verify() const {
   if (!leading_) return;
   const Leading& own = *leading_;
   VESPER_CHECK(own.clock || own.timers.empty());
+  VESPER_CHECK(own.ending.size() < ending_max() + (own.awaited ? 1 : 0));
   std::size_t due = 0;
   std::uint64_t deadlines = 0;
   for (const auto& [id, timer] : own.timers) {

@@ -96,8 +96,11 @@ class LeaseTimers {
     Removal last_removal;
     Requests requests;  // for the next check
     std::optional<Check> check;
-    std::optional<Instant> checked;      // leases that ended by then may be revoked
-    std::optional<Index> awaited;        // its first entry, or its last end or checkpoint
+    std::optional<Instant> checked;  // leases that ended by then may be revoked
+    // No end or checkpoint is proposed until this entry is applied: the term's first entry, the last
+    // checkpoint, or the oldest of `ending` if that queue is full.
+    std::optional<Index> awaited;
+    std::deque<Index> ending;            // the entries that end leases, and are not applied yet
     std::optional<Instant> rests_until;  // after a proposal was refused
   };
 
@@ -111,6 +114,7 @@ class LeaseTimers {
   void schedule(Timer& timer, Instant at);
   Instant served_until(Instant at) const;
   Timer* first_due(Instant by, kv::Work& work);
+  std::uint64_t ending_max() const;
   void propose_due(Instant by, Instant now);
   Instant checkpoint_time(const kv::Lease& lease, bool is_inherited, Instant now) const;
   bool is_clock_due(Instant by) const;

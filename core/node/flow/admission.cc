@@ -78,9 +78,10 @@ std::optional<Answer> Admission::append(Proposal proposal, Instant now) {
   if (proposal.is_urgent && wait > in_.request_timeout * policy::kCommitWaitOfTimeout)
     return Overloaded{Overload::kCommit};
   // The members' write windows do not limit the uncommitted entries: a call that times out frees
-  // its place in the window, but its entry stays in the log.
-  if (proposal.has_put && !proposal.is_urgent &&
-      wait > in_.call_timeout * policy::kCommitWaitOfTimeout)
+  // its place in the window, but its entry stays in the log. A grant that times out even costs a
+  // second entry, which ends the unused lease.
+  if (!proposal.is_urgent && wait > in_.call_timeout * policy::kCommitWaitOfTimeout &&
+      (proposal.has_put || adds_lease_or_session(command)))
     return Overloaded{Overload::kCommit};
   // Puts leave a part of Raft's limit free, so that deletes and the ends of leases overtake them.
   const std::size_t limit = in_.raft.config().uncommitted_bytes_max;
