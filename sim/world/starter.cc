@@ -178,6 +178,12 @@ Result<node::NodeConfig> Starter::outcome(const Result<node::Place>& place) cons
                          !is_initial_member(world_, member_.id);
     return is_late ? Error{ErrorCode::kUnavailable, place.error().message} : place.error();
   }
+  // After a restore, the id in the command of an empty --join node may belong to a substitute on
+  // another machine. vesperd would try to listen on that machine's address.
+  for (const raft::Member& each : place.value().members) {
+    if (each.id == member_.id && world_.origin_of(each) != member_.origin)
+      return Error{ErrorCode::kUnavailable, "cannot listen on the address of another machine"};
+  }
   node::NodeConfig config = config_;
   config.join_by = place.value().join_by;
   if (options_.named) node::take_place(*options_.named, place.value(), config);

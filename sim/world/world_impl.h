@@ -394,6 +394,8 @@ class WorldImpl {
   // The latest configuration that any node has known to be committed.
   raft::Configuration members_now;
   Index members_known_to;
+  // For each URL at which a substitute was requested: the origin that the URL leads to.
+  std::map<std::string, NodeId> substitute_urls;
   Disasters disasters;
 };
 

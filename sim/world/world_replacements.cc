@@ -13,6 +13,12 @@ namespace {
 
 constexpr Duration kSupervisorDelay = Duration::milliseconds(20);
 
+// Whether a substitute may take the machine's id. The id of a member whose volume is only detached
+// is not free, because the checkers still remember that member's log.
+bool is_vacant(const Member& machine) {
+  return !machine.detached_volume && !has_data(machine.disk);
+}
+
 }  // namespace
 
 Member& WorldImpl::occupant(NodeId node) const {
@@ -21,7 +27,12 @@ Member& WorldImpl::occupant(NodeId node) const {
 
 NodeId WorldImpl::origin_of(const raft::Member& listed) const {
   if (listed.id.value() >= members.size()) return listed.id;
-  if (member(listed.id).life > 0 || !config.node.auto_replaces) return member(listed.id).origin;
+  const Member& machine = member(listed.id);
+  // A restored cluster assigns ids again, so a substitute's machine may have run elsewhere before.
+  if (const auto asked = substitute_urls.find(listed.address);
+      asked != substitute_urls.end() && asked->second != machine.origin && is_vacant(machine))
+    return asked->second;
+  if (machine.life > 0 || !config.node.auto_replaces) return machine.origin;
   for (const auto& each : members) {
     if (listed.address == name_of(each->id) || listed.address == founder_urls(each->id).front())
       return each->origin;
@@ -35,12 +46,12 @@ void WorldImpl::restart_bootstrap(Member& stopped, const std::optional<node::Pla
     const bool is_covered = stopped.disk.is_covered();
     crash(stopped, CrashLoss::kKeep, ProcessFault::Kind::kExited);
     if (is_covered) return;  // the crash has planned a start on the volume
-    // No empty node may run under the id of a member whose volume is only detached, because the
-    // checkers still remember that member's log.
-    const bool can_move = place && place->id.value() < members.size() && !member(place->id).node &&
-                          !member(place->id).detached_volume && !has_data(member(place->id).disk);
+    const bool can_move = place && place->id.value() < members.size() &&
+                          is_vacant(member(place->id)) &&
+                          (!member(place->id).node || member(place->id).has_stopped);
     Member& next = can_move ? member(place->id) : stopped;
     if (&next != &stopped) {
+      if (next.node) crash(next, CrashLoss::kKeep, ProcessFault::Kind::kExited);
       next.origin = stopped.origin;
       member(next.origin).occupant = next.id;
       member(next.origin).starts.place = place;
@@ -63,6 +74,7 @@ void WorldImpl::ask_to_replace(NodeId peer, NodeId lost, bool has_credentials,
     const raft::Member* const listed = raft != nullptr ? raft->configuration().find(lost) : nullptr;
     std::string url = config.named ? founder_urls(origin).front() : name_of(origin);
     if (listed != nullptr && !listed->address.empty()) url = listed->address;
+    substitute_urls[url] = substitute_urls[name_of(origin)] = origin;
     hand_operator_request(peer, node::ReplaceMember{lost, url, has_credentials}, then);
   });
 }
