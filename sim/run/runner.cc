@@ -163,9 +163,11 @@ class CheckedRun final : public Run {
            !driver_;
   }
 
-  // The cluster has no quorum. The same run without `auto_replace` must not have one either, among
-  // the machines that are sound in this run.
+  // If the stuck cluster has no healthy quorum, the same run without `auto_replace` must not have
+  // one either, among the machines that are sound in this run. With a healthy quorum, the cluster is
+  // stuck behind a sick leader, which the invariant `progress` has judged.
   void compare_with_manual_replacement() {
+    if (has_quorum(whole_cluster(world_), at_least(world_, Reach::kFair))) return;
     std::vector<NodeId> sound = sound_addresses(world_);
     if (std::erase_if(sound, [&](NodeId each) { return is_voter_displaced(world_, each); }) > 0)
       result_.marks.hit("excused: hidden substitute");

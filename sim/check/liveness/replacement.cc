@@ -92,11 +92,15 @@ std::vector<NodeId> sound_addresses(const World& world) {
   return sound;
 }
 
-std::set<NodeId> voting_addresses(const World& world) {
-  std::set<NodeId> voting;
+std::set<std::set<NodeId>> voting_addresses(const World& world) {
+  std::set<std::set<NodeId>> voting;
   for (const raft::Configuration& members : world.configurations_in_force()) {
-    for (const raft::Member& each : members.members()) {
-      if (members.is_voter(each.id)) voting.insert(world.origin_of(each));
+    for (const auto is_voter : {raft::is_old_voter, raft::is_new_voter}) {
+      std::set<NodeId> half;
+      for (const raft::Member& each : members.members()) {
+        if (is_voter(each.standing)) half.insert(world.origin_of(each));
+      }
+      voting.insert(std::move(half));
     }
   }
   return voting;

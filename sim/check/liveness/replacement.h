@@ -23,8 +23,9 @@ inline constexpr Duration kTimeToNoticeMount = Duration::seconds(5);
 
 // The addresses (as Member::origin) whose voters have their data, and at which no fault lasts.
 std::vector<NodeId> sound_addresses(const World& world);
-// The addresses at which a member votes.
-std::set<NodeId> voting_addresses(const World& world);
+// The sets of addresses of which a quorum needs a majority each. A joint configuration has two such
+// sets, unless the change only replaces a member at its address.
+std::set<std::set<NodeId>> voting_addresses(const World& world);
 // Whether an old volume has returned to this address after a substitute has become a voter there.
 // The volume's own member is then removed, so only an operator can bring the machine back.
 bool is_voter_displaced(const World& world, NodeId origin);
