@@ -165,10 +165,13 @@ void Node::on_disk_done(storage::DiskDone done) {
   }
 }
 
-// Whether this node may hold writes that no quorum can do without. A learner is in no quorum, and a
-// cluster that has bootstrapped on unmounted volumes may have no writes yet.
+// Whether this node should keep its memory for a backup, instead of starting again on the directory
+// that has appeared. A learner is in no quorum. A promotion that is still joint may be rolled back,
+// and the quorum then needs the replaced member's directory. A cluster that has bootstrapped on
+// unmounted volumes may have no writes yet.
 bool Node::has_data_to_save() const {
-  if (!running_ || !raft()->configuration().is_voter(config_.id)) return false;
+  const raft::Member* const own = running_ ? raft()->configuration().find(config_.id) : nullptr;
+  if (own == nullptr || !raft::is_old_voter(own->standing)) return false;
   const kv::Store& store = machine()->store();
   return running_->replication().is_reloading() || view().applied < view().last ||
          store.keys().revision() > 1 || store.lease_count() > 0 || !store.users().users().empty() ||
