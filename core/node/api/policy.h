@@ -39,8 +39,8 @@ inline constexpr auto kLongElections = &raft::RaftConfig::election_timeout_max;
 
 // --- Admission (flow/admission.h) ---
 
-// A put is refused if an earlier entry has been uncommitted for this share of the put's timeout,
-// because the put would wait at least as long. With a longer queue, the leader would commit all
+// A put or grant is refused if an earlier entry has been uncommitted for this share of its timeout,
+// because it would wait at least as long. With a longer queue, the leader would commit all
 // proposals and answer none in time, and the clients' retries would keep the queue full.
 inline constexpr Share kCommitWaitOfTimeout{3, 4};
 // A write that has found no room at the leader is proposed again after this time.

@@ -27,12 +27,14 @@ void Forwards::on_forward(NodeId from, ByteView command) {
   const Instant now = in_.clock.now();
   // A write without a put, such as a delete or a compaction, overtakes the queued puts, because it
   // may make room for them.
-  if (!kv::has_put(operation)) return void(settle(*call, /*has_put=*/false, now));
-  if (!held_.contains(from) && settle(*call, /*has_put=*/true, now)) return;
+  const bool has_put = kv::has_put(operation);
+  if (!(has_put && held_.contains(from)) && settle(*call, has_put, now)) return;
+  if (!has_put && !std::holds_alternative<kv::Grant>(operation.what)) return;
   Queue& queue = held_[from];
   const std::uint64_t number = call->origin->number;
   if (queue.bytes >= in_.options.forwarded_bytes_max || queue.by_number.contains(number)) return;
-  queue.by_number[number] = {SharedBytes::copy_of(command), now + in_.options.call_timeout};
+  queue.by_number[number] = {SharedBytes::copy_of(command), now + in_.options.call_timeout,
+                             has_put};
   queue.bytes += command.size();
   retry_at_ = std::min(retry_at_, now + retry_interval());
 }
@@ -67,9 +69,8 @@ void Forwards::run_turn(Instant now) {
 
 void Forwards::retry(Queue& queue, Instant now) {
   for (auto& all = queue.by_number; !all.empty(); all.erase(all.begin())) {
-    const auto& [command, until] = all.begin()->second;
-    if (now < until && !settle(kv::decode_call(command.view()).value(), /*has_put=*/true, now))
-      return;
+    const auto& [command, until, has_put] = all.begin()->second;
+    if (now < until && !settle(kv::decode_call(command.view()).value(), has_put, now)) return;
     queue.bytes -= command.size();
   }
   VESPER_CHECK(queue.bytes == 0);

@@ -44,8 +44,9 @@ class Forwards {
     std::uint64_t number = 0;
   };
   struct Held {
-    SharedBytes command;  // always contains a put
+    SharedBytes command;  // contains a put, or grants a lease
     Instant until;
+    bool has_put = false;
   };
   struct Queue {
     std::map<std::uint64_t, Held> by_number;

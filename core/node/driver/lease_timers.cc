@@ -207,7 +207,7 @@ LeaseTimers::Timer* LeaseTimers::first_due(Instant by, kv::Work& work) {
 }
 
 // Only a few ends are in the log at a time, so that the clients' writes do not wait behind many
-// thousands. Below that limit, an end does not wait for the commit of earlier ends.
+// thousands. Below that limit, an end waits for an earlier checkpoint, but not for earlier ends.
 std::uint64_t LeaseTimers::ending_max() const {
   return std::max<std::uint64_t>(in_.options.slice_keys / 4, 8) + 1;
 }

@@ -229,7 +229,7 @@ bool Writes::send_next() {
   } else if (const auto refusal =
                  in_.log.propose({encode(in_.budget.with_limits(call)), write.has_put}, send_at_)) {
     if (write.number != 0) return false;
-    if (!std::holds_alternative<DiskFull>(*refusal)) return write.has_put && overtake_puts();
+    if (!std::holds_alternative<DiskFull>(*refusal)) return overtake_refused();
     in_.answers.add(take(sent_).request, *refusal);
     return true;
   }
@@ -238,10 +238,22 @@ bool Writes::send_next() {
   return true;
 }
 
-// A delete or a compaction may make the room for which the puts wait. False: there is none.
-bool Writes::overtake_puts() {
+// The leader delays puts first, then grants, and other writes last, because a delete or a
+// compaction may make the room for which the puts wait. Moves a write that may pass ahead of the
+// refused write. False: there is none.
+bool Writes::overtake_refused() {
+  const auto precedence_of = [](const Write& write) {
+    if (write.has_put) return 0;
+    kv::Operation operation;
+    const bool is_valid =
+        !kv::decode_operation(write.bytes.view(), operation, RequestLimits::widest());
+    return is_valid && std::holds_alternative<kv::Grant>(operation.what) ? 1 : 2;
+  };
   const auto unsent = queue_.begin() + static_cast<std::ptrdiff_t>(sent_);
-  const auto other = std::ranges::find(unsent, queue_.end(), false, &Write::has_put);
+  const auto other =
+      std::find_if(unsent, queue_.end(), [&, refused = precedence_of(*unsent)](const Write& each) {
+        return precedence_of(each) > refused;
+      });
   if (other == queue_.end()) return false;
   VESPER_CHECK(other->number == 0);
   std::rotate(unsent, other, other + 1);

@@ -126,7 +126,7 @@ class Writes {
   Instant repeat_at() const;
   bool may_send() const { return leader_.second && sent_ < queue_.size(); }
   bool send_next();
-  bool overtake_puts();
+  bool overtake_refused();
   void propose_once(Write write, ByteView command, Instant now);
   Answer answer_to(const Write& write, kv::Verdict verdict) const;
   ByteView encode(const kv::CallCommand& call);
