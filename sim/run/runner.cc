@@ -57,11 +57,6 @@ class ManualRun final : public Run {
     return !failed() && world_.leader() && has_quorum(whole_cluster(world_), works);
   }
 
-  // If other addresses vote than in the stuck run, the quorums of the two runs differ.
-  bool is_comparable_to(const World& stuck) const {
-    return voting_addresses(world_) == voting_addresses(stuck);
-  }
-
  private:
   void judge_end() override {
     script_.stop_crashing();
@@ -163,11 +158,13 @@ class CheckedRun final : public Run {
            !driver_;
   }
 
-  // If the stuck cluster has no healthy quorum, the same run without `auto_replace` must not have
-  // one either, among the machines that are sound in this run. With a healthy quorum, the cluster is
-  // stuck behind a sick leader, which the invariant `progress` has judged.
+  // The cluster is stuck. The same run without `auto_replace` must not have a healthy quorum among
+  // the machines that are sound in this run, unless this run has one too, behind a sick leader that
+  // need not give way.
   void compare_with_manual_replacement() {
-    if (has_quorum(whole_cluster(world_), at_least(world_, Reach::kFair))) return;
+    const std::optional<Mark> excuse = why_sick_may_stay(world_);
+    if (excuse && has_quorum(whole_cluster(world_), at_least(world_, Reach::kFair)))
+      return result_.marks.hit(*excuse);
     std::vector<NodeId> sound = sound_addresses(world_);
     if (std::erase_if(sound, [&](NodeId each) { return is_voter_displaced(world_, each); }) > 0)
       result_.marks.hit("excused: hidden substitute");
@@ -177,7 +174,9 @@ class CheckedRun final : public Run {
     result_.marks.hit("control run without automatic replacement");
     ManualRun control(manual, checks, {.observers = of_control_});
     if (!control.serves_among(sound)) return;
-    if (!control.is_comparable_to(world_)) return result_.marks.hit("excused: different control");
+    // A change of members may have got further in one of the two runs.
+    if (!are_quorum_of_addresses(world_, sound))
+      return result_.marks.hit("excused: different control");
     fail("worse-than-manual",
          "the same run recovers without auto_replace, but this cluster " + result_.stuck);
   }

@@ -92,18 +92,14 @@ std::vector<NodeId> sound_addresses(const World& world) {
   return sound;
 }
 
-std::set<std::set<NodeId>> voting_addresses(const World& world) {
-  std::set<std::set<NodeId>> voting;
+bool are_quorum_of_addresses(const World& world, const std::vector<NodeId>& addresses) {
   for (const raft::Configuration& members : world.configurations_in_force()) {
-    for (const auto is_voter : {raft::is_old_voter, raft::is_new_voter}) {
-      std::set<NodeId> half;
-      for (const raft::Member& each : members.members()) {
-        if (is_voter(each.standing)) half.insert(world.origin_of(each));
-      }
-      voting.insert(std::move(half));
-    }
+    const auto is_present = [&](std::size_t i) {
+      return raft::has(addresses, world.origin_of(members.members()[i]));
+    };
+    if (!raft::has_quorum(members, is_present)) return false;
   }
-  return voting;
+  return true;
 }
 
 bool is_voter_displaced(const World& world, NodeId origin) {

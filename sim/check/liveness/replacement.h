@@ -2,7 +2,6 @@
 #pragma once
 
 #include <optional>
-#include <set>
 #include <vector>
 
 #include "sim/world/world.h"
@@ -23,9 +22,8 @@ inline constexpr Duration kTimeToNoticeMount = Duration::seconds(5);
 
 // The addresses (as Member::origin) whose voters have their data, and at which no fault lasts.
 std::vector<NodeId> sound_addresses(const World& world);
-// The sets of addresses of which a quorum needs a majority each. A joint configuration has two such
-// sets, unless the change only replaces a member at its address.
-std::set<std::set<NodeId>> voting_addresses(const World& world);
+// Whether the voters at these addresses are a quorum, in each half of a joint configuration too.
+bool are_quorum_of_addresses(const World& world, const std::vector<NodeId>& addresses);
 // Whether an old volume has returned to this address after a substitute has become a voter there.
 // The volume's own member is then removed, so only an operator can bring the machine back.
 bool is_voter_displaced(const World& world, NodeId origin);
