@@ -6,9 +6,9 @@
 #include <fstream>
 #include <sstream>
 
-#include "apps/shell_word.h"
 #include "apps/source_id.h"
 #include "core/base/hash.h"
+#include "core/base/shell_word.h"
 #include "core/base/text.h"
 #include "core/base/version.h"
 
@@ -57,8 +57,7 @@ std::string command_for(const Replay& replay) {
   for (const std::size_t place : replay.shrinks) command += fmt::format(":{}", place);
   if (replay.shape) command += '+' + encode_shape(*replay.shape);
   std::ifstream arguments("/proc/self/cmdline");
-  for (std::string word; std::getline(arguments, word, '\0');)
-    command += ' ' + app::shell_word(word);
+  for (std::string word; std::getline(arguments, word, '\0');) command += ' ' + shell_word(word);
   return command;
 }
 

@@ -12,7 +12,6 @@
 #include <string_view>
 #include <vector>
 
-#include "apps/shell_word.h"
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/clocks.h"
 #include "apps/vesper-sim/commands.h"
@@ -23,6 +22,7 @@
 #include "apps/vesper-sim/scenario_files.h"
 #include "apps/vesper-sim/unit_options.h"
 #include "apps/vesper-sim/verdict_lines.h"
+#include "core/base/shell_word.h"
 #include "sim/explore/explorer.h"
 #include "sim/explore/to_scenario.h"
 

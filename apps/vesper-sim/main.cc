@@ -255,7 +255,8 @@ void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words)
   CLI::App& serve =
       *app.add_subcommand("serve",
                           "Tests any program against a simulated cluster with faults. The cluster "
-                          "listens on loopback ports. Write the program's command last, after --");
+                          "listens on loopback ports. Write the program's command last: serve "
+                          "[OPTIONS] [SCENARIO] -- COMMAND...");
   serve.add_option("SCENARIO", command->scenario,
                    "Scenario file with the cluster, faults and expectations. If it has no fault, "
                    "--seed and --seeds draw some");

@@ -4,10 +4,10 @@
 
 #include <utility>
 
-#include "apps/shell_word.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/scenario_files.h"
 #include "core/base/hash.h"
+#include "core/base/shell_word.h"
 #include "core/base/text.h"
 #include "sim/picture/operation_log.h"
 #include "sim/scenario/random/hunt.h"

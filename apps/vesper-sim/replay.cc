@@ -1,6 +1,5 @@
 #include <fmt/format.h>
 
-#include "apps/shell_word.h"
 #include "apps/source_id.h"
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/catalog.h"
@@ -8,6 +7,7 @@
 #include "apps/vesper-sim/mapped_file.h"
 #include "apps/vesper-sim/picture.h"
 #include "apps/vesper-sim/serve/live_replay.h"
+#include "core/base/shell_word.h"
 #include "core/base/version.h"
 #include "sim/replay/replay.h"
 

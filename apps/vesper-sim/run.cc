@@ -8,7 +8,6 @@
 #include <cstdio>
 #include <filesystem>
 
-#include "apps/shell_word.h"
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/catalog.h"
 #include "apps/vesper-sim/clocks.h"
@@ -24,6 +23,7 @@
 #include "apps/vesper-sim/scenario_files.h"
 #include "apps/vesper-sim/verdict_lines.h"
 #include "core/base/json_object.h"
+#include "core/base/shell_word.h"
 #include "sim/picture/operation_log.h"
 #include "sim/run/trace.h"
 

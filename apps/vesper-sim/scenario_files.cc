@@ -4,10 +4,10 @@
 
 #include <filesystem>
 
-#include "apps/shell_word.h"
 #include "apps/source_id.h"
 #include "apps/vesper-sim/catalog.h"
 #include "apps/vesper-sim/files.h"
+#include "core/base/shell_word.h"
 #include "core/base/version.h"
 #include "sim/scenario/bounds.h"
 #include "sim/scenario/parser.h"

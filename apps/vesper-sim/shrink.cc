@@ -11,7 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "apps/shell_word.h"
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/failure_file.h"
@@ -23,6 +22,7 @@
 #include "apps/vesper-sim/scenario_files.h"
 #include "apps/vesper-sim/turn_comments.h"
 #include "apps/vesper-sim/verdict_lines.h"
+#include "core/base/shell_word.h"
 #include "sim/picture/operation_log.h"
 #include "sim/scenario/parser.h"
 #include "sim/scenario/random/hunt.h"

@@ -1,5 +1,4 @@
 #include "apps/vesperd/foreign_directory.h"
-#include "apps/shell_word.h"
 
 #include <fmt/format.h>
 
@@ -9,6 +8,8 @@
 #include <fstream>
 #include <string_view>
 #include <utility>
+
+#include "core/base/shell_word.h"
 
 namespace vesper {
 
@@ -85,7 +86,7 @@ std::string describe_data(const fs::path& path, int level, NodeId node) {
     return fmt::format(
         "a backup or snapshot. Run vesperctl restore {} NEWDIR --nodes N, and start with "
         "--data-dir NEWDIR/{}. Or move the file away",
-        app::shell_word(path.string()), name_of(node));
+        shell_word(path.string()), name_of(node));
   }
   return {};
 }

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "core/base/shell_word.h"
 #include "core/base/text.h"
 #include "core/node/api/advice.h"
 #include "core/node/node.h"
@@ -69,7 +70,7 @@ Result<Place> place_among(const PeerAnswer& answer, const MemberIdentity& own,
   const ErrorCode code = answer.is_of_leader ? ErrorCode::kMismatch : ErrorCode::kUnavailable;
   const std::string urls = raft::joined(own.peer_urls);
   const std::string add =
-      fmt::format("etcdctl member add {} --peer-urls={}", own.profile.name, urls);
+      fmt::format("etcdctl member add {} --peer-urls={}", shell_word(own.profile.name), urls);
   if (at_own_url == nullptr) {
     return Error{code, fmt::format("the cluster exists, and has no member at {}. Run `{}`, and "
                                    "start this node again",

@@ -6,13 +6,13 @@
 #include <cmath>
 #include <filesystem>
 
-#include "apps/shell_word.h"
 #include "apps/vesper-sim/failure_file.h"
 #include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/scenario_files.h"
 #include "apps/vesper-sim/serve/account.h"
 #include "apps/vesper-sim/serve/live_replay.h"
 #include "apps/vesper-sim/serve/reduce.h"
+#include "core/base/shell_word.h"
 #include "sim/scenario/text.h"
 
 namespace vesper::app {

@@ -8,13 +8,13 @@
 #include <filesystem>
 #include <fstream>
 
-#include "apps/shell_word.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/serve/messages.h"
 #include "apps/vesper-sim/serve/program.h"
 #include "apps/vesperd/etcd/adapter.h"
 #include "apps/vesperd/etcd/invocation.h"
+#include "core/base/shell_word.h"
 #include "core/storage/identity.h"
 
 namespace vesper::app {

@@ -13,12 +13,12 @@
 #include <filesystem>
 #include <list>
 
-#include "apps/shell_word.h"
 #include "apps/vesper-sim/clocks.h"
 #include "apps/vesper-sim/jobs.h"
 #include "apps/vesper-sim/result.h"
 #include "apps/vesper-sim/serve/messages.h"
 #include "apps/vesper-sim/serve/program.h"
+#include "core/base/shell_word.h"
 #include "net/json/json.h"
 
 namespace vesper::app {

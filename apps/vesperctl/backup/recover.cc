@@ -5,9 +5,9 @@
 #include <optional>
 #include <utility>
 
-#include "apps/shell_word.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
+#include "core/base/shell_word.h"
 #include "core/offline/survivor.h"
 #include "core/storage/notes.h"
 #include "net/disk/last_writes.h"
@@ -134,7 +134,7 @@ class Recovery {
                    "vesperctl: warning: {0} ends with entry {1}, so it is newer than the usable "
                    "logs. If that file is intact, you lose less with: vesperctl restore {0} NEWDIR "
                    "--nodes {2}\n",
-                   app::shell_word(at->path()), last->value(), options_.cluster.nodes);
+                   shell_word(at->path()), last->value(), options_.cluster.nodes);
       }
     }
   }

@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "apps/shell_word.h"
 #include "apps/vesperctl/bench/bench_crew.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
+#include "core/base/shell_word.h"
 
 namespace vesper::ctl {
 
@@ -172,7 +172,7 @@ void announce_keys(const Run& run) {
       stderr,
       "vesperctl: bench writes keys from {} to {}, and leaves them in the store.\n"
       "If none of your own keys has that prefix, delete them with: vesperctl del {} {} --prefix\n",
-      run.key_name(0), run.key_name(run.options.keys - 1), app::shell_word(run.options.address),
+      run.key_name(0), run.key_name(run.options.keys - 1), shell_word(run.options.address),
       run.key_prefix());
 }
 

@@ -11,10 +11,10 @@
 #include <cstring>
 #include <filesystem>
 
-#include "apps/shell_word.h"
 #include "apps/vesperctl/backup/part_file.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
+#include "core/base/shell_word.h"
 #include "net/address/ip_list.h"
 #include "net/json/json.h"
 #include "net/tls/pem_file.h"
@@ -162,7 +162,7 @@ Status read_authority(const std::string& directory, Pair& authority) {
   if (!read.ok()) {
     return Error{ErrorCode::kIo,
                  fmt::format("{}. For a new authority: vesperctl certs authority {}",
-                             read.error().message, app::shell_word(directory))};
+                             read.error().message, shell_word(directory))};
   }
   if (::X509_cmp_current_time(::X509_get0_notAfter(authority.certificate.get())) > 0) return {};
   return Error{ErrorCode::kInvalid,

@@ -16,11 +16,11 @@
 #include <thread>
 #include <vector>
 
-#include "apps/shell_word.h"
 #include "apps/vesperctl/cluster/ports.h"
 #include "apps/vesperctl/cluster/status.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
+#include "core/base/shell_word.h"
 
 namespace vesper::ctl {
 
@@ -222,9 +222,8 @@ void Cluster::note_deaths() {
                                   : fmt::format("ended with status {}", WEXITSTATUS(status));
       fmt::print("n{} (pid {}) {}", process.id, pid, how);
       if (is_led_) {
-        fmt::print("; start it again with: {} {} {} --data-dir {}",
-                   app::shell_word(options_.program), process.id, app::shell_word(list_),
-                   app::shell_word(directory_of(process.id)));
+        fmt::print("; start it again with: {} {} {} --data-dir {}", shell_word(options_.program),
+                   process.id, shell_word(list_), shell_word(directory_of(process.id)));
       }
       fmt::print("\n");
     }

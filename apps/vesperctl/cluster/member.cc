@@ -4,11 +4,11 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "apps/shell_word.h"
 #include "apps/typed_address.h"
 #include "apps/vesperctl/client/operator.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
+#include "core/base/shell_word.h"
 
 namespace vesper::ctl {
 
@@ -80,12 +80,12 @@ std::string start_flags(const MemberList& list, const MemberLine& added) {
   }
   const std::string members = raft::joined(pairs);
   const bool is_plain = std::ranges::all_of(list.members, [](const MemberLine& each) {
-    return !each.profile.is_named() || app::shell_word(each.profile.name) == each.profile.name;
+    return !each.profile.is_named() || shell_word(each.profile.name) == each.profile.name;
   });
   return fmt::format(
       "--name NAME --initial-advertise-peer-urls {} --initial-cluster {} "
       "--initial-cluster-state existing",
-      added.address, is_plain ? members : app::shell_word(members));
+      added.address, is_plain ? members : shell_word(members));
 }
 
 std::string start_command(const MemberList& list, const MemberLine& added) {

@@ -6,10 +6,10 @@
 
 #include <filesystem>
 
-#include "apps/shell_word.h"
 #include "apps/vesperctl/doctor/doctor.h"
 #include "apps/vesperctl/doctor/dry_start.h"
 #include "apps/vesperd/foreign_directory.h"
+#include "core/base/shell_word.h"
 #include "core/bootstrap/directory.h"
 #include "core/node/api/advice.h"
 #include "core/node/log/divergence_note.h"
@@ -33,7 +33,7 @@ bool is_other_format(const Error& error) {
 }
 
 std::string how_to_permit(const std::string& path) {
-  return "chmod -R u+rwX " + app::shell_word(path);
+  return "chmod -R u+rwX " + shell_word(path);
 }
 
 std::string how_to_replace(const std::string& id) {
@@ -59,7 +59,7 @@ Finding unusable(const std::string& path, const Error& error, const std::string&
         problem,
         fmt::format("Restore a backup with vesperctl restore. Or keep what is intact: vesperctl "
                     "recover-with-data-loss {} --accept-damaged --into NEWDIR --nodes 1",
-                    app::shell_word(path))};
+                    shell_word(path))};
   }
   if (is_other_format(error))
     return {problem,
@@ -110,7 +110,7 @@ Finding ask_for_wal_directory(const std::string& path) {
           fmt::format("If etcd or the restore had a --wal-dir, give the same one to vesperd and to "
                       "the doctor: vesperctl doctor {} --wal-dir WALDIR. Otherwise restore a "
                       "snapshot again, into an empty directory.",
-                      app::shell_word(path))};
+                      shell_word(path))};
 }
 
 Finding without_data(const char* problem, const std::string& id) {
@@ -208,7 +208,7 @@ void check_access(const std::string& path, std::vector<Finding>& findings) {
     return findings.push_back(
         {fmt::format("{} belongs to another user than the directory, so the node cannot use it.",
                      file.path().string()),
-         fmt::format("chown -R --reference={0} {0}", app::shell_word(path))});
+         fmt::format("chown -R --reference={0} {0}", shell_word(path))});
   }
 }
 

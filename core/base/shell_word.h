@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-namespace vesper::app {
+namespace vesper {
 
 inline std::string shell_word(const std::string& word) {
   constexpr std::string_view kPlain =
@@ -15,4 +15,4 @@ inline std::string shell_word(const std::string& word) {
   return quoted + "'";
 }
 
-}  // namespace vesper::app
+}  // namespace vesper
