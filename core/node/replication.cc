@@ -327,7 +327,10 @@ Replication::StoreChange Replication::transfer_snapshots(Instant now) {
 void Replication::persist(Instant now) {
   members_.follow();
   if (doubt_ || raft_.doubt()) follow_doubt();
+  const std::size_t unwritten = wal_.pending_bytes();
   disk_budget_.run_turn(now);
+  const bool has_ended_segment = wal_.pending_bytes() > unwritten;
+  if (has_ended_segment) freshness_.repeat_fence();
   disk_limits_.run_turn(now);
   flush_log(now);
   evict_entries(now);

@@ -45,8 +45,8 @@ class Freshness {
   // Raft's entries were appended to the WAL. `has_entries`: this turn has appended entries. Needs
   // no timer, because heartbeats and election timeouts cause enough turns.
   void record(Instant now, bool has_entries);
-  // Writes the current fence again. Call it after a term or a vote was appended to the WAL. That
-  // append may begin a new segment, and the old segment with the fence may then be removed.
+  // Writes the current fence again. Call it whenever the WAL may begin a segment without new
+  // entries, for a vote or to free space, because the old segment with the fence may be removed.
   void repeat_fence();
   void verify() const;
 
