@@ -151,12 +151,13 @@ void mount_volumes_late(StepChain& chain, Duration from) {
 
 Selector mount_beside_dead_member(StepChain& chain) {
   chain.await_bootstrap();
-  chain.on<actions::Crash>(node_number(0));
+  // A name instead of n0, so that the final `calm` spares nobody if this fault has never struck.
+  Selector dead = chain.choose(chain.then<actions::Crash>(), node_number(0));
   for (std::uint64_t id = 1; id < chain.nodes; ++id) {
     chain.on<actions::LateMount>(node_number(id));
     chain.lasts(chain.percent_of(chain.election, 20, 200));
   }
-  return node_number(0);
+  return dead;
 }
 
 void replace_first_member(StepChain& chain) {
