@@ -72,6 +72,12 @@ std::size_t ClientApi::body_bytes_max(std::string_view target) const {
   return etcd::find_json_method(path_of(target)) ? etcd::json_bytes(context_.limits) : kBodyBytes;
 }
 
+bool ClientApi::takes_open_body(const HttpHead& head) const {
+  const etcd::Method* const method = etcd::find_json_method(path_of(head.target));
+  return method != nullptr && method->shape == etcd::Shape::kBidiStream && head.method == "POST" &&
+         !head.websocket_key;
+}
+
 // A follower redirects a long put without reading the body. A redirect normally echoes the value,
 // and for a long value that would cost the follower and the client more than the put itself.
 std::optional<HttpReply> ClientApi::reply_without_body(std::string_view method,

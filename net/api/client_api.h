@@ -25,6 +25,7 @@ class ClientApi : public HttpHandler, protected Backend {
   bool is_patient(std::string_view target) const override {
     return etcd::find_json_method(path_of(target)) != nullptr;
   }
+  bool takes_open_body(const HttpHead& head) const override;
   bool has_method(std::string_view path) const override { return etcd::Calls::has_method(path); }
   std::shared_ptr<ServerStream> open_stream(const GrpcCall& call) override {
     return etcd_.open_stream(call);

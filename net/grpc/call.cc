@@ -233,7 +233,7 @@ void GrpcCall::offer_output() {
   context_.on_output();
 }
 
-GrpcFramer::Flow GrpcCall::take_part(std::size_t most, std::string& out) {
+GrpcFramer::Flow GrpcCall::take_part(std::size_t most, io::Output out) {
   using enum GrpcFramer::Flow;
   VESPER_CHECK(has_response_);
   const std::size_t start = out.size();

@@ -81,7 +81,7 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
   void on_input_end();
   void run_queued();
   void measure();
-  GrpcFramer::Flow take_part(std::size_t most, std::string& out);
+  GrpcFramer::Flow take_part(std::size_t most, io::Output out);
   void on_answered() { is_answered_ = true; }
   bool is_answered() const { return is_answered_; }
   void expire();

@@ -23,16 +23,15 @@ bool CallOutput::count() {
   return share_.resize(std::max(bytes_.size(), kLeftOverBytes) + rest_->memory());
 }
 
-bool CallOutput::take(std::size_t most, ServerStream* stream, std::string& out) {
+bool CallOutput::take(std::size_t most, ServerStream* stream, io::Output out) {
   if (rest_ && rest_->is_lost()) return false;
   const std::size_t start = out.size();
-  const std::size_t ready = out.append(bytes_, sent_, most).size() - start;
+  out.text().append(bytes_, sent_, most);
+  const std::size_t ready = out.size() - start;
   sent_ += ready;
   if (ready < most) stream ? stream->write(most - ready, out) : write_rest(most - ready, out);
   if (stream != nullptr && stream->is_broken()) return false;
-  const std::size_t end = std::min(start + most, out.size());
-  bytes_.append(out, end);
-  out.resize(end);
+  out.cut(start + most, bytes_);
   if (sent_ >= bytes_.size() / 2) {
     bytes_.erase(0, std::exchange(sent_, 0));
     if (bytes_.capacity() > kKeptOutputBytes) bytes_.shrink_to_fit();
@@ -40,7 +39,7 @@ bool CallOutput::take(std::size_t most, ServerStream* stream, std::string& out) 
   return count();
 }
 
-void CallOutput::write_rest(std::size_t bytes, std::string& out) {
+void CallOutput::write_rest(std::size_t bytes, io::Output out) {
   if (!rest_) return;
   taken_ += bytes;
   rest_->write(bytes, out);

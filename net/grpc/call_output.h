@@ -23,14 +23,14 @@ class CallOutput {
 
   // Appends at most `most` bytes to `out`: first buffered ones, and then those of `stream`, or of
   // the rest if `stream` is null. False: the reply cannot be completed.
-  bool take(std::size_t most, ServerStream* stream, std::string& out);
+  bool take(std::size_t most, ServerStream* stream, io::Output out);
   // Whether at least a full frame of the rest has been taken since this last returned true.
   bool take_progress();
   bool is_empty() const { return bytes_.empty() && !rest_; }
   void clear();
 
  private:
-  void write_rest(std::size_t bytes, std::string& out);
+  void write_rest(std::size_t bytes, io::Output out);
 
   Budget::Share share_;
   std::string bytes_;

@@ -47,12 +47,14 @@ bool GrpcConnection::send_next_piece() {
   transport_.mark_active();
   server_.frames.clear();
   server_.frames.reserve(wanted + kLastFrameBytes);
-  if (!session_.produce(wanted, server_.frames)) {
+  const io::Output piece(server_.frames, transport_.channel().is_lent() ? &server_.loans : nullptr);
+  if (!session_.produce(wanted, piece)) {
+    server_.loans = {};
     transport_.close();
     return false;
   }
-  piece_bytes_ = std::max(piece_bytes_, std::min(2 * server_.frames.size(), kLargestPiece));
-  return transport_.send_from(server_.frames);
+  piece_bytes_ = std::max(piece_bytes_, std::min(2 * piece.size(), kLargestPiece));
+  return transport_.send_from(server_.frames, server_.loans);
 }
 
 // Whether this sick member still withholds its first frame. A request that is not gRPC, such as one

@@ -144,12 +144,16 @@ struct GrpcFramer::Callbacks {
   // Unless the payload is empty, nghttp2 calls on_frame_header() next, which fills in the header.
   static ssize_t on_read(nghttp2_session*, Id id, std::uint8_t* /*to*/, std::size_t most,
                          std::uint32_t* flags, nghttp2_data_source*, void* framer) {
-    std::string& out = *self(framer).output_.text;
+    const io::Output out = *self(framer).output_.to;
     const std::size_t frame = out.size();
-    out.resize(frame + kFrameHeaderBytes);
+    self(framer).output_.frame = out.text().size();
+    out.text().append(kFrameHeaderBytes, '\0');
     const Flow flow = listener(framer).take_part(id, most, out);
     const std::size_t payload = out.size() - frame - kFrameHeaderBytes;
-    if (payload == 0 || flow == Flow::kBroken) out.resize(frame);
+    if (payload == 0 || flow == Flow::kBroken) {
+      std::string dropped;
+      out.cut(frame, dropped);
+    }
     if (flow == Flow::kBroken) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     if (flow == Flow::kWaits) return NGHTTP2_ERR_DEFERRED;
     if (flow == Flow::kEnded) *flags = NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
@@ -157,9 +161,9 @@ struct GrpcFramer::Callbacks {
     return static_cast<ssize_t>(payload);
   }
   static int on_frame_header(nghttp2_session*, nghttp2_frame*, const std::uint8_t* bytes,
-                             std::size_t payload, nghttp2_data_source*, void* framer) {
-    const auto [out, wanted] = self(framer).output_;
-    std::memcpy(out->data() + out->size() - payload - kFrameHeaderBytes, bytes, kFrameHeaderBytes);
+                             std::size_t /*payload*/, nghttp2_data_source*, void* framer) {
+    const auto [out, wanted, frame] = self(framer).output_;
+    std::memcpy(out->text().data() + frame, bytes, kFrameHeaderBytes);
     return out->size() < wanted ? 0 : NGHTTP2_ERR_PAUSE;
   }
 };
@@ -203,13 +207,13 @@ bool GrpcFramer::receive(std::string_view bytes) {
   return nghttp2_session_mem_recv(session_, data, bytes.size()) >= 0;
 }
 
-bool GrpcFramer::produce(std::size_t bytes, std::string& out) {
+bool GrpcFramer::produce(std::size_t bytes, io::Output out) {
   output_ = {&out, bytes};
   while (out.size() < bytes) {
     const std::uint8_t* frame = nullptr;
     const ssize_t size = nghttp2_session_mem_send(session_, &frame);
     if (size <= 0) return size == 0;
-    out += text_at(frame, static_cast<std::size_t>(size));
+    out.text() += text_at(frame, static_cast<std::size_t>(size));
   }
   return true;
 }

@@ -31,7 +31,7 @@ class GrpcFramer {
     virtual bool on_close(Id id) = 0;
     virtual Effect effect_of(Id id) const = 0;
     // Appends at most `most` bytes of a reply. Must send the trailers before it returns kEnded.
-    virtual Flow take_part(Id id, std::size_t most, std::string& out) = 0;
+    virtual Flow take_part(Id id, std::size_t most, io::Output out) = 0;
   };
 
   // `loop` and `listener` must outlive the framer.
@@ -43,7 +43,7 @@ class GrpcFramer {
   // receive() parses input. produce() appends frames until `out` has about `bytes` bytes. If either
   // returns false, the caller must close the connection at once.
   bool receive(std::string_view bytes);
-  bool produce(std::size_t bytes, std::string& out);
+  bool produce(std::size_t bytes, io::Output out);
   bool wants_input() const;
   bool has_output() const;
   void go_away();
@@ -82,8 +82,9 @@ class GrpcFramer {
   nghttp2_session* session_ = nullptr;
   bool has_announced_goaway_ = false;
   struct {
-    std::string* text = nullptr;
+    const io::Output* to = nullptr;
     std::size_t wanted = 0;
+    std::size_t frame = 0;    // where the header of the current DATA frame belongs in the text
   } output_;                  // valid during produce()
   LoopTime abandoned_until_;  // when the leaky bucket of count_abandoned() will be empty
 };

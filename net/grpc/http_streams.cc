@@ -5,6 +5,7 @@
 
 #include "core/base/text.h"
 #include "net/buffers.h"
+#include "net/http/open_body.h"
 
 namespace vesper::net {
 
@@ -62,6 +63,7 @@ struct HttpStreams::Exchange {
   HttpReply reply;       // reply.body holds the part that is being sent
   std::size_t sent = 0;  // how much of reply.body has been sent
   std::shared_ptr<ServerStream> stream;
+  std::optional<OpenBody> open_body;  // feeds `stream` until the request's body ends
   std::shared_ptr<const UnsentValues::Value> value;
   std::string_view value_left;
 };
@@ -123,6 +125,7 @@ void HttpStreams::open(Id id) {
                                       headers_.lines.size()))
     return respond(*exchange, overloaded_reply("too many requests in progress"));
   if (const auto refusal = read_head(*exchange)) respond(*exchange, *refusal);
+  if (exchange->request.is_body_open) schedule(id);
 }
 
 std::optional<HttpReply> HttpStreams::read_head(Exchange& exchange) {
@@ -136,6 +139,7 @@ std::optional<HttpReply> HttpStreams::read_head(Exchange& exchange) {
   transport_.identify(head.authorization);
   exchange.request = transport_.request_of(head);
   exchange.request.upgrade.clear();
+  exchange.request.is_body_open = head.content_length == 0 && server_.handler.takes_open_body(head);
   exchange.body_bytes_max = server_.handler.body_bytes_max(head.target);
   exchange.content_length = head.content_length;
   exchange.allowed_origin = server_.handler.allowed_origin(head, transport_.arrival());
@@ -146,6 +150,7 @@ std::optional<HttpReply> HttpStreams::read_head(Exchange& exchange) {
 
 void HttpStreams::on_data(Id id, std::string_view bytes) {
   Exchange* const exchange = find(id);
+  if (exchange != nullptr && exchange->open_body) return feed_open_body(*exchange, bytes);
   if (exchange == nullptr || exchange->state != Exchange::State::kReceiving) return;
   if (exchange->request.body.size() + bytes.size() > exchange->body_bytes_max) {
     const auto why = fmt::format("the body is longer than {} bytes", exchange->body_bytes_max);
@@ -156,14 +161,21 @@ void HttpStreams::on_data(Id id, std::string_view bytes) {
   exchange->request.body += bytes;
 }
 
+void HttpStreams::feed_open_body(Exchange& exchange, std::string_view bytes) {
+  exchange.open_body->feed(bytes);
+  expires_at_ = std::min(expires_at_, exchange.open_body->deadline());
+}
+
 void HttpStreams::on_input_end(Id id) {
   Exchange* const exchange = find(id);
+  if (exchange != nullptr && exchange->open_body) exchange->open_body->end();
   if (exchange == nullptr || exchange->state != Exchange::State::kReceiving) return;
   // A request whose body does not match its Content-Length is malformed (RFC 9113 section 8.1.1).
   if (exchange->content_length != 0 && exchange->content_length != exchange->request.body.size())
     return respond(*exchange,
                    error_reply(400, "the body does not have the length in Content-Length"));
   exchange->state = Exchange::State::kWhole;
+  exchange->request.is_body_open = false;
   exchange->deadline = kNever;
   schedule(id);
 }
@@ -196,13 +208,20 @@ void HttpStreams::run() {
   is_running_ = false;
 }
 
+void HttpStreams::handle(Exchange& exchange) {
+  exchange.state = Exchange::State::kWaiting;
+  const bool is_open = exchange.request.is_body_open;
+  const std::string start = is_open ? std::exchange(exchange.request.body, {}) : std::string();
+  if (const auto reply = server_.handler.handle(ticket_of(exchange), std::move(exchange.request)))
+    respond(exchange, *reply);
+  if (!is_open || !exchange.stream) return;
+  exchange.open_body.emplace(server_, exchange.client, *exchange.stream, exchange.body_bytes_max);
+  feed_open_body(exchange, start);
+}
+
 void HttpStreams::advance(Exchange& exchange) {
   using enum Exchange::State;
-  if (exchange.state == kWhole) {
-    exchange.state = kWaiting;
-    if (const auto reply = server_.handler.handle(ticket_of(exchange), std::move(exchange.request)))
-      respond(exchange, *reply);
-  }
+  if (exchange.state == (exchange.request.is_body_open ? kReceiving : kWhole)) handle(exchange);
   if (exchange.state == kSending) {
     if (exchange.deadline == kNever) set_timeout(exchange, server_.limits.write_time);
     nghttp2_session_resume_data(&session_, exchange.id);
@@ -210,6 +229,7 @@ void HttpStreams::advance(Exchange& exchange) {
   if (exchange.state != kAnswered) return;
   if (exchange.stream && !exchange.stream->has_output()) {
     if (!exchange.stream->is_finished()) return;
+    exchange.open_body.reset();
     if (exchange.stream->error())
       return respond(exchange, std::exchange(exchange.stream, nullptr)->error_as_reply());
   }
@@ -228,6 +248,10 @@ void HttpStreams::expire() {
   expires_at_ = kNever;
   std::vector<Id> late;
   for (const auto& [id, exchange] : exchanges_) {
+    if (exchange->open_body) {
+      exchange->open_body->expire();
+      expires_at_ = std::min(expires_at_, exchange->open_body->deadline());
+    }
     if (exchange->deadline <= server_.loop.now()) {
       late.push_back(id);
     } else {
@@ -363,6 +387,7 @@ void HttpStreams::reset(Exchange& exchange) {
   exchange.deadline = kNever;
   std::exchange(exchange.reply, {});
   exchange.unsent.give_back();
+  exchange.open_body.reset();
   exchange.stream.reset();
   exchange.value.reset();
   nghttp2_submit_rst_stream(&session_, 0, exchange.id, NGHTTP2_INTERNAL_ERROR);

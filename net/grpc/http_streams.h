@@ -65,6 +65,8 @@ class HttpStreams {
   std::optional<HttpReply> read_head(Exchange& exchange);
   void schedule(Id id);
   void set_timeout(Exchange& exchange, std::chrono::milliseconds time);
+  void handle(Exchange& exchange);
+  void feed_open_body(Exchange& exchange, std::string_view bytes);
   void advance(Exchange& exchange);
   void respond(Exchange& exchange, const HttpReply& reply);
   void send_headers(Exchange& exchange);

@@ -37,7 +37,7 @@ bool GrpcSession::receive(std::string_view bytes) {
   return context_.framer.receive(bytes);
 }
 
-bool GrpcSession::produce(std::size_t bytes, std::string& out) {
+bool GrpcSession::produce(std::size_t bytes, io::Output out) {
   for (int i = 0; i < kQueuedCallsARound && context_.slots.admits_queued(); ++i)
     calls_.at(context_.slots.first_queued())->run_queued();
   if (http_) http_->run();
@@ -143,7 +143,7 @@ Effect GrpcSession::effect_of(Id id) const {
   return call == nullptr ? Effect::kNone : call->effect();
 }
 
-GrpcFramer::Flow GrpcSession::take_part(Id id, std::size_t most, std::string& out) {
+GrpcFramer::Flow GrpcSession::take_part(Id id, std::size_t most, io::Output out) {
   return calls_.at(id)->take_part(most, out);
 }
 

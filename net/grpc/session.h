@@ -29,7 +29,7 @@ class GrpcSession : private GrpcFramer::Listener {
   // False: close the connection at once.
   bool receive(std::string_view bytes);
   // Appends frames until `out` has about `bytes` bytes. False: close the connection at once.
-  bool produce(std::size_t bytes, std::string& out);
+  bool produce(std::size_t bytes, io::Output out);
   bool has_more() const;
   // False: do not read from the connection until there is output again.
   bool wants_input() const;
@@ -62,7 +62,7 @@ class GrpcSession : private GrpcFramer::Listener {
   void on_answered(Id id) override;
   bool on_close(Id id) override;
   Effect effect_of(Id id) const override;
-  GrpcFramer::Flow take_part(Id id, std::size_t most, std::string& out) override;
+  GrpcFramer::Flow take_part(Id id, std::size_t most, io::Output out) override;
 
   GrpcCall* find(Id id) const;
   GrpcCall* find_receiving(Id id) const;

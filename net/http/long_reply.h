@@ -4,7 +4,8 @@
 
 #include <cstddef>
 #include <optional>
-#include <string>
+
+#include "net/io/output.h"
 
 namespace vesper::net {
 
@@ -16,7 +17,7 @@ class LongReply {
   // The bytes that are not written yet. Requires: the length is known.
   virtual std::size_t left() const = 0;
   // Appends about so many of them. If it has to search for them, that may be none.
-  virtual void write(std::size_t bytes, std::string& out) = 0;
+  virtual void write(std::size_t bytes, io::Output out) = 0;
   // Only in a stream, when nothing is left. True: it goes on as a further message.
   virtual bool begin_next() { return false; }
   // The memory that only this reply holds.

@@ -46,6 +46,8 @@ struct HttpRequest {
   Audience audience = Audience::kAll;
   std::optional<std::string> websocket_key;  // as in HttpHead
   bool offers_bearer = false;                // the same
+  // `body` is empty, and the stream of the reply gets the requests (HttpHandler::takes_open_body).
+  bool is_body_open = false;
 };
 
 // Counts the connections of a server, from 1.
@@ -132,6 +134,9 @@ class HttpHandler {
   // Whether a long body for this target may wait beyond HttpLimits::answer_time under overload. It
   // then waits for two thirds of its Grpc-Timeout, and at most for HttpLimits::idle_time.
   virtual bool is_patient(std::string_view /*target*/) const { return false; }
+  // Whether such a request is handled before the end of a body of unknown length (open_body.h). The
+  // handler must then reply or begin a stream at once.
+  virtual bool takes_open_body(const HttpHead& /*head*/) const { return false; }
   // The server has refused a connection or a request by itself, for one of its limits.
   virtual void on_refusal(std::string_view /*why*/, const ClientAddress& /*client*/) {}
   // nullopt: the reply comes later, through HttpServer::answer. Must not block the loop's thread.

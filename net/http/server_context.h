@@ -21,9 +21,6 @@ struct Round {
   // milliseconds of work.
   static constexpr std::size_t kBulkBytes = 1024 * 1024;
   static constexpr std::size_t kPieces = 256;
-  // Once a round has lasted this long, further reads are postponed. Reads from other nodes are
-  // exempt, and so is one read for each client.
-  static constexpr std::chrono::milliseconds kReadTime{1};
 
   bool may_send_bulk() const { return bytes_sent < kBulkBytes; }
   // How much output a connection produces at a time. Pieces are small, because a short request
@@ -60,11 +57,12 @@ struct ServerContext {
   std::map<HttpTicket, std::unique_ptr<RequestShares>> abandoned;
   std::vector<char> scratch = std::vector<char>(kSocketReadBytes);
   std::string frames;  // the output of one HTTP/2 connection, during its flush
+  io::Loans loans;     // the values that belong into `frames`
   Round round;
   bool is_draining = false;
   std::vector<io::Dispatcher*> io_threads;
 
-  std::deque<ConnectionId> postponed;      // connections whose read was put off to a later round
+  io::ReadQueue<ConnectionId> reads;       // connections whose read was put off to a later round
   io::ReadQueue<ConnectionId> handshakes;  // connections with input for a TLS handshake
   std::priority_queue<Timer, std::vector<Timer>, std::greater<>> timers;
   std::deque<ConnectionId> flushes;

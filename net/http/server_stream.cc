@@ -120,10 +120,10 @@ void ServerStream::announce_end() {
   on_output_();
 }
 
-void ServerStream::write(std::size_t bytes, std::string& out) {
+void ServerStream::write(std::size_t bytes, io::Output out) {
   for (const std::size_t end = out.size() + bytes; !queue_.empty() && out.size() < end;) {
     Piece& piece = queue_.front();
-    out += std::exchange(piece.text, {});
+    out.text() += std::exchange(piece.text, {});
     if (piece.rest) {
       if (piece.rest->is_lost()) return abandon(not_read());
       if (!piece.rest->measure()) return;
@@ -131,10 +131,10 @@ void ServerStream::write(std::size_t bytes, std::string& out) {
         return abandon(GrpcError{GrpcCode::kResourceExhausted,
                                  "grpc: trying to send message larger than max"});
       }
-      if (!std::exchange(piece.has_begun, true)) begin_message(piece.rest->left(), out);
+      if (!std::exchange(piece.has_begun, true)) begin_message(piece.rest->left(), out.text());
       piece.rest->write(end - std::min(end - 1, out.size()), out);
       if (piece.rest->left() > 0) return;
-      end_message(out);
+      end_message(out.text());
       piece.has_begun = false;
       if (piece.rest->begin_next()) continue;
     }

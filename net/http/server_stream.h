@@ -40,7 +40,7 @@ class ServerStream {
   virtual bool keeps_deadline() const { return true; }
   bool has_output() const { return !queue_.empty(); }
   // Appends about so many bytes. While a long message is measured, that may be none.
-  void write(std::size_t bytes, std::string& out);
+  void write(std::size_t bytes, io::Output out);
   // No more messages follow. Only the first call counts. If a message is lost afterwards, the
   // stream still ends with an error.
   void finish(std::optional<GrpcError> error = {});

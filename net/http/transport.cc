@@ -90,7 +90,7 @@ bool Transport::attach_value(const SharedBytes& value, std::string_view rest) {
 
 bool Transport::has_output() const {
   const std::size_t size = output_.size() + (value_ ? value_->bytes.size() : 0) + rest_.size();
-  return channel_.held() > 0 || sent_ < size;
+  return channel_.has_output() || sent_ < size;
 }
 
 void Transport::schedule_flush() {
@@ -99,19 +99,14 @@ void Transport::schedule_flush() {
 
 bool Transport::may_send_large(std::size_t bytes) const {
   const Budget& budget = server_.budgets.replies;
-  // Large pieces normally stop when a quarter of the budget is used. But with an I/O thread, small
-  // pieces are slow, because each costs a round trip between the threads. So a client with little
-  // unsent output gets large pieces until 5/8 of the budget is used. That limit is above one half,
-  // because stalled clients may hold half of the budget before the server drops their replies.
-  const bool is_favoured = channel_.is_lent() && client_->replies.used < budget.bound() / 64;
-  const std::size_t limit = is_favoured ? budget.bound() / 8 * 5 : budget.bound() / 4;
-  return server_.round.may_send_bulk() && !channel_.is_congested() && budget.used() + bytes < limit;
+  // Sockets may still refuse the output that waits for an I/O thread, and the budget then counts it.
+  for (const io::Dispatcher* const thread : server_.io_threads) bytes += thread->unacknowledged();
+  return server_.round.may_send_bulk() && !channel_.is_congested() &&
+         budget.used() + bytes < budget.bound() / 4;
 }
 
 std::optional<std::size_t> Transport::send() {
-  constexpr std::size_t kLargeCopy = std::size_t{128} * 1024;
-  const std::size_t copied_max = may_send_large(kLargeCopy) ? kLargeCopy : io::kSendWindow;
-  const auto count = channel_.send(pieces(), sent_, copied_max);
+  const auto count = channel_.send(parts(), sent_);
   if (!count || has_output()) return count;
   sent_ = 0;
   value_.reset();
@@ -140,8 +135,8 @@ bool Transport::send_piece(std::size_t held) {
   return count_piece(send(), held);
 }
 
-bool Transport::send_from(std::string& piece) {
-  const std::optional<std::size_t> count = channel_.send(piece);
+bool Transport::send_from(std::string& piece, io::Loans& loans) {
+  const std::optional<std::size_t> count = channel_.send(piece, loans);
   output_ = piece;
   return count_piece(count, 0);
 }

@@ -67,6 +67,8 @@ class Transport {
   bool attach_value(const SharedBytes& value, std::string_view rest);
   bool has_value() const { return value_ != nullptr; }
   bool has_output() const;
+  // Whether the protocol may produce the next piece of a long reply or stream.
+  bool takes_piece() const { return !has_output() && channel_.has_room(); }
   // Whether an I/O thread has output that it has not offered to the socket yet.
   bool is_sending() const { return channel_.is_sending(); }
   // The protocol's flush() will run at the end of the round.
@@ -78,12 +80,11 @@ class Transport {
   // Sends output that is made in pieces. `held`: the memory that the reply holds elsewhere. False:
   // the connection has closed.
   bool send_piece(std::size_t held = 0);
-  // Like send_piece(), but sends `piece`, and copies to output() only what the socket does not
-  // take. The function may take over the buffer of `piece`. Requires: no output is pending, and the
-  // channel has room.
-  bool send_from(std::string& piece);
+  // Like send_piece(), but sends `piece` with `loans`, and copies to output() only what the socket
+  // does not take. The function may take over the buffer of `piece`. Requires: takes_piece().
+  bool send_from(std::string& piece, io::Loans& loans);
   // Sends as much output as the socket accepts without waiting. Called before the server stops.
-  void send_last() { channel_.send_last(without_prefix(pieces(), sent_)); }
+  void send_last() { channel_.send_last(parts(), sent_); }
 
   // Sets the epoll events, such as EPOLLIN, that the connection waits for.
   void watch(std::uint32_t events) { channel_.watch(events); }
@@ -91,9 +92,7 @@ class Transport {
   bool is_reading() const { return (channel_.watched() & EPOLLIN) != 0; }
   bool is_blocked() const { return channel_.watched() == EPOLLOUT; }
   // Whether the connection is blocked by its I/O thread, and not by its client.
-  bool waits_for_thread() const {
-    return is_blocked() && channel_.is_lent() && channel_.held() == 0;
-  }
+  bool waits_for_thread() const { return is_blocked() && channel_.may_wait_for_thread(); }
 
   LoopTime deadline() const { return deadline_; }
   void set_deadline(LoopTime time);
@@ -120,7 +119,9 @@ class Transport {
   void leave_seat() { seat_.give_back(); }
 
  private:
-  Socket::Pieces pieces() const { return {output_, value_ ? value_->bytes.text() : "", rest_}; }
+  io::ServedChannel::Parts parts() const {
+    return {output_, value_ ? value_->bytes : SharedBytes(), rest_};
+  }
   std::optional<std::size_t> send();
   bool count_piece(std::optional<std::size_t> count, std::size_t held);
 

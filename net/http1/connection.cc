@@ -22,6 +22,10 @@ Http1Connection::~Http1Connection() {
 // --- Events ---
 
 void Http1Connection::on_readable() {
+  if (open_body_) {
+    if (transport_.receive(reader_.input(), kHeadReadBytes) > 0) read_open_body();
+    return;
+  }
   const bool is_body = state_ == State::kBody;
   // While a request is being handled, further input and even EOF stay in the kernel's buffer.
   if (!is_body && state_ != State::kHead) return transport_.pause_input();
@@ -67,6 +71,7 @@ void Http1Connection::flush() {
 }
 
 void Http1Connection::on_deadline() {
+  if (open_body_ && open_body_->deadline() <= server_.loop.now()) return open_body_->expire();
   // The client does not read replies, so it would not read a refusal either.
   if (transport_.is_blocked()) return transport_.close();
   if (state_ == State::kHead && has_begun_ && !transport_.has_output())
@@ -221,13 +226,15 @@ void Http1Connection::read_body() {
     transport_.schedule_flush();
   }
   if (got == HttpReader::Got::kWhole) return handle();
+  if (reader_.head().is_chunked && server_.handler.takes_open_body(reader_.head())) return handle();
   if (!std::exchange(has_begun_, true)) set_read_timeout();
 }
 
 void Http1Connection::handle() {
   const HttpHead& head = reader_.head();
   HttpRequest request = transport_.request_of(head);
-  request.body = reader_.take_body();
+  request.is_body_open = !reader_.is_body_whole();
+  if (!request.is_body_open) request.body = reader_.take_body();
   request.websocket_key = head.websocket_key;
   request.offers_bearer = head.offers_bearer;
   state_ = State::kWaiting;
@@ -247,6 +254,25 @@ void Http1Connection::handle() {
   auto reply = server_.handler.refusal_at(head, transport_.arrival());
   if (!reply) reply = server_.handler.handle(ticket, std::move(request));
   if (reply) respond(*reply);
+  if (!stream_ || reader_.is_body_whole()) return;
+  open_body_.emplace(server_, transport_.client(), *stream_, body_bytes_max());
+  read_open_body();
+}
+
+void Http1Connection::read_open_body() {
+  Budget::Share share(server_.budgets.client_bodies, transport_.client()->bodies);
+  const HttpReader::Got got = reader_.read_body(share);
+  share.give_back();
+  open_body_->feed(reader_.take_body());
+  if (got == HttpReader::Got::kWhole) open_body_->end();
+  if (got == HttpReader::Got::kRefused) {
+    stream_->finish(
+        reader_.take_refusal().status == 503
+            ? service::too_many_requests()
+            : GrpcError{GrpcCode::kInvalidArgument, "a chunk of the body is invalid or too long"});
+  }
+  if (got != HttpReader::Got::kMore) open_body_.reset();
+  transport_.schedule_flush();
 }
 
 bool Http1Connection::may_wait() {
@@ -273,6 +299,7 @@ void Http1Connection::refuse(const HttpReply& reply) {
 }
 
 void Http1Connection::respond(const HttpReply& reply) {
+  if (!reader_.is_body_whole()) return refuse(reply);
   transport_.report_refusal(reply);
   if (place_ && reply.status != 503) place_->answered(server_.loop.now());
   end_request();
@@ -305,7 +332,7 @@ void Http1Connection::respond(const HttpReply& reply) {
 void Http1Connection::flush_long_reply() {
   LongReply& body = *long_reply_;
   if (body.is_lost()) return transport_.close();
-  if (!transport_.has_output()) {
+  if (transport_.takes_piece()) {
     transport_.mark_active();
     transport_.set_timeout(server_.limits.write_time);
     if (state_ == State::kAnswered && body.measure()) {
@@ -329,11 +356,12 @@ void Http1Connection::begin_stream(std::shared_ptr<ServerStream> stream) {
 
 void Http1Connection::flush_stream() {
   ServerStream& stream = *stream_;
-  if (!transport_.has_output()) {
+  if (transport_.takes_piece()) {
     transport_.mark_active();
     if (state_ == State::kAnswered && (stream.has_output() || stream.is_finished())) {
       state_ = State::kSending;
       if (stream.error() && !stream.has_output()) {
+        form_.close |= !reader_.is_body_whole();
         append_reply(stream.error_as_reply(), form_, transport_.output());
         return end_pieces();
       }
@@ -348,14 +376,22 @@ void Http1Connection::flush_stream() {
   }
   if (!transport_.send_piece()) return;
   const bool has_more = transport_.has_output() || stream.has_output() || stream.is_finished();
-  transport_.set_deadline(has_more ? transport_.active_at() + server_.limits.write_time : kNever);
-  transport_.watch(has_more ? EPOLLOUT : EPOLLRDHUP);
+  const LoopTime write_due = has_more ? transport_.active_at() + server_.limits.write_time : kNever;
+  // While the client does not read replies, the server reads no further requests.
+  const bool reads = open_body_ && !transport_.has_output();
+  transport_.set_deadline(std::min(write_due, reads ? open_body_->deadline() : kNever));
+  transport_.watch((reads ? std::uint32_t{EPOLLIN} : 0) | (has_more ? EPOLLOUT : EPOLLRDHUP));
 }
 
 void Http1Connection::end_pieces() {
   long_reply_.reset();
+  open_body_.reset();
   stream_.reset();
-  form_.close ? transport_.switch_to(Successor::kClosing) : await_head();
+  if (!reader_.is_body_whole()) {
+    transport_.switch_to(Successor::kLingering);
+  } else {
+    form_.close ? transport_.switch_to(Successor::kClosing) : await_head();
+  }
   transport_.schedule_flush();
 }
 

@@ -3,7 +3,7 @@
 // net/server/connection.h says when Http1Connection's event handlers are called.
 #pragma once
 
-#include "net/http/server_stream.h"
+#include "net/http/open_body.h"
 #include "net/http1/long_bodies.h"
 #include "net/http1/reader.h"
 #include "net/http1/reply.h"
@@ -71,6 +71,7 @@ class Http1Connection {
   bool take_place(std::size_t bytes);
   void read_body();
   void handle();
+  void read_open_body();
   void end_request();
   void refuse(const HttpReply& reply);
   void flush_long_reply();
@@ -94,6 +95,7 @@ class Http1Connection {
   std::shared_ptr<LongReply> long_reply_;
   std::shared_ptr<ServerStream> stream_;
   std::shared_ptr<ByteStream> upgrade_;
+  std::optional<OpenBody> open_body_;  // feeds stream_ until the request's body ends
 };
 
 }  // namespace vesper::net

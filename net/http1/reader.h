@@ -39,7 +39,9 @@ class HttpReader {
 
   // The head of the current request. Its views are valid until the next read_head.
   const HttpHead& head() const { return head_; }
-  std::string take_body() { return std::move(body_); }
+  bool is_body_whole() const { return part_ == Part::kWhole; }
+  // The part of the body that has arrived since the last call.
+  std::string take_body() { return std::exchange(body_, {}); }
   HttpReply take_refusal() { return std::move(refusal_); }
 
   // The unparsed bytes.

@@ -23,11 +23,18 @@ SocketId Dispatcher::adopt(ServedChannel& owner, Adopt order) {
   return id;
 }
 
-void Dispatcher::send(SocketId id, std::string bytes) {
-  unacknowledged_ += weight_of(bytes);
+std::size_t Dispatcher::send(SocketId id, Send order, Loans& loans) {
+  const std::size_t weight = weight_of(order.text.size() + std::exchange(loans.bytes, 0));
+  order.values.reserve(loans.values.size());
+  for (LentValue& each : loans.values)
+    order.values.push_back({each.offset, lent_.emplace_back(std::move(each.bytes)).text()});
+  loans.values.clear();
+  unacknowledged_ += order.weight = weight;
   // During congestion, a connection may have only one Send in flight, so the acknowledgement must
   // wake the event loop.
-  order(id, Send{.bytes = std::move(bytes), .is_awaited = is_congested()});
+  order.is_awaited |= is_congested();
+  this->order(id, std::move(order));
+  return weight;
 }
 
 void Dispatcher::close(SocketId id, Close order) {
@@ -75,6 +82,9 @@ void Dispatcher::take(Report& report) {
   if (const auto* const sent = std::get_if<Sent>(&report.body)) {
     VESPER_CHECK(sent->weight <= unacknowledged_);
     unacknowledged_ -= sent->weight;
+    VESPER_CHECK(sent->lent <= lent_.size());
+    lent_.erase(lent_.begin(), lent_.begin() + static_cast<std::ptrdiff_t>(sent->lent));
+    VESPER_CHECK(unacknowledged_ > 0 || lent_.empty());
   }
   ServedChannel* const channel = find(report.socket);
   if (channel == nullptr) return;
@@ -97,6 +107,7 @@ bool Dispatcher::stays_polled(SocketId id) {
   if (found == channels_.end()) return false;
   Entry& entry = found->second;
   entry.owner->acknowledge_input();
+  entry.owner->ask_if_writable();
   return entry.is_polled = entry.owner->ready_events() != 0;
 }
 

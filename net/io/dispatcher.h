@@ -3,9 +3,11 @@
 // replaces epoll for the thread's connections: in each round it notifies the ready connections.
 #pragma once
 
+#include <deque>
 #include <unordered_map>
 
 #include "net/io/messages.h"
+#include "net/io/output.h"
 #include "net/loop/event_loop.h"
 
 namespace vesper::net::io {
@@ -25,11 +27,15 @@ class Dispatcher final : private Reactor::User {
   std::size_t connections() const { return channels_.size(); }
   // Connections that have ended, but whose descriptors the thread may not have closed yet.
   std::size_t closing() const { return closing_; }
+  // The output that the thread has not offered to its sockets yet.
+  std::size_t unacknowledged() const { return unacknowledged_; }
 
   // --- For a ServedChannel ---
   SocketId adopt(ServedChannel& owner, Adopt order);
-  void send(SocketId id, std::string bytes);
-  // Queues an order for the I/O thread. ServedChannel calls this for Consumed and Recall.
+  // Adds the values of `loans` to the order, and keeps them alive until the thread has read them.
+  // Returns the order's weight, and leaves `loans` empty.
+  std::size_t send(SocketId id, Send order, Loans& loans);
+  // Queues an order for the I/O thread.
   void order(SocketId id, auto body) {
     orders_.emplace_back(id, std::move(body));
     is_due_ = true;
@@ -61,6 +67,7 @@ class Dispatcher final : private Reactor::User {
   Mailbox<Order>::Batch orders_;
   std::unordered_map<SocketId, Entry> channels_;
   std::vector<SocketId> polled_;
+  std::deque<SharedBytes> lent_;  // in the order of the Sent reports that end their loans
   std::uint64_t adopted_ = 0;
   std::size_t closing_ = 0;
   std::size_t unacknowledged_ = 0;  // weight_of() all output that awaits a Sent report

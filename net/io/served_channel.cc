@@ -73,7 +73,7 @@ std::uint32_t ServedChannel::ready_events() const {
   const bool is_handshake_done = loan_->peer && !loan_->is_established;
   std::uint32_t events = 0;
   if (!unread_.empty() || is_handshake_done || shows_end_of_input()) events |= EPOLLIN;
-  if (has_room()) events |= EPOLLOUT;
+  if (has_room() && loan_->room == Room::kSome) events |= EPOLLOUT;
   if (loan_->has_hung_up) events |= EPOLLRDHUP;
   return events & watched_;
 }
@@ -81,7 +81,7 @@ std::uint32_t ServedChannel::ready_events() const {
 // --- Input ---
 
 void ServedChannel::take(Received report) {
-  loan_->received += weight_of(report.bytes);
+  loan_->received += weight_of(report.bytes.size());
   append_or_adopt(std::move(report.bytes), unread_);
 }
 
@@ -117,21 +117,51 @@ bool ServedChannel::has_room() const {
   return !loan_ || (loan_->unacknowledged < window && held() == 0 && !loan_->is_recalled);
 }
 
-std::optional<std::size_t> ServedChannel::send(const Socket::Pieces& pieces, std::size_t& taken,
-                                               std::size_t copied_max) {
-  if (!loan_) return local_.send(pieces, taken);
-  std::string bytes;
-  if (has_room()) {
-    for (const std::string_view piece : without_prefix(pieces, taken))
-      bytes += piece.substr(0, copied_max - bytes.size());
-  }
-  taken += bytes.size();
-  return hand_over(std::move(bytes));
+// EPOLLOUT must mean what it means without threads. Otherwise a long reply would go on until the
+// socket refuses a piece, and each slow reader would keep that piece in memory.
+void ServedChannel::ask_if_writable() {
+  if ((watched_ & EPOLLOUT) == 0 || loan_->room != Room::kUnknown) return;
+  loan_->room = Room::kAsked;
+  loan_->thread.order(loan_->id, AwaitWritable{});
 }
 
-std::optional<std::size_t> ServedChannel::send(std::string& piece) {
+void ServedChannel::take(Writable report) {
+  if (!is_sending()) loan_->room = report.is_writable ? Room::kSome : Room::kNone;
+}
+
+// Bytes that the socket refuses at first are counted again when it accepts them (Loan::drained), so
+// that a slow reader still shows progress.
+std::optional<std::size_t> ServedChannel::send(const Parts& parts, std::size_t& taken) {
+  constexpr std::size_t kCopiedBytesMax = 4 * kSendWindow;
+  if (!loan_) return local_.send(parts.pieces(), taken);
+  const std::size_t before = taken;
+  taken += std::exchange(loan_->taken, 0);
+  if (!parts.value.empty()) {
+    if (has_room() && (taken == 0 || loan_->room == Room::kSome)) offer(parts, taken);
+  } else if (has_room()) {
+    std::string text(parts.before.substr(taken, kCopiedBytesMax));
+    taken += text.size();
+    Loans none;
+    hand_over({std::move(text)}, none);
+  }
+  return taken - before + std::exchange(loan_->drained, 0);
+}
+
+void ServedChannel::offer(const Parts& parts, std::size_t taken) {
+  const auto [before, value, after] = without_prefix(parts.pieces(), taken);
+  if (loan_->is_offering || before.size() + value.size() + after.size() == 0) return;
+  loan_->is_offering = true;
+  Send order{.text = std::string(before), .rest = Send::Rest::kReturned, .is_awaited = true};
+  Loans loans{{{before.size(), parts.value.slice(parts.value.size() - value.size(), value.size())}},
+              value.size()};
+  order.text += after;
+  hand_over(std::move(order), loans);
+}
+
+std::optional<std::size_t> ServedChannel::send(std::string& piece, Loans& loans) {
   VESPER_CHECK(has_room());
   if (!loan_) {
+    VESPER_CHECK(loans.values.empty());
     std::size_t taken = 0;
     const std::optional<std::size_t> count = local_.send({piece}, taken);
     piece.erase(0, taken);
@@ -140,30 +170,22 @@ std::optional<std::size_t> ServedChannel::send(std::string& piece) {
   // A piece that fills less than half of its buffer is copied instead of moved, because the send
   // window counts only the bytes and not the buffer's capacity.
   const bool fills_buffer = piece.size() >= piece.capacity() / 2;
-  const std::size_t count = hand_over(fills_buffer ? std::exchange(piece, {}) : std::string(piece));
+  const std::size_t count = piece.size() + loans.bytes;
+  hand_over({fills_buffer ? std::exchange(piece, {}) : std::string(piece)}, loans);
   piece.clear();
   return count;
 }
 
-void ServedChannel::send_last(const Socket::Pieces& pieces) {
-  std::size_t taken = 0;
-  // Hands all output to the I/O thread regardless of the send window, unless the output includes a
-  // value that connections share (pieces[1]). Handing such a value over would copy it whole for
-  // every connection that sends it.
-  if (loan_ && pieces[1].empty() && held() == 0)
-    taken = hand_over(std::string(pieces[0]).append(pieces[2]));
-  if (taken == 0) send(pieces, taken, kSendWindow);
+void ServedChannel::send_last(const Parts& parts, std::size_t& taken) {
+  if (!loan_) return void(local_.send(parts.pieces(), taken));
+  if (held() == 0) offer(parts, taken += std::exchange(loan_->taken, 0));
 }
 
-// Passes `bytes` to the I/O thread, and returns the number of bytes that send() reports as sent.
-// Bytes that the socket refuses at first are counted again when it accepts them, so that a slow
-// reader still shows progress.
-std::size_t ServedChannel::hand_over(std::string bytes) {
-  const std::size_t count = bytes.size() + std::exchange(loan_->drained, 0);
-  if (bytes.empty()) return count;
-  loan_->unacknowledged += weight_of(bytes);
-  loan_->thread.send(loan_->id, std::move(bytes));
-  return count;
+void ServedChannel::hand_over(Send order, Loans& loans) {
+  if (order.text.empty() && loans.bytes == 0) return;
+  loan_->unacknowledged += loan_->thread.send(loan_->id, std::move(order), loans);
+  loan_->room = Room::kUnknown;
+  if ((watched_ & EPOLLOUT) != 0) loan_->thread.poll(loan_->id);
 }
 
 void ServedChannel::take(Sent report) {
@@ -171,7 +193,11 @@ void ServedChannel::take(Sent report) {
   loan_->unacknowledged -= report.weight;
   if (loan_->held > 0) loan_->drained += report.accepted;
   loan_->held = report.held;
-  if (report.held > 0) on_change_();
+  if (report.taken) {
+    loan_->is_offering = false;
+    loan_->taken = *report.taken;
+  }
+  if (has_output() || report.taken.value_or(0) > 0) on_change_();
 }
 
 }  // namespace vesper::net::io

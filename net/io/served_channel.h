@@ -11,7 +11,7 @@ namespace vesper::net::io {
 class ServedChannel {
  public:
   // `source` gets the events. `on_change` asks the owner to call send() soon: the socket has
-  // refused output that send() had taken, or the Channel has become local again.
+  // refused output or has taken more of it, or the Channel has become local again.
   ServedChannel(Reactor& loop, Reactor::Source& source, std::function<void()> on_change,
                 Channel channel);
   ~ServedChannel();
@@ -44,25 +44,35 @@ class ServedChannel {
   // been called, such input causes no EPOLLIN event.
   bool has_buffered_input() const { return !unread_.empty(); }
 
-  // Sends the pieces from their byte `taken` on, and increases `taken`. An I/O thread gets a copy
-  // of at most `copied_max` bytes. Returns the bytes sent or handed over; nullopt: the connection
-  // has ended.
-  std::optional<std::size_t> send(const Socket::Pieces& pieces, std::size_t& taken,
-                                  std::size_t copied_max);
-  // Sends `piece`, and leaves the unsent bytes in `piece`. An I/O thread may take the buffer of
-  // `piece`. Requires: has_room().
-  std::optional<std::size_t> send(std::string& piece);
+  // Output with a value that several connections may share. `value` may be empty.
+  struct Parts {
+    std::string_view before;
+    SharedBytes value;
+    std::string_view after;
+    Socket::Pieces pieces() const { return {before, value.text(), after}; }
+  };
+  // Sends the parts from their byte `taken` on, and increases `taken`. A value is never copied, so
+  // with an I/O thread, only a later call with the same parts learns how much the socket has taken.
+  // Returns the bytes sent or handed over; nullopt: the connection has ended.
+  std::optional<std::size_t> send(const Parts& parts, std::size_t& taken);
+  // Sends `piece` with the values of `loans`, and leaves the unsent bytes in `piece`. An I/O thread
+  // may take the buffer of `piece`. Requires: has_room(), and is_lent() if there are loans.
+  std::optional<std::size_t> send(std::string& piece, Loans& loans);
   // Sends the last output before the server stops. Unlike send(), this function passes short
   // replies to the I/O thread even if the send window (messages.h) is full.
-  void send_last(const Socket::Pieces& pieces);
+  void send_last(const Parts& parts, std::size_t& taken);
   // False: the I/O thread takes no output until the event EPOLLOUT.
   bool has_room() const;
   // Whether so much output waits for the I/O thread that long replies must slow down.
   bool is_congested() const { return loan_ && loan_->thread.is_congested(); }
   // The memory of output that send() has taken and the socket has refused.
   std::size_t held() const { return loan_ ? loan_->held : local_.held(); }
+  // Whether send() has refused output to continue, or has yet to report that such output is gone.
+  bool has_output() const { return held() > 0 || (loan_ && loan_->drained > 0); }
   // Whether an I/O thread has output that it has not offered to the socket yet.
   bool is_sending() const { return loan_ && loan_->unacknowledged > 0; }
+  // Whether an I/O thread has the Channel, and has not reported that the socket is full.
+  bool may_wait_for_thread() const { return loan_ && held() == 0 && loan_->room != Room::kNone; }
 
   // With `drops_output`, the kernel discards unsent bytes instead of trying to deliver them.
   void close(bool drops_output);
@@ -76,8 +86,12 @@ class ServedChannel {
   std::uint32_t ready_events() const;
   void notify(std::uint32_t events) { source_.on_ready(events); }
   void acknowledge_input();
+  void ask_if_writable();
 
  private:
+  // Whether the socket is ready for EPOLLOUT after all output so far.
+  enum class Room : std::uint8_t { kUnknown, kAsked, kNone, kSome };
+
   // What the event loop knows of a lent Channel.
   struct Loan {
     Dispatcher& thread;
@@ -88,6 +102,9 @@ class ServedChannel {
     std::size_t unacknowledged = 0;  // weight_of() the output that awaits a Sent report
     std::size_t held = 0;
     std::size_t drained = 0;  // bytes of held output that were sent since the last send()
+    Room room = Room::kSome;
+    bool is_offering = false;  // a Send with Rest::kReturned awaits its report
+    std::size_t taken = 0;     // of that Send, until send() passes the number on
     bool is_queued = false;
     bool has_hung_up = false;
     bool has_input_ended = false;
@@ -101,11 +118,13 @@ class ServedChannel {
   void take(HungUp /*report*/) { loan_->has_hung_up = true; }
   void take(InputEnded /*report*/) { loan_->has_input_ended = true; }
   void take(Sent report);
+  void take(Writable report);
   void take(Returned report);
   void take(Broken /*report*/) { loan_->is_broken = true; }
   static void take(Closed /*report*/) { VESPER_UNREACHABLE(); }
   bool shows_end_of_input() const;
-  std::size_t hand_over(std::string bytes);
+  void offer(const Parts& parts, std::size_t taken);
+  void hand_over(Send order, Loans& loans);
   void end_loan(Close order);
 
   Reactor& loop_;

@@ -16,16 +16,47 @@ WorkerSocket::WorkerSocket(WorkerContext& context, SocketId id, Adopt order)
 
 // --- Orders ---
 
-void WorkerSocket::obey(Send order) {
-  const std::size_t weight = weight_of(order.bytes);
-  if (!channel_.is_open()) return report(Sent{.weight = weight});
-  context_.has_urgent_report |= order.is_awaited;
-  if (output_.empty()) {
-    output_ = std::move(order.bytes);
-  } else {
-    output_.append(order.bytes);
+namespace {
+
+// TLS encrypts whole records of contiguous bytes, so the parts are joined in the thread's buffer.
+std::string_view join_parts(const Send& order, std::string& buffer) {
+  if (order.values.empty()) return order.text;
+  buffer.clear();
+  std::size_t at = 0;
+  for (const Send::Value& each : order.values) {
+    buffer.append(order.text, at, each.offset - at).append(each.bytes);
+    at = each.offset;
   }
-  send(weight);
+  return buffer.append(order.text, at);
+}
+
+}  // namespace
+
+void WorkerSocket::obey(Send order) {
+  Sent sent{.weight = order.weight, .lent = order.values.size()};
+  if (!channel_.is_open()) return report(sent);
+  context_.has_urgent_report |= order.is_awaited;
+  std::size_t taken = 0;
+  std::optional<std::size_t> accepted = 0;
+  if (order.rest == Send::Rest::kReturned) {
+    const std::string_view text = order.text;
+    const auto [offset, value] = order.values.at(0);
+    if (!is_blocked_)
+      accepted = channel_.send({text.substr(0, offset), value, text.substr(offset)}, taken);
+    sent.taken = taken;
+  } else {
+    const std::string_view bytes = join_parts(order, context_.joined);
+    if (!is_blocked_) accepted = channel_.send({bytes}, taken);
+    output_.append(bytes.substr(taken));
+  }
+  note_sent(accepted, sent);
+}
+
+void WorkerSocket::obey(AwaitWritable /*order*/) {
+  if (!channel_.is_open()) return;
+  owes_writable_ = is_blocked_ || !channel_.is_writable();
+  report(Writable{!owes_writable_});
+  watch_more();
 }
 
 void WorkerSocket::obey(Consumed order) {
@@ -54,7 +85,11 @@ void WorkerSocket::on_ready(std::uint32_t events) {
   if ((events & (EPOLLERR | EPOLLHUP)) != 0) return fail();
   if ((events & ~wanted_events()) != 0) watch(wanted_events());
   if ((events & EPOLLRDHUP) != 0 && !std::exchange(has_hung_up_, true)) report(HungUp{});
-  if ((events & EPOLLOUT) != 0 && is_blocked_) send(0);
+  if ((events & EPOLLOUT) != 0 && is_blocked_) {
+    send_held();
+  } else if ((events & EPOLLOUT) != 0 && std::exchange(owes_writable_, false)) {
+    report(Writable{true});
+  }
   if ((events & EPOLLIN) == 0 || !may_read() || is_queued_) return;
 
   const bool is_handshake = !channel_.is_established();
@@ -66,7 +101,7 @@ void WorkerSocket::on_ready(std::uint32_t events) {
 
 void WorkerSocket::set_queued(bool is_queued) {
   is_queued_ = is_queued;
-  report_quietly(Queued{is_queued}, weight_of({}));
+  report_quietly(Queued{is_queued}, weight_of(0));
 }
 
 void WorkerSocket::take_turn() {
@@ -78,7 +113,7 @@ void WorkerSocket::take_turn() {
 std::uint32_t WorkerSocket::wanted_events() const {
   std::uint32_t events = 0;
   if (may_read() && !is_queued_) events |= EPOLLIN;
-  if (is_blocked_) events |= EPOLLOUT;
+  if (is_blocked_ || owes_writable_) events |= EPOLLOUT;
   if (!has_hung_up_) events |= EPOLLRDHUP;
   return events;
 }
@@ -108,11 +143,11 @@ void WorkerSocket::read() {
   expects_long_read_ = bytes.size() >= most / 2;
   set_long_read(is_long && bytes.size() > kShortReadBytes);
   if (!bytes.empty()) {
-    unconsumed_ += weight_of(bytes);
+    unconsumed_ += weight_of(bytes.size());
     report(Received{std::move(bytes)});
   }
   if (has_input_ended_) report(InputEnded{});
-  if (channel_.held() > 0) send(0);
+  if (channel_.held() > 0) send_held();
 }
 
 void WorkerSocket::set_long_read(bool has_one) {
@@ -122,15 +157,21 @@ void WorkerSocket::set_long_read(bool has_one) {
 
 // --- Output ---
 
-void WorkerSocket::send(std::size_t weight) {
+void WorkerSocket::send_held() {
   const std::optional<std::size_t> accepted = channel_.send({output_}, taken_);
+  if (taken_ >= output_.size() / 2) output_.substr(std::exchange(taken_, 0)).swap(output_);
+  note_sent(accepted, {});
+}
+
+void WorkerSocket::note_sent(std::optional<std::size_t> accepted, Sent sent) {
   if (!accepted) {
-    report(Sent{.weight = weight});
+    report(sent);
     return fail();
   }
-  if (taken_ >= output_.size() / 2) output_.substr(std::exchange(taken_, 0)).swap(output_);
   const bool was_blocked = std::exchange(is_blocked_, held() > 0);
-  report_quietly(Sent{weight, *accepted, held()}, weight);
+  sent.accepted = *accepted;
+  sent.held = held();
+  report_quietly(sent, sent.weight);
   context_.has_urgent_report |= was_blocked || is_blocked_ || has_input_ended_;
   if (is_recalled_ && !is_blocked_) return give_back();
   watch_more();

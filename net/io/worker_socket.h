@@ -17,6 +17,7 @@ struct WorkerContext {
   ReadQueue<SocketId> reads = {};
   ReadQueue<SocketId> handshakes = {};
   std::vector<char> scratch = std::vector<char>(kLongReadBytes);
+  std::string joined = {};     // the text and the values of the current Send
   std::size_t long_reads = 0;  // long reads that the event loop has not acknowledged yet
   Mailbox<Report>::Batch reports = {};
   // Whether a report since the last wake-up needs the event loop's attention.
@@ -33,6 +34,7 @@ class WorkerSocket final : private Reactor::Source {
   WorkerSocket& operator=(const WorkerSocket&) = delete;
 
   void obey(Send order);
+  void obey(AwaitWritable order);
   void obey(Consumed order);
   void obey(Recall order);
   void obey(Close order);
@@ -45,7 +47,8 @@ class WorkerSocket final : private Reactor::Source {
   bool may_read() const;
   void read();
   void set_long_read(bool has_one);
-  void send(std::size_t weight);
+  void send_held();
+  void note_sent(std::optional<std::size_t> accepted, Sent sent);
   std::size_t held() const { return output_.size() + channel_.held(); }
   std::uint32_t wanted_events() const;
   void watch(std::uint32_t events);
@@ -73,6 +76,7 @@ class WorkerSocket final : private Reactor::Source {
   std::size_t taken_ = 0;       // bytes of output_ that the channel has taken
   std::size_t unconsumed_ = 0;  // the weight of input that is not acknowledged
   bool is_blocked_ = false;     // the socket has refused output
+  bool owes_writable_ = false;  // the event loop has been told that the socket is full
   bool is_queued_ = false;
   bool expects_long_read_ = false;
   bool has_long_read_ = false;  // counted in WorkerContext::long_reads

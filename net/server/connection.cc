@@ -52,13 +52,15 @@ void Connection::on_ready(std::uint32_t events) {
   if (http1() && !transport_.channel().is_lent() && !transport_.channel().is_established())
     return queue_handshake();
   if (is_trusted() || has_time_to_read()) return dispatch([](auto& to) { to.on_readable(); });
-  if (!std::exchange(is_postponed_, true)) server_.postponed.push_back(transport_.id());
+  if (!std::exchange(is_postponed_, true))
+    server_.reads.push(transport_.id(), client().hash(), io::ReadKind::kLater);
 }
 
+// Each client gets one read in a round. Further reads are queued once the round has used its time.
 bool Connection::has_time_to_read() {
   const LoopTime began = server_.loop.now();
   if (std::exchange(transport_.client()->read_at, began) != began) return true;
-  return server_.postponed.empty() && server_.loop.read_clock() - began < Round::kReadTime;
+  return server_.reads.empty() && server_.loop.read_clock() - began < io::kTimeSlice;
 }
 
 void Connection::read_postponed() {

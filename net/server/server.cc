@@ -245,7 +245,9 @@ LoopTime HttpServer::next_deadline() const {
 }
 
 void HttpServer::end_round() {
-  read_postponed();
+  context_.reads.serve(context_.loop, [this](ConnectionId id) {
+    if (Connection* const next = find(id)) next->read_postponed();
+  });
   context_.handshakes.serve(context_.loop, [this](ConnectionId id) {
     if (Connection* const next = find(id)) next->continue_handshake();
   });
@@ -272,15 +274,6 @@ void HttpServer::end_round() {
   while (!context_.closed.empty()) connections_.erase(take_first(context_.closed));
   context_.round = {};
   for (io::Dispatcher* const thread : context_.io_threads) thread->send_orders();
-}
-
-// Reads in queue order, because epoll's order would favour the same connections in every round.
-void HttpServer::read_postponed() {
-  if (context_.postponed.empty()) return;
-  const LoopTime until = context_.loop.read_clock() + Round::kReadTime;
-  do {
-    if (Connection* const next = find(take_first(context_.postponed))) next->read_postponed();
-  } while (!context_.postponed.empty() && context_.loop.read_clock() < until);
 }
 
 void HttpServer::shed_replies() {

@@ -97,7 +97,6 @@ class HttpServer : private Reactor::User {
   // Returns nullptr if the connection has ended.
   Connection* find(ConnectionId id);
   Http1Connection* find_http1(ConnectionId id);
-  void read_postponed();
   void give_turns();
   void shed_replies();
 

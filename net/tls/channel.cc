@@ -1,6 +1,7 @@
 #include "net/tls/channel.h"
 
 #include <openssl/ssl.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 
@@ -56,6 +57,11 @@ std::optional<std::size_t> Socket::send(const Pieces& pieces) {
   }
   if (count < 0 && !must_try_later()) return std::nullopt;
   return static_cast<std::size_t>(std::max<ssize_t>(count, 0));
+}
+
+bool Socket::is_writable() const {
+  pollfd wanted{.fd = descriptor(), .events = POLLOUT};
+  return ::poll(&wanted, 1, 0) > 0;
 }
 
 void Socket::shut_down(int direction) {

@@ -25,6 +25,8 @@ class Socket {
   // Both return how many bytes they moved, perhaps none. Nullopt: the connection has ended.
   virtual std::optional<std::size_t> receive(char* to, std::size_t most, int flags);
   virtual std::optional<std::size_t> send(const Pieces& pieces);
+  // Whether epoll would report EPOLLOUT.
+  virtual bool is_writable() const;
   virtual void shut_down(int direction);
   virtual int descriptor() const { return descriptor_.get(); }
 
@@ -64,6 +66,8 @@ class Channel {
   // on. Increases `taken`. Returns how many bytes the socket accepted; nullopt: the connection has
   // ended. It takes nothing before is_established().
   std::optional<std::size_t> send(Socket::Pieces pieces, std::size_t& taken);
+  // Requires: is_open().
+  bool is_writable() const { return socket_->is_writable(); }
   // Bytes of TLS that the socket has not accepted yet. Call send() when it has room.
   std::size_t held() const { return tls_ ? tls_->output().size() : 0; }
   // Shuts down the sending direction. The other side can still read what was sent.

@@ -164,7 +164,7 @@ bool WebSocketConnection::produce() {
 
 void WebSocketConnection::flush() {
   if (!receive()) return transport_.close();  // handles input that came with the handshake
-  if (!transport_.has_output()) {
+  if (transport_.takes_piece()) {
     transport_.mark_active();
     if (!produce()) return transport_.close();
   }

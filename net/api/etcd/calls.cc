@@ -304,6 +304,7 @@ std::optional<HttpReply> Calls::on_json(const Method& method, const HttpRequest&
         std::make_shared<Stream>(*this, origin, method, Encoding::kJson, std::move(options));
     if (request.websocket_key) return websocket_reply(request, stream);
     server.begin_stream(ticket, stream);
+    if (request.is_body_open) return std::nullopt;
     stream->on_request(request.body);
     stream->on_requests_end();
     return std::nullopt;

@@ -65,7 +65,7 @@ class Calls {
   const RequestLimits limits_;
   Totals totals_;
   std::string text_;
-  const std::shared_ptr<EventTexts> event_texts_ = make_event_texts();
+  const std::shared_ptr<EventTexts> event_texts_ = std::make_shared<EventTexts>();
 };
 
 }  // namespace vesper::net::etcd

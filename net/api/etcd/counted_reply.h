@@ -25,7 +25,7 @@ class CountedReply final : public LongReply, private service::UnreadResults::Res
     return is_measured_;
   }
   std::size_t left() const override { return reply_->left(); }
-  void write(std::size_t bytes, std::string& out) override {
+  void write(std::size_t bytes, io::Output out) override {
     reply_->write(bytes, out);
     if ((uncounted_ += bytes) >= kStepBytes) count();
   }

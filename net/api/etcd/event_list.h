@@ -4,17 +4,10 @@
 #pragma once
 
 #include "core/service/replies.h"
-#include "net/api/etcd/fields.h"
+#include "net/api/etcd/event_text.h"
 #include "net/http/long_reply.h"
 
 namespace vesper::net::etcd {
-
-// Appends a whole element of WatchResponse.events.
-void write_event(const kv::Event& event, const FieldOutput& to);
-
-// Lets all watchers of an event share its encoding.
-class EventTexts;
-std::shared_ptr<EventTexts> make_event_texts();
 
 class EventList final : public LongReply {
  public:
@@ -34,7 +27,7 @@ class EventList final : public LongReply {
 
   bool measure() override;
   std::size_t left() const override { return left_; }
-  void write(std::size_t bytes, std::string& out) override;
+  void write(std::size_t bytes, io::Output out) override;
   bool begin_next() override;
   std::size_t memory() const override { return sizeof *this + sizeof *events_ + start_.size(); }
   bool is_lost() const override { return events_->is_lost(); }
@@ -45,7 +38,7 @@ class EventList final : public LongReply {
   const bool is_json_;
   const Responder responder_;
   const node::WatchId id_;
-  const std::shared_ptr<EventTexts> texts_;  // may be null
+  const std::shared_ptr<EventTexts> texts_;
   const std::shared_ptr<service::UnreadEvents> events_;
   std::vector<Envelope> envelopes_;
   std::size_t begun_ = 0;  // how many of envelopes_ have been started

@@ -1,5 +1,5 @@
 // Encodes a record as one KeyValue of a response, in protobuf or JSON. ListedRecord writes the
-// bytes before the value (the head) and after it (the tail); the caller copies the value in pieces.
+// bytes before the value (the head) and after it (the tail); the caller writes the value in pieces.
 // size() calculates the length without encoding, so that each record is encoded only once.
 #pragma once
 
@@ -8,8 +8,18 @@
 #include <bit>
 
 #include "net/api/etcd/fields.h"
+#include "net/io/output.h"
 
 namespace vesper::net::etcd {
+
+// Appends `part`, which is a view into the record's value. In JSON, each part except the last must
+// be a multiple of 3 long.
+inline void write_value(const kv::Record& record, std::string_view part, bool is_json,
+                        io::Output out) {
+  if (is_json || !out.takes_loan(part.size())) return FieldOutput{is_json, out.text()}.bytes(part);
+  const auto offset = static_cast<std::size_t>(part.data() - record.value().data());
+  out.lend(record.shared_value().slice(offset, part.size()));
+}
 
 class ListedRecord {
  public:

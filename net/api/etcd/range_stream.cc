@@ -42,8 +42,8 @@ bool RangeStream::measure() {
   return true;
 }
 
-void RangeStream::write(std::size_t bytes, std::string& out) {
-  out += std::exchange(*prefix_, {});
+void RangeStream::write(std::size_t bytes, io::Output out) {
+  out.text() += std::exchange(*prefix_, {});
   message_->write(bytes, out);
 }
 

@@ -14,7 +14,7 @@ class RangeStream final : public LongReply {
 
   bool measure() override;
   std::size_t left() const override { return prefix_->size() + message_->left(); }
-  void write(std::size_t bytes, std::string& out) override;
+  void write(std::size_t bytes, io::Output out) override;
   bool begin_next() override;
   std::size_t memory() const override;
 

@@ -51,13 +51,13 @@ class LongList final : public LongReply {
     return measured_ == list_.size;
   }
   std::size_t left() const override { return left_; }
-  void write(std::size_t bytes, std::string& out) override {
+  void write(std::size_t bytes, io::Output out) override {
     std::string text = std::exchange(start_, {});
     while (written_ < list_.size && text.size() < bytes)
       list_.element(written_++, {is_json_, text});
     if (written_ == list_.size) text += end_;
     left_ -= text.size();
-    out += text;
+    out.text() += text;
   }
   std::size_t memory() const override {
     return start_.size() + list_.size * 2 * sizeof(kv::Record);
@@ -85,6 +85,7 @@ std::vector<std::string> errors_in(const service::MemberStatus& status) {
 // Writes the fields after the header.
 struct BodyWriter {
   const FieldOutput to;
+  const std::shared_ptr<EventTexts>& event_texts;
   List rest;
 
   void operator()(const service::Done&) {}
@@ -111,8 +112,9 @@ struct BodyWriter {
   void operator()(const service::WatchEvents& body) {
     to.number(kWatchResponse["watch_id"], body.id);
     to.number(kWatchResponse["fragment"], body.is_fragment);
-    const auto element = [body](std::size_t i, const FieldOutput& out) {
-      write_event(body.events[i], out);
+    const auto element = [body, texts = event_texts](std::size_t i, const FieldOutput& out) {
+      const EventText& text = texts->of(body.events[i], out.is_json);
+      text.write(body.events[i], text.begin(i == 0), SIZE_MAX, out.out);
     };
     rest = {&kWatchResponse["events"], body.events.size(), element};
   }
@@ -251,7 +253,7 @@ std::unique_ptr<LongReply> encode(const service::Reply& reply, const ReplyFormat
   to.json(format.is_in_stream ? R"({"result":{)" : "{");
   if (!std::holds_alternative<service::Serving>(reply.body))
     to.header(format.responder, reply.revision);
-  BodyWriter writer{to};
+  BodyWriter writer{to, texts};
   std::visit(writer, reply.body);
   List& list = writer.rest;
   if (list.size > 0) to.begin_list(*list.field);

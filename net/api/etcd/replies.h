@@ -25,6 +25,6 @@ struct ReplyFormat {
 // Encodes a short reply into `text`, and returns nullptr. For a long reply, returns a LongReply,
 // which encodes the message as fast as the client reads it.
 std::unique_ptr<LongReply> encode(const service::Reply& reply, const ReplyFormat& format,
-                                  std::string& text, const std::shared_ptr<EventTexts>& texts = {});
+                                  std::string& text, const std::shared_ptr<EventTexts>& texts);
 
 }  // namespace vesper::net::etcd

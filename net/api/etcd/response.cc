@@ -168,12 +168,12 @@ std::size_t Response::memory() const {
   return records_ * sizeof(kv::Record) * 3 / 2 + frame_.size();
 }
 
-void Response::write(std::size_t bytes, std::string& out) {
+void Response::write(std::size_t bytes, io::Output out) {
   const std::size_t begin = out.size();
-  const FieldOutput to{encoding_ == Encoding::kJson, out};
+  const FieldOutput to{encoding_ == Encoding::kJson, out.text()};
   while (out.size() - begin < bytes) {
     const std::size_t until = gap_ < gaps_.size() ? gaps_[gap_].offset : frame_.size();
-    if (until > frame_written_) out.append(frame_, frame_written_, until - frame_written_);
+    if (until > frame_written_) to.out.append(frame_, frame_written_, until - frame_written_);
     frame_written_ = until;
     if (gap_ == gaps_.size()) break;
     const ListedRecord record = current_record();
@@ -183,7 +183,7 @@ void Response::write(std::size_t bytes, std::string& out) {
     }
     const std::size_t room = bytes - std::min(bytes, out.size() - begin);
     const std::string_view part = value_.substr(0, (room / 3 + 1) * 3);
-    to.bytes(part);
+    write_value(gaps_[gap_].records[record_], part, to.is_json, out);
     value_.remove_prefix(part.size());
     if (!value_.empty()) continue;
     record.write_tail(to);

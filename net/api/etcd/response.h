@@ -19,7 +19,7 @@ class Response final : public LongReply {
   std::size_t records() const { return records_; }
   bool measure() override;
   std::size_t left() const override { return *left_; }
-  void write(std::size_t bytes, std::string& out) override;
+  void write(std::size_t bytes, io::Output out) override;
   std::size_t memory() const override;
   std::optional<std::size_t> shared_memory() const override {
     return left_ ? std::optional(shared_) : std::nullopt;

@@ -37,13 +37,14 @@ class MemorySocket final : public net::Socket {
       out_.bytes += piece.substr(0, end - out_.bytes.size());
     return out_.bytes.size() - before;
   }
+  bool is_writable() const override { return out_.bytes.size() < trial_.writable_below; }
   void shut_down(int direction) override { (direction == SHUT_WR ? out_ : in_).has_writer = false; }
 
   int descriptor() const override { return descriptor_; }
 
  private:
   std::size_t part_of(std::size_t size) {
-    if (size == 0 || trial_.one_in(2)) return size;
+    if (size == 0 || !trial_.splits_transfers || trial_.one_in(2)) return size;
     return std::min<std::size_t>(size, 1 + trial_.random.below(trial_.one_in(2) ? size : 12));
   }
 
@@ -121,7 +122,7 @@ class MemoryLoop final : public net::Reactor {
     if (!wire.to_client.has_reader && !wire.to_client.bytes.empty()) return EPOLLERR;
     std::uint32_t events = wire.to_server.has_writer ? 0 : EPOLLIN | EPOLLRDHUP;
     if (!wire.to_server.bytes.empty()) events |= EPOLLIN;
-    if (wire.to_client.bytes.size() < trial_.socket_bytes) events |= EPOLLOUT;
+    if (wire.to_client.bytes.size() < trial_.writable_below) events |= EPOLLOUT;
     return events & wire.watched;
   }
 

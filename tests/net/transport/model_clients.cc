@@ -62,8 +62,8 @@ bool ModelClient::may_be_dropped() const {
 
 // --- HTTP/1.1 ---
 
-Http1Client::Http1Client(Trial& trial, net::Channel channel)
-    : ModelClient(trial, std::move(channel)), call_(trial.new_call(kRange)) {
+Http1Client::Http1Client(Trial& trial, net::Channel channel, Call& call)
+    : ModelClient(trial, std::move(channel)), call_(call) {
   output_ = "POST /v3/kv/range HTTP/1.1\r\nHost: node\r\n";
   ends_output_ = trial.one_in(2);
   if (!ends_output_) output_ += "Connection: close\r\n";
@@ -77,6 +77,7 @@ void Http1Client::on_server_closed() {
       call_.replies.size() == 1 && input_.starts_with("HTTP/1.1 200 ") &&
       input_.ends_with(std::to_string(call_.replies[0].size()) + "\r\n\r\n" + call_.replies[0]);
   require(is_whole || may_be_dropped(), kWholeReplies);
+  call_.is_answered = is_whole;
   if (is_whole) count(Event::kHttp1);
   leave();
 }
@@ -152,6 +153,8 @@ GrpcClient::GrpcClient(Trial& trial, net::Channel channel)
   const nghttp2_settings_entry window{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE,
                                       static_cast<std::uint32_t>(trial.window)};
   nghttp2_submit_settings(session_, 0, &window, 1);
+  if (trial.window > NGHTTP2_INITIAL_CONNECTION_WINDOW_SIZE)
+    nghttp2_session_set_local_window_size(session_, 0, 0, static_cast<std::int32_t>(trial.window));
 }
 
 void GrpcClient::produce() {
@@ -178,7 +181,8 @@ void GrpcClient::on_goaway(const nghttp2_goaway& frame) {
     end(streams_.rbegin()->first);
   }
   if (frame.error_code == NGHTTP2_NO_ERROR) {
-    require(trial_.is_draining || trial_.clock - began_ >= kLimits.idle_time, kStaysConnected);
+    require(trial_.is_draining || trial_.is_sick || trial_.clock - began_ >= kLimits.idle_time,
+            kStaysConnected);
     return count(Event::kGoAway);
   }
   require(resets_ > kAllowedResets, "ordinary cancelling does not end a connection");
@@ -263,6 +267,7 @@ void GrpcClient::on_status(Stream& stream) {
   Call& call = stream.call;
   require(stream.status && stream.input.empty(), kWholeReplies);
   const RpcError& status = *stream.status;
+  call.is_answered = call.is_finished && call.replies.empty();
   if (status.code == Code::kOk)
     return require(call.is_finished && !call.error && call.replies.empty(), kWholeReplies);
   // If no response headers came before the status, gRPC's own retry policy may repeat the call.

@@ -43,7 +43,7 @@ class ModelClient {
 // Makes one request.
 class Http1Client final : public ModelClient {
  public:
-  Http1Client(Trial& trial, net::Channel channel);
+  Http1Client(Trial& trial, net::Channel channel, Call& call);
   void leave() override;
 
  private:

@@ -4,19 +4,26 @@ namespace vesper::transport_test {
 
 namespace {
 
+// Like the store's replies, this one lends its values, and may write a few bytes too many.
 class TextInPieces final : public net::LongReply {
  public:
-  TextInPieces(std::string text, int steps) : text_(std::move(text)), steps_(steps) {}
+  enum class Owner : std::uint8_t { kReply, kStore };
+  TextInPieces(SharedBytes text, Owner owner, int steps)
+      : text_(std::move(text)), owner_(owner), steps_(steps) {}
   bool measure() override { return --steps_ <= 0; }
   std::size_t left() const override { return text_.size(); }
-  void write(std::size_t bytes, std::string& out) override {
-    out.append(text_, 0, bytes);
-    text_.erase(0, bytes);
+  void write(std::size_t bytes, net::io::Output out) override {
+    for (const std::size_t size : {bytes / 2, std::size_t{3}, bytes - bytes / 2, bytes % 2}) {
+      const SharedBytes part = text_.slice(0, std::min(size, text_.size()));
+      text_ = text_.slice(part.size(), text_.size() - part.size());
+      out.takes_loan(part.size()) ? out.lend(part) : void(out.text() += part.text());
+    }
   }
-  std::size_t memory() const override { return text_.size(); }
+  std::size_t memory() const override { return owner_ == Owner::kReply ? text_.size() : 0; }
 
  private:
-  std::string text_;
+  SharedBytes text_;
+  const Owner owner_;
   int steps_;
 };
 
@@ -100,7 +107,8 @@ void ModelHandler::decide(Call& call, LoopTime deadline) {
   call.is_finished = true;
   if (trial_.clock >= deadline) {
     call.error = service::deadline_exceeded();
-  } else if (call.method->writes != call.takes_effect || trial_.one_in(6)) {
+  } else if (call.method->writes != call.takes_effect ||
+             (call.list_bytes == 0 && trial_.one_in(trial_.is_sick ? 2 : 6))) {
     call.error = trial_.pick<RpcError>(
         {service::timed_out(),
          service::no_leader(),
@@ -115,9 +123,18 @@ void ModelHandler::decide(Call& call, LoopTime deadline) {
 // Appends a random reply to call.replies. Returns a LongReply that writes the reply in pieces, or
 // nullptr if the caller should send the reply in one piece.
 std::unique_ptr<net::LongReply> ModelHandler::make_reply(Call& call) {
+  using enum TextInPieces::Owner;
+  if (call.list_bytes > 0) {
+    if (list_.empty()) list_ = SharedBytes::copy_of(as_bytes(trial_.text(call.list_bytes)));
+    call.replies.emplace_back(list_.text());
+    call.has_long_reply = true;
+    return std::make_unique<TextInPieces>(list_, kStore, 1);
+  }
   const std::string& text = call.replies.emplace_back(trial_.text());
   call.has_long_reply = trial_.one_in(text.size() > 1000 ? 2 : 20);
-  return call.has_long_reply ? std::make_unique<TextInPieces>(text, trial_.pick({1, 3})) : nullptr;
+  if (!call.has_long_reply) return nullptr;
+  return std::make_unique<TextInPieces>(SharedBytes::copy_of(as_bytes(text)), kReply,
+                                        trial_.pick({1, 3}));
 }
 
 std::optional<net::HttpReply> ModelHandler::handle(net::HttpTicket ticket,
@@ -128,7 +145,15 @@ std::optional<net::HttpReply> ModelHandler::handle(net::HttpTicket ticket,
   require(server_->may_wait(ticket), "a request may wait for its reply");
   soon(deadline, [this, ticket, &call] {
     net::HttpReply reply{.long_body = make_reply(call)};
-    if (!reply.long_body) reply.body = call.replies.back();
+    const std::string& text = call.replies.back();
+    if (!reply.long_body) reply.body = text;
+    // Under TLS, each slow reader of a shared value keeps an encrypted part, even without threads.
+    if (text.size() > 20 && !(call.list_bytes > 0 && trial_.has_tls) && trial_.one_in(3)) {
+      const SharedBytes whole = call.list_bytes > 0 ? list_ : SharedBytes::copy_of(as_bytes(text));
+      reply = {.body = text.substr(0, 5),
+               .value = whole.slice(5, text.size() - 10),
+               .rest = text.substr(text.size() - 5)};
+    }
     server_->answer(ticket, reply);
   });
   return std::nullopt;

@@ -29,6 +29,7 @@ class ModelHandler final : public net::HttpHandler, private net::Reactor::User {
   bool is_from_peer(std::string_view /*path*/) const override { return false; }
   std::size_t body_bytes_max(std::string_view /*target*/) const override { return 1 << 20; }
   std::string user_of(const net::Credentials& given) override { return given.authorization; }
+  bool sends_clients_away() const override { return trial_.is_sick; }
   bool has_method(std::string_view /*path*/) const override { return true; }
   std::optional<net::HttpReply> handle(net::HttpTicket ticket, net::HttpRequest request) override;
   std::shared_ptr<net::ServerStream> open_stream(const net::GrpcCall& call) override;
@@ -47,6 +48,7 @@ class ModelHandler final : public net::HttpHandler, private net::Reactor::User {
   std::unique_ptr<net::LongReply> make_reply(Call& call);
 
   Trial& trial_;
+  SharedBytes list_;  // what all calls with list_bytes read
   net::HttpServer* server_ = nullptr;
   std::multimap<LoopTime, std::function<void()>> tasks_;
   std::vector<std::weak_ptr<Stream>> streams_;

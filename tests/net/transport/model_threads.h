@@ -39,15 +39,17 @@ class ModelThreads {
   }
 
   // Checks for a lost wake-up: the event loop must not be asleep while its unread Sent reports
-  // acknowledge a whole send window of one connection. Requires: no loop has work.
+  // acknowledge a whole send window of one connection, or tell that refused output is gone. Requires: no loop has work.
   void check_rest() {
     for (Thread& thread : threads_) {
       std::vector<net::io::Report>& waiting = thread.mail.reports.take();
       std::map<net::io::SocketId, std::size_t> weights;
       for (const net::io::Report& each : waiting) {
-        if (const auto* const sent = std::get_if<net::io::Sent>(&each.body))
-          require((weights[each.socket] += sent->weight) < net::io::kSendWindow,
-                  "no wake-up is lost");
+        const auto* const sent = std::get_if<net::io::Sent>(&each.body);
+        if (sent == nullptr) continue;
+        const bool has_drained = sent->weight == 0 && !trial_.has_tls;  // or it is a handshake's
+        require(!has_drained && (weights[each.socket] += sent->weight) < net::io::kSendWindow,
+                "no wake-up is lost");
       }
       thread.mail.reports.put(waiting);
     }
@@ -69,6 +71,16 @@ class ModelThreads {
 
   bool is_due(const Thread& thread) const { return thread.loop.next_round() <= trial_.clock; }
 
+  static std::size_t size_of(const net::io::Received& report) { return report.bytes.size(); }
+  static std::size_t size_of(const net::io::Send& order) {
+    std::size_t size = order.text.size();
+    for (const net::io::Send::Value& each : order.values) {
+      size += each.bytes.size();
+      count(order.rest == net::io::Send::Rest::kKept ? Event::kLentValue : Event::kOfferedValue);
+    }
+    return size;
+  }
+
   // Checks flow control: once a connection's bytes in the mailbox reach `window`, no further
   // WithBytes message of that connection may follow.
   template <class WithBytes, class Message>
@@ -79,7 +91,7 @@ class ModelThreads {
       const auto* const body = std::get_if<WithBytes>(&each.body);
       if (body == nullptr) continue;
       require(queued[each.socket] < window, "the queues between threads are bounded");
-      if ((queued[each.socket] += body->bytes.size()) >= window) count(full);
+      if ((queued[each.socket] += size_of(*body)) >= window) count(full);
     }
     mailbox.put(waiting);
   }

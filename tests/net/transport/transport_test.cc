@@ -1,5 +1,5 @@
 // The real server with nghttp2 and TLS, between model clients and a model handler, over sockets in
-// memory. A seed decides every step, the time, and when the I/O threads run. SEEDS and FIRST_SEED
+// memory. A seed decides every step, the time, and when the I/O threads run. Each seed runs with and without threads. SEEDS and FIRST_SEED
 // choose the seeds.
 #include <malloc.h>
 #include <openssl/ssl.h>
@@ -7,10 +7,7 @@
 #include <csignal>
 #include <cstdio>
 
-#include "tests/net/transport/memory_loop.h"
-#include "tests/net/transport/model_clients.h"
-#include "tests/net/transport/model_handler.h"
-#include "tests/net/transport/model_threads.h"
+#include "tests/net/transport/patient_clients.h"
 
 namespace vesper::transport_test {
 
@@ -27,7 +24,11 @@ constexpr std::array kEventNames{"replies",
                                  "dropped connections",
                                  "replies over HTTP/1.1",
                                  "full send windows",
-                                 "full read windows"};
+                                 "full read windows",
+                                 "lent values",
+                                 "offered values",
+                                 "steady readers",
+                                 "calls at a sick member"};
 
 std::array<std::size_t, kEventNames.size()> event_counts;
 std::string failure_prefix;
@@ -48,22 +49,14 @@ net::TlsContext make_tls_context() {
   return context;
 }
 
-class Run {
+class Run : private Bench {
  public:
-  Run(std::uint64_t seed, SSL_CTX& tls)
-      : trial_(seed),
-        tls_(tls),
-        server_(loop_,
-                trial_.has_small_budgets ? net::HttpLimits{.body_bytes = 50'000,
-                                                           .reply_bytes = 100'000,
-                                                           .write_time = kWriteTime}
-                                         : net::HttpLimits{.write_time = kWriteTime},
-                handler_) {
-    handler_.set_server(server_);
-    server_.use(threads_.dispatchers());
-    for (const char* name : {"an address", "ann", "bob", "proxy"})
-      accounts_.push_back(server_.clients().find(std::string(name)));
-  }
+  Run(Trial& trial, SSL_CTX& tls)
+      : Bench(trial, tls,
+              trial.has_small_budgets ? net::HttpLimits{.body_bytes = 50'000,
+                                                        .reply_bytes = 100'000,
+                                                        .write_time = kWriteTime}
+                                      : net::HttpLimits{.write_time = kWriteTime}) {}
 
   void run() {
     for (int i = 0; i < kSteps; ++i) step();
@@ -73,28 +66,6 @@ class Run {
   }
 
  private:
-  void finish_round() {
-    loop_.finish_round([this] { threads_.run_some(); });
-  }
-
-  net::Channel connect() {
-    loop_.begin_round();
-    std::erase_if(wires_, [](const auto& old) {
-      return !old.second.to_server.has_reader && !old.second.to_client.has_reader;
-    });
-    Wire& wire = wires_[--last_descriptor_];
-    server_.add(
-        {std::make_unique<MemorySocket>(trial_, wire.to_server, wire.to_client, last_descriptor_),
-         trial_.has_tls ? std::make_unique<net::TlsSession>(tls_) : nullptr},
-        accounts_.front(), net::Seat::kOrdinary);
-    return {std::make_unique<MemorySocket>(trial_, wire.to_client, wire.to_server),
-            trial_.has_tls ? std::make_unique<net::TlsSession>(tls_, "node", "h2") : nullptr};
-  }
-  GrpcClient& grpc() {
-    if (!grpc_ || !grpc_->takes_calls())
-      clients_.push_back(grpc_ = std::make_shared<GrpcClient>(trial_, connect()));
-    return *grpc_;
-  }
   const Method& any_method() { return *trial_.pick({&kRange, &kPut, &kGrant, &kWatch, &kLock}); }
   std::int32_t begin(const Method& method) { return grpc().begin(trial_.new_call(method)); }
 
@@ -122,7 +93,10 @@ class Run {
   void make_calls() {
     if (trial_.one_in(2)) begin(any_method());
     if (trial_.one_in(15)) grpc().cancel_any();
-    if (trial_.one_in(80)) clients_.push_back(std::make_shared<Http1Client>(trial_, connect()));
+    if (trial_.one_in(80)) {
+      Call& call = trial_.new_call(kRange);
+      clients_.push_back(std::make_shared<Http1Client>(trial_, connect(), call));
+    }
     if (trial_.one_in(10)) replace_visitor();
     if (trial_.repeats.empty()) return;
     begin(*trial_.repeats.back());
@@ -170,36 +144,6 @@ class Run {
     require(!client.takes_calls(), "a flood of resets is bounded");
   }
 
-  bool exchange() {
-    bool has_moved = false;
-    for (const auto& client : clients_) has_moved |= client->exchange();
-    std::erase_if(clients_, [](const auto& client) { return !client->is_open(); });
-    return has_moved;
-  }
-
-  // Runs the server and the clients for `time`. The clock advances only when all of them are idle.
-  void wait(Span time) {
-    const LoopTime end = trial_.clock + time;
-    for (int silent_rounds = 0; trial_.clock < end;) {
-      threads_.run_some();
-      const bool has_moved = exchange();
-      const LoopTime next = loop_.next_round();
-      const bool is_at_rest = next > trial_.clock && !threads_.has_work();
-      if (is_at_rest) threads_.check_rest();
-      silent_rounds = has_moved || is_at_rest ? 0 : silent_rounds + 1;
-      require(silent_rounds < 10'000, "the server does not spin");
-      if (next <= trial_.clock) {
-        loop_.begin_round();
-        finish_round();
-      } else if (is_at_rest && !has_moved) {
-        const LoopTime wakes = std::min(next, end) + trial_.up_to(2ms);
-        for (const auto& client : clients_) client->on_time_passed(wakes - trial_.clock);
-        trial_.clock = wakes;
-        loop_.begin_round();
-      }
-    }
-  }
-
   void end_stalls() {
     for (const auto& client : clients_) client->set_stall(Stall::kNone);
     wait(1ms);
@@ -241,18 +185,7 @@ class Run {
       require(thread->connections() + thread->closing() == 0, "a thread keeps no closed socket");
   }
 
-  Trial trial_;
   const bool ends_with_flood_ = !trial_.has_small_budgets && trial_.one_in(20);
-  SSL_CTX& tls_;
-  Wires wires_;
-  int last_descriptor_ = -1;
-  MemoryLoop loop_{trial_, wires_};
-  ModelThreads threads_{trial_, wires_, loop_};
-  ModelHandler handler_{trial_, loop_};
-  net::HttpServer server_;
-  std::vector<net::Transport::Client> accounts_;
-  std::vector<std::shared_ptr<ModelClient>> clients_;
-  std::shared_ptr<GrpcClient> grpc_;  // gets the new calls
   std::shared_ptr<GrpcClient> visitor_;
   std::size_t drained_connections_ = 0;
 };
@@ -260,6 +193,16 @@ class Run {
 std::uint64_t setting(const char* name, std::uint64_t usual) {
   const char* const text = std::getenv(name);
   return text ? std::stoull(text) : usual;
+}
+
+// Returns PatientClients::run().
+std::vector<bool> run_seed(std::uint64_t seed, Trial::Threads threads, SSL_CTX& tls) {
+  Trial random(seed, threads);
+  failure_prefix = "seed " + std::to_string(seed) + " with " + std::to_string(random.io_threads) +
+                   " I/O threads breaks the rule: ";
+  Run(random, tls).run();
+  Trial patient(seed, threads);
+  return PatientClients(patient, tls).run();
 }
 
 void run_seeds() {
@@ -270,8 +213,10 @@ void run_seeds() {
   const std::uint64_t first = setting("FIRST_SEED", 1);
   const std::uint64_t seeds = setting("SEEDS", kDefaultSeeds);
   for (std::uint64_t seed = first; seed < first + seeds; ++seed) {
-    failure_prefix = "seed " + std::to_string(seed) + " breaks the rule: ";
-    Run(seed, *tls).run();
+    const std::vector<bool> control = run_seed(seed, Trial::Threads::kNone, *tls);
+    require(std::ranges::count(control, false) == 0, "a patient client gets each answer");
+    require(run_seed(seed, Trial::Threads::kSome, *tls) == control,
+            "the same clients get their replies as without threads");
   }
   failure_prefix = "no seed had ";
   for (std::size_t i = 0; i < kEventNames.size(); ++i) {

@@ -33,7 +33,11 @@ enum class Event : std::uint8_t {
   kBreak,
   kHttp1,
   kFullSendWindow,
-  kFullReadWindow
+  kFullReadWindow,
+  kLentValue,
+  kOfferedValue,
+  kSteadyReader,
+  kLoneCall
 };
 void count(Event event);
 
@@ -59,6 +63,7 @@ struct Call {
   bool needs_leader = false;
   std::optional<Span> timeout;
   LoopTime deadline = net::kNever;
+  std::size_t list_bytes = 0;  // if not 0, the call succeeds with so many bytes of the store
 
   // What the handler has seen and decided.
   bool has_arrived = false;
@@ -70,6 +75,7 @@ struct Call {
 
   // What the client has seen and decided.
   bool has_ended = false;
+  bool is_answered = false;  // the handler's whole reply or error has arrived
   bool is_repeated = false;
 
   void check_once() const {
@@ -78,7 +84,10 @@ struct Call {
 };
 
 struct Trial {
-  explicit Trial(std::uint64_t seed) : random(Random(seed), {Purpose::kTest}) {}
+  enum class Threads : std::uint8_t { kNone, kSome };
+  Trial(std::uint64_t seed, Threads threads) : random(Random(seed), {Purpose::kTest}) {
+    if (threads == Threads::kNone) io_threads = 0;
+  }
 
   bool one_in(std::uint64_t times) { return random.below(times) == 0; }
   template <class Value>
@@ -89,8 +98,8 @@ struct Trial {
     return Span(random.between(1, static_cast<std::uint64_t>(most.count())));
   }
   // Returns a random payload. Most payloads are short, and some fill several flow-control windows.
-  std::string text() {
-    const std::size_t size = random.below(one_in(4 + calls.size() / 8) ? 3 * window : 40);
+  std::string text() { return text(random.below(one_in(4 + calls.size() / 8) ? 3 * window : 40)); }
+  std::string text(std::size_t size) {
     std::string bytes = std::to_string(random.next());
     while (bytes.size() < size) bytes += bytes + std::to_string(bytes.size());
     return bytes.substr(0, size);
@@ -123,15 +132,19 @@ struct Trial {
   const bool has_tls = one_in(4);
   // With small memory budgets, the server may refuse any call or drop any connection. All other
   // rules of the test still apply.
-  const bool has_small_budgets = one_in(8);
-  const std::size_t window = pick<std::size_t>({16, 1000, 65'535});
-  const std::size_t socket_bytes = pick<std::size_t>({500, 20'000, 300'000});
-  const std::size_t io_threads = pick<std::size_t>({0, 1, 2});
+  bool has_small_budgets = one_in(8);
+  std::size_t window = pick<std::size_t>({16, 1000, 65'535});
+  std::size_t socket_bytes = pick<std::size_t>({500, 20'000, 300'000});
+  // As with TCP_NOTSENT_LOWAT, a socket may accept more bytes although it is not ready for EPOLLOUT.
+  std::size_t writable_below = socket_bytes / pick<std::size_t>({1, 3});
+  bool splits_transfers = true;  // a socket may move fewer bytes than it could
+  std::size_t io_threads = pick<std::size_t>({1, 2, 4});
   // The chance, in per cent, that an I/O thread with work runs a round before the event loop's next
   // step.
   const std::uint64_t thread_speed = pick<std::uint64_t>({3, 40, 90});
   LoopTime clock = LoopTime() + 1h;
   bool is_draining = false;
+  bool is_sick = false;  // the member sends its clients away
   std::deque<Call> calls;
   std::vector<const Method*> repeats;  // the methods of the retries that have not begun yet
 };

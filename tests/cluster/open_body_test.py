@@ -1,0 +1,124 @@
+#!/usr/bin/python3
+"""A JSON stream answers each request while its body stays open, over HTTP/1.1 and HTTP/2."""
+
+import base64
+import itertools
+import json
+import socket
+
+import h2.connection
+import h2.events
+from etcd3.etcdrpc import rpc_pb2 as pb
+
+from support.certificates import SecureCluster
+from support.etcd_client import Client
+from support.harness import PATIENCE, check, main
+
+CREATE = json.dumps({"create_request": {"key": base64.b64encode(b"route").decode()}, "note": '\\"}{'}).encode()
+
+
+class OpenRequest:
+    def __init__(self, cluster, protocol):
+        context = cluster.authority.context(cluster.authority.pair("client"))
+        context.set_alpn_protocols([protocol])
+        plain = socket.create_connection(("127.0.0.1", int(cluster.addresses[0].rsplit(":", 1)[1])), PATIENCE)
+        self.link, self.unseen = context.wrap_socket(plain, server_hostname="127.0.0.1"), b""
+
+    def expect(self, *texts):
+        for text in texts:
+            while text not in self.unseen:
+                data = self.link.recv(65536)
+                check(data, f"the connection ends without {text}: {self.unseen}")
+                self.unseen += self.decode(data)
+            self.unseen = self.unseen.partition(text)[2]
+
+
+class Http1(OpenRequest):
+    END = b"0\r\n\r\n"
+
+    def __init__(self, cluster, path):
+        super().__init__(cluster, "http/1.1")
+        self.link.sendall(b"POST /v3/%s HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n" % path)
+
+    def send(self, data):
+        """No data ends the body."""
+        self.link.sendall(b"%x\r\n%s\r\n" % (len(data), data))
+
+    def decode(self, data):
+        return data
+
+
+class Http2(OpenRequest):
+    END = b"(the stream has ended)"
+
+    def __init__(self, cluster, path):
+        super().__init__(cluster, "h2")
+        self.frames = h2.connection.H2Connection()
+        self.frames.initiate_connection()
+        self.frames.send_headers(1, [(":method", "POST"), (":scheme", "https"), (":authority", "localhost"),
+                                     (":path", b"/v3/" + path)])
+
+    def send(self, data):
+        self.frames.send_data(1, data, end_stream=not data)
+        self.link.sendall(self.frames.data_to_send())
+
+    def decode(self, data):
+        return b"".join(self.END if isinstance(event, h2.events.StreamEnded) else getattr(event, "data", b"")
+                        for event in self.frames.receive_data(data))
+
+
+def watch(cluster, client, protocol):
+    stream = protocol(cluster, b"watch")
+    for byte in CREATE:
+        stream.send(bytes([byte]))
+    stream.expect(b'"created":true')
+    stream.send(b'\r\n{"progress_request": {}}' + CREATE)
+    stream.expect(b'"watch_id":"1","created":true')
+    stream.send(b"")
+    client.put(b"route", b"x" * 3000)
+    stream.expect(b"eHh4" * 1000, b"eHh4" * 1000)
+
+
+def keep_alive(cluster, client, protocol):
+    lease = client.lease.LeaseGrant(pb.LeaseGrantRequest(TTL=600)).ID
+    stream = protocol(cluster, b"lease/keepalive")
+    for _ in range(3):
+        stream.send(b'{"ID": "%d"}' % lease)
+        stream.expect(b'"TTL":"600"')
+    stream.send(b"")
+    stream.expect(protocol.END)
+    if protocol is Http1:
+        stream.link.sendall(b"GET /version HTTP/1.1\r\nHost: localhost\r\n\r\n")
+        stream.expect(b"etcdserver")
+
+
+def invalid_requests(cluster, _client, protocol):
+    for text, is_first in itertools.product([b"hello\n", b'{"a": "\n', b"}", b'{"a": }'], [True, False]):
+        stream = protocol(cluster, b"watch")
+        if not is_first:
+            stream.send(CREATE)
+            stream.expect(b'"created":true')
+        stream.send(text)
+        stream.expect(b'"code":3' if is_first else b'"grpc_code":3')
+
+
+def each_request_is_answered_while_the_body_is_open(programs):
+    for threads in "0", "2":
+        with SecureCluster(programs, 1) as cluster:
+            cluster.start_all("--io-threads", threads)
+            client = Client(cluster, cluster.wait_settled())
+            for case, protocol in itertools.product([watch, keep_alive, invalid_requests], [Http1, Http2]):
+                case(cluster, client, protocol)
+
+
+def an_endless_request_is_refused(programs):
+    with SecureCluster(programs, 1) as cluster:
+        cluster.start_all()
+        cluster.wait_settled()
+        stream = Http1(cluster, b"watch")
+        for _ in range(33):
+            stream.send(b"{" * 100_000)
+        stream.expect(b"a request of the stream is longer than")
+
+
+main([each_request_is_answered_while_the_body_is_open, an_endless_request_is_refused], calm=True)
