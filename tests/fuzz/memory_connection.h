@@ -14,8 +14,8 @@ struct TextReply : net::LongReply {
 
   bool measure() override { return std::exchange(is_measured, true); }
   std::size_t left() const override { return text.size(); }
-  void write(std::size_t bytes, std::string& out) override {
-    out.append(text, 0, std::min(bytes, piece));
+  void write(std::size_t bytes, net::io::Output out) override {
+    out.text().append(text, 0, std::min(bytes, piece));
     text.erase(0, std::min(bytes, piece));
   }
   std::size_t memory() const override { return text.size(); }
