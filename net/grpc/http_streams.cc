@@ -43,6 +43,10 @@ struct HttpStreams::Exchange {
     }
     return own + shared;
   }
+  void end_open_body() {
+    open_body->end();
+    open_body.reset();
+  }
   bool has_output() const {
     return sent < reply.body.size() || value || (reply.long_body && reply.long_body->left() > 0) ||
            (stream && stream->has_output());
@@ -168,14 +172,13 @@ void HttpStreams::feed_open_body(Exchange& exchange, std::string_view bytes) {
 
 void HttpStreams::on_input_end(Id id) {
   Exchange* const exchange = find(id);
-  if (exchange != nullptr && exchange->open_body) exchange->open_body->end();
+  if (exchange != nullptr && exchange->open_body) return exchange->end_open_body();
   if (exchange == nullptr || exchange->state != Exchange::State::kReceiving) return;
   // A request whose body does not match its Content-Length is malformed (RFC 9113 section 8.1.1).
   if (exchange->content_length != 0 && exchange->content_length != exchange->request.body.size())
     return respond(*exchange,
                    error_reply(400, "the body does not have the length in Content-Length"));
   exchange->state = Exchange::State::kWhole;
-  exchange->request.is_body_open = false;
   exchange->deadline = kNever;
   schedule(id);
 }
@@ -209,6 +212,7 @@ void HttpStreams::run() {
 }
 
 void HttpStreams::handle(Exchange& exchange) {
+  const bool has_ended = exchange.state == Exchange::State::kWhole;
   exchange.state = Exchange::State::kWaiting;
   const bool is_open = exchange.request.is_body_open;
   const std::string start = is_open ? std::exchange(exchange.request.body, {}) : std::string();
@@ -217,11 +221,13 @@ void HttpStreams::handle(Exchange& exchange) {
   if (!is_open || !exchange.stream) return;
   exchange.open_body.emplace(server_, exchange.client, *exchange.stream, exchange.body_bytes_max);
   feed_open_body(exchange, start);
+  if (has_ended) exchange.end_open_body();
 }
 
 void HttpStreams::advance(Exchange& exchange) {
   using enum Exchange::State;
-  if (exchange.state == (exchange.request.is_body_open ? kReceiving : kWhole)) handle(exchange);
+  if (exchange.state == kWhole || (exchange.state == kReceiving && exchange.request.is_body_open))
+    handle(exchange);
   if (exchange.state == kSending) {
     if (exchange.deadline == kNever) set_timeout(exchange, server_.limits.write_time);
     nghttp2_session_resume_data(&session_, exchange.id);

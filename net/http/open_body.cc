@@ -53,10 +53,14 @@ void OpenBody::pass_on() {
   stream_.on_request(std::exchange(message_, {}));
 }
 
-// An empty body is one empty request, as it is if it arrives together with its head.
+// An empty body is one empty request, as on the other paths of the JSON API.
 void OpenBody::end() {
   if (!stream_.is_finished() && (!message_.empty() || !has_passed_on_)) pass_on();
   stream_.on_requests_end();
+}
+
+void OpenBody::restart_timeout() {
+  deadline_ = std::max(deadline_, server_.loop.now() + server_.limits.body_time);
 }
 
 void OpenBody::expire() {

@@ -18,6 +18,8 @@ class OpenBody {
   void end();
   // When the first message, or the rest of a message that has begun, is overdue.
   LoopTime deadline() const { return stream_.is_finished() ? kNever : deadline_; }
+  // Call it when the server reads again after a pause, which is not the client's fault.
+  void restart_timeout();
   // Fails the stream if the deadline has passed.
   void expire();
 

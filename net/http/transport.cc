@@ -72,7 +72,8 @@ std::size_t Transport::receive(std::string& input, std::size_t most) {
   const bool goes_on = channel_.receive(std::span(server_.scratch).first(most), input);
   const std::size_t count = input.size() - before;
   // Closing is safe even if the client has only shut down its sending side. HTTP/1 reads nothing
-  // while a reply is pending, so an HTTP/1 client already has all its replies.
+  // while a reply is pending, so the client already has all its replies. A stream ends with its
+  // client's input.
   if (!goes_on && (count == 0 || !channel_.is_established())) {
     close();
     return 0;
@@ -99,7 +100,8 @@ void Transport::schedule_flush() {
 
 bool Transport::may_send_large(std::size_t bytes) const {
   const Budget& budget = server_.budgets.replies;
-  // Sockets may still refuse the output that waits for an I/O thread, and the budget then counts it.
+  // Sockets may still refuse the output that waits for an I/O thread, and the budget then counts
+  // it.
   for (const io::Dispatcher* const thread : server_.io_threads) bytes += thread->unacknowledged();
   return server_.round.may_send_bulk() && !channel_.is_congested() &&
          budget.used() + bytes < budget.bound() / 4;

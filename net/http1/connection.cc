@@ -225,16 +225,17 @@ void Http1Connection::read_body() {
     transport_.output() += "HTTP/1.1 100 Continue\r\n\r\n";
     transport_.schedule_flush();
   }
-  if (got == HttpReader::Got::kWhole) return handle();
-  if (reader_.head().is_chunked && server_.handler.takes_open_body(reader_.head())) return handle();
+  if (got == HttpReader::Got::kWhole || is_body_open()) return handle();
   if (!std::exchange(has_begun_, true)) set_read_timeout();
 }
 
 void Http1Connection::handle() {
   const HttpHead& head = reader_.head();
   HttpRequest request = transport_.request_of(head);
-  request.is_body_open = !reader_.is_body_whole();
-  if (!request.is_body_open) request.body = reader_.take_body();
+  request.body = reader_.take_body();
+  request.is_body_open = is_body_open();
+  std::optional<std::string> start;
+  if (request.is_body_open) start = std::exchange(request.body, {});
   request.websocket_key = head.websocket_key;
   request.offers_bearer = head.offers_bearer;
   state_ = State::kWaiting;
@@ -254,8 +255,9 @@ void Http1Connection::handle() {
   auto reply = server_.handler.refusal_at(head, transport_.arrival());
   if (!reply) reply = server_.handler.handle(ticket, std::move(request));
   if (reply) respond(*reply);
-  if (!stream_ || reader_.is_body_whole()) return;
+  if (!stream_ || !start) return;
   open_body_.emplace(server_, transport_.client(), *stream_, body_bytes_max());
+  open_body_->feed(*start);
   read_open_body();
 }
 
@@ -379,11 +381,13 @@ void Http1Connection::flush_stream() {
   const LoopTime write_due = has_more ? transport_.active_at() + server_.limits.write_time : kNever;
   // While the client does not read replies, the server reads no further requests.
   const bool reads = open_body_ && !transport_.has_output();
+  if (reads && !transport_.is_reading()) open_body_->restart_timeout();
   transport_.set_deadline(std::min(write_due, reads ? open_body_->deadline() : kNever));
   transport_.watch((reads ? std::uint32_t{EPOLLIN} : 0) | (has_more ? EPOLLOUT : EPOLLRDHUP));
 }
 
 void Http1Connection::end_pieces() {
+  if (stream_) transport_.pause_input();  // until flush() awaits the next request
   long_reply_.reset();
   open_body_.reset();
   stream_.reset();

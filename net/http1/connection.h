@@ -68,6 +68,9 @@ class Http1Connection {
   // Whether this request's long body may wait beyond HttpLimits::answer_time under overload.
   bool is_patient() const { return server_.handler.is_patient(reader_.head().target); }
   std::chrono::milliseconds queue_time() const;
+  bool is_body_open() const {
+    return reader_.head().is_chunked && server_.handler.takes_open_body(reader_.head());
+  }
   bool take_place(std::size_t bytes);
   void read_body();
   void handle();

@@ -1,5 +1,6 @@
 // Defines the messages between the event loop and an I/O thread. The event loop sends orders, and
-// the I/O thread sends reports. Each message is about one connection. A message owns its data, except for lent values (output.h), which stay valid until the order's Sent report.
+// the I/O thread sends reports. Each message is about one connection. A message owns its data,
+// except for lent values (output.h), which stay valid until the order's Sent report.
 //
 // Each connection has flow control with two windows, as in TCP. The event loop sends output only
 // while less than kSendWindow is unacknowledged, and the I/O thread reads only while less than
@@ -39,8 +40,8 @@ struct Send {
     std::size_t offset = 0;  // the value belongs before this byte of `text`
     std::string_view bytes;
   };
-  // What becomes of the bytes that the socket refuses. kKept: the thread copies them, and sends them
-  // later. kReturned: the event loop offers them again; such an order has exactly one value.
+  // What becomes of the bytes that the socket refuses. kKept: the thread copies them, and sends
+  // them later. kReturned: the event loop offers them again; such an order has exactly one value.
   enum class Rest : std::uint8_t { kKept, kReturned };
 
   std::string text;

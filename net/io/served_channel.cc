@@ -133,29 +133,35 @@ void ServedChannel::take(Writable report) {
 // that a slow reader still shows progress.
 std::optional<std::size_t> ServedChannel::send(const Parts& parts, std::size_t& taken) {
   constexpr std::size_t kCopiedBytesMax = 4 * kSendWindow;
+  constexpr std::size_t kLentBytesMax = 16 * kSendWindow;
   if (!loan_) return local_.send(parts.pieces(), taken);
-  const std::size_t before = taken;
   taken += std::exchange(loan_->taken, 0);
-  if (!parts.value.empty()) {
-    if (has_room() && (taken == 0 || loan_->room == Room::kSome)) offer(parts, taken);
-  } else if (has_room()) {
+  std::size_t count = std::exchange(loan_->drained, 0);
+  if (!has_room()) return count;
+  if (parts.value.empty()) {
     std::string text(parts.before.substr(taken, kCopiedBytesMax));
     taken += text.size();
+    count += text.size();
     Loans none;
     hand_over({std::move(text)}, none);
+  } else if (taken == 0 || loan_->room == Room::kSome) {
+    count += offer(parts, taken, is_congested() ? kSendWindow : kLentBytesMax);
   }
-  return taken - before + std::exchange(loan_->drained, 0);
+  return count;
 }
 
-void ServedChannel::offer(const Parts& parts, std::size_t taken) {
+// Offers the parts from their byte `taken` on to the socket. Returns the number of bytes offered.
+std::size_t ServedChannel::offer(const Parts& parts, std::size_t taken, std::size_t lent_max) {
+  if (loan_->is_offering) return 0;
   const auto [before, value, after] = without_prefix(parts.pieces(), taken);
-  if (loan_->is_offering || before.size() + value.size() + after.size() == 0) return;
-  loan_->is_offering = true;
+  const std::size_t lent = std::min(value.size(), lent_max);
   Send order{.text = std::string(before), .rest = Send::Rest::kReturned, .is_awaited = true};
-  Loans loans{{{before.size(), parts.value.slice(parts.value.size() - value.size(), value.size())}},
-              value.size()};
-  order.text += after;
+  Loans loans{{{before.size(), parts.value.slice(parts.value.size() - value.size(), lent)}}, lent};
+  if (lent == value.size()) order.text += after;
+  const std::size_t count = order.text.size() + lent;
+  loan_->is_offering = count > 0;
   hand_over(std::move(order), loans);
+  return count;
 }
 
 std::optional<std::size_t> ServedChannel::send(std::string& piece, Loans& loans) {
@@ -178,7 +184,7 @@ std::optional<std::size_t> ServedChannel::send(std::string& piece, Loans& loans)
 
 void ServedChannel::send_last(const Parts& parts, std::size_t& taken) {
   if (!loan_) return void(local_.send(parts.pieces(), taken));
-  if (held() == 0) offer(parts, taken += std::exchange(loan_->taken, 0));
+  if (held() == 0) offer(parts, taken += std::exchange(loan_->taken, 0), SIZE_MAX);
 }
 
 void ServedChannel::hand_over(Send order, Loans& loans) {

@@ -123,7 +123,7 @@ class ServedChannel {
   void take(Broken /*report*/) { loan_->is_broken = true; }
   static void take(Closed /*report*/) { VESPER_UNREACHABLE(); }
   bool shows_end_of_input() const;
-  void offer(const Parts& parts, std::size_t taken);
+  std::size_t offer(const Parts& parts, std::size_t taken, std::size_t lent_max);
   void hand_over(Send order, Loans& loans);
   void end_loan(Close order);
 

@@ -102,16 +102,24 @@ def invalid_requests(cluster, _client, protocol):
         stream.expect(b'"code":3' if is_first else b'"grpc_code":3')
 
 
+def many_requests_at_once(cluster, _client, protocol):
+    stream = protocol(cluster, b"lease/keepalive")
+    stream.send(b"{}" * 300)
+    stream.send(b"")
+    stream.expect(*[b'"result"'] * 300, protocol.END)
+
+
 def each_request_is_answered_while_the_body_is_open(programs):
     for threads in "0", "2":
         with SecureCluster(programs, 1) as cluster:
             cluster.start_all("--io-threads", threads)
             client = Client(cluster, cluster.wait_settled())
-            for case, protocol in itertools.product([watch, keep_alive, invalid_requests], [Http1, Http2]):
+            cases = watch, keep_alive, invalid_requests, many_requests_at_once
+            for case, protocol in itertools.product(cases, [Http1, Http2]):
                 case(cluster, client, protocol)
 
 
-def an_endless_request_is_refused(programs):
+def an_endless_request_or_a_bad_chunk_is_refused(programs):
     with SecureCluster(programs, 1) as cluster:
         cluster.start_all()
         cluster.wait_settled()
@@ -119,6 +127,12 @@ def an_endless_request_is_refused(programs):
         for _ in range(33):
             stream.send(b"{" * 100_000)
         stream.expect(b"a request of the stream is longer than")
+        stream = Http1(cluster, b"watch")
+        stream.send(CREATE)
+        stream.expect(b'"created":true')
+        stream.link.sendall(b"GET /version HTTP/1.1\r\nHost: localhost\r\n\r\n" * 2)
+        stream.expect(b"a chunk of the body is invalid")
+        check(b"etcdcluster" not in stream.unseen + stream.link.makefile("rb").read(), "a body ran as a request")
 
 
-main([each_request_is_answered_while_the_body_is_open, an_endless_request_is_refused], calm=True)
+main([each_request_is_answered_while_the_body_is_open, an_endless_request_or_a_bad_chunk_is_refused], calm=True)

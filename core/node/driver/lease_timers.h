@@ -97,8 +97,8 @@ class LeaseTimers {
     Requests requests;  // for the next check
     std::optional<Check> check;
     std::optional<Instant> checked;  // leases that ended by then may be revoked
-    // No end or checkpoint is proposed until this entry is applied: the term's first entry, the last
-    // checkpoint, or the oldest of `ending` if that queue is full.
+    // No end or checkpoint is proposed until this entry is applied: the term's first entry, the
+    // last checkpoint, or the oldest of `ending` if that queue is full.
     std::optional<Index> awaited;
     std::deque<Index> ending;            // the entries that end leases, and are not applied yet
     std::optional<Instant> rests_until;  // after a proposal was refused

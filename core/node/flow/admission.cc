@@ -6,7 +6,9 @@ namespace vesper::node {
 
 namespace {
 
-// On a full disk or behind slow commits, new leases and sessions are refused like puts. Clients request a lease or a session for each retry of a refused put, and these requests would use up the room that is reserved for deletes.
+// On a full disk or behind slow commits, new leases and sessions are refused like puts. Clients
+// request a lease or a session for each retry of a refused put, and these requests would use up the
+// room that is reserved for deletes.
 bool adds_lease_or_session(ByteView bytes) {
   const Result<kv::Command> command = kv::decode_command(bytes);
   if (const auto* call = std::get_if<kv::DecodedCall>(&command.value()))

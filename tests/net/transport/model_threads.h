@@ -39,7 +39,8 @@ class ModelThreads {
   }
 
   // Checks for a lost wake-up: the event loop must not be asleep while its unread Sent reports
-  // acknowledge a whole send window of one connection, or tell that refused output is gone. Requires: no loop has work.
+  // acknowledge a whole send window of one connection, or tell that refused output is gone.
+  // Requires: no loop has work.
   void check_rest() {
     for (Thread& thread : threads_) {
       std::vector<net::io::Report>& waiting = thread.mail.reports.take();

@@ -1,6 +1,6 @@
 // The real server with nghttp2 and TLS, between model clients and a model handler, over sockets in
-// memory. A seed decides every step, the time, and when the I/O threads run. Each seed runs with and without threads. SEEDS and FIRST_SEED
-// choose the seeds.
+// memory. A seed decides every step, the time, and when the I/O threads run. Each seed runs with
+// and without threads. SEEDS and FIRST_SEED choose the seeds.
 #include <malloc.h>
 #include <openssl/ssl.h>
 

@@ -135,7 +135,8 @@ struct Trial {
   bool has_small_budgets = one_in(8);
   std::size_t window = pick<std::size_t>({16, 1000, 65'535});
   std::size_t socket_bytes = pick<std::size_t>({500, 20'000, 300'000});
-  // As with TCP_NOTSENT_LOWAT, a socket may accept more bytes although it is not ready for EPOLLOUT.
+  // As with TCP_NOTSENT_LOWAT, a socket may accept more bytes although it is not ready for
+  // EPOLLOUT.
   std::size_t writable_below = socket_bytes / pick<std::size_t>({1, 3});
   bool splits_transfers = true;  // a socket may move fewer bytes than it could
   std::size_t io_threads = pick<std::size_t>({1, 2, 4});
