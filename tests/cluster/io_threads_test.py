@@ -13,7 +13,7 @@ from etcd3.etcdrpc import rpc_pb2 as pb
 
 from support.certificates import SecureCluster
 from support.etcd_client import ALL, Client
-from support.harness import PATIENCE, Cluster, ask, check, check_equal, main, run, wait_until
+from support.harness import PATIENCE, Cluster, ask, check, check_equal, get, main, put, run, wait_until
 
 ROUNDS = 40
 WRITERS = 3
@@ -29,6 +29,13 @@ def write_and_read(client, key):
         value = random.randbytes(size)
         client.put(key, value)
         check({each.key: each.value for each in client.range(**ALL).kvs}[key] == value, "a list lacks the last put")
+
+
+def overwrite_and_get(address, letter):
+    """An I/O thread may still be sending a value that the next put replaces."""
+    put(address, "long", letter * 600_000)
+    value = get(address, "long").json["payload"]["value"]
+    check(value == value[0] * 600_000, "a long value is not whole")
 
 
 def watch_all(client):
@@ -70,6 +77,7 @@ def clients_use_the_threads_and_members_do_not(programs):
             jobs += [pool.submit(come_and_go, cluster, leader) for _ in range(3)]
             for job in jobs:
                 job.result()
+            list(pool.map(lambda letter: overwrite_and_get(at, letter), "abc" * 5))
 
         def are_in_place():
             held = by_thread(at, "vesper_thread_connections")

@@ -6,8 +6,7 @@ faulty_machine = shared_module('faulty_machine', 'faulty_machine.cc')
 short = ['both_apis', 'document', 'etcd']
 over_each_api = ['etcd_start', 'document', 'protocol', 'rest', 'etcd', 'grpc', 'streams', 'tls', 'users', 'memory',
                  'admission', 'audit', 'certificate_forms', 'etcd_parity', 'io_threads', 'open_body']
-with_threads = ['document', 'bench', 'users', 'maintenance', 'audit', 'tls', 'io_threads', 'open_body',
-                'large_values']
+with_threads = ['document', 'bench', 'users', 'maintenance', 'audit', 'tls', 'io_threads', 'open_body']
 foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessions', 'local_cluster',
                 'transfer', 'reads', 'snapshots', 'full_disk', 'backup', 'consistency', 'damage', 'members',
                 'named_members', 'request_limits', 'bench', 'undo', 'audit', 'certificate_forms', 'conventions',
