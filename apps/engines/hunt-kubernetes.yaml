@@ -47,7 +47,7 @@ spec:
       restartPolicy: Never
       containers:
         - name: shard
-          image: registry.example/vesper-sim:0.5.0
+          image: registry.example/vesper-sim:0.6.0
           envFrom:
             - configMapRef:
                 name: vesper-hunt
@@ -86,7 +86,7 @@ spec:
       restartPolicy: Never
       containers:
         - name: merge
-          image: registry.example/vesper-sim:0.5.0
+          image: registry.example/vesper-sim:0.6.0
           # Prints the report, and fails if a seed failed.
           command: [vesper-sim, merge, /results]
           volumeMounts:
