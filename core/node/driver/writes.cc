@@ -242,18 +242,19 @@ bool Writes::send_next() {
 // compaction may make the room for which the puts wait. Moves a write that may pass ahead of the
 // refused write. False: there is none.
 bool Writes::overtake_refused() {
+  static constexpr int kHighest = 2;
   const auto precedence_of = [](const Write& write) {
     if (write.has_put) return 0;
     kv::Operation operation;
     const bool is_valid =
         !kv::decode_operation(write.bytes.view(), operation, RequestLimits::widest());
-    return is_valid && std::holds_alternative<kv::Grant>(operation.what) ? 1 : 2;
+    return is_valid && std::holds_alternative<kv::Grant>(operation.what) ? 1 : kHighest;
   };
   const auto unsent = queue_.begin() + static_cast<std::ptrdiff_t>(sent_);
-  const auto other =
-      std::find_if(unsent, queue_.end(), [&, refused = precedence_of(*unsent)](const Write& each) {
-        return precedence_of(each) > refused;
-      });
+  const int refused = precedence_of(*unsent);
+  if (refused == kHighest) return false;
+  const auto other = std::find_if(unsent, queue_.end(),
+                                  [&](const Write& each) { return precedence_of(each) > refused; });
   if (other == queue_.end()) return false;
   VESPER_CHECK(other->number == 0);
   std::rotate(unsent, other, other + 1);
