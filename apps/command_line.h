@@ -124,7 +124,9 @@ inline std::string find_mistyped(const CLI::App& command, const MisplacedOptions
     for (const CLI::App* const each : command.get_subcommands({}))
       known.push_back(each->get_name());
     known.insert(known.end(), options.begin(), options.end());  // for "help" and "version"
-    return "unknown command '" + escape_typed(word) + "'" + suggestion(word, known);
+    // Other stores call a put `set`, whose spelling is nearer to `get`.
+    const std::string meant = word == "set" && std::ranges::count(known, "put") > 0 ? "put" : word;
+    return "unknown command '" + escape_typed(word) + "'" + suggestion(meant, known);
   }
   const std::vector<CLI::App*> inner = command.get_subcommands();
   return inner.empty() ? "" : find_mistyped(*inner.front(), misplaced);

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "apps/command_line.h"
+#include "apps/standard_output.h"
 #include "apps/version.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/examples.h"
@@ -493,7 +494,7 @@ int run_main(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return report_parsing(app, error, kHelpExamples);
   }
-  return end_if_interrupted(work());
+  return end_if_interrupted(run_with_output("vesper-sim", kExitBadInput, work));
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "apps/standard_output.h"
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/catalog.h"
 #include "apps/vesper-sim/clocks.h"
@@ -175,7 +176,8 @@ int run_apart(const sim::Scenario& scenario, const Form& form, const std::string
   int ends[2];
   VESPER_CHECK(pipe2(ends, O_CLOEXEC) == 0);
   WatchedProcess process([&](WatchedProcess::Shared& shared) {
-    return run_here(scenario, form, shared, seed, trace_file);
+    return run_with_output("vesper-sim", kExitBadInput,
+                           [&] { return run_here(scenario, form, shared, seed, trace_file); });
   });
   close(ends[1]);
   const bool has_ended =

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "apps/command_line.h"
+#include "apps/standard_output.h"
 #include "apps/typed_address.h"
 #include "apps/version.h"
 #include "apps/vesperctl/arguments/arguments.h"
@@ -292,21 +293,6 @@ int run_subcommand(const std::vector<std::string>& words) {
   return run_parsed(vesper::app::chosen_command(app), words, work);
 }
 
-// A write to standard output that fails, as to a full disk or a closed pipe, fails the command.
-int run_with_output(const std::vector<std::string>& words) {
-  int status = kSuccess;
-  try {
-    status = is_request(words) ? run_get_or_put(words) : run_subcommand(words);
-  } catch (const std::system_error&) {  // from fmt::print
-    if (std::ferror(stdout) == 0) throw;
-  }
-  const bool is_written = std::fflush(stdout) == 0 && std::ferror(stdout) == 0;
-  if (is_written || status != kSuccess) return status;
-  fail("standard output cannot be written");
-  // For these commands, the status 1 is an answer: the key does not exist, or a compare is false.
-  return !words.empty() && (words[0] == "get" || words[0] == "txn") ? kUnreachable : kFail;
-}
-
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -321,5 +307,9 @@ int main(int argc, char** argv) {
     add_commands(app, unused);
     vesper::app::turn_help_into_option(app, words);
   }
-  return run_with_output(words);
+  // For these commands, the status 1 is an answer: the key does not exist, or a compare is false.
+  const bool is_question = !words.empty() && (words[0] == "get" || words[0] == "txn");
+  return vesper::app::run_with_output("vesperctl", is_question ? kUnreachable : kFail, [&] {
+    return is_request(words) ? run_get_or_put(words) : run_subcommand(words);
+  });
 }

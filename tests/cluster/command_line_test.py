@@ -25,6 +25,7 @@ def a_mistyped_word_is_named_with_the_nearest_one(programs):
         ("vesperctl <stauts>", "status"), ("vesperctl <recover> dir --into new", "recover-with-data-loss"),
         ("vesperctl member <ad>", "add"), ("vesperctl <memebr> status", "member"),
         ("vesperctl <delete> key", "del"), ("vesperctl <STATUS>", "status"), ("vesperctl <dance>", None),
+        ("vesperctl <set> key value", "put"),
         ("vesperctl <--usr>=root:secret status", "--user"), ("vesperctl member list <--timout> 5", "--timeout"),
         ("vesperctl get key <--prefx>", "--prefix"), ("vesperctl get <--folower> key", "--follower"),
         ("vesperctl put key value <--timout> 5", "--timeout"), ("vesperctl restore <--data-dri>", "--data-dir"),
@@ -85,6 +86,7 @@ def commands_take_what_the_programs_print(programs):
         cluster.start_all()
         listed = ",".join([*cluster.spare, *cluster.addresses])
         for line, text in ((f"{listed} k v", "success"), (f"get {listed} k", '"v"'), (f"del {listed} k", "1"),
+                           (f"put {listed} k v --json", '{"code":"success"}'),
                            (f"status {listed.replace('http://', '')}", "leader: "),
                            (f"member remove {listed} n2", "n2")):
             expect(programs, "vesperctl " + line, 0, text)

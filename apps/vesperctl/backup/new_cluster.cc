@@ -24,9 +24,14 @@ struct RestoreSummary {
   ClusterId cluster;
   std::size_t nodes = 0;
   std::string source;
+  kv::Revision revision_gap = 0;
   std::vector<std::pair<std::string, std::string>> members = {};  // names and directories
 
   void print(bool as_json) const {
+    if (revision_gap > 0 && !as_json) {
+      fmt::print(stderr, "The revision was raised by {}, and earlier revisions are compacted.\n",
+                 revision_gap);
+    }
     if (!as_json) {
       fmt::print("cluster {:016x} of {} nodes, from {}\n", cluster.value(), nodes, source);
       for (const auto& [name, directory] : members) fmt::print("{}  {}\n", name, directory);
@@ -68,9 +73,7 @@ Status carry_out(node::Restoration& restoration, net::PosixDisk& disk) {
 }
 
 Status make_all(const NewCluster& options, const std::string& part, VerifiedBackup& backup,
-                storage::Identity& identity) {
-  const kv::Revision gap =
-      options.revision_gap.value_or(backup.is_from_etcd() ? 0 : node::kRestorationGap);
+                kv::Revision gap, storage::Identity& identity) {
   const auto cluster = draw();
   if (!cluster.ok()) return cluster.error();
   identity.cluster = ClusterId(cluster.value());
@@ -151,7 +154,7 @@ Status restore_into(net::PosixDisk& disk, const NewMember& member,
       member.revision_gap, wal_of(member.segment_mib, disk));
   VESPER_TRY(carry_out(restoration, disk));
   const storage::Identity& identity = restoration.plan().identity;
-  RestoreSummary summary{identity.cluster, identity.founders.size(), source};
+  RestoreSummary summary{identity.cluster, identity.founders.size(), source, member.revision_gap};
   summary.members.emplace_back(member.cluster.members()[member.id.value()].name, member.directory);
   summary.print(member.json);
   return {};
@@ -191,7 +194,9 @@ Status make_cluster(const NewCluster& options, VerifiedBackup backup) {
   }
   const std::string source = source_text(backup);
   storage::Identity identity{.format = kNewestVersion, .founding_version = kNewestVersion};
-  Status made = make_all(options, part, backup, identity);
+  const kv::Revision gap =
+      options.revision_gap.value_or(backup.is_from_etcd() ? 0 : node::kRestorationGap);
+  Status made = make_all(options, part, backup, gap, identity);
   if (made.ok()) {
     std::filesystem::rename(part, directory, error);
     if (error) made = Error{ErrorCode::kIo, "rename " + part + ": " + error.message()};
@@ -204,7 +209,7 @@ Status make_cluster(const NewCluster& options, VerifiedBackup backup) {
     std::filesystem::remove_all(directory, error);
     return synced;
   }
-  RestoreSummary summary{identity.cluster, options.nodes, source};
+  RestoreSummary summary{identity.cluster, options.nodes, source, gap};
   for (std::uint32_t id = 0; id < options.nodes; ++id)
     summary.members.emplace_back(fmt::format("n{}", id), fmt::format("{}/n{}", directory, id));
   summary.print(options.json);

@@ -70,6 +70,9 @@ Status take_leading(Words& words, Form form, RequestOptions& options) {
 // An option after KEY [VALUE]. Its last word must be the third or later, because the second may be
 // a VALUE; a get has no VALUE.
 Status take_trailing(Words& words, Form form, RequestOptions& options) {
+  // A put always prints JSON, so --json changes nothing.
+  if (form == Form::kPut && words.size() >= 3 && words.back() == "--json")
+    words = words.first(words.size() - 1);
   const std::size_t count = words.size();
   if (count >= (form == Form::kGet ? 2 : 3) && words.back().starts_with(kTimeoutIs)) {
     VESPER_TRY(read_timeout(std::string_view(words.back()).substr(kTimeoutIs.size()), options));
