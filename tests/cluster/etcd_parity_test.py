@@ -46,9 +46,15 @@ def an_empty_auth_token_refuses_passwords_and_tokens(programs):
         token = post("auth/authenticate", login).json["token"]
         check_equal(post("kv/put", KEY, Authorization=token).status, 200, "a token without the flag")
         cluster.kill(0)
-        cluster.serve("--auth-token=")
-        check("authentication failed" in post("auth/authenticate", login).json["message"], "a password")
-        check_equal(post("kv/put", KEY, Authorization=token).status, 401, "an earlier token")
+        flags = [*cluster.words(), "--auth-token="]
+        cluster.refuses(flags, "has another value", {"ETCD_AUTH_TOKEN": "simple"})
+        cluster.refuses([*cluster.write(yaml(cluster.place())), "--auth-token="], "move it there")
+        for words in flags, cluster.write(yaml(cluster.place() | {"auth-token": "''"})):
+            cluster.launch(0, words)
+            cluster.wait_ready(0)
+            check("authentication failed" in post("auth/authenticate", login).json["message"], "a password")
+            check_equal(post("kv/put", KEY, Authorization=token).status, 401, "an earlier token")
+            cluster.kill(0)
 
 
 def token_options_that_fail_in_etcd_are_refused(programs):

@@ -97,13 +97,14 @@ Status add_variables(const std::vector<std::string>& environment, Values& values
       continue;
     }
     const std::string earlier = values.text(flag->name);
-    if (!earlier.empty() && values.has("config-file")) continue;
+    const bool was_set = values.has(flag->name);
+    if (was_set && values.has("config-file")) continue;
     Error conflict = values.error(flag->name, name + " has another value; remove one of them");
     if (const Status set = values.set(*flag, text, name); !set.ok()) {
       if (protects) return set.error();
       valid = set;
     }
-    if (!earlier.empty() && earlier != values.text(flag->name)) return conflict;
+    if (was_set && earlier != values.text(flag->name)) return conflict;
   }
   if (!valid.ok() && !values.has("config-file")) return valid;
   if (!unknown.empty()) values.warn("ignored, because etcd has no such variables:" + unknown);
@@ -123,7 +124,8 @@ Result<Values> replace_by_file(const Values& others) {
   Result<Values> values = parse_yaml_file(file, bytes.value());
   if (!values.ok()) return values;
   for (const auto& [name, value] : others.all()) {
-    if (name == "config-file" || values.value().text(name) == value.text) continue;
+    const bool is_same = values.value().has(name) && values.value().text(name) == value.text;
+    if (name == "config-file" || is_same) continue;
     if (is_protection(value))
       return others.error(name, "only " + file + " counts; move it there, or remove it");
     values.value().warn(others.about(name, "ignored, because only " + file + " counts"));
