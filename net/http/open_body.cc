@@ -25,10 +25,13 @@ bool OpenBody::ends_message(char next) {
 }
 
 void OpenBody::feed(std::string_view bytes) {
-  while (!stream_.is_finished()) {
+  // The event loop handles these messages in one round. A whole body has the same limit.
+  constexpr std::size_t kMessagesMax = 1024;
+  for (std::size_t messages = 0; !stream_.is_finished(); ++messages) {
     if (message_.empty())
       bytes.remove_prefix(std::min(bytes.find_first_not_of(" \t\r\n"), bytes.size()));
     if (bytes.empty()) return;
+    if (messages == kMessagesMax) return stream_.finish(service::too_many_requests());
     if (message_.empty()) deadline_ = server_.loop.now() + server_.limits.body_time;
     std::size_t count = 0;
     bool is_whole = false;

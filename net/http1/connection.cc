@@ -274,6 +274,8 @@ void Http1Connection::read_open_body() {
             : GrpcError{GrpcCode::kInvalidArgument, "a chunk of the body is invalid or too long"});
   }
   if (got != HttpReader::Got::kMore) open_body_.reset();
+  // Timers run before flushes, and the deadline may belong to a message that is now whole.
+  if (!transport_.has_output()) transport_.set_deadline(kNever);
   transport_.schedule_flush();
 }
 

@@ -107,6 +107,9 @@ def many_requests_at_once(cluster, _client, protocol):
     stream.send(b"{}" * 300)
     stream.send(b"")
     stream.expect(*[b'"result"'] * 300, protocol.END)
+    flood = protocol(cluster, b"lease/keepalive")
+    flood.send(b"{}" * 8000)
+    flood.expect(b"too many requests")
 
 
 def each_request_is_answered_while_the_body_is_open(programs):
