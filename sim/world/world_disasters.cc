@@ -74,6 +74,10 @@ void World::restore(NodeId node, const RestoreOrder& order) {
   mend_disk(node);
   set_disk_room(node, std::nullopt);
   begin_disaster({ProcessFault::Kind::kRestored, node});
+  // The restore also replaces the directory of a substitute at this address, and so frees its id.
+  for (const auto& each : WorldImpl::members) {
+    if (each->origin == node && each->id != node && has_data(each->disk)) wipe_disk(*each);
+  }
 
   const node::InitialCluster initial = initial_cluster_with(order.token, config().nodes);
   const Incarnation incarnation(Random(config().seed).draw(kRestoredIncarnation, disasters.count) |
