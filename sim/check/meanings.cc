@@ -61,7 +61,7 @@ constexpr Meaning kMeanings[] = {
      "cluster has lost a member without a cause."},
     {Area::kLoad, "stability",
      "A healthy leader of a healthy quorum must keep its term, under any load and whatever ails "
-     "the other nodes. Clients would wait for a needless election."},
+     "the other nodes. Otherwise clients wait for a needless election."},
     {Area::kRetired, "load-election",
      "Load alone must not depose a leader. The violation `stability` reports that."},
     {Area::kLoad, "load-lease",

@@ -110,9 +110,11 @@ void add_wal(CLI::App& app, Work& work) {
 
 void add_backup(CLI::App& app, Work& work) {
   const auto options = std::make_shared<BackupOptions>();
-  CLI::App& backup =
-      add_command(app, work, "backup", "Write all data of a running cluster to one verified file",
-                  run_backup, options);
+  CLI::App& backup = add_command(
+      app, work, "backup",
+      "Write all data of a running cluster to one verified file. To check the file again later, "
+      "restore it into a spare folder",
+      run_backup, options);
   add_member_list(backup, options->members);
   backup
       .add_option("FILE", options->file,
@@ -176,9 +178,12 @@ void add_import(CLI::App& app, Work& work) {
 void add_restore(CLI::App& app, Work& work) {
   const auto options = std::make_shared<RestoreOptions>();
   NewCluster& cluster = options->cluster;
-  CLI::App& restore =
-      add_command(app, work, "restore", "Make the data directories of a new cluster from a backup",
-                  run_restore, options);
+  CLI::App& restore = add_command(
+      app, work, "restore",
+      "Make the data directories of a new cluster from a backup. A corrupt file is refused, so "
+      "a restore into a spare folder also checks a backup. To try the result on this machine, "
+      "give the folder to vesperctl cluster --dir",
+      run_restore, options);
   restore
       .add_option("FILE", options->file,
                   "File from vesperctl backup, or from etcdctl snapshot save at vesper or etcd. "

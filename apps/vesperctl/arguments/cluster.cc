@@ -68,9 +68,10 @@ void add_top(CLI::App& app, Work& work) {
 
 void add_move_leader(CLI::App& app, Work& work) {
   const auto options = std::make_shared<MoveLeaderOptions>();
-  CLI::App& move =
-      add_command(app, work, "move-leader", "Make another node the leader, and print which one",
-                  run_move_leader, options);
+  CLI::App& move = add_command(
+      app, work, "move-leader",
+      "Make another node the leader, and print which one. Exits with 1 if NODE already leads",
+      run_move_leader, options);
   add_address(move, options->address);
   accept_ids(move.add_option(
       "NODE", options->to,
