@@ -153,8 +153,14 @@ TEST_CASE("no node may go back before the settled entries") {
 
   Logs unknown;
   unknown.settle();
-  unknown.checker.on_restored(view_of(3, 0, 0), {Term(1), Index(2)});
+  unknown.checker.on_restored(view_of(3, 0, 0), {Term(2), Index(2)});
   CHECK(invariant(unknown.violations) == "snapshot-committed");
+
+  // A new member may have taken this snapshot while it replayed the log.
+  Logs replayed;
+  replayed.settle();
+  replayed.checker.on_restored(view_of(3, 0, 0), {Term(1), Index(2)});
+  CHECK(invariant(replayed.violations) == "none");
 
   Logs known;
   known.settle();

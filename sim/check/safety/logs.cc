@@ -51,8 +51,10 @@ void LogChecker::extend(ShadowLog& log, ShadowLog::Cell cell) const {
 }
 
 bool LogChecker::is_committed(const node::NodeView& view, LogPosition last) {
-  const auto old = snapshots_.find(last.index);
-  const bool is_old = old != snapshots_.end() && old->second == last.term;
+  // A new member that replays the log may take a snapshot at any settled entry.
+  const auto later = settled_terms_.upper_bound(last.index);
+  const bool is_old = last.index < settled() && later != settled_terms_.begin() &&
+                      std::prev(later)->second == last.term;
   const bool is_held = settled() <= last.index && last.index <= committed_.last() &&
                        committed_.at(last.index).term == last.term;
   if (is_held || is_old) return true;
@@ -103,7 +105,7 @@ void LogChecker::on_recovered(const node::NodeView& view, const raft::Log* log) 
   }
   node.disk.is_damaged = false;
   node.commit = view.commit;
-  note_snapshot(node, view.snapshot);
+  node.disk.snapshot = view.snapshot;
 }
 
 // Ignores the incarnations of the founders, which only the nodes know.
@@ -203,7 +205,7 @@ std::optional<LogChecker::Path> LogChecker::path_to(const Disk& disk,
 void LogChecker::on_restored(const node::NodeView& view, LogPosition last) {
   Node& node = nodes_[view.id.value()];
   if (!is_committed(view, last)) return;
-  note_snapshot(node, last.index);
+  node.disk.snapshot = last.index;
   if (!holds_committed(node.memory, last.index)) node.memory.assign(committed_, last.index);
 }
 
@@ -214,12 +216,7 @@ void LogChecker::on_snapshot(const node::NodeView& view) {
                       view.snapshot.value(), committed_.last().value());
     return;
   }
-  note_snapshot(nodes_[view.id.value()], view.snapshot);
-}
-
-void LogChecker::note_snapshot(Node& node, Index last) {
-  node.disk.snapshot = last;
-  if (settled() <= last && last <= committed_.last()) snapshots_[last] = committed_.at(last).term;
+  nodes_[view.id.value()].disk.snapshot = view.snapshot;
 }
 
 // --- Writes ---
@@ -440,6 +437,11 @@ bool LogChecker::settle() {
     node.disk.log.forget_before(to);
   }
   memberships_.settle(committed_, to);
+  for (Index index = settled(); index < to; index = index.next()) {
+    const Term term = committed_.at(index).term;
+    if (settled_terms_.empty() || settled_terms_.rbegin()->second != term)
+      settled_terms_[index] = term;
+  }
   committed_.forget_before(to);
   cells_.forget_before(to);
   other_cells_.erase(other_cells_.begin(), other_cells_.lower_bound({to.next(), Term()}));

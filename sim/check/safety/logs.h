@@ -137,7 +137,6 @@ class LogChecker {
   ShadowLog found_log(const node::NodeView& view, const raft::Log* log);
   ShadowLog::Cell cell_of(const ShadowLog& log, const raft::Entry& entry) const;
   void extend(ShadowLog& log, ShadowLog::Cell cell) const;
-  void note_snapshot(Node& node, Index last);
   Index all_have_snapshots_to() const;
   void append(Node& node, const node::NodeView& view, const raft::Entry& entry);
   void on_configuration(const Node& node, const node::NodeView& view, const raft::Entry& entry);
@@ -171,7 +170,8 @@ class LogChecker {
   std::map<std::pair<Index, Term>, std::uint64_t> other_cells_;
   ShadowLog committed_;              // entries that some node considered committed
   std::vector<CommitMark> commits_;  // one for each term, in ascending order
-  std::map<Index, Term> snapshots_;  // last index and term of each snapshot that a node had
+  // The terms of the entries before settled(), by the first index of each term.
+  std::map<Index, Term> settled_terms_;
   Violations& violations_;
 };
 
