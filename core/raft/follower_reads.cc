@@ -42,6 +42,14 @@ void Raft::on_read_index_request(const Message& message, const ReadIndexRequest&
              ReadIndexReply{.granted = true, .batch = request.batch, .index = commit_});
     return tell_commit(message.from, commit_);
   }
+  // A reply covers all earlier batches. So the repetitions that arrive before a round begins share
+  // one reply; otherwise their replies could fill a narrow link, and delay the heartbeats.
+  for (auto read = leader->reads.rbegin(); read != leader->reads.rend() && read->round == Round(0);
+       ++read) {
+    if (read->asker != message.from || read->batch > request.batch) continue;
+    read->batch = request.batch;
+    return;
+  }
   leader->reads.push_back({.asker = message.from, .batch = request.batch});
 }
 

@@ -220,12 +220,12 @@ TEST_CASE("a leader that refuses its own reads still has limited room for those 
   REQUIRE_FALSE(node.raft().read_index(RequestId(2)).ok());
 
   const std::size_t members = node.raft().configuration().members().size();
-  for (std::size_t batch = 1; batch <= members; ++batch)
+  for (std::size_t batch = members; batch > 0; --batch)  // a later batch would need no more room
     node.receive(1, 1, ReadIndexRequest{ReadBatch(batch)});
   const auto sent = node.settle();
   REQUIRE(count_of<ReadIndexReply>(sent) == 1);
   CHECK_FALSE(find<ReadIndexReply>(sent, 1)->granted);
-  CHECK(find<ReadIndexReply>(sent, 1)->batch == ReadBatch(members));
+  CHECK(find<ReadIndexReply>(sent, 1)->batch == ReadBatch(1));
 
   node.receive(1, 1, HeartbeatReply{find<HeartbeatRequest>(sent, 1)->round});
   CHECK(count_of<ReadIndexReply>(node.settle()) == members - 1);

@@ -180,6 +180,26 @@ TEST_CASE("follower reads: the leader confirms them by a later round, like its o
   CHECK(node.reads().empty());
 }
 
+TEST_CASE("follower reads: repetitions share a reply, unless a round has begun between them") {
+  Bench node;
+  node.elect();
+  for (std::uint64_t batch = 1; batch <= 50; ++batch) {
+    node.receive(1, 1, ReadIndexRequest{ReadBatch(batch)});
+    node.settle();
+  }
+  node.receive(2, 1, ReadIndexRequest{ReadBatch(70)});
+  node.receive(1, 1, accepted(1));
+  const auto sent = node.settle();
+  node.receive(1, 1, ReadIndexRequest{ReadBatch(51)});
+
+  node.receive(2, 1, HeartbeatReply{find<HeartbeatRequest>(sent, 1)->round});
+  const auto granted = node.settle();
+
+  REQUIRE(count_of<ReadIndexReply>(granted) == 2);
+  CHECK(find<ReadIndexReply>(granted, 1)->batch == ReadBatch(50));
+  CHECK(find<ReadIndexReply>(granted, 2)->batch == ReadBatch(70));
+}
+
 TEST_CASE("follower reads: a node that is not the leader refuses at once, in any term") {
   Bench node = follower();
   node.receive(2, 3, ReadIndexRequest{ReadBatch(7)});
