@@ -197,21 +197,6 @@ TEST_CASE("a missing volume is no excuse if the same run recovers without auto_r
   CHECK(run_text("duration = '10s'\n[disk]\nsize = '64MiB'\n" + text).passed);
 }
 
-// Only with auto_replace does the fourth member become a voter, as n4. The run then loses two of
-// four voters: n4, and the substitute n5, whose directory a corrected path has hidden.
-TEST_CASE("a machine whose voter is hidden is not sound, even if a second substitute runs there") {
-  const RunResult result = run_text(
-      "duration = '25s'\n[final]\nrecovery = true\n[disk]\nsize = '64MiB'\n[cluster]\nnodes = 3\n"
-      "spares = 4\npreformed = true\nauto_replace = true\nwait_replacement = 10\n" +
-      step_at("2s", "do = 'members'\nnode = ['n0', 'n1', 'n2', 'n3']") +
-      "[[step]]\nwhen = 'n3.term > 0'\ndo = 'lose-volume'\nnode = 'n3'\n" +
-      step_at("10s", "do = 'wrong-directory'\nnode = 'n1'\nfor = '5s'") +
-      step_at("17s", "do = 'lose-volume'\nnode = 'n1'") +
-      "[[step]]\nwhen = 'n6.term > 0'\noptional = true\ndo = 'crash'\nnode = 'n4'\n");
-  CHECK_MESSAGE(result.passed, result.violation << ": " << result.detail);
-  CHECK(result.stuck.starts_with("needs 3 of {n0, n2, n4, n5}"));
-}
-
 // Below cluster version 5, a leader whose entries are lost stays, with or without auto_replace.
 TEST_CASE("a sick leader beside a healthy quorum is not blamed on auto_replace") {
   for (const std::string setting : {"true", "false"}) {

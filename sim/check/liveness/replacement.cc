@@ -106,11 +106,9 @@ bool is_voter_displaced(const World& world, NodeId origin) {
   const NodeId present = world.occupant_of(origin);
   for (const raft::Configuration& members : world.configurations_in_force()) {
     for (const raft::Member& each : members.members()) {
-      if (!members.is_voter(each.id) || each.id == origin || world.origin_of(each) != origin)
-        continue;
-      // The voter's directory stays unused even if the old volume is then lost and replaced.
-      const bool is_unused = present != each.id && !world.is_wiped(each.id);
-      if (present < each.id || is_unused || world.is_covered(each.id)) return true;
+      if (members.is_voter(each.id) && each.id != origin && world.origin_of(each) == origin &&
+          (present < each.id || world.is_covered(each.id)))
+        return true;
     }
   }
   return false;
