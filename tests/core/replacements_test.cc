@@ -171,6 +171,27 @@ TEST_CASE("the backoff at an address grows with each member that does not last")
                 });
 }
 
+TEST_CASE("a backoff moves with its member to a new address, and goes on growing there") {
+  Node node;
+  Configuration members = completed(founders(), kLost);
+  const auto may_replace = [&](NodeId id, std::int64_t seconds) {
+    return node.replacements
+        .check_backoff(node.time + Duration::seconds(seconds), *std::as_const(members).find(id))
+        .ok();
+  };
+  node.follow_members(members);
+  members = members.with_address(kSubstitute, "moved").value().with_address(kOther, "a1").value();
+  node.follow_members(members);
+  CHECK_FALSE(may_replace(kSubstitute, 9));
+  CHECK(may_replace(kSubstitute, 10));
+  CHECK(may_replace(kOther, 0));
+
+  members = completed(members, kSubstitute);
+  node.follow_members(members);
+  CHECK_FALSE(may_replace(kSubstitute.next(), 39));
+  CHECK(may_replace(kSubstitute.next(), 40));
+}
+
 TEST_CASE("a refusal is reported while the empty node may still be waiting") {
   struct Row {
     const char* why;

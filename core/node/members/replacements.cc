@@ -20,13 +20,11 @@ void Replacements::follow(Instant now, const raft::Configuration& committed) {
   // A node that restarts or joins replays old configurations. They must not extend a backoff, or be
   // reported as new replacements.
   if (raft_.commit() < index_at_start_ || committed.find(raft_.id()) == nullptr) return;
+  move_backoffs(committed);
   for (const raft::Member& member : committed.members()) {
-    if (member.id >= next_id_ && member.id > raft_.id()) extend_backoff(now, member.address);
+    if (member.id >= next_id_ && member.id > raft_.id()) extend_backoff(now, member);
   }
   next_id_ = committed.next_id();
-  std::erase_if(backoffs_, [&](const auto& each) {
-    return std::ranges::count(committed.members(), each.first, &raft::Member::address) == 0;
-  });
 
   const std::optional<raft::Replacement> before = std::exchange(running_, committed.replacement());
   std::erase_if(refusals_, [&](const auto& each) {
@@ -43,13 +41,23 @@ void Replacements::follow(Instant now, const raft::Configuration& committed) {
   if (running_) reporter_.emit(Replaces{*running_, Stage::kBegun});
 }
 
-void Replacements::extend_backoff(Instant now, const std::string& address) {
+void Replacements::move_backoffs(const raft::Configuration& committed) {
+  for (const auto& [address, backoff] : std::exchange(backoffs_, {})) {
+    if (const raft::Member* const newest = committed.find(backoff.newest))
+      backoffs_[newest->address] = backoff;
+    else if (std::ranges::count(committed.members(), address, &raft::Member::address) > 0)
+      backoffs_.try_emplace(address, backoff);
+  }
+}
+
+void Replacements::extend_backoff(Instant now, const raft::Member& added) {
   const WaitScales& waits = raft_.config().waits;
   const Duration longest = waits.of(policy::kLongestReplacementBackoff);
-  Backoff& backoff = backoffs_[address];
+  Backoff& backoff = backoffs_[added.address];
   const bool is_recent = backoff.length != Duration() && now - backoff.since < longest * 2;
-  backoff = {now, is_recent ? std::min(backoff.length * policy::kReplacementBackoffFactor, longest)
-                            : waits.of(policy::kFirstReplacementBackoff)};
+  backoff = {added.id, now,
+             is_recent ? std::min(backoff.length * policy::kReplacementBackoffFactor, longest)
+                       : waits.of(policy::kFirstReplacementBackoff)};
 }
 
 Status Replacements::check_backoff(Instant now, const raft::Member& lost) const {

@@ -54,6 +54,7 @@ class Replacements {
   // keeps the backoffs in memory. So a new leader knows them, but a node forgets them when it
   // restarts.
   struct Backoff {
+    NodeId newest;  // the member that was added last at the address; it may since have been removed
     Instant since;
     Duration length;
   };
@@ -62,7 +63,10 @@ class Replacements {
     std::string why;
   };
 
-  void extend_backoff(Instant now, const std::string& address);
+  // Moves each backoff to the present address of its newest member, which an operator or a
+  // substitute may have changed. Drops the backoffs of addresses that no member has any longer.
+  void move_backoffs(const raft::Configuration& committed);
+  void extend_backoff(Instant now, const raft::Member& added);
 
   const raft::Raft& raft_;
   Reporter& reporter_;
