@@ -265,6 +265,8 @@ class World : private WorldImpl {
   std::uint32_t life_of(NodeId node) const { return member(node).life; }
   // The latest configuration that any node has known to be committed.
   const raft::Configuration& members() const { return members_now; }
+  // The values that members() has had after its first one, oldest first.
+  const std::vector<raft::Configuration>& members_history() const { return members_committed; }
   // members(), and later configurations that are in force on nodes that are up.
   std::vector<raft::Configuration> configurations_in_force() const;
   // The current state. Requires: is_up(node).

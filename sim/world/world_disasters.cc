@@ -60,7 +60,7 @@ void WorldImpl::begin_disaster(const ProcessFault& fault) {
 void WorldImpl::follow_cluster(ClusterId cluster, raft::Configuration first_members) {
   disasters.newest = cluster;
   disasters.forcing.reset();
-  members_now = std::move(first_members);
+  members_now = members_committed.emplace_back(std::move(first_members));
   members_known_to = Index();
   ++members_version;
   note_roles_changed();

@@ -393,6 +393,7 @@ class WorldImpl {
   mutable std::optional<Member*> leader_now;
   // The latest configuration that any node has known to be committed.
   raft::Configuration members_now;
+  std::vector<raft::Configuration> members_committed;  // see World::members_history
   Index members_known_to;
   // For each URL at which a substitute was requested: the origin that the URL leads to.
   std::map<std::string, NodeId> substitute_urls;

@@ -465,7 +465,7 @@ void WorldImpl::note_members(const Member& seen) {
   if (standing.configuration == Index()) return;
   const raft::Configuration& committed = seen.node->raft()->configurations().at(standing.commit);
   if (committed == members_now) return;
-  members_now = committed;
+  members_now = members_committed.emplace_back(committed);
   ++members_version;
 }
 

@@ -1,4 +1,6 @@
 // Checks the replies to an operator's calls: membership changes, snapshots and maintenance.
+#include <span>
+
 #include "core/storage/snapshot_format.h"
 #include "sim/check/service/judge.h"
 
@@ -21,15 +23,19 @@ class MembersJudge final : public Judge {
     if (list_ != nullptr) return judge_list(*said, reply);
     facts_.marks.hit("members changed by a client");
     expect(shows_change(said->members, *said), reply, "which does not show the change");
-    const raft::Configuration& now = facts_.world.members();
-    // The committed membership must show the change, unless another call has changed the membership
-    // meanwhile, or this call had nothing to change.
-    const auto is_committed_list = [](const Exchange& each) {
-      const auto* seen = std::get_if<node::MembersListed>(&each.answer);
-      return seen != nullptr && (*seen)->is_committed;
+    // A membership that was committed during the call must show the change, although another call
+    // may have undone the change since. The exception is a call that had nothing to change.
+    const auto shows = [&](const raft::Configuration& each) {
+      return shows_change(each.members(), *said);
     };
-    expect(shows_change(now.members(), *said) || now != before_ || has_answer(is_committed_list),
-           reply, "but the change is not committed");
+    const std::span during = std::span(facts_.world.members_history()).subspan(changes_before_);
+    const auto was_in_place = [&](const Exchange& each) {
+      const auto* seen = std::get_if<node::MembersListed>(&each.answer);
+      return seen != nullptr && (*seen)->is_committed && shows((*seen)->configuration);
+    };
+    expect(shows(before_) || std::ranges::any_of(during, shows) || has_answer(was_in_place), reply,
+           "but the change is not committed");
+    const raft::Configuration& now = facts_.world.members();
     const auto* add = call_.as<service::AddMember>();
     const raft::Member* const added = add ? now.find(said->members.back().id) : nullptr;
     if (added && added->standing == raft::Standing::kLearner)
@@ -107,6 +113,7 @@ class MembersJudge final : public Judge {
 
   const service::ListMembers* const list_ = call_.as<service::ListMembers>();
   const raft::Configuration before_ = facts_.world.members();
+  const std::size_t changes_before_ = facts_.world.members_history().size();
 };
 
 class SnapshotJudge final : public Judge {
