@@ -62,4 +62,9 @@ int end_if_interrupted(int status) {
   return status;  // reached by PID 1 of a container, which the signal does not kill
 }
 
+void survive_closed_pipes() {
+  // A handler instead of SIG_IGN, because exec resets only a handler to the default.
+  signal(SIGPIPE, [](int /*number*/) {});
+}
+
 }  // namespace vesper::app

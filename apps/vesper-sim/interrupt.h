@@ -16,4 +16,8 @@ int interrupted_status();
 // loop around the command ends too. Otherwise returns `status`.
 int end_if_interrupted(int status);
 
+// After this call, a write to a closed pipe fails like any other write, instead of killing the
+// process (apps/standard_output.h). SIGPIPE still ends the programs that this one starts.
+void survive_closed_pipes();
+
 }  // namespace vesper::app

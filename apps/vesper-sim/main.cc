@@ -494,6 +494,7 @@ int run_main(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return report_parsing(app, error, kHelpExamples);
   }
+  survive_closed_pipes();
   return end_if_interrupted(run_with_output("vesper-sim", kExitBadInput, work));
 }
 

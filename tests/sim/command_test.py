@@ -193,11 +193,15 @@ class Commands(unittest.TestCase):
             self.assertIn("größeé", str(json.loads(done.stdout.splitlines()[-1])))
 
     def test_a_verdict_that_cannot_be_written_is_no_success(self):
-        for words in (["run", "good.toml", "--json"], ["run", "good.toml", "--trace", "-"], ["words"]):
-            with open("/dev/full", "w") as full:
-                done = subprocess.run([program, *words], cwd=self.folder, stdout=full, stderr=subprocess.PIPE)
-            self.assertEqual(done.returncode, 2, done)
-            self.assertIn(b"cannot be written", done.stderr)
+        for words in (["run", "good.toml", "--json"], ["run", "good.toml", "--trace", "-"], ["words"],
+                      ["hunt", "--seeds", "1..2"]):
+            read_end, write_end = os.pipe()
+            os.close(read_end)
+            for path in ("/dev/full", write_end):
+                with open(path, "w") as broken:
+                    done = subprocess.run([program, *words], cwd=self.folder, stdout=broken, stderr=subprocess.PIPE)
+                self.assertEqual(done.returncode, 2, done)
+                self.assertIn(b"cannot be written", done.stderr)
 
     def test_the_summary_counts_calls(self):
         good, total = re.search(r"(\d+) of (\d+) operations succeeded", self.output_of("run", "calls.toml", status=0)).groups()
