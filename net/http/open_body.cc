@@ -25,8 +25,6 @@ bool OpenBody::ends_message(char next) {
 }
 
 void OpenBody::feed(std::string_view bytes) {
-  // The event loop handles these messages in one round. A whole body has the same limit.
-  constexpr std::size_t kMessagesMax = 1024;
   for (std::size_t messages = 0; !stream_.is_finished(); ++messages) {
     if (message_.empty())
       bytes.remove_prefix(std::min(bytes.find_first_not_of(" \t\r\n"), bytes.size()));

@@ -10,6 +10,10 @@ namespace vesper::net {
 
 class OpenBody {
  public:
+  // The most messages that the event loop takes from one body in one round. The limit applies to a
+  // body that arrives whole, too.
+  static constexpr std::size_t kMessagesMax = 1024;
+
   // `stream` must have begun, and must outlive this object.
   OpenBody(ServerContext& server, std::shared_ptr<HttpClients::Client> client, ServerStream& stream,
            std::size_t message_bytes_max);

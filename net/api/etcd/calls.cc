@@ -3,6 +3,7 @@
 #include "net/api/etcd/errors.h"
 #include "net/api/etcd/saved_snapshot.h"
 #include "net/auth/authorization.h"
+#include "net/http/open_body.h"
 #include "net/json/json.h"
 #include "net/websocket/handshake.h"
 #include "net/websocket/json_nesting.h"
@@ -10,9 +11,6 @@
 namespace vesper::net::etcd {
 
 namespace {
-
-// In the body of one stream.
-constexpr std::size_t kJsonRequests = 1024;
 
 service::CallOptions options_of(const Credentials& credentials,
                                 std::optional<std::chrono::nanoseconds> timeout,
@@ -170,7 +168,7 @@ class Calls::Stream final : public ServerStream {
   void take_json(std::string_view body) {
     std::size_t count = 0;
     do {
-      if (++count > kJsonRequests) return finish(too_many_requests());
+      if (++count > OpenBody::kMessagesMax) return finish(too_many_requests());
       JsonReader reader(body);
       const std::size_t size = reader.skip_value() ? reader.offset() : body.size();
       const Result<std::string> protobuf =
