@@ -102,8 +102,12 @@ void World::restore(NodeId node, const RestoreOrder& order) {
   machine.forces_new_cluster = false;
   machine.damage = Member::Damage::kNone;
 
-  if (disasters.newest != identity.cluster || disasters.forcing)
-    follow_cluster(identity.cluster, initial.configuration());
+  // An earlier restore may have had the same cluster id, and this restore may have replaced the
+  // last of its directories. So only the nodes that still run count for members().
+  follow_cluster(identity.cluster, initial.configuration());
+  for (const auto& each : WorldImpl::members) {
+    if (each->node && each->node->raft() != nullptr && !each->has_stopped) note_members(*each);
+  }
   observers.tell<&WorldObserver::on_directory_restored>(now(), identity, promised);
 }
 
