@@ -1,5 +1,6 @@
 #include "core/service/handler.h"
 
+#include "core/node/api/policy.h"
 #include "core/store/rights.h"
 
 namespace vesper::service {
@@ -177,9 +178,11 @@ void Handler::follow_fitness() {
   // A member without a leader may be cut off, so it sends the clients of its streams to another
   // member. It waits a while first, because the whole cluster may lack a leader.
   if (awaits_events_ && is_long_lived_ && options_.rotates && !options_.needs_leader &&
-      effect_ == Effect::kNone && !view().leader)
-    set_timer(patience_, context_.store_options.call_timeout / 2,
-              [this] { finish(try_elsewhere()); });
+      effect_ == Effect::kNone && !view().leader) {
+    const Duration wait =
+        std::max(context_.store_options.call_timeout / 2, node::policy::kLeastWaitForProof);
+    set_timer(patience_, wait, [this] { finish(try_elsewhere()); });
+  }
 }
 
 // --- Steps ---

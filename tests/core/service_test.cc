@@ -21,7 +21,8 @@ struct SeenResponder final : Responder {
 };
 
 struct LoneService final : node::Clock, WallClock, Cryptography, PasswordHasher, Replica, Peers {
-  LoneService() {
+  explicit LoneService(const node::NodeConfig& config = {.waiting_requests_max = 18})
+      : service({}, config, {*this, *this, *this, *this, *this, *this}) {
     service.start();
     pass(Duration::seconds(60));
   }
@@ -73,7 +74,7 @@ struct LoneService final : node::Clock, WallClock, Cryptography, PasswordHasher,
   // The requests that the service has submitted. Check only their types, because the string views
   // in them dangle.
   std::vector<node::Request> asked;
-  Service service{{}, {.waiting_requests_max = 18}, {*this, *this, *this, *this, *this, *this}};
+  Service service;
 };
 
 Execute any_put() {
@@ -219,6 +220,16 @@ TEST_CASE_FIXTURE(Following,
   CHECK(seen.ending.value().error == try_elsewhere());
   CHECK(renewing.ending.value().error == try_elsewhere());
   CHECK(!plain.ending);
+}
+
+TEST_CASE("a member without a leader keeps a stream for 70 ms, however short calls are") {
+  LoneService lone({.store = {.call_timeout = Duration::milliseconds(100)}});
+  Seen seen;
+  lone.open(seen, OpenWatchStream(), {.rotates = true});
+  lone.pass(Duration::milliseconds(69));
+  CHECK(!seen.ending);
+  lone.pass(Duration::milliseconds(1));
+  CHECK(seen.ending.value().error == try_elsewhere());
 }
 
 TEST_CASE("a cancelled call counts until the node has answered, and only for its client") {

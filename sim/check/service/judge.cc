@@ -209,10 +209,8 @@ void Judge::judge_sent_away() const {
 
 bool Judge::has_cause_to_send_away() const {
   const node::NodeView& view = facts_.world.view(member_.id);
-  // A member without a leader keeps a stream for half of the timeout of calls.
-  Duration least = Duration::milliseconds(70);
-  if (!view.leader && long_lived_at_) least = std::min(least, facts_.config.store.call_timeout / 2);
-  const bool has_tried = view.leader != view.id && facts_.now(member_.id) - opened_.at >= least;
+  constexpr Duration kLeast = Duration::milliseconds(70);
+  const bool has_tried = view.leader != view.id && facts_.now(member_.id) - opened_.at >= kLeast;
   return has_tried || view.ailment || member_.drained_at || member_.is_stopping ||
          view.phase == node::Phase::kStopped;
 }
