@@ -125,6 +125,7 @@ class SnapshotJudge final : public Judge {
     const auto* part = body_of<service::SnapshotPart>(reply);
     if (part == nullptr) return;
     busy_at_ = member_.uptime;
+    note_full_disk();
     if (!file_) {
       total_ = part->is_converted ? part->bytes.size() + part->left : part->total;
       file_.emplace(total_);
@@ -161,10 +162,12 @@ class SnapshotJudge final : public Judge {
     const bool reads = std::ranges::any_of(member_.waiting, [](const auto& each) {
       return is_any_of<node::ReadBackup>(each.second.request);
     });
-    was_full_ |= facts_.world.view(member_.id).disk_full;
+    note_full_disk();
     if (reads || !file_) busy_at_ = member_.uptime;
     if (waited(busy_at_) > Duration::seconds(3)) report("call-hangs", "gets no further part");
   }
+
+  void note_full_disk() { was_full_ |= facts_.world.view(member_.id).disk_full; }
 
   bool lacks_rights(Index since) const override {
     return Judge::lacks_rights(was_alone() ? opened_.own : since);
