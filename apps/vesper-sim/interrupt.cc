@@ -1,11 +1,16 @@
 #include "apps/vesper-sim/interrupt.h"
 
+#include <poll.h>
 #include <signal.h>
 #include <time.h>
+#include <unistd.h>
 
 #include <cstdint>
 #include <cstdio>
 #include <initializer_list>
+#include <string_view>
+
+#include "apps/vesper-sim/commands.h"
 
 namespace vesper::app {
 
@@ -29,6 +34,19 @@ void on_interrupt(int number) {
     signal(number, SIG_DFL);
     raise(number);
   }
+}
+
+pid_t main_process = 0;
+
+void on_closed_pipe(int number) {
+  pollfd output{STDOUT_FILENO, 0, 0};
+  if (getpid() == main_process && poll(&output, 1, 0) > 0) {
+    constexpr std::string_view kMessage = "vesper-sim: standard output cannot be written\n";
+    [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, kMessage.data(), kMessage.size());
+    _exit(kExitBadInput);
+  }
+  signal(number, SIG_DFL);
+  raise(number);
 }
 
 }  // namespace
@@ -62,9 +80,9 @@ int end_if_interrupted(int status) {
   return status;  // reached by PID 1 of a container, which the signal does not kill
 }
 
-void survive_closed_pipes() {
-  // A handler instead of SIG_IGN, because exec resets only a handler to the default.
-  signal(SIGPIPE, [](int /*number*/) {});
+void fail_at_closed_output() {
+  main_process = getpid();
+  if (signal(SIGPIPE, on_closed_pipe) == SIG_IGN) signal(SIGPIPE, SIG_IGN);
 }
 
 }  // namespace vesper::app

@@ -16,8 +16,9 @@ int interrupted_status();
 // loop around the command ends too. Otherwise returns `status`.
 int end_if_interrupted(int status);
 
-// After this call, a write to a closed pipe fails like any other write, instead of killing the
-// process (apps/standard_output.h). SIGPIPE still ends the programs that this one starts.
-void survive_closed_pipes();
+// Extends the rule of apps/standard_output.h to a pipe whose reader has gone: after this call, the
+// first write to such a standard output ends the process with the rule's message and
+// kExitBadInput. Any other SIGPIPE, and one in a forked worker, still kills the process.
+void fail_at_closed_output();
 
 }  // namespace vesper::app

@@ -494,7 +494,7 @@ int run_main(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return report_parsing(app, error, kHelpExamples);
   }
-  survive_closed_pipes();
+  fail_at_closed_output();
   return end_if_interrupted(run_with_output("vesper-sim", kExitBadInput, work));
 }
 

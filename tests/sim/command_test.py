@@ -203,6 +203,14 @@ class Commands(unittest.TestCase):
                 self.assertEqual(done.returncode, 2, done)
                 self.assertIn(b"cannot be written", done.stderr)
 
+    def test_a_long_command_ends_when_the_reader_of_both_its_outputs_has_gone(self):
+        read_end, write_end = os.pipe()
+        os.close(read_end)
+        with open(write_end, "w") as broken:
+            for words in (["hunt", "--minutes", "600"], ["trail", "good.toml"]):
+                done = subprocess.run([program, *words], cwd=self.folder, stdout=broken, stderr=broken, timeout=300)
+                self.assertEqual(done.returncode, 2, done)
+
     def test_the_summary_counts_calls(self):
         good, total = re.search(r"(\d+) of (\d+) operations succeeded", self.output_of("run", "calls.toml", status=0)).groups()
         self.assertGreater(int(good) * 2, int(total))
