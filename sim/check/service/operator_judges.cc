@@ -24,7 +24,8 @@ class MembersJudge final : public Judge {
     facts_.marks.hit("members changed by a client");
     expect(shows_change(said->members, *said), reply, "which does not show the change");
     // A membership that was committed during the call must show the change, although another call
-    // may have undone the change since. The exception is a call that had nothing to change.
+    // may have undone the change since. So may an earlier committed membership that the member has
+    // just listed, because a call that finds its change in place proposes nothing.
     const auto shows = [&](const raft::Configuration& each) {
       return shows_change(each.members(), *said);
     };
@@ -167,13 +168,14 @@ class SnapshotJudge final : public Judge {
     if (waited(busy_at_) > Duration::seconds(3)) report("call-hangs", "gets no further part");
   }
 
-  void note_full_disk() { was_full_ |= facts_.world.view(member_.id).disk_full; }
+  // The member chooses its state before the first part, so a disk that fills later is no cause.
+  void note_full_disk() { was_full_ |= !file_ && facts_.world.view(member_.id).disk_full; }
 
   bool lacks_rights(Index since) const override {
     return Judge::lacks_rights(was_alone() ? opened_.own : since);
   }
-  // Whether the member could not catch up for a whole call timeout, because it had no leader or its
-  // disk was full.
+  // Whether the member has had no leader for a whole call timeout, or has waited that long and has
+  // had a full disk meanwhile.
   bool was_alone() const {
     if (was_full_ && facts_.now(member_.id) - opened_.at >= facts_.config.store.call_timeout)
       return true;
