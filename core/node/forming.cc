@@ -227,7 +227,7 @@ void Forming::on_frame(const Frame& frame) {
 }
 
 // The node waits for as long as a cluster's calls go on. The slowest calls are the campaigns of a
-// voter and the Hellos of a learner.
+// voter and the Hellos of a learner or of a node in doubt.
 void Forming::listen_longer() {
   const NodeConfig& config = node_->config();
   const std::int64_t election = config.raft.election_timeout_max.nanoseconds() /

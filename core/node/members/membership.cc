@@ -6,8 +6,8 @@ namespace vesper::node {
 
 namespace {
 
-// How often a learner without a leader says Hello, in Hello intervals.
-constexpr std::int64_t kLearnerHelloIntervals = 10;
+// How often a node that has no leader and cannot campaign says Hello, in Hello intervals.
+constexpr std::int64_t kLeaderlessHelloIntervals = 10;
 // How often a member that hears no founder calls the members, in Hello intervals.
 constexpr std::int64_t kCallIntervals = 2;
 // How long the status reports a node of another cluster after that node's last frame.
@@ -508,7 +508,7 @@ void Membership::speak(Instant now) {
       in_.peers.send_frame(to, refusal);
   }
   publisher_.tell_leader(now);
-  if (!in_force_.is_voter) say_hello_as_learner(now);
+  if (!in_force_.is_voter || in_.raft.doubt()) say_hello_without_leader(now);
   if (now >= next_call_) call_members(now);
 }
 
@@ -542,10 +542,11 @@ void Membership::call_members(Instant now) {
   }
 }
 
-// A voter without a leader campaigns, and is told if it was removed. A learner says Hello instead.
-void Membership::say_hello_as_learner(Instant now) {
+// A voter without a leader campaigns, and is told if it was removed. A learner or a node in doubt
+// does not campaign, so it says Hello instead.
+void Membership::say_hello_without_leader(Instant now) {
   if (in_.raft.leader() || now < next_hello_) return;
-  next_hello_ = now + in_.hello_interval * kLearnerHelloIntervals;
+  next_hello_ = now + in_.hello_interval * kLeaderlessHelloIntervals;
   for (const raft::Member& member : in_.raft.configuration().members()) {
     if (member.id == in_.raft.id()) continue;
     // Not the size of the ip list: that may also name members that were added.

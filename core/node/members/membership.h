@@ -117,7 +117,7 @@ class Membership {
   bool is_founder(NodeId id) const;
   bool is_caller() const;
   void call_members(Instant now);
-  void say_hello_as_learner(Instant now);
+  void say_hello_without_leader(Instant now);
 
   // The membership change that a request waits for.
   struct Change {

@@ -43,10 +43,11 @@ class UpkeepInvariants final : public NodeInvariants {
       needs(is_unpublished() && frame.to == facts_.raft.leader(), "its profile");
       ++profiles_;
     } else if (is_any_of<node::Hello>(frame.body)) {
-      // A hello is needed when a learner looks for its leader, or when a member that joined later,
-      // or has a name, warns empty nodes not to bootstrap.
-      const bool is_lost =
-          !facts_.raft.leader() && !facts_.raft.configuration().is_voter(frame.from);
+      // A hello is needed when a node that cannot campaign looks for its leader, or when a member
+      // that joined later, or has a name, warns empty nodes not to bootstrap.
+      const bool campaigns =
+          facts_.raft.configuration().is_voter(frame.from) && !facts_.raft.doubt();
+      const bool is_lost = !facts_.raft.leader() && !campaigns;
       needs(is_lost || facts_.config.is_joining() || facts_.config.profile.is_named(), "a hello");
       ++hellos_;
     } else if (is_any_of<node::Form>(frame.body)) {
