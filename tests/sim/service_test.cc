@@ -242,6 +242,24 @@ TEST_CASE_FIXTURE(Single, "a member hashes a correct password three times at mos
   CHECK(broken() == "needless-work");
 }
 
+TEST_CASE("only enough wrong passwords of one client explain that a member hashes again") {
+  const struct {
+    const char* password;
+    std::vector<std::uint64_t> clients;  // one for each call
+    const char* broken;
+  } rows[] = {{"wrong", {1, 1, 1, 1}, ""},
+              {"wrong", {1, 1, 1, 2}, "needless-work"},
+              {"secret", {1, 1, 1, 1}, "needless-work"}};
+  for (const auto& row : rows) {
+    Single one;
+    one.write({kv::ChangeRules{kv::SetUser{"user", verifier_for("secret")}}});
+    for (const std::uint64_t client : row.clients)
+      one.pretend(service::Authenticate{{"user", row.password}}, {{.client = client}});
+    for (int i = 0; i < 4; ++i) one.rules->on_hash({}, "secret", kFixedSalt);
+    CHECK(one.broken() == row.broken);
+  }
+}
+
 TEST_CASE("without access rules, no get is denied") {
   for (const bool is_denied : {false, true}) {
     Single one;

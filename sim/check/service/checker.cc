@@ -55,8 +55,11 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     // How often the member has hashed each password. The key is the version of the access rules and
     // the password's hash.
     std::map<std::pair<std::uint64_t, std::string>, int> hashed;
-    // When the member last hashed a wrong password, by the wall clock.
+    // When the member last hashed a wrong password, or a client last sent enough wrong passwords to
+    // be barred from the cache of logins. By the wall clock.
     std::uint64_t guessed_at = 0;
+    // For each client, the last second in which it sent wrong passwords, and how many it sent.
+    std::map<std::uint64_t, std::pair<std::uint64_t, int>> guesses;
   };
   Life& life_of(NodeId member) { return lives_[member.value()]; }
   Judge* judge_of(const Attempt& attempt) {
@@ -144,6 +147,25 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
       facts_.report("token", member,
                     "a change goes to the leader with a token that has expired there",
                     {{own_or(tokens_.logins, *token, {}), "gets the token"}});
+  }
+
+  // A member compares a password with its cache of logins as soon as the call arrives. So a wrong
+  // password counts against its client even if the call ends before the password is hashed, as a
+  // call does while there is no leader.
+  void count_guess(Life& life, const Attempt& attempt) const {
+    constexpr int kGuessesThatBar = 4;  // a client has 16 misses a second, and a call may use four
+    const service::Credentials& credentials = attempt.options.credentials;
+    const auto* login = attempt.call->as<service::Authenticate>();
+    const auto* given =
+        login ? &login->login : std::get_if<service::Password>(&credentials.authorization);
+    if (given == nullptr) return;
+    const auto& users = facts_.model.rules(facts_.state_of(life.id)).verifiers();
+    const auto user = users.find(given->user);
+    if (user == users.end() || is_password_of(given->password, user->second)) return;
+    const std::uint64_t now = wall_seconds(facts_.world, life.id);
+    auto& [second, count] = life.guesses[credentials.client];
+    if (std::exchange(second, now) != now) count = 0;
+    if (++count >= kGuessesThatBar) life.guessed_at = now;
   }
 
   void on_hash(NodeId member, std::string_view password, std::string_view salt) override {
@@ -341,6 +363,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     Life& life = life_of(attempt.member);
     mark_inputs(attempt.call->request, facts_.marks);
     mark_inputs(attempt.options, facts_.marks);
+    count_guess(life, attempt);
     const Case of{facts_, life, tokens_, attempt};
     std::unique_ptr<Judge> judge = election_judge(of, locks_);
     for (const auto make : {key_judge, watch_judge, lease_judge, user_judge, operator_judge}) {
