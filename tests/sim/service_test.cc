@@ -242,19 +242,30 @@ TEST_CASE_FIXTURE(Single, "a member hashes a correct password three times at mos
   CHECK(broken() == "needless-work");
 }
 
-TEST_CASE("only enough wrong passwords of one client explain that a member hashes again") {
+TEST_CASE("only a client's own wrong passwords explain that its correct one is hashed again") {
   const struct {
-    const char* password;
-    std::vector<std::uint64_t> clients;  // one for each call
+    std::uint64_t guesser;  // client 1 has the correct password
+    int wrong_calls;
+    bool is_guess_hashed;
+    std::int64_t later_ms;
     const char* broken;
-  } rows[] = {{"wrong", {1, 1, 1, 1}, ""},
-              {"wrong", {1, 1, 1, 2}, "needless-work"},
-              {"secret", {1, 1, 1, 1}, "needless-work"}};
+  } rows[] = {{1, 16, false, 0, ""},
+              {1, 15, false, 0, "needless-work"},
+              {2, 16, false, 0, "needless-work"},
+              {1, 1, true, 0, ""},
+              {2, 1, true, 0, "needless-work"},
+              {1, 1, true, 2000, "needless-work"}};
   for (const auto& row : rows) {
     Single one;
+    const auto call = [&](std::uint64_t client, const std::string& password) {
+      const service::Credentials credentials{service::Password{"user", password}, "", client};
+      one.rules->on_cancel(one.pretend(service::Execute({kv::Put{"k"}}), {credentials}));
+    };
     one.write({kv::ChangeRules{kv::SetUser{"user", verifier_for("secret")}}});
-    for (const std::uint64_t client : row.clients)
-      one.pretend(service::Authenticate{{"user", row.password}}, {{.client = client}});
+    for (int i = 0; i < row.wrong_calls; ++i) call(row.guesser, "wrong");
+    if (row.is_guess_hashed) one.rules->on_hash({}, "wrong", kFixedSalt);
+    one.run(row.later_ms);
+    call(1, "secret");
     for (int i = 0; i < 4; ++i) one.rules->on_hash({}, "secret", kFixedSalt);
     CHECK(one.broken() == row.broken);
   }

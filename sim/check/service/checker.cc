@@ -16,6 +16,7 @@
 #include "sim/check/service/effects.h"
 #include "sim/check/service/judge.h"
 #include "sim/check/service/locks.h"
+#include "sim/check/service/password_guesses.h"
 #include "sim/service/crypto.h"
 
 namespace vesper::sim {
@@ -55,11 +56,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     // How often the member has hashed each password. The key is the version of the access rules and
     // the password's hash.
     std::map<std::pair<std::uint64_t, std::string>, int> hashed;
-    // When the member last hashed a wrong password, or a client last sent enough wrong passwords to
-    // be barred from the cache of logins. By the wall clock.
-    std::uint64_t guessed_at = 0;
-    // For each client, the last second in which it sent wrong passwords, and how many it sent.
-    std::map<std::uint64_t, std::pair<std::uint64_t, int>> guesses;
+    PasswordGuesses guesses;
   };
   Life& life_of(NodeId member) { return lives_[member.value()]; }
   Judge* judge_of(const Attempt& attempt) {
@@ -149,23 +146,17 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
                     {{own_or(tokens_.logins, *token, {}), "gets the token"}});
   }
 
-  // A member compares a password with its cache of logins as soon as the call arrives. So a wrong
-  // password counts against its client even if the call ends before the password is hashed, as a
-  // call does while there is no leader.
-  void count_guess(Life& life, const Attempt& attempt) const {
-    constexpr int kGuessesThatBar = 4;  // a client has 16 misses a second, and a call may use four
+  void note_password(Life& life, const Attempt& attempt) const {
     const service::Credentials& credentials = attempt.options.credentials;
-    const auto* login = attempt.call->as<service::Authenticate>();
-    const auto* given =
-        login ? &login->login : std::get_if<service::Password>(&credentials.authorization);
+    if (const auto* login = attempt.call->as<service::Authenticate>())
+      return life.guesses.on_sent(credentials.client, login->login.password);
+    const auto* given = std::get_if<service::Password>(&credentials.authorization);
     if (given == nullptr) return;
+    life.guesses.on_sent(credentials.client, given->password);
     const auto& users = facts_.model.rules(facts_.state_of(life.id)).verifiers();
     const auto user = users.find(given->user);
-    if (user == users.end() || is_password_of(given->password, user->second)) return;
-    const std::uint64_t now = wall_seconds(facts_.world, life.id);
-    auto& [second, count] = life.guesses[credentials.client];
-    if (std::exchange(second, now) != now) count = 0;
-    if (++count >= kGuessesThatBar) life.guessed_at = now;
+    if (user != users.end() && !is_password_of(given->password, user->second))
+      life.guesses.on_wrong_call(credentials.client, wall_seconds(facts_.world, life.id));
   }
 
   void on_hash(NodeId member, std::string_view password, std::string_view salt) override {
@@ -181,11 +172,14 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     };
     // Users can share a salt. One user's correct password may then be a wrong guess for another
     // user.
-    if (users_with(own) == 0 || users_with(own) < users_with(salt)) life.guessed_at = now;
-    // Hashing again is allowed for a second after a wrong guess, because the member may bar the
-    // guessing client from its cache of logins. Hashing again is also allowed if the scenario has
-    // resized that cache, because the login may then have been evicted.
-    if (now <= life.guessed_at + 1 || facts_.spec.tokens_max != ServiceSpec().tokens_max) return;
+    if (users_with(own) == 0 || users_with(own) < users_with(salt))
+      return life.guesses.on_wrong_hash(password, now);
+    // Hashing again is allowed for a client that may be barred from the cache of logins. Hashing
+    // again is also allowed if the scenario has resized that cache, because the login may then have
+    // been evicted.
+    if (life.guesses.may_bypass_cache(password, now) ||
+        facts_.spec.tokens_max != ServiceSpec().tokens_max)
+      return;
     if (++life.hashed[{state.rules, own}] > kHashesMax)
       facts_.report("needless-work", member, "a correct password is hashed again and again");
   }
@@ -363,7 +357,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     Life& life = life_of(attempt.member);
     mark_inputs(attempt.call->request, facts_.marks);
     mark_inputs(attempt.options, facts_.marks);
-    count_guess(life, attempt);
+    note_password(life, attempt);
     const Case of{facts_, life, tokens_, attempt};
     std::unique_ptr<Judge> judge = election_judge(of, locks_);
     for (const auto make : {key_judge, watch_judge, lease_judge, user_judge, operator_judge}) {
