@@ -249,6 +249,7 @@ void Forming::on_called(const Frame& frame) {
 }
 
 void Forming::on_hello(const Frame& frame, const Hello& hello) {
+  if (frame.cluster != ClusterId()) return;  // a member of an existing cluster forms no new one
   if (!formation_ || hello.cluster_size == 0 || frame.from.value() >= hello.cluster_size) return;
   if (hello.initial_cluster != node_->config().initial_cluster.digest()) {
     return node_->ignore(name_of(frame.from) +

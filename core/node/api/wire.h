@@ -19,8 +19,8 @@
 namespace vesper::node {
 
 // "I am up and empty" (cluster id 0). Sent by a node that waits until its cluster is formed, or
-// until a cluster adds it. With their cluster id, a learner that hears no leader sends it too, and
-// a later member that hears no founder.
+// until a cluster adds it. With their cluster id, a learner or a node in doubt that hears no leader
+// sends it too, and a later member that hears no founder.
 struct Hello {
   // Number of nodes in the sender's ip list; all must agree. 0: it joins a cluster.
   std::uint32_t cluster_size = 0;

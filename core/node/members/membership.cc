@@ -543,7 +543,7 @@ void Membership::call_members(Instant now) {
 }
 
 // A voter without a leader campaigns, and is told if it was removed. A learner or a node in doubt
-// does not campaign, so it says Hello instead.
+// (core/raft/doubt.cc) does not campaign, so it says Hello instead.
 void Membership::say_hello_without_leader(Instant now) {
   if (in_.raft.leader() || now < next_hello_) return;
   next_hello_ = now + in_.hello_interval * kLeaderlessHelloIntervals;
