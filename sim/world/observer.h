@@ -97,6 +97,9 @@ class WorldObserver {
   virtual void on_start(Instant /*at*/, NodeId /*node*/, std::uint64_t /*life*/) {}
   // open succeeded. The node's view shows what was on the disk, before any turn.
   virtual void on_opened(Instant /*at*/, const node::Node& /*node*/) {}
+  // Instead of on_opened, if the node's volume is detached. Most checkers ignore this call, and go
+  // on remembering the log on that volume.
+  virtual void on_opened_off_volume(Instant /*at*/, const node::Node& /*node*/) {}
   virtual void on_crash(Instant /*at*/, NodeId /*node*/) {}
   // open failed, or the running node stopped itself. It can be crashed and started again.
   virtual void on_stopped(Instant /*at*/, NodeId /*node*/, const Error& /*reason*/) {}

@@ -202,8 +202,11 @@ void WorldImpl::go_on_starting(Member& member) {
     const bool is_found = member.node->view().doubt.has_value();
     member.damage = is_found ? Member::Damage::kFound : Member::Damage::kNone;
   }
-  // The checkers go on remembering the log on the volume.
-  if (!member.is_off_volume()) observers.tell<&WorldObserver::on_opened>(now, *member.node);
+  if (member.is_off_volume()) {
+    observers.tell<&WorldObserver::on_opened_off_volume>(now, *member.node);
+  } else {
+    observers.tell<&WorldObserver::on_opened>(now, *member.node);
+  }
   if (member.frontend != nullptr) member.frontend->on_start();
   // Replaying the log is an event of its own, so a scenario also sees the state that was loaded.
   const raft::Raft* const raft = member.node->raft();
