@@ -43,17 +43,10 @@ Duration time_after_mount(const Scenario& scenario) {
   return kTimeToNoticeMount + scenario.cluster.election_timeout_max.value() * 10;
 }
 
-std::uint64_t extra_memory_of(const World& world, NodeId address) {
-  return world.config().extra_memory(world.life_of(world.occupant_of(address)));
-}
-
 // Repeats a run whose cluster has not recovered, without `auto_replace`.
 class ManualRun final : public Run {
  public:
-  // `stuck` is the world of the first run, at its end.
-  ManualRun(const Scenario& scenario, FullChecks& checks, const RunOptions& options,
-            const World& stuck)
-      : Run(scenario, checks, options), stuck_(stuck) {}
+  using Run::Run;
 
   // Whether the cluster has a leader at the end, and the machines in `sound` are a working quorum.
   bool serves_among(const std::vector<NodeId>& sound) {
@@ -68,33 +61,10 @@ class ManualRun final : public Run {
   void judge_end() override {
     script_.stop_crashing();
     world_.retransmit_losses();
-    settle();
-    if (!failed() && take_away_extra_memory()) settle();
-  }
-
-  void settle() {
     const Instant end = world_.now() + time_after_mount(scenario_);
     while (world_.next_at() <= end && take_event()) {
     }
   }
-
-  // With `memory_swing`, a node's memory alternates with its starts, and the two runs may start a
-  // node a different number of times. So a node that has more memory here than in the first run
-  // starts once more. Returns whether any node did.
-  bool take_away_extra_memory() {
-    bool has_restarted = false;
-    for (const NodeId address : all_machines(world_.config())) {
-      if (!world_.is_up(address) ||
-          extra_memory_of(world_, address) <= extra_memory_of(stuck_, address))
-        continue;
-      world_.crash(address, CrashLoss::kKeep);
-      world_.restart(address);
-      has_restarted = true;
-    }
-    return has_restarted;
-  }
-
-  const World& stuck_;
 };
 
 // At its end, every step must have run, and the cluster must serve again.
@@ -202,7 +172,7 @@ class CheckedRun final : public Run {
     manual.cluster.auto_replace = false;
     FullChecks checks(manual);
     result_.marks.hit("control run without automatic replacement");
-    ManualRun control(manual, checks, {.observers = of_control_}, world_);
+    ManualRun control(manual, checks, {.observers = of_control_});
     if (!control.serves_among(sound)) return;
     // A change of members may have got further in one of the two runs.
     if (!are_quorum_of_addresses(world_, sound))

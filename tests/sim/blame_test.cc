@@ -197,25 +197,6 @@ TEST_CASE("a missing volume is no excuse if the same run recovers without auto_r
   CHECK(run_text("duration = '10s'\n[disk]\nsize = '64MiB'\n" + text).passed);
 }
 
-// Only the run with auto_replace has a learner, so only there does n1 start a third time. It then
-// has too little memory for the store.
-TEST_CASE("the control of auto_replace has no more memory than the first run") {
-  std::string text =
-      "duration = '12s'\n[final]\nrecovery = true\n[cluster]\nnodes = 3\nspares = 1\n"
-      "preformed = true\nauto_replace = true\nmemory_limit = 32000\nmemory_swing = 300000\n" +
-      step_at("1s", "do = 'crash'\nnode = 'all'\nfor = '10ms'");
-  for (char key = 'a'; key <= 'z'; ++key) {
-    text += step_at("4s", std::string("do = 'put'\nclient = 'c'\nkey = '") + key + "'\nvalue = '" +
-                              std::string(1200, 'v') + "'");
-  }
-  const RunResult result = run_text(
-      text + step_at("6s", "do = 'lose-volume'\nnode = 'n2'") +
-      "[[step]]\nwhen = 'leader.members == 4'\noptional = true\ndo = 'crash'\nnode = 'n1'\n"
-      "for = '10ms'\n");
-  CHECK_MESSAGE(result.passed, result.violation << ": " << result.detail);
-  CHECK(result.stuck.find("does not fit into memory") != std::string::npos);
-}
-
 // Below cluster version 5, a leader whose entries are lost stays, with or without auto_replace.
 TEST_CASE("a sick leader beside a healthy quorum is not blamed on auto_replace") {
   for (const std::string setting : {"true", "false"}) {
