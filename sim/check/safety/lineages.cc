@@ -33,6 +33,12 @@ LineageChecker::Directory& LineageChecker::directory_in(const node::NodeView& vi
     marks_.hit("new cluster forced");
     next.is_damaged = own->is_damaged;
     next.durable_revision = own->durable_revision;
+  } else {
+    const auto known = std::ranges::find_if(directories_, [&](const Directory& each) {
+      return each.node == next.node && each.cluster == next.cluster &&
+             each.incarnation == next.incarnation;
+    });
+    if (known != directories_.end()) return *(own = &*known);  // an old volume has returned
   }
   own = &directories_.emplace_back(std::move(next));
   return *own;

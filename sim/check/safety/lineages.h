@@ -67,7 +67,8 @@ class LineageChecker final : public Checker {
   void on_directory_restored(Instant at, const storage::Identity& identity,
                              const StoreContents& promised) override;
   void on_opened(Instant at, const node::Node& node) override;
-  // A restored cluster assigns ids again, so the node may join under the id of its detached volume.
+  // A restored cluster assigns ids again. So a node may join it under the node id that is stored on
+  // its detached volume, and this checker then needs the node's process.
   void on_opened_off_volume(Instant at, const node::Node& node) override { on_opened(at, node); }
   void on_crash(Instant /*at*/, NodeId node) override { machines_[node.value()].process = nullptr; }
   void on_wipe(Instant /*at*/, NodeId node) override { machines_[node.value()] = {}; }

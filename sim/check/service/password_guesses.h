@@ -22,8 +22,9 @@ class PasswordGuesses {
     senders_[significant_part(password)].insert(client);
   }
 
-  // A call with a wrong password has arrived. The member compares the password with its cache at
-  // once, so the call counts even if it times out before the hash, as it does without a leader.
+  // A call with a wrong password has arrived. The member usually compares the password with its
+  // cache at once, so the call counts even if it times out before the hash, as it does without a
+  // leader. A call that gets further is compared up to four times, and leads to on_wrong_hash.
   void on_wrong_call(std::uint64_t client, std::uint64_t now) {
     Client& guesser = clients_[client];
     if (std::exchange(guesser.second, now) != now) guesser.wrong_calls = 0;
