@@ -150,6 +150,13 @@ void World::return_volume(NodeId node) {
   restart(occupant_of(node), ProcessFault::Kind::kReattached);
 }
 
+void World::discard_unjoined_volume(NodeId node) {
+  Member& machine = member(node);
+  if (!machine.is_off_volume() || has_data(*machine.detached_volume)) return;
+  crash(node);
+  wipe_disk(machine);
+}
+
 void World::leave_volume(NodeId node, VolumeReturn how) {
   if (volume_owner(node) != nullptr || !has_data(occupant(node).disk)) return;
   crash(occupant_of(node));
