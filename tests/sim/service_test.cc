@@ -13,9 +13,11 @@
 namespace vesper::sim::service_test {
 namespace {
 
-// A cluster with one member, which is already the leader.
+// A cluster in which only n0 serves clients. If n0 is the only member, it is already the leader.
 struct Single {
-  Single() {
+  explicit Single(std::uint32_t members = 1,
+                  const ServiceSpec& limits = {.window_bytes = 100, .call_slots = 1})
+      : world({.nodes = members, .preformed = true}, {&calls}), spec(limits) {
     cluster.servers = {&server};
     world.attach({}, server);
     world.start();
@@ -25,7 +27,8 @@ struct Single {
   std::string broken() const { return violations.first() ? violations.first()->invariant : ""; }
   // Tells the checker that a call has begun, without sending the request to the server.
   Attempt pretend(const service::Request& request, const service::CallOptions& options = {}) {
-    Attempt attempt{1000, std::make_shared<ClientCall>(ClientCall{1000, request}), options};
+    const std::uint64_t id = next_pretended++;
+    Attempt attempt{id, std::make_shared<ClientCall>(ClientCall{id, request}), options};
     rules->on_open(attempt);
     return attempt;
   }
@@ -42,11 +45,12 @@ struct Single {
     run(100);
   }
 
+  std::uint64_t next_pretended = 1000;
   Violations violations;
-  Altered altered{1, violations};
+  Altered altered{2, violations};
   CallChecker calls{altered, 0, {}};
-  World world{{.nodes = 1, .preformed = true}, {&calls}};
-  const ServiceSpec spec{.window_bytes = 100, .call_slots = 1};
+  World world;
+  const ServiceSpec spec;
   Marks marks;
   std::unique_ptr<ServiceObserver> rules =
       make_service_checker(world, spec, calls, violations, marks);
@@ -119,6 +123,26 @@ TEST_CASE("an error without its cause breaks a rule") {
                       {each.first});
     CHECK(one.broken() == each.second);
   }
+}
+
+TEST_CASE("an observer counts as a request only while it may wait for its member to be proven") {
+  const auto verdict_on_refusal = [](bool rotates, std::int64_t waited_ms) {
+    Single leaderless(2, {.requests_max = 3});
+    leaderless.world.crash(NodeId(1));
+    leaderless.run(120'000);  // long past the start, during which any observer may wait
+    for (int i = 0; i < 3; ++i) {
+      leaderless.rules->on_long_lived(leaderless.pretend(
+          service::GetLeader{.name = "vote", .observes = true}, {.rotates = rotates}));
+    }
+    leaderless.run(waited_ms);
+    leaderless.rules->on_end(leaderless.pretend(service::ListLeases()),
+                             {service::too_many_requests()});
+    return leaderless.broken();
+  };
+
+  CHECK(verdict_on_refusal(true, 0) == "");
+  CHECK(verdict_on_refusal(false, 0) == "limit");
+  CHECK(verdict_on_refusal(true, 10'000) == "limit");
 }
 
 TEST_CASE_FIXTURE(Single, "wrong replies, repeated writes and silence break rules") {

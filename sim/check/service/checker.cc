@@ -444,11 +444,10 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     for (const auto& [until, bytes] : life.lingering) memory += bytes;
     memory += life.answered.size() * 10 * 1024;  // allows for memory that calls freed in this turn
     for (const auto& [id, judge] : life.judges) {
-      // An election's observer counts as a request until its first read. That read waits while the
-      // member starts, and for a client that rotates also until the member is proven.
-      const bool may_wait =
-          judge->attempt().call->as<service::GetLeader>() &&
-          (life.uptime <= facts_.start_time() || (judge->may_await_proof() && !life.is_proven));
+      // An election's observer counts as a request until its first read returns. That read waits
+      // while the member starts, and for a client that rotates also until the member is proven.
+      const bool may_wait = judge->attempt().call->as<service::GetLeader>() &&
+                            (life.uptime <= facts_.start_time() || judge->may_be_awaiting_proof());
       requests += judge->is_long_lived() && !may_wait ? 0U : 1U;
       memory += judge->memory();
     }

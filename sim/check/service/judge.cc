@@ -19,6 +19,14 @@ Judge::Judge(const Case& of)
       must_fail_(of.attempt.options.needs_leader && !facts_.world.view(member_.id).leader &&
                  member_.uptime > facts_.start_time()) {}
 
+bool Judge::may_be_awaiting_proof() const {
+  // The extra 200 ms allow for the coarse steps in which uptime is measured.
+  const Duration longest_wait =
+      std::max(facts_.config.store.call_timeout / 8, Duration::milliseconds(70)) +
+      Duration::milliseconds(200);
+  return may_await_proof_ && replies_ == 0 && member_.uptime - opened_.uptime <= longest_wait;
+}
+
 // --- For subclasses ---
 
 void Judge::report(const char* rule, const std::string& what, const Witnesses& others) const {
@@ -240,13 +248,9 @@ void Judge::judge_no_leader() const {
   if (has_node_failed() || (call_.as<service::GetStatus>() && is_forming)) return;
   // Only a call that has just arrived may be refused without waiting for a leader. But a watch, a
   // campaign or a GetLeader counts as new again after it has waited for the member to prove that
-  // the member keeps up (core/service/fitness.h). `longest_wait` bounds that wait. Its extra 200 ms
-  // allow for the coarse steps in which uptime is measured.
-  const Duration longest_wait =
-      std::max(facts_.config.store.call_timeout / 8, Duration::milliseconds(70)) +
-      Duration::milliseconds(200);
+  // the member keeps up (core/service/fitness.h).
   const bool begins_again =
-      may_await_proof_ && member_.uptime - opened_.uptime <= longest_wait &&
+      may_be_awaiting_proof() &&
       is_any_of<service::OpenWatchStream, service::Campaign, service::GetLeader>(call_.request);
   const bool is_new = now == opened_.at || begins_again || opened_.uptime <= facts_.start_time();
   if (!attempt_.options.needs_leader || replies_ > 0 || !is_new)

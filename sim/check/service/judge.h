@@ -34,7 +34,8 @@ class Judge {
   void on_half_close() { is_half_closed_ = true; }
   void on_long_lived() { long_lived_at_ = member_.uptime; }
   bool is_long_lived() const { return long_lived_at_.has_value(); }
-  bool may_await_proof() const { return may_await_proof_; }
+  // Whether the member may still hold the call back until the member is proven.
+  bool may_be_awaiting_proof() const;
   virtual void on_unsent(std::size_t bytes);
   void on_reply(const service::Reply& reply);
   void on_end(const service::Ending& ending);
