@@ -36,7 +36,7 @@ LineageChecker::Directory& LineageChecker::directory_in(const node::NodeView& vi
   } else {
     const auto known = std::ranges::find_if(directories_, [&](const Directory& each) {
       return each.node == next.node && each.cluster == next.cluster &&
-             each.incarnation == next.incarnation;
+             each.incarnation == next.incarnation && !each.is_wiped;
     });
     if (known != directories_.end()) return *(own = &*known);  // an old volume has returned
   }
@@ -63,6 +63,11 @@ void LineageChecker::on_directory_restored(Instant /*at*/, const storage::Identi
 
 void LineageChecker::on_damage(Instant /*at*/, NodeId node) {
   if (Directory* const own = machines_[node.value()].directory) own->is_damaged = true;
+}
+
+void LineageChecker::on_wipe(Instant /*at*/, NodeId node) {
+  machines_[node.value()] = {};
+  for (Directory& each : directories_) each.is_wiped = each.is_wiped || each.node == node;
 }
 
 void LineageChecker::on_opened(Instant at, const node::Node& node) {

@@ -41,6 +41,7 @@ class LineageChecker final : public Checker {
     std::optional<LineageId> lineage;
     bool has_applied = false;
     bool is_damaged = false;
+    bool is_wiped = false;
     std::optional<StoreContents> promised;  // expected after a restore; cleared at the first start
     kv::Revision durable_revision = 0;
     std::set<Term> campaigns;
@@ -71,7 +72,7 @@ class LineageChecker final : public Checker {
   // its detached volume, and this checker then needs the node's process.
   void on_opened_off_volume(Instant at, const node::Node& node) override { on_opened(at, node); }
   void on_crash(Instant /*at*/, NodeId node) override { machines_[node.value()].process = nullptr; }
-  void on_wipe(Instant /*at*/, NodeId node) override { machines_[node.value()] = {}; }
+  void on_wipe(Instant at, NodeId node) override;
   void on_damage(Instant at, NodeId node) override;
   void on_frame(Instant at, const FrameStep& step) override;
   void on_turn_end(Instant at, const node::Node& node, const SimDisk& disk) override;
