@@ -173,6 +173,7 @@ bool Calm::run(Stage& stage) const {
   stage.endings.clear();
   if (stage.clients != nullptr) stage.clients->resume_all();
   for (const NodeId node : stage.all()) {
+    world.discard_unjoined_volume(node);  // no lost volume returns now, even to a node of `except`
     if (raft::has(kept, node)) {
       // No machine works on for ever while its clock stands still.
       if (!world.is_clock_as_usual(node)) world.change_clock(node, {.stands_still = false});

@@ -50,7 +50,7 @@ struct LoseVolume : OnNodes {
   }
   void undo(Stage& stage, NodeId node) const { stage.world.return_volume(node); }
   // Only `for` returns the old volume. After `calm`, a lost volume stays lost.
-  static void calm(Stage& stage, NodeId node) { stage.world.discard_unjoined_volume(node); }
+  static void calm(Stage& /*stage*/, NodeId /*node*/) {}
 };
 
 struct LateMount : OnNodes {

@@ -98,8 +98,8 @@ class WorldObserver {
   // open succeeded. The node's view shows what was on the disk, before any turn.
   virtual void on_opened(Instant /*at*/, const node::Node& /*node*/) {}
   // Instead of on_opened, if the node runs on another directory while its volume is detached. No
-  // on_turn_end follows in that life. Most checkers ignore this call, because they must remember the
-  // log on the detached volume.
+  // on_turn_end follows in that life. Most checkers ignore this call, because they must remember
+  // the log on the detached volume.
   virtual void on_opened_off_volume(Instant /*at*/, const node::Node& /*node*/) {}
   virtual void on_crash(Instant /*at*/, NodeId /*node*/) {}
   // open failed, or the running node stopped itself. It can be crashed and started again.

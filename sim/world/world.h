@@ -155,8 +155,9 @@ class World : private WorldImpl {
   void lose_volume(NodeId node, bool may_return);
   // Restarts the process on a volume that it has lost. The volume that it has now is lost for good.
   void return_volume(NodeId node);
-  // Wipes this very machine if it lost its volume before it joined a cluster. As long as such a
-  // volume may return, no empty node can run under the machine's id (starter.cc).
+  // Acts on `node` itself, not on the occupant of its address. If the node has a detached volume
+  // that never joined a cluster, wipes the node, and restarts its process if one runs. Until then,
+  // no empty node can run under the id of `node` (starter.cc).
   void discard_unjoined_volume(NodeId node);
   // Restarts the process on the directory beside or beneath its volume. That directory is empty,
   // unless a substitute has used it during an earlier such fault.

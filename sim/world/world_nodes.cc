@@ -213,7 +213,8 @@ void WorldImpl::go_on_starting(Member& member) {
   if (raft == nullptr || !raft->has_more_committed()) return take_turn(member);
   note_members(member);
   // An input may come before that event, so for checkers the loading counts as the first turn.
-  observers.tell<&WorldObserver::on_turn_end>(now, *member.node, member.disk);
+  if (!member.is_off_volume())
+    observers.tell<&WorldObserver::on_turn_end>(now, *member.node, member.disk);
   arm_timer(member);
 }
 

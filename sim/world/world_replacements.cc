@@ -153,8 +153,10 @@ void World::return_volume(NodeId node) {
 void World::discard_unjoined_volume(NodeId node) {
   Member& machine = member(node);
   if (!machine.is_off_volume() || has_data(*machine.detached_volume)) return;
+  const bool was_up = is_up(node);
   crash(node);
   wipe_disk(machine);
+  if (was_up) restart(node);
 }
 
 void World::leave_volume(NodeId node, VolumeReturn how) {
