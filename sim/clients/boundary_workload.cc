@@ -88,7 +88,7 @@ class BoundaryWorkload final : public Workload {
     if (call(request, then, {.timeout = up_to(3000)}) == 0) then({});
   }
 
-  near_miss::State state_;
+  near_miss::State state_{.limits = cluster_.world.config().node.store.request_limits()};
 };
 
 }  // namespace

@@ -94,7 +94,8 @@ std::uint64_t Client::call(service::Request request, CallSettings settings, Then
   const auto made =
       std::make_shared<ClientCall>(ClientCall{id, std::move(request), settings.bytes});
   if (const auto* execute = made->as<service::Execute>())
-    made->decoded = copy_call(as_text(execute->operation), {});
+    made->decoded = copy_call(as_text(execute->operation), {},
+                              cluster_.world.config().node.store.request_limits());
   tell(id, CallStep::Began{*made});
   if (settings.timeout) {
     after(*settings.timeout + options_.timer_lag,

@@ -182,21 +182,29 @@ class Generator {
     return all;
   }
 
-  // A transaction that is exactly at a size limit: either the limit for its total number of parts,
+  // A transaction that is exactly at a size limit: the limit for its bytes or its total number of parts,
   // or the limit for one list of compares or operations, which may be nested.
   kv::Transaction long_transaction() {
     const kv::Compare test{{"n/f", {}}};
     const kv::Operation count{kv::Range{.keys = test.keys, .count_only = true}};
     kv::Transaction all;
+    static const std::string kFiller(std::size_t{64} * 1024, '.');
+    if (const std::size_t most = state_.limits.operation_bytes();
+        most < kFiller.size() && one_in(2)) {
+      all.compares = {{.keys = test.keys, .target = kv::Target::kValue, .value = kFiller}};
+      const std::size_t framing = service::Execute({all}).operation.size() - kFiller.size();
+      all.compares[0].value = std::string_view(kFiller).substr(0, at_most(most) - framing);
+      return all;
+    }
     if (one_in(6)) {
       constexpr std::size_t kEach = 32;
-      all.failure.assign(limits::kTransactionParts / kEach,
+      all.failure.assign(state_.limits.parts() / kEach,
                          {kv::Transaction{std::vector(kEach - 1, test)}});
-      all.compares.assign(at_most(limits::kTransactionParts % kEach), test);
+      all.compares.assign(at_most(state_.limits.parts() % kEach), test);
       return all;
     }
     const std::size_t depth = below(3);
-    const std::size_t length = at_most(limits::kTransactionOperations - depth);
+    const std::size_t length = at_most(std::max(state_.limits.operations, depth) - depth);
     one_in(3) ? all.compares.assign(length, test) : all.success.assign(length, count);
     if (one_in(2)) std::swap(all.success, all.failure);
     for (std::size_t i = 0; i < depth; ++i) all = enclose({all});

@@ -31,7 +31,8 @@ struct State {
   kv::Revision leader_created = 1;  // the create revision of kLeaderKey
   // The serial number of kWritableLease, which tells it apart from earlier leases with the same id.
   kv::Revision lease_serial = 1;
-  std::string value;  // the value that requests write
+  std::string value;     // the value that requests write
+  RequestLimits limits;  // of the members
 };
 
 struct Drawn {

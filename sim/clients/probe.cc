@@ -134,6 +134,7 @@ bool Probe::try_users() {
   return call(service::SetPassword{user, "secret"}) && succeeds(other) &&
          call(service::GetRules()) &&
          (!last_.as<service::AuthStatus>()->is_enabled ||
+          !cluster_.spec.accepts_passwords(member_) ||
           call(service::Authenticate{{user, "secret"}})) &&
          execute({kv::ChangeRules{kv::DropUser{user}}});
 }

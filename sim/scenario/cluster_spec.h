@@ -26,6 +26,15 @@ struct StoreSpec {
   Range<Duration> progress_interval;
   Range<Duration> lease_checkpoint_interval;
   Range<std::uint64_t> quota = 0;
+  Range<std::uint64_t> request_bytes_max = limits::kRequestBytes;
+  Range<std::uint64_t> transaction_operations_max = limits::kTransactionOperations;
+  bool is_history_time_own = true;
+
+  // Requires: the ranges are drawn.
+  RequestLimits request_limits() const {
+    return {static_cast<std::size_t>(request_bytes_max.value()),
+            static_cast<std::size_t>(transaction_operations_max.value())};
+  }
   bool operator==(const StoreSpec&) const = default;
 };
 
@@ -67,6 +76,8 @@ struct ClusterSpec {
   // If true, nodes start with a name instead of an id, and discover their ids (sim/world/named.h).
   bool named = false;
   bool auto_replace = false;
+  bool form = false;
+  Range<std::uint64_t> listen_intervals = 7;
   Range<std::uint64_t> log_cache_bytes = limits::kLogCacheBytes;
   // One value for each entry of all_knobs(). 0 keeps the production size or wait.
   std::vector<Range<std::uint64_t>> knobs = std::vector<Range<std::uint64_t>>(all_knobs().size());
@@ -174,6 +185,16 @@ void visit_store_keys(auto& store, WorldConfig& world, auto visit) {
   visit({"lease_checkpoint_interval",
          "checkpoints leases not renewed for so long; 0s: only while leaders change"},
         store.lease_checkpoint_interval, options.lease_checkpoint_interval);
+  visit(
+      {"request_bytes_max", "`vesperd --max-request-bytes`", Numbers{1, limits::kRequestBytesMax}},
+      store.request_bytes_max, options.request_bytes_max);
+  visit({"transaction_operations_max", "`vesperd --max-txn-ops`",
+         Numbers{1, limits::kTransactionOperationsMax}},
+        store.transaction_operations_max, options.transaction_operations_max);
+  visit({"history_time_protects_watchers",
+         "quiet watchers get a notification before history_time compacts their revision; false "
+         "with etcd's flags"},
+        store.is_history_time_own, options.is_history_time_own);
 }
 
 // Calls visit(const ClusterKey&, value, setting) for each key except the knobs. `value` is the
@@ -193,6 +214,12 @@ WorldConfig visit_cluster_keys(auto& cluster, auto visit) {
   visit({"auto_replace",
          "`vesperd --auto-replace` at the initial members; each new id takes a spare"},
         cluster.auto_replace, world.node.auto_replaces);
+  visit({"form", "`vesperd --form` at the first start of n0"}, cluster.form, world.node.form);
+  visit({"listen_intervals",
+         "an empty node listens for so many greetings' time before a bootstrap, except at its "
+         "first start",
+         Numbers{0, 1000}},
+        cluster.listen_intervals, world.node.listen_intervals);
   visit({"version", "initial cluster version; an older one implies `preformed`",
          Numbers{kVersion2.value(), kNewestVersion.value()}},
         cluster.version, world.version);

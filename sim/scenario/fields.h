@@ -142,6 +142,10 @@ void visit_fields(Visitor& visitor, ServiceSpec& spec) {
                 spec.tokens_max);
   visitor.field(KeyWord{"bcrypt", "passwords also get a bcrypt hash, or are set as one"},
                 spec.bcrypt);
+  visitor.field(
+      KeyWord{"passwordless_nodes",
+              "so many nodes, from n0 on, accept only certificates, and no passwords or tokens"},
+      spec.passwordless_nodes);
   visitor.field(KeyWord{"converts_snapshots", "saved snapshots pass through a converter"},
                 spec.converts_snapshots);
   visitor.field(KeyWord{"short_event_bytes", "larger unread events are kept as a position"},

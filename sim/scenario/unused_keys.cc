@@ -29,6 +29,7 @@ class UnusedKeyFinder {
   std::vector<UnusedKey> run(ScenarioUse use) {
     table_ = "cluster";
     if (!scenario_.cluster.lease_reads) add({"lease_drift_ppm"}, "without lease_reads = true");
+    if (scenario_.cluster.preformed) add({"form"}, "with preformed = true");
     in_links();
     in_queues();
     in_disks();

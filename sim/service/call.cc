@@ -39,12 +39,12 @@ constexpr auto kSubject = [](const auto& each) {
 
 }  // namespace
 
-SharedCall copy_call(std::string_view operation, kv::Caller caller) {
+SharedCall copy_call(std::string_view operation, kv::Caller caller, RequestLimits most) {
   const auto call = std::make_shared<DrawnCall>();
   const ByteView bytes = as_bytes(operation);
   call->encoded.assign(bytes.begin(), bytes.end());
   call->caller = {call->texts.emplace_front(caller.user), caller.password};
-  if (kv::decode_operation(call->encoded, call->operation)) return nullptr;
+  if (kv::decode_operation(call->encoded, call->operation, most)) return nullptr;
   return kv::has_duplicate_key(call->operation) ? nullptr : call;
 }
 

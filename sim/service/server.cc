@@ -15,7 +15,31 @@ bool is_fragmented(const WorldConfig& config) {
   return config.memory_swing != 0 && config.seed % 8 == 0;
 }
 
+std::size_t size_of(Range<std::uint64_t> number) {
+  return static_cast<std::size_t>(number.value());
+}
+
 }  // namespace
+
+service::Config service_config_of(const ServiceSpec& spec, const WorldConfig& world, NodeId node) {
+  service::Config config{.token_seconds = spec.token_seconds.value(),
+                         .renews_tokens = spec.renews_tokens,
+                         .accepts_passwords = spec.accepts_passwords(node),
+                         .stream_bytes = size_of(spec.stream_bytes),
+                         .watch_message_bytes = spec.message_bytes.value(),
+                         .unsent_bytes = size_of(spec.window_bytes),
+                         .keep_alive_window = size_of(spec.keep_alive_window),
+                         .short_event_bytes = spec.short_event_bytes.value(),
+                         .bcrypt_cost = spec.bcrypt ? 4 : 0,
+                         .remembered_max = size_of(spec.tokens_max)};
+  if (spec.converts_snapshots) {
+    config.choose_converter = [sessions = world.node.sessions](const service::SnapshotToSave&) {
+      return std::make_unique<SimConverter>(sessions);
+    };
+  }
+  if (is_fragmented(world)) config.measure_fragmentation = [] { return kAllowedGaps; };
+  return config;
+}
 
 Server::Server(Cluster& cluster, NodeId id)
     : cluster_(cluster),
@@ -43,32 +67,12 @@ void Server::post(Duration delay, Input input) {
 
 void Server::on_start() {
   const ServiceSpec& spec = cluster_.spec;
-  const auto size = [](Range<std::uint64_t> number) {
-    return static_cast<std::size_t>(number.value());
-  };
-  service::Config config{.token_seconds = spec.token_seconds.value(),
-                         .renews_tokens = spec.renews_tokens,
-                         .stream_bytes = size(spec.stream_bytes),
-                         .watch_message_bytes = spec.message_bytes.value(),
-                         .unsent_bytes = size(spec.window_bytes),
-                         .keep_alive_window = size(spec.keep_alive_window),
-                         .short_event_bytes = spec.short_event_bytes.value(),
-                         .bcrypt_cost = spec.bcrypt ? 4 : 0,
-                         .remembered_max = size(spec.tokens_max)};
-  if (facade_ != nullptr) {
-    config.choose_converter = facade_->choose_converter;
-  } else if (spec.converts_snapshots) {
-    config.choose_converter = [this](const service::SnapshotToSave&) {
-      return std::make_unique<SimConverter>(world_.config().node.sessions);
-    };
-  }
-  if (is_fragmented(world_.config())) {
-    config.measure_fragmentation = [] { return kAllowedGaps; };
-    fragment_later();
-  }
+  service::Config config = service_config_of(spec, world_.config(), id_);
+  if (facade_ != nullptr) config.choose_converter = facade_->choose_converter;
+  if (is_fragmented(world_.config())) fragment_later();
   node::NodeConfig of_node = world_.config().node;
   of_node.store = world_.node(id_).config().store;
-  of_node.waiting_requests_max = size(spec.requests_max);
+  of_node.waiting_requests_max = size_of(spec.requests_max);
   service_.emplace(config, of_node,
                    service::Environment{world_.clock(id_), *this, crypto_, *this, *this, *this});
   if (const std::uint64_t limit = of_node.store.memory_limit)

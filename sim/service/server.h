@@ -17,6 +17,9 @@ struct Facade {
   service::ChooseConverter choose_converter;
 };
 
+// The settings of this node's service. Requires: the ranges of `spec` are drawn.
+service::Config service_config_of(const ServiceSpec& spec, const WorldConfig& world, NodeId node);
+
 class Server final : public Frontend,
                      service::Replica,
                      service::Peers,

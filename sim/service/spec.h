@@ -27,6 +27,7 @@ struct ServiceSpec {
   bool renews_tokens = true;
   Range<std::uint64_t> tokens_max = 16 * 1024;
   bool bcrypt = false;
+  Range<std::uint64_t> passwordless_nodes = 0;
   bool converts_snapshots = false;
   Range<std::uint64_t> short_event_bytes = 0;
   Range<std::uint64_t> requests_max = limits::kWaitingRequests;
@@ -41,6 +42,7 @@ struct ServiceSpec {
   // If set, the clients perform only the listed turns (operations).
   std::optional<ClientTurns> only;
 
+  bool accepts_passwords(NodeId node) const { return node.value() >= passwordless_nodes.value(); }
   bool has_clients() const {
     return users || compact_every.high > Duration() ||
            writers.high + watchers.high + lease_holders.high + candidates.high + operators.high +

@@ -65,6 +65,9 @@ const std::vector<Simplification> kUsualSettings = {
        for (Step& step : s.steps) step.keep_quorum = false;
      }},
     {"the names of the members", [](Scenario& s) { s.cluster.named = false; }},
+    {"--form", [](Scenario& s) { s.cluster.form = false; }},
+    {"the time to listen before a bootstrap",
+     defaults_in(&Scenario::cluster, &ClusterSpec::listen_intervals)},
     {"the forming of the cluster", [](Scenario& s) { s.cluster.preformed = true; }},
 };
 
@@ -121,9 +124,10 @@ void add_service_parts(std::vector<Simplification>& all) {
   for (const auto flag : {&Spec::renews_tokens, &Spec::bcrypt, &Spec::converts_snapshots})
     add("a setting of the service", [flag](Spec& spec) { spec.*flag = Spec().*flag; });
   add("faults of clients", [](Spec& spec) { spec.fault_every = Duration(); });
-  for (const auto limit : {&Spec::token_seconds, &Spec::requests_max, &Spec::stream_bytes,
-                           &Spec::message_bytes, &Spec::keep_alive_window, &Spec::window_bytes,
-                           &Spec::call_slots, &Spec::tokens_max, &Spec::short_event_bytes}) {
+  for (const auto limit :
+       {&Spec::token_seconds, &Spec::requests_max, &Spec::stream_bytes, &Spec::message_bytes,
+        &Spec::keep_alive_window, &Spec::window_bytes, &Spec::call_slots, &Spec::tokens_max,
+        &Spec::short_event_bytes, &Spec::passwordless_nodes}) {
     add("a limit of the service", [limit](Spec& spec) { spec.*limit = Spec().*limit; });
   }
 }

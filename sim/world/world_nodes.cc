@@ -160,6 +160,7 @@ void WorldImpl::start_node(Member& member) {
 
   node::NodeConfig node_config = config.node;
   node_config.id = member.id;
+  node_config.form = config.node.form && member.id == NodeId(0) && member.life == 1;
   if (config.node.store.memory_limit != 0)
     node_config.store.memory_limit +=
         config.memory_step * member.id.value() + config.extra_memory(member.life);

@@ -7,7 +7,7 @@ namespace vesper::sim {
 void CallChecker::on_submitted(Instant at, NodeId /*node*/, RequestId id,
                                const node::Request& request, OperationId /*operation*/) {
   if (const auto* call = std::get_if<node::Call>(&request)) {
-    submitted_ = copy_call(call->operation, call->caller);
+    submitted_ = copy_call(call->operation, call->caller, request_limits_);
     // A list has no single place in the log.
     if (submitted_ && !is_any_of<kv::List>(submitted_->operation.what))
       taken_.emplace(id, Taken{.request = id, .call = submitted_, .newest = last()});
@@ -164,7 +164,10 @@ void CallChecker::on_request_answered(Instant at, NodeId node, RequestId request
   if (const auto* called = std::get_if<node::Called>(&answer)) {
     judge(node, taken, called->applied, *called->outcome);
   } else if (const auto* failed = std::get_if<node::Failed>(&answer)) {
-    judge(node, taken, failed->applied, failed->why);
+    // A node at cluster version 2 goes by the default limits. The service's checker judges that.
+    kv::Operation again;
+    if (taken.entry != Index() || kv::decode_operation(taken.call->encoded, again) != failed->why)
+      judge(node, taken, failed->applied, failed->why);
   } else if (StoreModel::writes(taken.call->operation)) {
     taken.is_rejected = !std::holds_alternative<node::Unknown>(answer);
     if (taken.entry == Index()) return;

@@ -28,8 +28,12 @@ class ModelListener {
 class CallChecker final : public Checker {
  public:
   // `fastest`: the highest drift of a clock, at least 0. `altered` must outlive this.
-  CallChecker(const Altered& altered, std::uint64_t memory_max, Drift fastest)
-      : altered_(altered), memory_max_(memory_max), leases_(fastest, violations_) {}
+  CallChecker(const Altered& altered, std::uint64_t memory_max, Drift fastest,
+              RequestLimits request_limits = {})
+      : altered_(altered),
+        memory_max_(memory_max),
+        request_limits_(request_limits),
+        leases_(fastest, violations_) {}
 
   const LeaseChecker& leases() const { return leases_; }
   const StoreModel& model() const { return model_; }
@@ -84,6 +88,7 @@ class CallChecker final : public Checker {
 
   const Altered& altered_;
   const std::uint64_t memory_max_;
+  const RequestLimits request_limits_;
   StoreModel model_;
   Observers audience_;
   ModelListener* listener_ = nullptr;

@@ -12,7 +12,9 @@ class ValidityModel {
   using Failure = kv::Failure;
 
  public:
-  explicit ValidityModel(const kv::Operation& operation) { check(operation); }
+  ValidityModel(const kv::Operation& operation, RequestLimits most) : most_(most) {
+    check(operation);
+  }
   const Flaws& flaws() const { return flaws_; }
 
  private:
@@ -76,7 +78,7 @@ class ValidityModel {
         std::max({all.compares.size(), all.success.size(), all.failure.size()});
     parts_ += all.compares.size() + all.success.size() + all.failure.size();
     path_length_ += longest;
-    require(path_length_ <= limits::kTransactionOperations && parts_ <= limits::kTransactionParts,
+    require(path_length_ <= most_.operations && parts_ <= most_.parts(),
             Failure::kTooManyOperations);
     for (const kv::Compare& each : all.compares) check(each.keys);
     check_branch(all.success);
@@ -115,6 +117,7 @@ class ValidityModel {
     }
   }
 
+  const RequestLimits most_;
   Flaws flaws_;
   std::vector<KeyWrite> writes_;
   std::size_t parts_ = 0;
@@ -124,17 +127,13 @@ class ValidityModel {
 
 }  // namespace
 
-Flaws flaws_of(const kv::Operation& operation) {
-  return ValidityModel(operation).flaws();
-}
-
-Flaws flaws_of(ByteView encoded, kv::Operation& decoded) {
-  if (encoded.size() > limits::kOperationBytes) return {kv::Failure::kTooLarge};
+Flaws flaws_of(ByteView encoded, kv::Operation& decoded, RequestLimits most) {
+  if (encoded.size() > most.operation_bytes()) return {kv::Failure::kTooLarge};
   // The decoder may stop early in a transaction that exceeds even the widest limits. `decoded` is
   // then incomplete, so the flaw kTooManyOperations is taken from the decoder's result.
   const bool is_huge = kv::decode_operation(encoded, decoded, RequestLimits::widest()) ==
                        kv::Failure::kTooManyOperations;
-  Flaws flaws = flaws_of(decoded);
+  Flaws flaws = ValidityModel(decoded, most).flaws();
   if (is_huge) flaws.insert(kv::Failure::kTooManyOperations);
   return flaws;
 }

@@ -1,4 +1,4 @@
-// The model of request validation: which operations must fail in every state, under the default
+// The model of request validation: which operations must fail in every state, under the given
 // RequestLimits. The model shares only the types, their encoding and the limits with core/store.
 #pragma once
 
@@ -10,9 +10,8 @@ namespace vesper::sim {
 
 // The reasons why an operation is invalid; empty if it is valid. The store may report any of them.
 using Flaws = std::set<kv::Failure>;
-Flaws flaws_of(const kv::Operation& operation);
-// Like the overload above, but also checks the size of `encoded`. Fills `decoded` with views into
+// Fills `decoded` with views into
 // `encoded`, as far as decoding succeeds.
-Flaws flaws_of(ByteView encoded, kv::Operation& decoded);
+Flaws flaws_of(ByteView encoded, kv::Operation& decoded, RequestLimits most = {});
 
 }  // namespace vesper::sim

@@ -109,7 +109,8 @@ struct Facts {
 
   // How long a member may wait for its first leader.
   Duration start_time() const {
-    return config.raft.election_timeout_max * 3 + config.hello_interval * 10;
+    return config.raft.election_timeout_max * 3 +
+           config.hello_interval * (config.listen_intervals + 3);
   }
   // How long a call may take that sends `steps` requests to its node, one after another.
   Duration time_for(std::int64_t steps) const {

@@ -14,6 +14,7 @@ Identity::Identity(const Facts& facts, Tokens& tokens, const Attempt& attempt)
   const auto* token = std::get_if<service::Token>(&said_);
   is_invalid_ = token ? !tokens.verifiers.contains(*token) && !attempt.is_relayed
                       : is_any_of<service::Garbled>(said_);
+  is_invalid_ |= !facts.spec.accepts_passwords(member_) && !is_any_of<std::monostate>(said_);
   if (token == nullptr) return;
   user_ = token->user;
   if (tokens.verifiers.contains(*token)) verifier_ = tokens.verifiers.at(*token);

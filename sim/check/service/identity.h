@@ -68,7 +68,8 @@ class Identity {
   // How many times authentication had been disabled. This is the lower of two counts: the count at
   // the token's login, and the member's count when the attempt began.
   std::uint64_t disablings_ = 0;
-  bool is_invalid_ = false;  // the credentials are garbled, or the token is forged
+  // The credentials are garbled, the token is forged, or the member accepts only certificates.
+  bool is_invalid_ = false;
   bool has_expired_ = false;
 };
 

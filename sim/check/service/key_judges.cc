@@ -55,7 +55,7 @@ class ExecuteJudge final : public Judge {
     };
     expect(!begins_at_once_ || has_answer(is_first), reply,
            "but has waited for its login without a cause", "needless-work");
-    expect(flaws_.empty(), reply, "although the operation is invalid");
+    expect(flaws_.empty() || find_flaws().empty(), reply, "although the operation is invalid");
     expect(!needs_newer_version(), reply, "although the cluster version has no JSON values");
   }
 
@@ -81,13 +81,16 @@ class ExecuteJudge final : public Judge {
            facts_.world.node(member_.id).versions().cluster < kVersion5;
   }
 
+  // Before cluster version 3, a member accepts no more than the default limits allow.
   Flaws find_flaws() const {
-    if (call_.decoded) return flaws_of(call_.decoded->operation);
-    kv::Operation invalid;
-    return flaws_of(call_.as<service::Execute>()->operation, invalid);
+    const bool may_exceed_defaults = facts_.world.node(member_.id).versions().cluster >= kVersion3;
+    kv::Operation decoded;
+    return flaws_of(call_.as<service::Execute>()->operation, decoded,
+                    facts_.config.store.request_limits().within(
+                        may_exceed_defaults ? RequestLimits::widest() : RequestLimits()));
   }
 
-  const Flaws flaws_ = find_flaws();
+  const Flaws flaws_ = find_flaws();                        // when the call was opened
   const bool was_version_too_old_ = needs_newer_version();  // when the call was opened
   const bool begins_at_once_ = must_begin_at_once();
 };

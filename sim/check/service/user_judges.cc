@@ -47,6 +47,7 @@ class LoginJudge final : public Judge {
     };
     expect(token->user == login_.user && facts_.ever(opened_.newest, is_right), reply,
            "for a wrong password", "access");
+    expect(accepts_passwords_, reply, "from a member that accepts only certificates", "access");
     const std::uint64_t time = facts_.spec.token_seconds.value();
     expect(token->expires >= opened_.wall + time &&
                token->expires <= wall_seconds(facts_.world, member_.id) + time + time / 100 + 1,
@@ -67,11 +68,12 @@ class LoginJudge final : public Judge {
         return verifier_at(at) != verifier_at(facts_.model.now());
       if (error == service::not_enabled()) return !facts_.model.rules(at).is_enabled();
       return error == service::wrong_password() &&
-             !is_password_of(login_.password, verifier_at(at));
+             !(accepts_passwords_ && is_password_of(login_.password, verifier_at(at)));
     });
   }
 
   Tokens& tokens_;
+  const bool accepts_passwords_ = facts_.spec.accepts_passwords(member_.id);
   const service::Password& login_ = call_.as<service::Authenticate>()->login;
 };
 

@@ -384,7 +384,7 @@ class WatchJudge final : public Judge {
         waited(std::max(watcher.heard_at, ahead_at_)) > Duration::seconds(10) + facts_.time_for(2))
       report("watch-stalls", fmt::format("gets no notices for watcher {}", id));
     const Duration kept = facts_.config.store.history_time;
-    if (kept != Duration() &&
+    if (kept != Duration() && facts_.config.store.is_history_time_own &&
         waited(std::max(watcher.current_at, ahead_at_)) > std::max(kept, Duration::seconds(1)))
       report("watch-quiet",
              fmt::format("leaves watcher {} at revision {}, which is old enough to be compacted",
