@@ -41,6 +41,20 @@ std::uint64_t least_segment_of(const Scenario& scenario) {
                                    : scenario.cluster.segment_bytes.value();
 }
 
+// A swamped leader commits the end of a lease late. So leases have a deadline under load only if the
+// machines can carry the highest rate that the scenario gives its clients.
+bool times_leases_under_load(const Scenario& scenario, WorldConfig config) {
+  for (const Step& step : scenario.steps) {
+    const auto* load = std::get_if<actions::Clients>(&step.action);
+    if (load == nullptr) continue;
+    for (ClientsSpec& each : config.clients)
+      each.rate = std::max(each.rate.value(), load->rate.value());
+  }
+  const Capacity capacity(config);
+  return scenario.at_end.deadlines.has(Deadline::kLeaseLate) && capacity.carries_puts() &&
+         !capacity.is_overloaded();
+}
+
 }  // namespace
 
 Checks::Checks(const Scenario& scenario)
@@ -48,7 +62,7 @@ Checks::Checks(const Scenario& scenario)
       safety_(scenario.cluster.nodes.value(), scenario.cluster.spares.value(),
               scenario.cluster.sessions_max.value()),
       calls_(safety_.applied().altered(), scenario.cluster.store.bytes_max.value(),
-             fastest_clock_of(scenario)) {}
+             fastest_clock_of(scenario), scenario.cluster.store.request_limits()) {}
 
 FullChecks::FullChecks(const Scenario& scenario)
     : Checks(scenario),
@@ -59,7 +73,8 @@ FullChecks::FullChecks(const Scenario& scenario)
       revisions_(scenario.cluster.machines(),
                  {.sessions = scenario.cluster.sessions_max.value(),
                   .numbers = scenario.cluster.session_numbers_max.value()}),
-      lineage_clients_(lineages_, fastest_clock_of(scenario), scenario.at_end.linearizable) {}
+      lineage_clients_(lineages_, fastest_clock_of(scenario), scenario.at_end.linearizable),
+      unswamped_at_(times_leases_under_load(scenario, config_) ? Instant() : Instant::never()) {}
 
 Observers FullChecks::observers() {
   Observers all{&safety_, &reads_, &promotions_, &room_, &history_};
@@ -117,11 +132,14 @@ Instant FullChecks::leases_due_since() const {
 std::optional<Violation> FullChecks::late_lease(const World& world) const {
   const Instant since = leases_due_since();
   if (since >= world.now()) return std::nullopt;
-  if (world.had_disaster()) return lineage_clients_.late_lease(since);
+  const bool is_timed = scenario_.at_end.deadlines.has(Deadline::kLeaseLate);
+  if (world.had_disaster()) return is_timed ? lineage_clients_.late_lease(since) : std::nullopt;
   // Only a leader ends leases. So time counts up to the last write, or up to now if a leader is
   // idle. An election or a commit that takes too long breaks the invariant `progress`.
   const std::optional<NodeId> leader = world.leader();
   const bool is_idle = leader && world.view(*leader).applied == world.view(*leader).last;
+  // Without the deadline, a leader that is still busy may end its leases slowly.
+  if (!is_timed && !is_idle) return std::nullopt;
   return calls_.leases().late(
       since, scenario_.at_end.recovery && is_idle ? std::optional(world.now()) : std::nullopt);
 }

@@ -92,12 +92,8 @@ class FullChecks final : public Checks {
   RevisionChecker revisions_;
   LineageChecker lineages_{scenario_.cluster.machines()};
   LineageClients lineage_clients_;
-  Liveness liveness_{config_, lineages_, scenario_.at_end.recovery};
-  // A swamped leader commits the end of a lease late. If the clients can swamp it, leases are due
-  // only after the clients have stopped.
-  Instant unswamped_at_ = Capacity(config_).carries_puts() && !Capacity(config_).is_overloaded()
-                              ? Instant()
-                              : Instant::never();
+  Liveness liveness_{config_, lineages_, scenario_.at_end.recovery, scenario_.at_end.deadlines};
+  Instant unswamped_at_;  // leases are due from then on: from the start, or once the load has ended
   Instant next_lease_check_;
   std::optional<Violation> late_lease_;
 };

@@ -162,23 +162,20 @@ class CheckedRun final : public Run {
   // the machines that are sound in this run, unless this run has one too, behind a sick leader that
   // need not give way.
   void compare_with_manual_replacement() {
+    result_.marks.hit("stuck with automatic replacement");
     const std::optional<Mark> excuse = why_sick_may_stay(world_);
     if (excuse && has_quorum(whole_cluster(world_), at_least(world_, Reach::kFair)))
       return result_.marks.hit(*excuse);
-    std::vector<NodeId> sound = sound_addresses(world_);
-    if (std::erase_if(sound, [&](NodeId each) { return is_voter_displaced(world_, each); }) > 0)
-      result_.marks.hit("excused: hidden substitute");
+    const std::vector<NodeId> sound = sound_quorum(world_);
+    if (sound.empty()) return;
     Scenario manual = scenario_;
     manual.cluster.auto_replace = false;
     FullChecks checks(manual);
-    result_.marks.hit("control run without automatic replacement");
     ManualRun control(manual, checks, {.observers = of_control_});
     if (!control.serves_among(sound)) return;
-    // A change of members may have got further in one of the two runs.
-    if (!are_quorum_of_addresses(world_, sound))
-      return result_.marks.hit("excused: different control");
-    fail("worse-than-manual",
-         "the same run recovers without auto_replace, but this cluster " + result_.stuck);
+    worse_than_control_ = {
+        "worse-than-manual",
+        "the same run recovers without auto_replace, but this cluster " + result_.stuck};
   }
 
   void compare_with_dead() {
@@ -193,13 +190,13 @@ class CheckedRun final : public Run {
     FullChecks checks(scenario_);
     const Served control = ControlRun(scenario_, checks, {.observers = of_control_}).measure();
     if (auto text = worse_than_dead(world_, sick, *served, control, result_.marks))
-      poor_service_ = *text + lasting_hindrances(world_);
+      worse_than_control_ = {"worse-than-dead", *text + lasting_hindrances(world_)};
   }
 
-  // A random hunt only counts poor service, so that verdict must not hide another violation.
+  // A random hunt only counts the runs that do worse than their control, so that verdict must not hide another violation.
   void judge_end() override {
     judge_demands();
-    if (poor_service_) fail("worse-than-dead", *poor_service_);
+    if (worse_than_control_) fail(*worse_than_control_);
   }
 
   void judge_convergence(const ProgressProbe& probe) {
@@ -296,7 +293,7 @@ class CheckedRun final : public Run {
   }
 
   FullChecks& full_;
-  std::optional<std::string> poor_service_;
+  std::optional<Violation> worse_than_control_;
   const Observers of_control_;
   const FaultLedger& faults_ = full_.liveness().faults();
 };

@@ -147,6 +147,8 @@ class Parser {
     }
     if (cluster.auto_replace && cluster.spares.low == 0)
       reader.problem_at("auto_replace", "needs spares in [cluster], one for each replacement");
+    if (cluster.form && (cluster.auto_replace || cluster.named))
+      reader.problem_at("form", "cannot be combined with auto_replace or named, as in vesperd");
     require_multiple(reader, "segment_bytes", cluster.segment_bytes, 4096);
     require_multiple(reader, "snapshot_chunk_bytes", cluster.snapshot_chunk_bytes, 512);
   }
@@ -613,6 +615,7 @@ class Parser {
     reader.field("linearizable", at_end.linearizable);
     reader.field("progress", at_end.progress);
     reader.field("recovery", at_end.recovery);
+    reader.field("deadlines", at_end.deadlines);
     reader.field("compare_with_dead", at_end.compare_with_dead);
     reader.finish();
   }

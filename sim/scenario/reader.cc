@@ -269,6 +269,14 @@ void TableReader::read(const toml::node& node, std::string_view key,
   }
 }
 
+void TableReader::read(const toml::node& node, std::string_view key, Deadlines& out) {
+  const toml::array* array = node.as_array();
+  if (array == nullptr)
+    return wanted(node, key, R"(a list of invariants, such as ["progress"], or [])");
+  out.listed.clear();
+  for (const toml::node& item : *array) read(item, key, out.listed.emplace_back());
+}
+
 void TableReader::read(const toml::node& node, std::string_view key,
                        std::vector<PartitionShape>& out) {
   const toml::array* array = node.as_array();

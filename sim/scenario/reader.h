@@ -77,6 +77,7 @@ class TableReader {
   void read(const toml::node& node, std::string_view key, std::vector<std::vector<Selector>>& out);
   void read(const toml::node& node, std::string_view key, std::vector<PartitionShape>& out);
   void read(const toml::node& node, std::string_view key, Condition& out);
+  void read(const toml::node& node, std::string_view key, Deadlines& out);
   void read(const toml::node& node, std::string_view key, std::vector<std::uint64_t>& out);
   void read(const toml::node& node, std::string_view key, std::vector<FrameSpan>& out);
   void read(const toml::node& node, std::string_view key, std::vector<std::string>& out);

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "core/base/limits.h"
+#include "sim/check/liveness/deadlines.h"
 #include "sim/faults/list.h"
 #include "sim/faults/values.h"
 #include "sim/scenario/cluster_spec.h"
@@ -179,6 +180,7 @@ struct FinalSpec {
   // The clients go on until the cluster has recovered its rate of service, and the run fails if it
   // does not. No node may stop without a fault, and the rules under load hold on any machines.
   bool recovery = false;
+  Deadlines deadlines;
   // Machines that are still sick must do little more harm than dead ones (sim/run/sick_or_dead.h).
   bool compare_with_dead = false;
   Line line;

@@ -320,6 +320,7 @@ class Writer {
     if (!at_end.linearizable) line("linearizable", "false");
     if (!at_end.progress) line("progress", "false");
     if (at_end.recovery) line("recovery", "true");
+    if (at_end.deadlines != Deadlines()) line("deadlines", list_of(at_end.deadlines.listed));
     if (at_end.compare_with_dead) line("compare_with_dead", "true");
     if (at_end.values.empty()) return;
     table("[final.value]");

@@ -66,6 +66,9 @@ template <>
 inline constexpr std::string_view kNames<PartitionShape>[] = {"isolated", "minority", "bridge",
                                                               "ring", "one-way"};
 template <>
+inline constexpr std::string_view kNames<Deadline>[] = {"progress",   "stability",    "catch-up",
+                                                        "lease-late", "service-rate", "load-lease"};
+template <>
 inline constexpr std::string_view kNames<LostMessages>[] = {"incoming", "outgoing"};
 template <>
 inline constexpr auto kNames<DiskOperation> = kDiskOperationNames;

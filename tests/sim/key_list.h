@@ -87,6 +87,7 @@ struct KeyList {
   Value value(Name, const BurstSpec&) const { return {"burst"}; }
   Value value(Name, const ClientTurns&) const { return {"turns"}; }
   Value value(Name, const Condition&) const { return {"condition"}; }
+  Value value(Name, const Deadlines&) const { return {"list of " + words(kNames<Deadline>)}; }
   Value value(Name, const Selector&) const { return {"node"}; }
   Value value(Name, const std::vector<Selector>&) const { return {"nodes"}; }
   Value value(Name, const std::vector<std::vector<Selector>>&) const {

@@ -169,8 +169,10 @@ void add_expectations(Page& page) {
   last.may({"that", "true at the end"}, end.that);
   last.may({"linearizable", "checks linearizability"}, end.linearizable);
   last.may({"progress", "checks that a connected quorum serves and agrees"}, end.progress);
-  last.may({"recovery", "demands [the rate of service](invariants.md#liveness), as hunts do"},
+  last.may({"recovery", "demands [a full recovery](invariants.md#liveness), as hunts do"},
            end.recovery);
+  last.may({"deadlines", "only these [deadlines](invariants.md#deadlines) apply; default: all"},
+           end.deadlines);
   last.may({"compare_with_dead",
             "demands that machines which are still sick [do little more harm than dead "
             "ones](invariants.md#sick-or-dead)"},

@@ -34,12 +34,18 @@ Duration aftermath_of(const World& world, const Capacity& capacity) {
 
 }  // namespace
 
-Liveness::Liveness(const WorldConfig& config, const LineageChecker& lineages, bool demands_recovery)
-    : config_(config), demands_recovery_(demands_recovery), lineage_groups_(lineages) {}
+Liveness::Liveness(const WorldConfig& config, const LineageChecker& lineages, bool demands_recovery,
+                   Deadlines deadlines)
+    : config_(config),
+      demands_recovery_(demands_recovery),
+      deadlines_(std::move(deadlines)),
+      lineage_groups_(lineages) {}
 
 Observers Liveness::observers(bool may_have_disaster) {
-  Observers all{&faults_, &progress_, &rate_, this};
-  if (checks_load_) all.add_all(of_one_history());
+  Observers all{&faults_, &progress_, this};
+  if (checks_rate_) all.add(rate_);
+  if (checks_load_) all.add(load_);
+  if (checks_stability_) all.add(stability_);
   if (may_have_disaster) all.add(lineage_groups_);
   return all;
 }
@@ -48,9 +54,11 @@ const Violation* Liveness::first_violation() const {
   const std::array<const Checker*, 6> checkers{this,   &lineage_groups_, &progress_,
                                                &rate_, &stability_,      &load_};
   for (const Checker* const each : checkers) {
-    if (each->violation()) return &*each->violation();
+    if (each->violation() && (each != &rate_ || times_progress_)) return &*each->violation();
   }
-  return demands_recovery_ && rate_.shortfall() ? &*rate_.shortfall() : nullptr;
+  const bool is_too_slow =
+      rate_.shortfall() && demands_recovery_ && deadlines_.has(Deadline::kServiceRate);
+  return is_too_slow ? &*rate_.shortfall() : nullptr;
 }
 
 Marks Liveness::marks() const {
@@ -77,18 +85,18 @@ void Liveness::on_node_event(Instant /*at*/, const node::NodeEvent& event) {
     ++changes_of_nodes_;
 }
 
-void Liveness::observe(const World& world, bool has_deadlines) {
+void Liveness::observe(const World& world, bool owes_progress) {
   const Instant now = world.now();
   count_time(now);
   if (!is_calm_) calm_since_ = now;
   const std::tuple state(world.counts().faults + world.members_version() + world.roles_version() +
                              lineage_groups_.version() + changes_of_nodes_,
                          world.is_intercepting(), world.held() > 0);
-  has_deadlines_ = has_deadlines;
+  owes_progress_ = owes_progress;
   if (std::exchange(surveyed_, state) != state || now >= next_survey_) survey(world);
   if (std::exchange(delayed_frames_, world.counts().delayed) != world.counts().delayed)
     settled_at_ = std::max(settled_at_, now + aftermath_of(world, capacity_));
-  progress_.observe(now, situation_);
+  progress_.observe(now, times_progress_ ? situation_ : Situation());
   if (checks_load_ && !world.had_disaster())
     load_.observe(world, std::clamp(settled_at_, calm_since_, now));
 }
@@ -98,7 +106,7 @@ void Liveness::count_time(Instant now) {
   if (time == 0) return;
   counted_to_ = counted_to_ + Duration::milliseconds(static_cast<std::int64_t>(time));
   marks_.add_time(Rule::kSafety, time);
-  if (situation_.has_majority) marks_.add_time(Rule::kProgress, time);
+  if (times_progress_ && situation_.has_majority) marks_.add_time(Rule::kProgress, time);
   if (rate_.is_in_force(now)) marks_.add_time(Rule::kRate, time);
   if (checks_load_ && load_.is_in_force(now)) marks_.add_time(Rule::kLoad, time);
 }
@@ -119,7 +127,7 @@ void Liveness::survey(const World& world) {
   situation_ = {.has_leader = true, .last_fault_at = fault_at + capacity_.time_to_refill(fault_at)};
   for (const Group& group : groups_) {
     // Beside a sick member, service is a heuristic, which sim/run/sick_or_dead.h measures.
-    if (has_deadlines_ && worst >= Reach::kFair && has_quorum(group, at_least(world, Reach::kFair)))
+    if (owes_progress_ && worst >= Reach::kFair && has_quorum(group, at_least(world, Reach::kFair)))
       admit(world, group, terms);
   }
   is_calm_ = situation_.has_majority;
@@ -133,7 +141,7 @@ void Liveness::survey(const World& world) {
   // counts as a new fault too, and an estimate made after that end would miss the slowdown.
   const Duration earlier = std::exchange(aftermath_, aftermath_of(world, capacity_));
   if (has_new_fault) settled_at_ = std::max(settled_at_, fault_at + std::max(earlier, aftermath_));
-  if (checks_load_ && !world.had_disaster()) stability_.survey(world, settled_at_);
+  if (checks_stability_ && !world.had_disaster()) stability_.survey(world, settled_at_);
   if (has_new_fault || (terms.serving.none() && world.counts().successes > 0)) rate_.restart();
 
   const Works is_whole = [&](NodeId a, NodeId b) {
@@ -156,7 +164,7 @@ void Liveness::admit(const World& world, const Group& group, RateChecker::Terms&
   };
   if (!leader && !world.had_disaster() && std::ranges::any_of(group.nodes, is_forming) &&
       why_not_formed(world, faults_))
-    return marks_.hit("excused: bootstrap");
+    return marks_.hit("excused: bootstrap", times_progress_ ? 1 : 0);
   situation_.has_majority = true;
   situation_.has_leader &= leader.has_value();
   const Works is_healthy = at_least(world, Reach::kFair);

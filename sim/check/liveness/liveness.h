@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "sim/check/liveness/blame.h"
+#include "sim/check/liveness/deadlines.h"
 #include "sim/check/liveness/lineage_groups.h"
 #include "sim/check/liveness/load.h"
 #include "sim/check/liveness/progress.h"
@@ -18,16 +19,17 @@ namespace vesper::sim {
 class Liveness final : public Checker {
  public:
   // `demands_recovery`: see FinalSpec::recovery. `config` and `lineages` must outlive this object.
-  Liveness(const WorldConfig& config, const LineageChecker& lineages, bool demands_recovery);
+  Liveness(const WorldConfig& config, const LineageChecker& lineages, bool demands_recovery,
+           Deadlines deadlines = {});
 
   Observers observers(bool may_have_disaster);
   // The observers that assume a single history of the log. They do not apply after a disaster (a
   // restore or a forced new cluster).
   Observers of_one_history() { return {&load_, &stability_}; }
-  // Call this after each event. If `has_deadlines` is false, the cluster need not make progress.
+  // Call this after each event. If `owes_progress` is false, the cluster need not make progress.
   // Only two things are then checked: why nodes stop, and how long each request waits for an
   // answer.
-  void observe(const World& world, bool has_deadlines);
+  void observe(const World& world, bool owes_progress);
   // The first violation among the checkers of liveness, or nullptr.
   const Violation* first_violation() const;
   Marks marks() const;
@@ -59,14 +61,20 @@ class Liveness final : public Checker {
 
   const WorldConfig& config_;
   const bool demands_recovery_;
+  const Deadlines deadlines_;
   const Capacity capacity_{config_};
-  const bool checks_load_ =
+  const bool times_progress_ = deadlines_.has(Deadline::kProgress);
+  const bool checks_rate_ = times_progress_ || deadlines_.has(Deadline::kServiceRate);
+  const bool is_load_judged_ =
       (capacity_.is_limited() || demands_recovery_) && capacity_.carries_heartbeats();
+  const bool checks_stability_ = is_load_judged_ && deadlines_.has(Deadline::kStability);
+  const bool checks_load_ = is_load_judged_ && (deadlines_.has(Deadline::kCatchUp) ||
+                                                deadlines_.has(Deadline::kLoadLease));
   FaultLedger faults_{config_.all_nodes()};
   LineageGroups lineage_groups_;
   ProgressChecker progress_{config_.all_nodes(), {.elect = election_deadline()}};
   RateChecker rate_{config_};
-  LoadChecker load_{config_};
+  LoadChecker load_{config_, deadlines_};
   StabilityChecker stability_{config_};
 
   std::vector<NodeId> stopped_;  // nodes that have stopped since the last survey()
@@ -76,7 +84,7 @@ class Liveness final : public Checker {
   std::uint64_t surveyed_faults_ = 0;
   Instant next_survey_;
   std::uint64_t delayed_frames_ = 0;  // the world's count of delayed frames at the last observe()
-  bool has_deadlines_ = true;
+  bool owes_progress_ = true;
   std::vector<Group> groups_;
   Situation situation_;
   bool is_calm_ = false;

@@ -89,7 +89,6 @@ void LoadChecker::watch_leader(const World& world) {
   const bool is_loaded = std::exchange(waits_, waits) != waits;
   if (leadership_ && leadership_ == before) {
     if (is_loaded && is_settled(now)) marks_.hit("leader kept under load");
-    if (is_loaded && !kept_.empty()) marks_.hit("lease kept under load");
     return;
   }
   excuse(now);
@@ -106,7 +105,8 @@ void LoadChecker::on_node_event(Instant at, const node::NodeEvent& event) {
 void LoadChecker::on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
                                OperationId /*operation*/) {
   const auto* asked = std::get_if<node::KeepAlive>(&request);
-  if (asked == nullptr || !asked->renews || !leadership_ || !is_settled(at)) return;
+  if (!checks_leases_ || asked == nullptr || !asked->renews || !leadership_ || !is_settled(at))
+    return;
   if (node != leadership_->leader && !races_.contains(node)) return;  // the node is not a member
   renewals_[id] = {asked->lease, at};
   const auto found = kept_.find(asked->lease);
@@ -147,7 +147,8 @@ void LoadChecker::on_applied(Instant at, const node::NodeView& view, const raft:
                              const node::Applied& /*applied*/) {
   if (entry.index().value() != bytes_up_to_.size()) return;
   bytes_up_to_.push_back(bytes_up_to_.back() + entry.payload().size());
-  if (entry.kind() != raft::EntryKind::kCommand || !kv::is_call(entry.payload())) return;
+  if (!checks_leases_ || entry.kind() != raft::EntryKind::kCommand || !kv::is_call(entry.payload()))
+    return;
   const Result<kv::Command> command = kv::decode_command(entry.payload());
   const auto* call = command.ok() ? std::get_if<kv::DecodedCall>(&command.value()) : nullptr;
   const auto* revoke = call != nullptr ? std::get_if<kv::Revoke>(&call->operation.what) : nullptr;
@@ -192,6 +193,7 @@ LoadChecker::Race LoadChecker::begin_race(const World& world, NodeId member) {
 
 void LoadChecker::watch_member(const World& world, NodeId member) {
   if (!races_.contains(member)) races_[member] = begin_race(world, member);
+  if (!checks_catch_up_) return;
   Race& race = races_[member];
   const Instant now = world.now();
   const NodeId leader = leadership_->leader;
@@ -246,7 +248,7 @@ void LoadChecker::watch_member(const World& world, NodeId member) {
 // snapshot.
 void LoadChecker::on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) {
   // Right after a fault, the leader may still consider the member unreachable.
-  if (ready.chunks_received.empty() || !races_.contains(view.id) ||
+  if (!checks_catch_up_ || ready.chunks_received.empty() || !races_.contains(view.id) ||
       at - excused_at_ < config_.node.raft.election_timeout_min)
     return;
   const LogPosition last = ready.chunks_received.back().snapshot.last;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "sim/check/liveness/capacity.h"
+#include "sim/check/liveness/deadlines.h"
 #include "sim/check/violation.h"
 #include "sim/world/marks.h"
 
@@ -22,7 +23,10 @@ class World;
 class LoadChecker final : public Checker {
  public:
   // `config` must outlive this object.
-  explicit LoadChecker(const WorldConfig& config) : config_(config) {}
+  explicit LoadChecker(const WorldConfig& config, const Deadlines& deadlines = {})
+      : config_(config),
+        checks_leases_(deadlines.has(Deadline::kLoadLease)),
+        checks_catch_up_(deadlines.has(Deadline::kCatchUp)) {}
 
   bool is_in_force(Instant at) const {
     return at < next_look_ + config_.node.raft.election_timeout_min && is_settled(at);
@@ -93,6 +97,8 @@ class LoadChecker final : public Checker {
   void watch_member(const World& world, NodeId member);
 
   const WorldConfig& config_;
+  const bool checks_leases_;
+  const bool checks_catch_up_;
   Marks marks_;
   Instant next_look_;
   Instant excused_at_;

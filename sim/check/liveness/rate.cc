@@ -131,12 +131,8 @@ void RateChecker::close_window(Instant at, Flow& flow) {
   const LogAmount offered{load_.offered.entries - window.load.offered.entries,
                           load_.offered.bytes - window.load.offered.bytes};
   const Duration work = capacity_.time_to_commit(offered) + (load_.busy - window.load.busy);
-  std::optional<Mark> excuse;
-  if (load_.shortages > window.load.shortages) excuse = Mark("excused: memory shortage");
-  if (work * 2 > at - window.began) excuse = Mark("excused: overload");
-  if (!capacity_.is_prompt()) excuse = Mark("excused: short timeouts");
-  was_overloaded_ = excuse.has_value();
-  if (excuse && !is_good(flow)) marks_.hit(*excuse);
+  was_overloaded_ = load_.shortages > window.load.shortages || work * 2 > at - window.began ||
+                    !capacity_.is_prompt();
   const auto is_overdue = [&](std::optional<Instant>& since, bool is_met) {
     since = is_met ? std::nullopt : std::optional(since.value_or(at));
     return since && at - *since > terms_.deadline;
@@ -165,6 +161,7 @@ void RateChecker::close_window(Instant at, Flow& flow) {
 
 bool RateChecker::is_recovering(Instant now, Instant calm_since) const {
   constexpr Duration kClientsGone = Duration::seconds(5);
+  if (shortfall()) return false;
   const auto is_late = [&](const auto& each) {
     return now - each.second.at > longest_wait(*each.second.flow);
   };

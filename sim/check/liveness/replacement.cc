@@ -19,6 +19,20 @@ bool has_wrong_url(const World& world, const raft::Member& member) {
   return member.address != name_of(origin) && member.address != founder_urls(origin).front();
 }
 
+// Whether an old volume has returned to this address after a substitute has become a voter there.
+// The volume's own member is then removed, so only an operator can bring the machine back.
+bool is_voter_displaced(const World& world, NodeId origin) {
+  const NodeId present = world.occupant_of(origin);
+  for (const raft::Configuration& members : world.configurations_in_force()) {
+    for (const raft::Member& each : members.members()) {
+      if (members.is_voter(each.id) && each.id != origin && world.origin_of(each) == origin &&
+          (present < each.id || world.is_covered(each.id)))
+        return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 bool is_replacement_due(const World& world) {
@@ -67,7 +81,7 @@ std::optional<NodeId> node_beneath_mount(const World& world) {
   return std::nullopt;
 }
 
-std::vector<NodeId> sound_addresses(const World& world) {
+std::vector<NodeId> sound_quorum(const World& world) {
   std::vector<NodeId> sound;
   // A volume that is mounted has its data, whether or not the process has noticed.
   const auto lacks_data = [&](NodeId node) {
@@ -89,29 +103,14 @@ std::vector<NodeId> sound_addresses(const World& world) {
     };
     if (std::ranges::all_of(sound, is_linked)) sound.push_back(origin);
   }
-  return sound;
-}
-
-bool are_quorum_of_addresses(const World& world, const std::vector<NodeId>& addresses) {
+  std::erase_if(sound, [&](NodeId origin) { return is_voter_displaced(world, origin); });
   for (const raft::Configuration& members : world.configurations_in_force()) {
     const auto is_present = [&](std::size_t i) {
-      return raft::has(addresses, world.origin_of(members.members()[i]));
+      return raft::has(sound, world.origin_of(members.members()[i]));
     };
-    if (!raft::has_quorum(members, is_present)) return false;
+    if (!raft::has_quorum(members, is_present)) return {};
   }
-  return true;
-}
-
-bool is_voter_displaced(const World& world, NodeId origin) {
-  const NodeId present = world.occupant_of(origin);
-  for (const raft::Configuration& members : world.configurations_in_force()) {
-    for (const raft::Member& each : members.members()) {
-      if (members.is_voter(each.id) && each.id != origin && world.origin_of(each) == origin &&
-          (present < each.id || world.is_covered(each.id)))
-        return true;
-    }
-  }
-  return false;
+  return sound;
 }
 
 Duration longest_replacement_backoff(const World& world) {

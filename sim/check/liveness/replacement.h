@@ -21,11 +21,7 @@ std::optional<NodeId> node_beneath_mount(const World& world);
 inline constexpr Duration kTimeToNoticeMount = Duration::seconds(5);
 
 // The addresses (as Member::origin) whose voters have their data, and at which no fault lasts.
-std::vector<NodeId> sound_addresses(const World& world);
-// Whether the voters at these addresses are a quorum, in each half of a joint configuration too.
-bool are_quorum_of_addresses(const World& world, const std::vector<NodeId>& addresses);
-// Whether an old volume has returned to this address after a substitute has become a voter there.
-// The volume's own member is then removed, so only an operator can bring the machine back.
-bool is_voter_displaced(const World& world, NodeId origin);
+// Empty unless these voters are a quorum, in each half of a joint configuration too.
+std::vector<NodeId> sound_quorum(const World& world);
 
 }  // namespace vesper::sim
