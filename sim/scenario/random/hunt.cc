@@ -11,11 +11,16 @@ namespace vesper::sim {
 namespace hunt {
 namespace {
 
-enum Concern : std::uint64_t { kMachines, kWorkload, kStart, kFaults, kWaits, kLayers };
-
-RandomStream stream(std::uint64_t seed, Concern concern) {
-  return {Random(seed), {.purpose = Purpose::kHunt, .a = concern, .b = 0}};
-}
+enum Concern : std::uint64_t {
+  kMachines,
+  kWorkload,
+  kStart,
+  kFaults,
+  kWaits,
+  kLayers,
+  kOptions,
+  kCost
+};
 
 // The cluster bootstraps or exists, perhaps at an older version.
 void draw_start(Dice draws, ClusterSpec& cluster) {
@@ -23,8 +28,20 @@ void draw_start(Dice draws, ClusterSpec& cluster) {
   if (!draws.percent(14)) return;
   cluster.version = draws.between(kVersion2.value(), kNewestVersion.value() - 1);
   if (cluster.preformed) return;
-  cluster.old_nodes = 1;
+  cluster.old_nodes = draws.between(1, cluster.nodes.value());
   cluster.old_nodes_bootstrap = true;
+}
+
+// The founder of a cluster that was formed with `--form` does not know the other founders'
+// directories. It would take a lost directory for a first start, as that option's help warns.
+bool may_form_alone(const Scenario& scenario) {
+  const auto replaces_directory = [](const Step& step) {
+    using namespace actions;
+    return node::is_any_of<Wipe, LoseVolume, LateMount, WrongDirectory, CloneMachine>(step.action);
+  };
+  const ClusterSpec& cluster = scenario.cluster;
+  return !cluster.preformed && !cluster.named && !cluster.auto_replace &&
+         std::ranges::none_of(scenario.steps, replaces_directory);
 }
 
 // The long sequences of steps. Each is drawn independently. They come in random order, and either
@@ -46,7 +63,7 @@ void draw_stories(StepChain& chain, Duration ready) {
   // With fewer than three members, a lost volume leaves no quorum that could replace its member.
   add(chain.nodes >= 3 && chain.percent(12), replace_lost_members);
   add(chain.nodes >= 3 && chain.percent(2), mount_volumes_late);
-  add(chain.percent(4), add_learner);
+  add(chain.percent(4), add_learners);
   // Only with small slices does listing the keys for a backup take long.
   const bool lists_slowly = chain.scenario.cluster.store.slice_keys != StoreSpec().slice_keys;
   add(chain.percent(lists_slowly ? 30 : 2), back_up_often);
@@ -80,11 +97,21 @@ void draw_chaos(StepChain& chain, Duration from) {
                 from + chain.election * static_cast<std::int64_t>(2 * episodes - 2)});
   std::multiset<Duration> times;
   while (times.size() < episodes) times.insert(chain.between(from, to));
+  Dice& dice = chain;
+  Dice last_episode = dice;
   for (const Duration at : times) {
     const bool ends_load =
         at == *times.rbegin() && !scenario.clients.empty() && chain.percent(is_long ? 10 : 45);
+    // Some harm needs a fault that outlasts a long operation, or the same episode twice.
+    if (chain.percent(4)) chain.length.emplace(chain.election * 4, chain.election * 12);
+    const bool repeats = chain.percent(15) && at != *times.begin();
+    const Dice afterwards = dice;
+    if (repeats) dice = last_episode;
+    last_episode = dice;
     chain.begin(at);
     draw_episode(chain, kinds, ends_load);
+    chain.length.reset();
+    if (repeats) dice = afterwards;
   }
 }
 
@@ -146,7 +173,8 @@ void draw_ending(StepChain& chain) {
   if (!sick.empty()) {
     // Only a sample, because a comparison takes the time of several seeds. No model says what a
     // node with altered memory replies to a further client.
-    scenario.at_end.compare_with_dead = !has_step<actions::Alter>(scenario) && chain.percent(60);
+    scenario.at_end.compare_with_dead =
+        chain.has_real_settings() && !has_step<actions::Alter>(scenario) && chain.percent(60);
     return;
   }
   auto& lossless = add_step<actions::Network>(scenario, Trigger::kAfter, {});
@@ -171,30 +199,67 @@ void fit_backlog_into_memory(ClusterSpec& cluster) {
       std::min(cluster.uncommitted_bytes_max.value(), MemoryPlan(memory_limit).buffers() / 2);
 }
 
-}  // namespace
-}  // namespace hunt
-
-Scenario hunt_scenario(std::uint64_t seed) {
-  using namespace hunt;
+Scenario draw_scenario(std::uint64_t seed, std::uint64_t attempt) {
   Scenario scenario{.name = fmt::format("hunt {}", seed), .seed = seed};
-  Dice machines(stream(seed, kMachines));
+  const auto stream = [&](Concern concern) {
+    return RandomStream(Random(seed), {.purpose = Purpose::kHunt, .a = concern, .b = attempt});
+  };
+  Dice machines(stream(kMachines));
   draw_machines(machines, scenario);
-  Dice workload(stream(seed, kWorkload));
-  const Duration ready = draw_workload(workload, scenario);
-  draw_layers(Dice(stream(seed, kLayers)), scenario);
+  Dice workload(stream(kWorkload));
+  auto [ready, has_real_settings] = draw_workload(workload, scenario);
+  draw_layers(Dice(stream(kLayers)), scenario);
+  draw_options(Dice(stream(kOptions)), scenario);
+  if (has_real_settings) {
+    const Duration election = scenario.cluster.election_timeout_max.value();
+    use_real_settings(scenario);
+    ready = ready + (scenario.cluster.election_timeout_max.value() - election);
+    scenario.at_end.deadlines.listed = {Deadline::kProgress, Deadline::kStability,
+                                        Deadline::kCatchUp, Deadline::kLeaseLate};
+  } else {
+    draw_waits(Dice(stream(kWaits)), scenario.cluster);
+    scenario.at_end.deadlines.listed.clear();
+  }
   fit_backlog_into_memory(scenario.cluster);
-  draw_waits(Dice(stream(seed, kWaits)), scenario.cluster);
-  draw_start(Dice(stream(seed, kStart)), scenario.cluster);
+  draw_start(Dice(stream(kStart)), scenario.cluster);
 
-  StepChain chain(stream(seed, kFaults), scenario);
+  StepChain chain(stream(kFaults), scenario);
   draw_stories(chain, ready);
   draw_chaos(chain, ready);
   draw_ending(chain);
+  scenario.cluster.form = may_form_alone(scenario) && chain.percent(25);
   // An idle substitute notices a mount when it measures its volume, which needs a size.
   if (scenario.cluster.auto_replace && has_step<actions::LateMount>(scenario) &&
       scenario.disk.size.value() == Size())
     scenario.disk.size = Size{std::uint64_t{1} << 30};
   return scenario;
+}
+
+// Whether the scenario is among the tenth that takes longest to run. The estimate is the number of
+// heartbeats and requests that all nodes handle.
+bool is_costly(const Scenario& scenario) {
+  constexpr std::uint64_t kServiceRequestsASecond = 40;
+  constexpr std::uint64_t kCostlyRequests = 6'900;
+  const auto millis = [](Duration time) {
+    return static_cast<std::uint64_t>(time.nanoseconds() / 1'000'000);
+  };
+  std::uint64_t a_second = 1000 / millis(scenario.cluster.heartbeat_interval.value());
+  if (scenario.service->has_clients()) a_second += kServiceRequestsASecond;
+  for (const ClientsSpec& each : scenario.clients)
+    a_second += each.rate.value().per_kilosecond / 1000;
+  return a_second * scenario.cluster.nodes.value() * millis(scenario.duration) / 1000 >
+         kCostlyRequests;
+}
+
+}  // namespace
+}  // namespace hunt
+
+// Costly scenarios find fewer bugs for their time, so every second one is drawn again.
+Scenario hunt_scenario(std::uint64_t seed) {
+  Scenario scenario = hunt::draw_scenario(seed, 0);
+  const Random random(seed);
+  const bool may_stay = random.draw({.purpose = Purpose::kHunt, .a = hunt::kCost}, 0) % 2 == 0;
+  return may_stay || !hunt::is_costly(scenario) ? scenario : hunt::draw_scenario(seed, 1);
 }
 
 }  // namespace vesper::sim

@@ -157,6 +157,8 @@ class StepChain : public Dice {
   void need_spares(std::uint64_t count) {
     scenario.cluster.spares = std::max(scenario.cluster.spares.value(), count);
   }
+  // Whether the seed has the settings of vesperd, and so has deadlines (use_real_settings).
+  bool has_real_settings() const { return !scenario.at_end.deadlines.listed.empty(); }
   bool has_service_workload() const { return scenario.service && scenario.service->has_clients(); }
 
   // A name that no other chain uses.

@@ -48,8 +48,8 @@ void hand_over(StepChain& chain, const Selector& who);
 void save_snapshot(StepChain& chain, const Selector& who);
 void change_members(StepChain& chain, const Selector& who);
 void upgrade(StepChain& chain, Duration at);
-// A spare joins as a learner, and stays one unless a later change of members says otherwise.
-void add_learner(StepChain& chain, Duration at);
+// Spares join as learners, and stay learners unless a later change of members says otherwise.
+void add_learners(StepChain& chain, Duration at);
 // A timer takes one backup after another, so that some overlap whatever else the store does.
 void back_up_often(StepChain& chain, Duration at);
 // A backup is restored, often more than once, or a node forces a new cluster. Old members return.

@@ -78,9 +78,9 @@ void add_boundary_tester(Dice& draws, Scenario& scenario) {
   give_service_time(draws, scenario);
 }
 
-void add_slow_reader(Dice& draws, Scenario& scenario) {
+void add_slow_readers(Dice& draws, Scenario& scenario) {
   scenario.service->slow_readers =
-      std::max(scenario.service->slow_readers.value(), std::uint64_t{1});
+      std::max(scenario.service->slow_readers.value(), draws.one_of({1, 1, 2}));
   give_service_time(draws, scenario);
 }
 
@@ -121,7 +121,7 @@ struct Layer {
 // Later layers fit themselves to the earlier ones.
 constexpr Layer kAllLayers[] = {
     {add_plain_clients, 15},  {add_large_values, 6},    {add_store_clients, 6},
-    {add_service_clients, 4}, {add_boundary_tester, 3}, {add_slow_reader, 3},
+    {add_service_clients, 4}, {add_boundary_tester, 3}, {add_slow_readers, 3},
     {add_users, 8},           {add_memory_limit, 4},    {add_quota, 3},
     {add_disk_size, 5},
 };

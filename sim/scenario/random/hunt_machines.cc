@@ -1,4 +1,5 @@
 // Draws the machines for one seed of a hunt: cluster size, node options, network, disks and clocks.
+#include "sim/check/liveness/capacity.h"
 #include "sim/scenario/random/hunt_setting.h"
 
 namespace vesper::sim::hunt {
@@ -162,6 +163,41 @@ void draw_waits(Dice draws, ClusterSpec& cluster) {
     cluster.knobs[i] = draws.percent(60) ? draws.between(knob.least, 2 * knob.least)
                                          : draws.between(knob.least, knob.most);
   }
+}
+
+void draw_options(Dice draws, Scenario& scenario) {
+  ClusterSpec& cluster = scenario.cluster;
+  if (draws.percent(25)) cluster.store.request_bytes_max = draws.between(1'000, 20'000);
+  if (draws.percent(30)) cluster.store.transaction_operations_max = draws.between(64, 400);
+  cluster.store.is_history_time_own = draws.percent(85);
+  if (draws.percent(15)) cluster.listen_intervals = draws.between(8, 20);
+  if (scenario.service->users && draws.percent(20))
+    scenario.service->passwordless_nodes = draws.between(1, cluster.nodes.value());
+}
+
+void use_real_settings(Scenario& scenario) {
+  ClusterSpec& cluster = scenario.cluster;
+  const ClusterSpec real;
+  for (const auto window :
+       {&ClusterSpec::append_entries_max, &ClusterSpec::append_bytes_max,
+        &ClusterSpec::inflight_appends_max, &ClusterSpec::uncommitted_bytes_max})
+    cluster.*window = real.*window;
+  cluster.store.slice_keys = real.store.slice_keys;
+  cluster.knobs = real.knobs;
+
+  WorldConfig machines = world_config_of(scenario);
+  machines.clients.clear();  // a round trip carries no value
+  const Duration least =
+      ms(1 + static_cast<std::uint64_t>(Capacity(machines).mean_round_trip().nanoseconds()) * 8 /
+                 1'000'000);
+  for (const auto timeout : {&ClusterSpec::request_timeout, &ClusterSpec::call_timeout})
+    cluster.*timeout = std::max((cluster.*timeout).value(), least);
+  // Raft's times grow together, so that their proportions stay as they were drawn.
+  const std::int64_t percent =
+      1 + least.nanoseconds() * 100 / cluster.election_timeout_min.value().nanoseconds();
+  for (const auto time : {&ClusterSpec::heartbeat_interval, &ClusterSpec::election_timeout_min,
+                          &ClusterSpec::election_timeout_max})
+    cluster.*time = (cluster.*time).value() * std::max<std::int64_t>(percent, 100) / 100;
 }
 
 void draw_machines(Dice& draws, Scenario& scenario) {

@@ -174,22 +174,25 @@ void change_members(StepChain& chain, const Selector& /*who*/) {
   chain.expect_to_wait(chain.election);
 }
 
-void add_learner(StepChain& chain, Duration at) {
-  const Selector learner = node_number(chain.nodes);
-  chain.need_spares(1);
+void add_learners(StepChain& chain, Duration at) {
+  const std::uint64_t count = chain.one_of({1, 1, 2, 2, 3});
+  const std::vector<Selector> learners = machines_from(chain.nodes, chain.nodes + count);
+  chain.need_spares(count);
   chain.begin(at);
   auto& step = chain.when<actions::Members>("leader exists");
   step.nodes = machines_from(0, chain.nodes);
-  step.learners = {learner};
+  step.learners = learners;
   chain.when<actions::Note>(fmt::format("n{}.commit > 0", chain.nodes));
-  if (chain.percent(60)) chain.weighted(all_faults()).add(chain, learner);
+  for (const Selector& each : learners) {
+    if (chain.percent(50)) chain.weighted(all_faults()).add(chain, each);
+  }
 }
 
 // A rolling upgrade. The operator tries to raise the cluster version too early, while a node still
 // runs the old build, and tries again after starting the rolling restart.
 void upgrade(StepChain& chain, Duration at) {
   ClusterSpec& cluster = chain.scenario.cluster;
-  cluster.old_nodes = 1;
+  cluster.old_nodes = chain.percent(50) ? 1 : chain.between(1, chain.nodes);
   // The old node's release may lie between the cluster version and the newest one.
   // A bootstrap would settle on that release's version.
   const std::uint64_t gap = kNewestVersion.value() - cluster.version.value();
@@ -199,6 +202,9 @@ void upgrade(StepChain& chain, Duration at) {
   if (chain.percent(15)) return;  // the old node stays
   cluster.upgrade_at = at;
   chain.on<actions::RollingRestart>(everybody(), chain.some_time());
+  if (gap > 1 && chain.percent(40))
+    chain.then<actions::RaiseVersion>(chain.some_time()).to =
+        kNewestVersion.value() - chain.between(1, gap - 1);
   chain.then<actions::RaiseVersion>(chain.some_time() * 2).to = kNewestVersion.value();
 }
 

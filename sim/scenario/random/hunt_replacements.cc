@@ -91,6 +91,7 @@ void turn_on_replacement(StepChain& chain) {
   ClusterSpec& cluster = chain.scenario.cluster;
   cluster.auto_replace = true;
   chain.need_spares(5);
+  if (chain.has_real_settings()) return;
   // Shorten the time for which a new member may not be replaced. With the production value, that
   // backoff would outlast the run.
   const auto is_backoff = [](const Knob& knob) {

@@ -11,9 +11,18 @@ void draw_machines(Dice& draws, Scenario& scenario);
 // much shorter.
 void draw_waits(Dice draws, ClusterSpec& cluster);
 
-// Draws the clients (hunt_workloads.cc). Sets Scenario::duration to the time that they need, and
-// returns the time from which faults may begin.
-Duration draw_workload(Dice& draws, Scenario& scenario);
+// Draws the options that no workload depends on, such as the limits of requests.
+void draw_options(Dice draws, Scenario& scenario);
+// Gives the nodes vesperd's windows, and timeouts of at least eight round trips. Only a seed with
+// these real settings and with vesperd's waits has deadlines.
+void use_real_settings(Scenario& scenario);
+
+struct DrawnWorkload {
+  Duration ready;  // faults may begin at this time
+  bool has_real_settings = false;
+};
+// Draws the clients (hunt_workloads.cc), and sets Scenario::duration to the time that they need.
+DrawnWorkload draw_workload(Dice& draws, Scenario& scenario);
 void draw_service_clients(Dice& draws, ServiceSpec& spec);
 // Sometimes adds clients and limits of other workloads (hunt_layers.cc).
 void draw_layers(Dice draws, Scenario& scenario);

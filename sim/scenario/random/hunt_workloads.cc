@@ -197,16 +197,22 @@ Duration test_boundaries(Dice& draws, Scenario& scenario) {
   return ready;
 }
 
+// The share of a workload's seeds that get real settings, in percent. A workload that exists to test
+// deadlines always gets them, and one that needs a scaled-down window never does. A quarter of all
+// seeds result.
+enum RealPercent : std::uint64_t { kNever = 0, kSometimes = 20, kAlways = 100 };
+
 struct WorkloadKind {
   // `share` is the workload's share of a hunt's CPU time, and `cost` is the measured cost of one
   // run. Both are relative to the other rows of kWorkloads.
   constexpr WorkloadKind(Duration (*how)(Dice&, Scenario&), const char* called, std::uint64_t share,
-                         std::uint64_t cost)
-      : draw(how), name(called), weight(share * 10'000 / cost) {}
+                         std::uint64_t cost, RealPercent real = kSometimes)
+      : draw(how), name(called), weight(share * 10'000 / cost), real_percent(real) {}
 
   Duration (*draw)(Dice&, Scenario&);
   const char* name;
   std::uint64_t weight;
+  RealPercent real_percent;
 };
 
 constexpr WorkloadKind kWorkloads[] = {
@@ -216,12 +222,12 @@ constexpr WorkloadKind kWorkloads[] = {
     {keep_leases, "many keep-alives", 8, 30},
     {use_service, "all calls of the service", 27, 95},
     {test_boundaries, "near misses", 6, 40},
-    {fill_links, "large values on narrow links", 2, 18},
-    {feed_far_member, "a far member that needs a snapshot", 3, 40},
-    {fill_cpus, "costly transactions", 4, 280},
+    {fill_links, "large values on narrow links", 2, 18, kAlways},
+    {feed_far_member, "a far member that needs a snapshot", 3, 40, kAlways},
+    {fill_cpus, "costly transactions", 4, 280, kNever},
     {fill_disks, "more data than the disks hold", 9, 85},
     {read_slowly, "slow readers", 4, 60},
-    {pause_backups, "backups that pause", 3, 70},
+    {pause_backups, "backups that pause", 3, 70, kNever},
     {shrink_store, "a store that shrinks", 1, 15},
 };
 
@@ -238,14 +244,15 @@ void draw_service_clients(Dice& draws, ServiceSpec& spec) {
   spec.fault_every = ms(draws.between(4000, 30'000));
 }
 
-Duration draw_workload(Dice& draws, Scenario& scenario) {
+DrawnWorkload draw_workload(Dice& draws, Scenario& scenario) {
   const WorkloadKind& kind = draws.weighted(kWorkloads);
   scenario.description = fmt::format(
       "Drawn at random, with {}: every invariant holds, and the cluster recovers.", kind.name);
   scenario.duration = {};
   // The flow-control window is small, so that watchers fall behind.
   scenario.service.emplace().window_bytes = draws.between(50, 600);
-  return kind.draw(draws, scenario);
+  const Duration ready = kind.draw(draws, scenario);
+  return {ready, draws.percent(kind.real_percent)};
 }
 
 }  // namespace vesper::sim::hunt
