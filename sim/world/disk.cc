@@ -164,6 +164,7 @@ storage::DiskDone SimDisk::finish(storage::DiskLane where) {
 // --- Operations ---
 
 Status SimDisk::carry_out(storage::DiskOp& op, storage::DiskLane where) {
+  ++operations_;
   if (is_unlinked_ || is_covered_) {
     misdeeds_.errors.push_back(DiskOperation::kWrite);
     if (is_covered_) return Error{ErrorCode::kCovered, "a volume was mounted over the files"};

@@ -80,6 +80,8 @@ class SimDisk final : public storage::Disk {
   bool has_file(const std::string& name) const { return names_.contains(name); }
   // The files whose creation, contents, renaming or removal a crash could still undo.
   std::vector<std::string> unsynced_files() const;
+  // How many operations the disk has carried out. Without a further one, no file becomes unsynced.
+  std::uint64_t operations() const { return operations_; }
   bool is_idle() const { return lanes_[0].batches.empty() && lanes_[1].batches.empty(); }
   bool is_idle(storage::DiskLane of) const { return lanes_[index(of)].batches.empty(); }
   void set_config(const DiskSpec& config);
@@ -223,6 +225,7 @@ class SimDisk final : public storage::Disk {
   std::map<std::string, std::uint32_t> durable_names_;
   std::vector<NameChange> name_changes_;
   std::uint32_t next_file_ = 1;
+  std::uint64_t operations_ = 0;
   bool is_closed_ = false;
   bool is_unlinked_ = false;
   bool is_covered_ = false;
