@@ -32,7 +32,7 @@ PAIRS = {f"key {number}": VALUES[number % len(VALUES)] for number in range(12)}
 # The archived Raft logs of members with etcd's flags contain these URLs, so the tests cannot choose free ports.
 PEER_URLS = [[f"http://127.0.3.{pod + 1}:9380"] for pod in range(3)]
 BACKUPS = ("vesper.backup", "etcd.db")
-RELEASES = ("2", "3", "4", "5", "5-0762879")  # format 1 has its own test
+RELEASES = ("2", "3", "4", "5", "5-0762879", "5-f0a20699")  # format 1 has its own test
 RELEASES_WITH_NAMES = RELEASES[1:]
 RELEASES_WITH_FORCED_CLUSTERS = RELEASES[2:]
 

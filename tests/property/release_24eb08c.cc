@@ -1,4 +1,4 @@
-// Uses every name of <vesper/property.h> as the releases from 24eb08c (0.4.0) to 0762879 (0.5.0)
+// Uses every name of <vesper/property.h> as the releases from 24eb08c (0.4.0) to f0a20699 (0.6.0)
 // have it. Users have such programs, so add code for a new release, but do not change what is here.
 #include <vesper/property.h>
 

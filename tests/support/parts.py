@@ -11,7 +11,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 WORK = ROOT / "build-deployment"
 KUBERNETES = "1.34.3"
 # The commits of the earlier releases from which tests/deployment does a rolling upgrade.
-RELEASES = ("85eb1ab", "5c59629", "541d3cb", "24eb08c", "0762879")
+RELEASES = ("85eb1ab", "5c59629", "541d3cb", "24eb08c", "0762879", "f0a20699")
 
 
 def must(*command, **options):
