@@ -34,6 +34,15 @@ int run_command(const RunCommand& command);
 // Runs each of them, and prints the total.
 class Junit;
 int run_several(const std::vector<std::string>& names, const RunCommand& command, Junit& junit);
+// A run of a scenario's file with the file's own seed, which a shard has recorded.
+struct FinishedRun {
+  std::string file;
+  sim::RunResult result;
+  double wall = 0;
+};
+// These print what run_several prints: the lines of one run, and the total with its exit status.
+void report_finished(const FinishedRun& run, const RunCommand& command, Junit& junit);
+int report_total(const std::vector<FinishedRun>& runs, bool json);
 
 struct ReportOptions {
   bool json = false;
@@ -59,8 +68,8 @@ struct HuntCommand {
   std::string out;    // the shard's file, or a folder for it
 };
 int hunt_command(const HuntCommand& command);
-// With `shard`: runs only the seeds that the shard's file lacks. The exit status covers all of its
-// seeds.
+// With `shard`: runs only the known failures and seeds that the shard's file lacks. The exit status
+// covers all results in that file.
 class HuntPlan;
 int hunt_shard(const HuntCommand& command, const HuntPlan& whole);
 
@@ -101,6 +110,7 @@ int stand_in_command(const std::string& socket, const std::vector<std::string>& 
 struct MergeCommand {
   std::vector<std::string> files;  // the files of all shards of a hunt, or their folders
   ReportOptions report;
+  std::string junit_file;
 };
 int merge_command(const MergeCommand& command);
 

@@ -221,6 +221,29 @@ bool write_drawn(const std::string& name, const sim::Scenario& scenario, std::ui
   return true;
 }
 
+Form form_of(const std::string& name, std::uint64_t seed, const RunCommand& command,
+             bool is_alone) {
+  const bool is_drawn = name.empty();
+  return {
+      .scenario = is_drawn ? "hunt" : scenario_stem(name),
+      .replay = fmt::format("vesper-sim run {}--seed {}{}", is_drawn ? "" : shell_word(name) + " ",
+                            seed, command.strict ? " --strict" : ""),
+      .json = command.json,
+      .is_alone = is_alone,
+      .strict = command.strict};
+}
+
+// `text`: the violation or the remarks.
+void add_case(Junit& junit, const Form& form, int status, double wall, const std::string& text) {
+  if (status == kExitPassed) {
+    junit.add_passed(form.scenario, wall, text);
+  } else if (status == kExitUndecided) {
+    junit.add_undecided(form.scenario, wall, text + "\nreplay: " + form.replay);
+  } else {
+    junit.add_failed(form.scenario, wall, text + "\nreplay: " + form.replay);
+  }
+}
+
 int run_one(const std::string& name, const RunCommand& command, bool is_alone, Junit& junit) {
   const Result<sim::Scenario> loaded = load_or_draw(name, command.seed);
   if (!loaded.ok()) {
@@ -230,26 +253,13 @@ int run_one(const std::string& name, const RunCommand& command, bool is_alone, J
   const std::uint64_t seed = command.seed.value_or(loaded.value().seed);
   if (!command.drawn_file.empty() && !write_drawn(name, loaded.value(), seed, command.drawn_file))
     return kExitBadInput;
-  const bool is_drawn = name.empty();
-  const Form form{
-      .scenario = is_drawn ? "hunt" : scenario_stem(name),
-      .replay = fmt::format("vesper-sim run {}--seed {}{}", is_drawn ? "" : shell_word(name) + " ",
-                            seed, command.strict ? " --strict" : ""),
-      .json = command.json,
-      .is_alone = is_alone,
-      .strict = command.strict};
+  const Form form = form_of(name, seed, command, is_alone);
   sim::RunResult result;
   result.seed = seed;
   const double start = wall_seconds();
   std::string text;
   const int status = run_apart(loaded.value(), form, command.trace_file, result, text);
-  if (status == kExitPassed) {
-    junit.add_passed(form.scenario, wall_seconds() - start, text);
-  } else if (status == kExitUndecided) {
-    junit.add_undecided(form.scenario, wall_seconds() - start, text + "\nreplay: " + form.replay);
-  } else {
-    junit.add_failed(form.scenario, wall_seconds() - start, text + "\nreplay: " + form.replay);
-  }
+  add_case(junit, form, status, wall_seconds() - start, text);
   if (status == kExitUndecided && is_interrupted()) return interrupted_status();
   if (command.picture_file.empty() || status == kExitBadInput) return status;
   std::FILE* const notes = command.json ? stderr : stdout;  // the last line must be the JSON
@@ -267,6 +277,23 @@ struct RunTotal {
   std::vector<std::string> failed;  // or invalid
   std::vector<std::string> undecided;
   std::size_t unfinished = 0;  // because of an interrupt
+  int worst = kExitPassed;     // the exit status of the failed and the invalid ones
+
+  void add(const std::string& name, int status) {
+    if (status == kExitPassed) {
+      ++passed;
+    } else if (status == kExitUndecided) {
+      undecided.push_back(scenario_stem(name));
+    } else {
+      failed.push_back(scenario_stem(name));
+      worst = std::max(worst, status);
+    }
+  }
+  int exit_status() const {
+    if (worst != kExitPassed) return worst;
+    if (unfinished > 0) return interrupted_status();
+    return undecided.empty() ? kExitPassed : kExitUndecided;
+  }
 };
 
 void print_total(const RunTotal& total, bool json) {
@@ -310,20 +337,12 @@ int run_command(const RunCommand& command) {
 
 int run_several(const std::vector<std::string>& names, const RunCommand& command, Junit& junit) {
   RunTotal total{.unfinished = names.size()};
-  int status = kExitPassed;  // of the failed and the invalid ones
   for (const std::string& name : names) {
     if (is_interrupted()) break;
     const int one = run_one(name, command, false, junit);
     if (is_interrupted() && one == interrupted_status()) break;
     --total.unfinished;
-    if (one == kExitPassed) {
-      ++total.passed;
-    } else if (one == kExitUndecided) {
-      total.undecided.push_back(scenario_stem(name));
-    } else {
-      total.failed.push_back(scenario_stem(name));
-      status = std::max(status, one);
-    }
+    total.add(name, one);
   }
   print_total(total, command.json);
   if (total.unfinished > 0) {
@@ -331,9 +350,22 @@ int run_several(const std::vector<std::string>& names, const RunCommand& command
                         fmt::format("interrupted after {} of {} scenarios",
                                     names.size() - total.unfinished, names.size()));
   }
-  if (status != kExitPassed) return status;
-  if (total.unfinished > 0) return interrupted_status();
-  return total.undecided.empty() ? kExitPassed : kExitUndecided;
+  return total.exit_status();
+}
+
+void report_finished(const FinishedRun& run, const RunCommand& command, Junit& junit) {
+  const sim::RunResult& result = run.result;
+  const Form form = form_of(run.file, result.seed, command, false);
+  print_result(form, result, run.wall);
+  add_case(junit, form, exit_status_of(result), run.wall,
+           result.passed ? remark_lines(result.remarks) : fail_line(form.scenario, result));
+}
+
+int report_total(const std::vector<FinishedRun>& runs, bool json) {
+  RunTotal total;
+  for (const FinishedRun& run : runs) total.add(run.file, exit_status_of(run.result));
+  print_total(total, json);
+  return total.exit_status();
 }
 
 }  // namespace vesper::app
