@@ -30,17 +30,20 @@ std::optional<Seeds> draw_new_seeds() {
   constexpr std::uint64_t kSpread = 1'000'000'000'000;
   std::uint64_t drawn = 0;
   if (::getrandom(&drawn, sizeof drawn, 0) != sizeof drawn) return std::nullopt;
-  const std::uint64_t first = kLeast + drawn % kSpread;
-  return Seeds{.first = first, .last = first + kSeedsMost - 1};
+  return Seeds::open_from(kLeast + drawn % kSpread);
+}
+
+bool lacks_known_failures(const HuntCommand& command) {
+  const std::string& folder = command.known_failures;
+  std::error_code error;
+  // A hunt creates the folder for its own failures only when it has one.
+  return !folder.empty() && !std::filesystem::is_directory(folder, error) &&
+         folder != command.report.write_failures;
 }
 
 int run_known_failures(const HuntCommand& command, Junit& junit) {
   const std::string& folder = command.known_failures;
   if (folder.empty()) return kExitPassed;
-  std::error_code error;
-  // A hunt creates the folder for its own failures only when it has one.
-  if (!std::filesystem::is_directory(folder, error) && folder != command.report.write_failures)
-    return refuse_input(fmt::format("--known-failures: {} is not a folder", folder));
   return run_several(scenario_files_in(folder),
                      {.json = command.report.json, .strict = command.strict}, junit);
 }
@@ -106,8 +109,13 @@ int hunt_command(const HuntCommand& command) {
   if (!plan.ok()) return refuse_input(plan.error().message);
   if (!command.minutes) note_single_seed(command.seeds);
   catch_interrupts();
-  if (!command.shard.empty()) return hunt_shard(command, plan.value());
   Junit junit;
+  if (lacks_known_failures(command)) {
+    return junit.finish(
+        command.junit_file,
+        refuse_input(fmt::format("--known-failures: {} is not a folder", command.known_failures)));
+  }
+  if (!command.shard.empty()) return hunt_shard(command, plan.value());
   const int known = run_known_failures(command, junit);
   if (known != kExitPassed) return junit.finish(command.junit_file, known);
   if (command.minutes) {

@@ -45,8 +45,8 @@ void add_strict(CLI::App& app, bool& strict) {
 
 void add_tables(CLI::App& app, ReportOptions& report) {
   app.add_flag("--statistics", report.statistics,
-               "Also prints what happened in the runs, and how fast the cluster recovered. A hunt "
-               "without a scenario always does");
+               "Also prints the tables: what happened in the runs and what never did, how fast the "
+               "cluster recovered, and which runs ended stuck");
   app.add_flag("--matrix", report.matrix,
                "Also prints how often each fault was injected, and in how many of its runs the "
                "cluster masked all faults, repaired, refused or stopped");
@@ -113,9 +113,10 @@ void add_hunt(CLI::App& app, Work& work) {
                   "Folder to which the scenario of each failed seed is written");
   hunt.add_flag("--shrink", command->report.shrink,
                 "Also writes a smaller scenario that fails in the same way, for each failed seed");
-  CLI::Option& shard =
-      *hunt.add_option("--shard", command->shard, "I/N: runs only the seeds s with s mod N = I");
-  shard.excludes("--stop-at-first")->excludes("--shrink")->excludes("--minutes", "--max-time");
+  CLI::Option& shard = *hunt.add_option(
+      "--shard", command->shard,
+      "I/N: runs only the seeds s with s mod N = I, and its share of --known-failures");
+  shard.excludes("--stop-at-first")->excludes("--shrink");
   hunt.add_option("--out", command->out,
                   "With --shard: the file for the results, or a folder (ends with /). Runs whose "
                   "results are already there are not repeated")
@@ -123,9 +124,12 @@ void add_hunt(CLI::App& app, Work& work) {
   shard.needs("--out");
   hunt.add_option("--known-failures", command->known_failures,
                   "Folder of scenarios that once failed. They run first, and the search starts "
-                  "only if all pass")
-      ->excludes(&shard);
-  add_junit(hunt, command->junit_file).excludes(&shard);
+                  "only if all pass. A shard searches in any case");
+  add_junit(hunt, command->junit_file)
+      .excludes(&shard)
+      ->description(
+          "Also writes the results to this file, as JUnit XML. For shards, give this option to "
+          "merge");
   group(hunt, "Search",
         {"--seeds", "--max-time", "--minutes", "--strict", "--jobs", "--stop-at-first",
          "--known-failures"});
@@ -329,7 +333,12 @@ void add_merge(CLI::App& app, Work& work) {
   merge.add_flag("--shrink", command->report.shrink,
                  "Also writes a smaller scenario that fails in the same way, for each failed seed");
   add_jobs(merge, command->report.jobs, "Number of processes that --shrink runs at the same time");
-  group(merge, "Output", {"--json", "--statistics", "--matrix", "--write-failures", "--shrink"});
+  add_junit(merge, command->junit_file);
+  group(merge, "Output",
+        {"--json", "--statistics", "--matrix", "--write-failures", "--shrink", "--junit"});
+  merge.footer(
+      "If a shard is unfinished or missing, merge names that shard, reports the results so far, "
+      "and exits with 2.");
   merge.callback([command, &work] { work = [command] { return merge_command(*command); }; });
 }
 

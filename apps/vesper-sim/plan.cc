@@ -60,6 +60,12 @@ Result<HuntPlan> HuntPlan::make(const std::vector<std::string>& scenarios, Seeds
   return plan;
 }
 
+HuntPlan HuntPlan::with_seeds(Seeds seeds) const {
+  HuntPlan plan = *this;
+  plan.seeds_ = seeds;
+  return plan;
+}
+
 HuntPlan HuntPlan::part(Shard shard) const {
   HuntPlan part = *this;
   const std::uint64_t ahead =

@@ -21,8 +21,14 @@ struct Seeds {
   std::uint64_t last = 0;  // inclusive; less than first: no seeds
   std::uint64_t step = 1;
   std::uint64_t count() const { return last < first ? 0 : (last - first) / step + 1; }
+
+  // The seeds of a hunt that only its time ends.
+  static Seeds open_from(std::uint64_t first) { return {.first = first, .last = kOpenEnd}; }
+  bool is_open() const { return last == kOpenEnd; }
+  // Above all seeds that parse_seeds accepts.
+  static constexpr std::uint64_t kOpenEnd = 1'000'000'000'000'000'000;
 };
-// The maximum in one hunt.
+// The maximum in one range.
 inline constexpr std::uint64_t kSeedsMost = 100'000'000;
 // "A..B", or one seed.
 std::optional<Seeds> parse_seeds(const std::string& text);
@@ -53,6 +59,7 @@ class HuntPlan {
   HuntPlan(std::vector<NamedScenario> names, Seeds seeds, bool strict)
       : seeds_(seeds), names_(std::move(names)), is_strict_(strict) {}
 
+  HuntPlan with_seeds(Seeds seeds) const;
   HuntPlan part(Shard shard) const;
 
   std::size_t size() const { return groups() * seeds_.count(); }

@@ -3,18 +3,26 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <cmath>
 #include <cstdio>
 #include <filesystem>
+#include <optional>
 #include <utility>
 
 #include "apps/vesper-sim/bad_input.h"
+#include "apps/vesper-sim/catalog.h"
 #include "apps/vesper-sim/clocks.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/jobs.h"
+#include "apps/vesper-sim/known_report.h"
 #include "apps/vesper-sim/report.h"
+#include "apps/vesper-sim/scenario_files.h"
 #include "apps/vesper-sim/shard_file.h"
+#include "core/base/hash.h"
+#include "sim/picture/operation_log.h"
 
 namespace vesper::app {
 
@@ -24,12 +32,15 @@ namespace {
 class ShardLog {
  public:
   explicit ShardLog(std::string path) : path_(std::move(path)) {}
-  // Creates the file, or reads its results and cuts off a torn line.
+  // Creates the file, or reads its header. Returns the header that the file has.
   // Errors: it cannot be written, is damaged, is in use, or belongs to another hunt.
-  Status open(const ShardHeader& header, const ShardReader::TakeRun& take);
+  Result<ShardHeader> open(const ShardHeader& wanted);
+  // After open: reads the file's results, and cuts off a torn line.
+  Status resume(const ShardReader::Takers& take);
 
-  bool was_complete() const { return was_complete_; }
-  double wall() const { return wall_; }
+  const std::string& path() const { return path_; }
+  bool was_complete() const { return reader_ && reader_->is_complete(); }
+  double wall() const { return reader_ ? reader_->wall() : 0; }
   Status add(const std::string& line) {
     return write_all(fd(), line) ? Status() : Status(error("cannot be written"));
   }
@@ -39,26 +50,24 @@ class ShardLog {
  private:
   int fd() const { return fileno(file_.get()); }
   Status open_locked();
-  Result<bool> is_begun(const std::string& first_line) const;
-  Status resume(const ShardHeader& header, const ShardReader::TakeRun& take);
+  Result<ShardHeader> read_header(const ShardHeader& wanted);
   Error error(const std::string& what) const {
     return {ErrorCode::kIo, fmt::format("{}: {}", path_, what)};
   }
 
   std::string path_;
   File file_;
-  bool was_complete_ = false;
-  double wall_ = 0;
+  std::optional<ShardReader> reader_;  // none: the file is new
 };
 
-Status ShardLog::open(const ShardHeader& header, const ShardReader::TakeRun& take) {
-  VESPER_TRY(open_locked());
-  const std::string first_line = header_line(header);
-  const Result<bool> begun = is_begun(first_line);
-  if (!begun.ok()) return begun.error();
-  if (begun.value()) return resume(header, take);
-  if (ftruncate(fd(), 0) != 0) return error("cannot be written");
-  return add(first_line);
+Result<ShardHeader> ShardLog::open(const ShardHeader& wanted) {
+  if (const Status locked = open_locked(); !locked.ok()) return locked.error();
+  const std::string first_line = read_line(file_.get());
+  if (std::ferror(file_.get()) != 0 || std::fseek(file_.get(), 0, SEEK_SET) != 0)
+    return error("cannot be read");
+  if (!is_torn_header(first_line)) return read_header(wanted);
+  if (ftruncate(fd(), 0) != 0 || !add(header_line(wanted)).ok()) return error("cannot be written");
+  return wanted;
 }
 
 Status ShardLog::open_locked() {
@@ -76,31 +85,25 @@ Status ShardLog::open_locked() {
   return {};
 }
 
-// False: it is empty, or has only a part of the first line.
-Result<bool> ShardLog::is_begun(const std::string& first_line) const {
-  std::string text(first_line.size(), '\0');
-  const ssize_t count = pread(fd(), text.data(), text.size(), 0);
-  if (count < 0) return error("cannot be read");
-  text.resize(static_cast<std::size_t>(count));
-  return text.size() == first_line.size() || !first_line.starts_with(text);
-}
-
-Status ShardLog::resume(const ShardHeader& header, const ShardReader::TakeRun& take) {
-  ShardReader reader(file_.get(), path_);
-  const Result<ShardHeader> found = reader.header();
-  if (!found.ok()) return found.error();
-  if (auto other = difference(found.value(), header)) {
+Result<ShardHeader> ShardLog::read_header(const ShardHeader& wanted) {
+  ShardReader& reader = reader_.emplace(file_.get(), path_);
+  Result<ShardHeader> found = reader.header();
+  if (!found.ok()) return found;
+  if (auto other = difference(found.value(), wanted)) {
     return reader.error("results of another hunt or program: " + *other);
   }
-  if (found.value().shard.index != header.shard.index) {
+  if (found.value().shard.index != wanted.shard.index) {
     return reader.error(
-        fmt::format("results of shard {}, not {}", found.value().shard.index, header.shard.index));
+        fmt::format("results of shard {}, not {}", found.value().shard.index, wanted.shard.index));
   }
-  VESPER_TRY(reader.read_runs(take));
-  was_complete_ = reader.is_complete();
-  wall_ = reader.wall();
-  if (was_complete_) return {};  // nothing is torn, and some file systems would note a change
-  const auto whole = static_cast<off_t>(reader.whole_bytes());
+  return found;
+}
+
+Status ShardLog::resume(const ShardReader::Takers& take) {
+  if (!reader_) return {};
+  VESPER_TRY(reader_->read_runs(take));
+  if (was_complete()) return {};  // nothing is torn, and some file systems would note a change
+  const auto whole = static_cast<off_t>(reader_->whole_bytes());
   return ftruncate(fd(), whole) == 0 ? Status() : error("cannot be written");
 }
 
@@ -113,80 +116,169 @@ std::string file_of(const std::string& out, Shard shard) {
       .string();
 }
 
+std::string file_name_of(const std::string& path) {
+  return std::filesystem::path(path).filename();
+}
+
+// The name alone decides, so the shards agree even while failures are added to the folder.
+bool is_known_failure_of(Shard shard, const std::string& file) {
+  return hash64(as_bytes(file_name_of(file))) % shard.count == shard.index;
+}
+
+ReportOptions report_options(const HuntCommand& command) {
+  ReportOptions options = command.report;
+  options.range = command.minutes.has_value();
+  return options;
+}
+
 class ShardRun {
  public:
-  ShardRun(const HuntCommand& command, const HuntPlan& whole, Shard shard)
-      : header_(header_of(whole, shard)),
-        plan_(whole.part(shard)),
-        path_(file_of(command.out, shard)),
-        options_(command.report),
-        progress_(plan_.size()),
+  ShardRun(const HuntCommand& command, const HuntPlan& whole, ShardHeader header, ShardLog& log)
+      : known_folder_(command.known_failures),
+        header_(std::move(header)),
+        plan_(whole.with_seeds(header_.seeds).part(header_.shard)),
+        log_(log),
+        options_(report_options(command)),
+        progress_(header_.seeds.is_open() ? 0 : plan_.size()),
+        known_(header_, options_, junit_),
         report_(plan_, options_, progress_) {}
 
   int run() {
-    ShardLog log(path_);
-    const Status opened = log.open(
-        header_, [this](std::size_t run, const auto& result) { report_.take(run, result); });
-    if (!opened.ok()) return refuse_input(opened.error().message);
-    if (log.was_complete()) {
-      fmt::print(stderr, "{}: complete, not run again\n", path_);
-      return report_.finish(log.wall());
+    const Status resumed =
+        log_.resume({.known = [this](FinishedRun run) { known_.take(std::move(run)); },
+                     .run =
+                         [this](std::size_t run, const sim::RunResult& result) {
+                           known_.begin_seeds();
+                           report_.take(run, result);
+                         }});
+    if (!resumed.ok()) return refuse_input(resumed.error().message);
+    wall_ = log_.wall();
+    if (log_.was_complete()) {
+      fmt::print(stderr, "{}: complete, not run again\n", log_.path());
+      return finish_reports();
     }
     if (report_.runs() > 0) {
-      fmt::print(stderr, "{}: has {} of {} runs, continues\n", path_, report_.runs(), plan_.size());
+      fmt::print(stderr, "{}: has {}, continues\n", log_.path(),
+                 progress_text(header_, report_.runs(), wall_));
+    } else if (const Status known = run_known_failures(); !known.ok()) {
+      return refuse_input(known.error().message);
     }
-    const double wall = run_the_rest(log);
-    if (status_.ok() && report_.runs() < plan_.size()) {
-      if (is_interrupted()) return finish_early(log, wall);
-      status_ = Error{ErrorCode::kIo, fmt::format("{}: {} of {} runs: no process could be started",
-                                                  path_, report_.runs(), plan_.size())};
-    }
+    known_.begin_seeds();
+    run_the_rest();
+    if (status_.ok() && is_interrupted() && (!has_all_known_ || !has_all_seeds()))
+      return finish_early();
+    if (status_.ok() && !has_all_seeds()) status_ = no_process();
     if (status_.ok()) {
-      status_ = log.add(end_line(
-          {.runs = report_.runs(), .failures = report_.failures(), .hash = report_.hash()}));
+      status_ = log_.add(end_line({.runs = report_.runs(),
+                                   .failures = report_.failures(),
+                                   .hash = report_.hash(),
+                                   .known = known_.runs().size()}));
     }
-    if (status_.ok()) status_ = log.sync();
-    const int status = report_.finish(wall);
+    if (status_.ok()) status_ = log_.sync();
+    const int status = finish_reports();
     return status_.ok() ? status : refuse_input(status_.error().message);
   }
 
  private:
+  bool has_all_seeds() const {
+    if (!header_.seeds.is_open()) return report_.runs() == plan_.size();
+    return wall_ * 1000 >= static_cast<double>(header_.options.max_time_ms);
+  }
+
+  Error no_process() const {
+    return {ErrorCode::kIo, fmt::format("{}: {}: no process could be started", log_.path(),
+                                        progress_text(header_, report_.runs(), wall_))};
+  }
+
+  int finish_reports() {
+    known_.begin_seeds();
+    return known_.finish(report_.finish(wall_));
+  }
+
   // Even after a failure the status is not 1, which tells the scripts of apps/engines that the
   // shard is complete.
-  int finish_early(ShardLog& log, double wall) {
-    const Status synced = log.sync();
+  int finish_early() {
+    const Status synced = log_.sync();
     report_.set_interrupted(". The same command continues this shard");
-    report_.finish(wall);
+    finish_reports();
     return synced.ok() ? interrupted_status() : refuse_input(synced.error().message);
   }
 
-  double run_the_rest(ShardLog& log) {
-    const double start = wall_seconds() - log.wall();
+  // Runs the known failures of this shard that its file lacks, until an interrupt.
+  Status run_known_failures() {
+    if (known_folder_.empty()) return {};
+    for (const std::string& file : scenario_files_in(known_folder_)) {
+      const auto is_this = [&](const FinishedRun& run) {
+        return file_name_of(run.file) == file_name_of(file);
+      };
+      if (!is_known_failure_of(header_.shard, file) || std::ranges::any_of(known_.runs(), is_this))
+        continue;
+      const Result<sim::Scenario> scenario = load_scenario(file);
+      if (!scenario.ok()) return scenario.error();
+      std::optional<FinishedRun> run = run_known(file, scenario.value());
+      if (!run) {
+        has_all_known_ = false;
+        return is_interrupted() ? Status() : no_process();
+      }
+      VESPER_TRY(log_.add(known_line(*run)));
+      known_.take(std::move(*run));
+    }
+    return {};
+  }
+
+  // nullopt: interrupted, or no process could be started.
+  std::optional<FinishedRun> run_known(const std::string& file,
+                                       const sim::Scenario& scenario) const {
+    const auto run = [&](std::size_t, LastEvent& last) {
+      return sim::run_with_witnesses(
+          scenario, {.seed = scenario.seed, .observers = {&last}, .strict = header_.strict},
+          {&last});
+    };
+    const double start = wall_seconds();
+    std::optional<FinishedRun> finished;
+    run_jobs({.items = 1}, run, [&](std::size_t, sim::RunResult result) {
+      result.seed = scenario.seed;
+      finished =
+          FinishedRun{.file = file, .result = std::move(result), .wall = wall_seconds() - start};
+      return true;
+    });
+    return finished;
+  }
+
+  // A hunt by time ends with the first result after its time, so that no seed is skipped.
+  void run_the_rest() {
+    if (has_all_seeds()) return;
+    const double start = wall_seconds() - wall_;
     const std::size_t first = report_.runs();
     const auto show = [this] { progress_.show(report_.runs(), report_.failures()); };
     run_jobs({.items = plan_.size() - first, .processes = options_.jobs, .on_wait = show},
              runner_of(plan_, first), [&](std::size_t item, const sim::RunResult& result) {
-               return take(log, first + item, result, wall_seconds() - start);
+               return take(first + item, result, wall_seconds() - start) && !has_all_seeds();
              });
-    return wall_seconds() - start;
   }
 
   // False if an earlier run is missing: nothing is written, and the next start continues there.
-  bool take(ShardLog& log, std::size_t run, sim::RunResult result, double wall) {
+  bool take(std::size_t run, sim::RunResult result, double wall) {
     if (run != report_.runs()) return false;
     result.seed = plan_.seed_of(run);
-    status_ = log.add(run_line(plan_, run, result, wall));
+    status_ = log_.add(run_line(plan_, run, result, wall));
     if (!status_.ok()) return false;
+    wall_ = wall;
     report_.take(run, result);
     return true;
   }
 
+  std::string known_folder_;
   ShardHeader header_;
   HuntPlan plan_;
-  std::string path_;
+  ShardLog& log_;
   ReportOptions options_;
   Progress progress_;
+  Junit junit_;  // never written: merge writes the JUnit file of a hunt
+  KnownReport known_;
   HuntReport report_;
+  double wall_ = 0;  // of the recorded seeds, in all processes that ran this shard
+  bool has_all_known_ = true;
   Status status_;
 };
 
@@ -198,7 +290,13 @@ int hunt_shard(const HuntCommand& command, const HuntPlan& whole) {
     return refuse_input(fmt::format("--shard: expected I/N with I < N <= {}, not \"{}\"",
                                     kShardsMost, command.shard));
   }
-  return ShardRun(command, whole, *shard).run();
+  const ShardOptions options{
+      .max_time_ms = static_cast<std::uint64_t>(std::llround(command.minutes.value_or(0) * 60'000)),
+      .has_known_failures = !command.known_failures.empty()};
+  ShardLog log(file_of(command.out, *shard));
+  const Result<ShardHeader> header = log.open(header_of(whole, *shard, options));
+  if (!header.ok()) return refuse_input(header.error().message);
+  return ShardRun(command, whole, header.value(), log).run();
 }
 
 }  // namespace vesper::app

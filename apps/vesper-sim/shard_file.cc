@@ -32,8 +32,10 @@ bool is_sealed(std::string_view line) {
   return line.substr(body.size()) == fmt::format(",\"crc\":\"{:08x}\"}}", crc32c(as_bytes(body)));
 }
 
-std::string seeds_text(const Seeds& seeds) {
-  return fmt::format("{}..{}", seeds.first, seeds.last);
+std::string seeds_text(const ShardHeader& header) {
+  if (header.seeds.is_open())
+    return fmt::format("for {} s", static_cast<double>(header.options.max_time_ms) / 1000);
+  return fmt::format("{}..{}", header.seeds.first, header.seeds.last);
 }
 
 std::string scenarios_text(const std::vector<NamedScenario>& scenarios) {
@@ -53,6 +55,20 @@ std::vector<NamedScenario> read_scenarios(JsonMembers& in) {
   return read;
 }
 
+Seeds read_seeds(JsonMembers& in) {
+  if (in.has("max_time_ms")) return Seeds::open_from(in.number("first_seed"));
+  const std::optional<Seeds> seeds = parse_seeds(in.text("seeds"));
+  if (!seeds) in.fail("seeds", "A..B with A <= B");
+  return seeds.value_or(Seeds());
+}
+
+double read_wall(JsonMembers& in) {
+  const rapidjson::Value* const value = in.find("wall");
+  const double wall = value != nullptr && value->IsNumber() ? value->GetDouble() : -1;
+  if (wall < 0) in.fail("wall", "a number of seconds");
+  return wall;
+}
+
 ShardHeader read_header(JsonMembers& in) {
   if (in.number("vesper-sim shard") != kFormat) {
     in.fail("vesper-sim shard", fmt::format("{}, the format that this program reads", kFormat));
@@ -61,13 +77,13 @@ ShardHeader read_header(JsonMembers& in) {
   header.program = in.text("program");
   header.source = in.text("source");
   header.scenarios = read_scenarios(in);
-  const std::optional<Seeds> seeds = parse_seeds(in.text("seeds"));
-  if (!seeds) in.fail("seeds", "A..B with A <= B");
+  header.seeds = read_seeds(in);
   const std::optional<Shard> shard =
       parse_shard(fmt::format("{}/{}", in.number("shard"), in.number("shards")));
   if (!shard) in.fail("shard", "less than \"shards\"");
   header.strict = in.has("strict") && in.truth("strict");
-  header.seeds = seeds.value_or(Seeds());
+  if (header.seeds.is_open()) header.options.max_time_ms = in.number("max_time_ms");
+  header.options.has_known_failures = in.has("known_failures") && in.truth("known_failures");
   header.shard = shard.value_or(Shard());
   return header;
 }
@@ -76,13 +92,14 @@ ShardHeader read_header(JsonMembers& in) {
 
 // --- The header ---
 
-ShardHeader header_of(const HuntPlan& whole, Shard shard) {
+ShardHeader header_of(const HuntPlan& whole, Shard shard, ShardOptions options) {
   return {.program = kVesperVersion,
           .source = std::string(run_source_id()),
           .seeds = whole.seeds(),
           .scenarios = whole.scenarios(),
           .shard = shard,
-          .strict = whole.is_strict()};
+          .strict = whole.is_strict(),
+          .options = options};
 }
 
 std::optional<std::string> difference(const ShardHeader& found, const ShardHeader& wanted) {
@@ -91,15 +108,27 @@ std::optional<std::string> difference(const ShardHeader& found, const ShardHeade
   };
   if (found.program != wanted.program) return differ("version", found.program, wanted.program);
   if (found.source != wanted.source) return differ("source", found.source, wanted.source);
-  const std::string seeds = seeds_text(found.seeds);
-  if (seeds != seeds_text(wanted.seeds)) return differ("seeds", seeds, seeds_text(wanted.seeds));
+  const std::string seeds = seeds_text(found);
+  if (seeds != seeds_text(wanted)) return differ("seeds", seeds, seeds_text(wanted));
   if (found.scenarios != wanted.scenarios) {
     return differ("scenarios", scenarios_text(found.scenarios), scenarios_text(wanted.scenarios));
   }
-  if (found.strict != wanted.strict)
-    return found.strict ? "with --strict, not without" : "without --strict, not with it";
+  const auto differ_in_flag = [](const char* flag, bool is_found) {
+    return is_found ? fmt::format("with {}, not without", flag)
+                    : fmt::format("without {}, not with it", flag);
+  };
+  if (found.strict != wanted.strict) return differ_in_flag("--strict", found.strict);
+  if (found.options.has_known_failures != wanted.options.has_known_failures)
+    return differ_in_flag("--known-failures", found.options.has_known_failures);
   if (found.shard.count == wanted.shard.count) return std::nullopt;
   return differ("shards", std::to_string(found.shard.count), std::to_string(wanted.shard.count));
+}
+
+std::string progress_text(const ShardHeader& header, std::uint64_t runs, double wall) {
+  if (!header.seeds.is_open())
+    return fmt::format("{} of {} runs", runs, header.whole().part(header.shard).size());
+  return fmt::format("{} runs in {:.0f} of {} s", runs, wall,
+                     static_cast<double>(header.options.max_time_ms) / 1000);
 }
 
 // --- Writing lines ---
@@ -107,15 +136,28 @@ std::optional<std::string> difference(const ShardHeader& found, const ShardHeade
 std::string header_line(const ShardHeader& header) {
   JsonObject json;
   json.add("vesper-sim shard", kFormat).add("program", header.program).add("source", header.source);
-  json.add("seeds", seeds_text(header.seeds)).array("scenarios");
+  if (header.seeds.is_open()) {
+    json.add("first_seed", header.seeds.first).add("max_time_ms", header.options.max_time_ms);
+  } else {
+    json.add("seeds", seeds_text(header));
+  }
+  json.array("scenarios");
   for (const NamedScenario& scenario : header.scenarios)
     json.object().add("name", scenario.name).add("hash", hash_digits(scenario.hash)).end();
   json.end().add("shard", header.shard.index).add("shards", header.shard.count);
   if (header.strict) json.add("strict", true);
-  json.add("runs", header.whole().part(header.shard).size()).array("marks");
+  if (header.options.has_known_failures) json.add("known_failures", true);
+  if (!header.seeds.is_open()) json.add("runs", header.whole().part(header.shard).size());
+  json.array("marks");
   for (const sim::MarkRow& mark : sim::kMarkRows) json.element(mark.name);
   json.end();
   return sealed(json);
+}
+
+std::string known_line(const FinishedRun& run) {
+  JsonObject json;
+  add_result(run.result, json.add("known", run.file));
+  return sealed(json.add("wall", with_decimals(run.wall, 3)));
 }
 
 std::string run_line(const HuntPlan& part, std::size_t run, const sim::RunResult& result,
@@ -130,10 +172,16 @@ std::string run_line(const HuntPlan& part, std::size_t run, const sim::RunResult
 std::string end_line(const ShardEnd& end) {
   JsonObject json;
   json.add("end", true).add("runs", end.runs).add("failures", end.failures);
+  if (end.known > 0) json.add("known", end.known);
   return sealed(json.add("hash", hash_digits(end.hash)));
 }
 
 // --- Reading lines ---
+
+bool is_torn_header(std::string_view line) {
+  constexpr std::string_view kStart = R"({"vesper-sim shard":)";
+  return !line.ends_with('\n') && kStart.starts_with(line.substr(0, kStart.size()));
+}
 
 Error ShardReader::error(const std::string& what) const {
   return {ErrorCode::kInvalid, fmt::format("{}:{}: {}", path_, number_, what)};
@@ -164,7 +212,8 @@ Result<std::optional<std::string>> ShardReader::line() {
 Result<ShardHeader> ShardReader::header() {
   const auto text = line();
   if (!text.ok()) return text.error();
-  if (!text.value()) return error_behind("unfinished: the shard has not begun");
+  has_not_begun_ = !text.value();
+  if (has_not_begun_) return error_behind("unfinished: the shard has not begun");
   JsonMembers in(*text.value());
   ShardHeader header = read_header(in);
   if (!in.error().empty()) return error(in.error());
@@ -172,7 +221,7 @@ Result<ShardHeader> ShardReader::header() {
   return header;
 }
 
-Status ShardReader::read_runs(const TakeRun& take) {
+Status ShardReader::read_runs(const Takers& take) {
   VESPER_CHECK(part_.has_value());
   while (true) {
     const auto text = line();
@@ -180,16 +229,27 @@ Status ShardReader::read_runs(const TakeRun& take) {
     if (!text.value()) return {};
     if (is_complete_) return error("a line after the end");
     JsonMembers in(*text.value());
-    VESPER_TRY(in.has("end") ? take_end(in) : take_run(in, take));
+    if (in.has("end")) {
+      VESPER_TRY(take_end(in));
+    } else {
+      VESPER_TRY(in.has("known") ? take_known(in, take) : take_run(in, take));
+    }
   }
 }
 
-Status ShardReader::take_run(JsonMembers& in, const TakeRun& take) {
+Status ShardReader::take_known(JsonMembers& in, const Takers& take) {
+  FinishedRun run{.file = in.text("known"), .result = read_result(in), .wall = read_wall(in)};
+  if (!in.error().empty()) return error(in.error());
+  if (so_far_.runs > 0) return error("a known failure after the first seed");
+  ++so_far_.known;
+  take.known(std::move(run));
+  return {};
+}
+
+Status ShardReader::take_run(JsonMembers& in, const Takers& take) {
   const std::uint64_t number = in.number("run");
   const sim::RunResult result = read_result(in);
-  const rapidjson::Value* const wall = in.find("wall");
-  wall_ = wall != nullptr && wall->IsNumber() ? wall->GetDouble() : -1;
-  if (wall_ < 0) in.fail("wall", "a number of seconds");
+  wall_ = read_wall(in);
   if (!in.error().empty()) return error(in.error());
   if (so_far_.runs == part_->size()) return error("more runs than the shard has");
   const std::uint64_t seed = part_->seed_of(so_far_.runs);
@@ -197,17 +257,19 @@ Status ShardReader::take_run(JsonMembers& in, const TakeRun& take) {
     return error(fmt::format("run {} of seed {}, but expected run {} of seed {}", number,
                              result.seed, so_far_.runs, seed));
   }
-  take(so_far_.runs++, result);
+  take.run(so_far_.runs++, result);
   if (part_->is_failure(result)) ++so_far_.failures;
   so_far_.hash = mix64(so_far_.hash, result.hash);
   return {};
 }
 
 Status ShardReader::take_end(JsonMembers& in) {
-  const ShardEnd end{
-      .runs = in.number("runs"), .failures = in.number("failures"), .hash = in.hash("hash")};
+  const ShardEnd end{.runs = in.number("runs"),
+                     .failures = in.number("failures"),
+                     .hash = in.hash("hash"),
+                     .known = in.has("known") ? in.number("known") : 0};
   if (!in.error().empty()) return error(in.error());
-  if (so_far_.runs != part_->size()) {
+  if (!part_->seeds().is_open() && so_far_.runs != part_->size()) {
     return error(fmt::format("the shard ends after {} of {} runs", so_far_.runs, part_->size()));
   }
   if (end != so_far_) return error("the last line does not match the runs before it");

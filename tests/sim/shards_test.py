@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Hunts in shards: merge prints the same as a single hunt. A shard that was interrupted continues, and a complete one
-is not run again. merge refuses files that are not one whole hunt, and names file and line."""
+is not run again. merge reports unfinished shards, refuses files that are not of one hunt, and names file and line."""
 
 import argparse
 import json
@@ -13,10 +13,12 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from xml.etree import ElementTree
 
 SMALL = 'version = 1\nname = "small"\nduration = "2s"\n[cluster]\nnodes = 3\n'
 # Some seeds fail, because n0 does not always win the election.
 LUCK = SMALL.replace("small", "luck") + '[[expect]]\nwithin = "2s"\nthat = "role(n0) == leader"\n'
+BROKEN = SMALL + '[[expect]]\nalways = "1 == 2"\n'
 ENDLESS = 'version = 1\nname = "endless"\nduration = "86400s"\n[[clients]]\nrate = "1000/s"\n'
 CUT_STEP = 83
 # A shard file is cut here, in its second run.
@@ -42,7 +44,7 @@ def sealed(line, old, new):
 
 def without_times(text):
     """The report without durations."""
-    return re.sub(r'events/s=\d+ wall=[\d.]+s|"events_per_second": \d+|"wall": [\d.]+', "TIME", text)
+    return re.sub(r'events/s=\d+ wall=[\d.]+s|"events_per_second": \d+|"wall": [\d.]+|wall=[\d.]+s', "TIME", text)
 
 
 class Shards(unittest.TestCase):
@@ -74,17 +76,142 @@ class Shards(unittest.TestCase):
     def write(self, path, lines, end="\n"):
         (self.folder / path).write_text("\n".join(lines) + end)
 
+    def junit(self):
+        """The cases of a.xml, each with "passed", "failure" or "error"."""
+        return {case.get("name"): next((each.tag for each in case if each.tag != "system-out"), "passed")
+                for case in ElementTree.parse(self.folder / "a.xml").iter("testcase")}
+
+    def records(self, folder, field):
+        """The lines with this field in all files of the folder."""
+        lines = [json.loads(line) for path in sorted((self.folder / folder).iterdir()) for line in self.lines(path)]
+        return [line for line in lines if field in line and "end" not in line]
+
+    def add_known(self, **scenarios):
+        (self.folder / "known").mkdir(exist_ok=True)
+        for name, content in scenarios.items():
+            (self.folder / f"known/{name}.toml").write_text(content)
+
     def test_merged_shards_print_what_one_hunt_prints(self):
         hunts = [(["--seeds", "1..9"], 2), (["luck.toml", "small.toml", "--seeds", "3..19"], 3),
                  (["luck.toml", "--seeds", "7..8"], 5)]
         for number, (hunt, count) in enumerate(hunts):
             with self.subTest(hunt=hunt):
                 self.shards(f"r{number}", count, *hunt)
-                for extra in ([], ["--json"], ["--write-failures", "found"]):
+                for extra in ([], ["--json"], ["--statistics"], ["--write-failures", "found"]):
                     whole = self.sim("hunt", *hunt, *extra)
                     merged = self.sim("merge", f"r{number}", *extra)
                     self.assertEqual(without_times(merged.stdout), without_times(whole.stdout))
                     self.assertEqual((merged.returncode, merged.stderr), (whole.returncode, ""))
+
+    def test_merge_writes_the_junit_of_one_hunt(self):
+        hunt = ["luck.toml", "--seeds", "1..12"]
+        self.expect(1, "FAIL", "hunt", *hunt, "--junit", "a.xml")
+        single = self.junit()
+        self.assertEqual(set(single.values()), {"passed", "failure"})
+        (self.folder / "a.xml").unlink()
+        self.shards("r", 3, *hunt)
+        self.expect(1, "FAIL", "merge", "r", "--junit", "a.xml")
+        self.assertEqual(self.junit(), single)
+        self.expect(2, "none/a.xml: cannot be written", "merge", "r", "--junit", "none/a.xml")
+
+    def test_merge_names_unfinished_shards_and_reports_the_results_so_far(self):
+        self.write("broken.toml", [BROKEN])
+        self.shards("r", 5, "broken.toml", "--seeds", "1..10")
+        cut, empty, missing = (f"r/shard_{shard}_of_5.jsonl" for shard in (1, 2, 4))
+        self.write(cut, self.lines(cut)[:2])
+        self.write(empty, [], end="")
+        (self.folder / missing).unlink()
+        done = self.expect(2, "interrupted after 5 of 10 seeds. 2 of 5 shards are complete\n", "merge", "r",
+                           "--junit", "a.xml", "--write-failures", "found")
+        self.assertEqual(done.stderr.splitlines(), [
+            f"{cut}:3: unfinished: 1 of 2 runs; run shard 1/5 again to continue",
+            f"{empty}:1: unfinished: the shard has not begun", "missing: shard 2, 4 of 5"])
+        self.assertRegex(done.stdout.splitlines()[-1], "^seeds=5 failures=5 interrupted=true ")
+        self.assertEqual(self.junit(), {cut: "error", empty: "error", "missing shards": "error", "interrupted": "error",
+                                        **{f"broken.toml seed {seed}": "failure" for seed in (1, 3, 5, 8, 10)}})
+        self.assertEqual(len(list(self.folder.glob("found/*.toml"))), 5)
+        self.expect(2, "none.jsonl: cannot be read", "merge", "none.jsonl", "--junit", "a.xml")
+        self.assertEqual(self.junit(), {"none.jsonl": "error"})
+
+    def test_shards_by_time_run_different_seeds_that_merge_combines(self):
+        hunt = ["luck.toml", "--max-time", "0.6", "--jobs", "1"]
+        self.shards("r", 3, *hunt)
+        runs = self.records("r", "run")
+        self.assertEqual(len({run["seed"] for run in runs}), len(runs))
+        self.assertEqual({run["seed"] % 3 for run in runs}, {0, 1, 2})
+        failed = sorted(run["seed"] for run in runs if not run["passed"])
+        merged = self.expect(1 if failed else 0, f"seeds={len(runs)} failures={len(failed)} ", "merge", "r")
+        self.assertEqual([int(seed) for seed in re.findall(r"run luck.toml --seed (\d+)", merged.stdout)], failed)
+
+        again = self.sim("hunt", *hunt, "--shard", "1/3", "--out", "r/")
+        self.assertIn("complete, not run again", again.stderr)
+        seeds, its_hash = re.search(r"range=(\S+) .* (hash=\w+)", again.stdout).groups()
+        self.expect(again.returncode, its_hash, "hunt", "luck.toml", "--seeds", seeds, "--shard", "1/3", "--out", "a")
+        self.expect(2, "seeds for 0.6 s, not for 60 s", "hunt", "luck.toml", "--minutes", "1", "--shard", "1/3",
+                    "--out", "r/")
+        self.expect(2, f"seeds {seeds}, not for 0.6 s", "merge", "r/shard_0_of_3.jsonl", "a")
+
+    def test_a_shard_by_time_continues_its_own_seeds_for_the_time_that_is_left(self):
+        hunt = ["hunt", "small.toml", "--max-time", "0.6", "--jobs", "1", "--shard", "1/2", "--out", "r/"]
+        path = "r/shard_1_of_2.jsonl"
+        self.expect(0, "failures=0", *hunt)
+        header, run, *_ = self.lines(path)
+        seed, wall = json.loads(run)["seed"], re.search(r'"wall":[\d.]+', run)[0]
+
+        self.write(path, [header, sealed(run, wall, '"wall":0.6')])
+        self.expect(0, f"seeds=1 range={seed}..{seed} ", *hunt)
+
+        self.write(path, [header, sealed(run, wall, '"wall":0.4')])
+        done = self.expect(2, "unfinished: 1 runs in 0 of 0.6 s; run shard 1/2 again", "merge", "r")
+        self.assertIn("interrupted after 1 seeds. 0 of 2 shards", done.stdout)
+        self.expect(0, "has 1 runs in 0 of 0.6 s, continues", *hunt)
+        first, second, *_ = self.records("r", "run")
+        self.assertEqual((first["seed"], second["seed"]), (seed, seed + 2))
+        self.assertGreaterEqual(second["wall"], 0.4)
+
+        self.write(path, [header[:header.index("max_time_ms")]], end="")  # torn, and with another first seed
+        self.expect(0, "failures=0", *hunt)
+
+    def test_each_known_failure_runs_in_one_shard_and_shows_in_the_report(self):
+        names = [f"fixed_{number}" for number in range(6)]
+        self.add_known(**dict.fromkeys(names, SMALL))
+        hunt = ["small.toml", "--seeds", "1..6", "--known-failures", "known"]
+        self.shards("r", 3, *hunt)
+        self.assertEqual(sorted(run["known"] for run in self.records("r", "known")),
+                         [f"known/{name}.toml" for name in names])
+        for extra in ([], ["--json"]):
+            merged = self.expect(0, "fixed_5", "merge", "r", *extra)
+            self.assertEqual(without_times(merged.stdout), without_times(self.sim("hunt", *hunt, *extra).stdout))
+
+        self.add_known(back=BROKEN)
+        statuses = [self.sim("hunt", *hunt, "--shard", f"{shard}/3", "--out", "s/").returncode for shard in range(3)]
+        self.assertEqual(sorted(statuses), [0, 0, 1])
+        merged = self.expect(1, "replay: vesper-sim run known/back.toml --seed 1\n", "merge", "s", "--junit", "a.xml")
+        self.assertIn("\nseeds=6 failures=0 ", merged.stdout)
+        self.assertEqual(merged.stdout.splitlines()[-1], "scenarios: 6 passed, 1 failed: back")
+        self.assertLessEqual({"back": "failure", **dict.fromkeys(names, "passed")}.items(), self.junit().items())
+
+        self.shards("without", 3, *hunt[:-2])
+        self.expect(2, "without --known-failures, not with it", "merge", "r/shard_0_of_3.jsonl",
+                    "without/shard_1_of_3.jsonl")
+        self.expect(2, "--known-failures: none is not a folder", "hunt", *hunt[:-1], "none", "--shard", "0/1",
+                    "--out", "a")
+
+    def test_a_shard_continues_among_its_known_failures(self):
+        self.add_known(a=BROKEN, b="[")
+        hunt = ["hunt", "small.toml", "--seeds", "1..2", "--known-failures", "known", "--shard", "0/1", "--out", "r/"]
+        self.expect(2, "known/b.toml:1:", *hunt)
+        self.expect(2, "FAIL scenario=a ", "merge", "r")
+        self.add_known(b=SMALL)
+        self.expect(1, "scenarios: 1 passed, 1 failed: a", *hunt)
+        self.assertEqual([run["known"] for run in self.records("r", "known")], ["known/a.toml", "known/b.toml"])
+        self.expect(1, "complete, not run again", *hunt)
+
+        header, a, b, first, *rest = self.lines("r/shard_0_of_1.jsonl")
+        for lines, message in (([header, b, first, *rest], "m.jsonl:5: the last line does not match"),
+                               ([header, a, first, b, *rest], "m.jsonl:4: a known failure after the first seed")):
+            self.write("m.jsonl", lines)
+            self.expect(2, message, "merge", "m.jsonl")
 
     def test_poorly_served_seeds_fail_a_random_hunt_only_if_they_are_many(self):
         hunt = ["hunt", "--seeds", "1..5", "--shard", "0/1", "--out", "a.jsonl"]
@@ -214,8 +341,6 @@ class Shards(unittest.TestCase):
                 self.write("m.jsonl", lines)
                 self.expect(2, message, "merge", one, "m.jsonl")
         files = [
-            ([one], "missing: shard 1 of 2"),
-            (["three/shard_1_of_3.jsonl"], "missing: shard 0, 2 of 3"),
             ([one, two, one], f"{one}:1: shard 0 is also in {one}"),
             ([one, "seeds/shard_1_of_2.jsonl"], "seeds 1..9, not 1..8 as in r/shard_0_of_2.jsonl"),
             ([one, "three/shard_1_of_3.jsonl"], "shard_1_of_3.jsonl:1: results of another hunt or program: shards 3"),
