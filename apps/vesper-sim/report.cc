@@ -323,8 +323,9 @@ std::string HuntReport::last_line(double wall) const {
 }
 
 void HuntReport::set_interrupted(std::string_view advice) {
-  interruption_ = fmt::format("interrupted after {}{} seeds{}", runs_,
-                              options_.range ? "" : fmt::format(" of {}", plan_.size()), advice);
+  interruption_ =
+      fmt::format("interrupted after {}{} seeds{}", runs_,
+                  plan_.seeds().is_open() ? "" : fmt::format(" of {}", plan_.size()), advice);
 }
 
 int HuntReport::finish(double wall) {
