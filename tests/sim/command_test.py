@@ -112,7 +112,7 @@ CASES = [
     (["shrink", "broken.toml", "--out", "none/small.toml"], 2, "none/small.toml: cannot be written"),
     (["shrink", "broken.toml", "--out", "small.toml"], 1, "replay: vesper-sim run small.toml"),
     (["hunt", "--minutes", "1", "--seeds", "1..2"], 2, "--seeds excludes --minutes"),
-    (["hunt", "--minutes", "1", "--shard", "0/2", "--out", "x"], 2, "--minutes excludes --shard"),
+    (["hunt", "--junit", "a.xml", "--shard", "0/2", "--out", "x"], 2, "--shard excludes --junit"),
     (["hunt", "--minutes", "0"], 2, "--minutes: '0' is not allowed; give a time from 0.01"),
     (["hunt", "--minutes", "1", "good.toml", "other.toml"], 2, "--minutes takes one scenario at most"),
     (["hunt", "broken.toml", "--seeds", "1..3"], 1, "expectation: seen in 3 of 3 seeds; 4 clean seeds make a fix 99 % sure"),
