@@ -17,6 +17,12 @@ def build_image(programs, *options):
     return must(ROOT / "apps/packaging/image", "--programs", os.path.dirname(programs.vesperd), *options)
 
 
+def field_of(pod, path):
+    """Reads a field such as metadata.name or metadata.labels['app']."""
+    field, key = re.fullmatch(r"metadata\.(\w+)(?:\['(.+)'\])?", path).groups()
+    return pod["metadata"][field][key] if key else pod["metadata"][field]
+
+
 class Image:
     """A container image from apps/packaging/image. skopeo and umoci unpack it, and check its format and digests."""
 
@@ -44,17 +50,19 @@ class Image:
 
 
 class Pod:
-    def __init__(self, bed, host, image, pod, volumes):
+    def __init__(self, bed, host, image, pod, volumes, config_maps=None):
         """Starts the pod's container on `host`. `volumes` maps each volume's name to the folder that backs the
-        volume."""
+        volume. `config_maps` has the ConfigMaps that the container names in envFrom, by name."""
         self.host, [self.container], variables = host, pod["spec"]["containers"], {}
         check_equal(self.container["image"], image.name, "the pod's image")
 
         def expanded(text):
             return re.sub(r"\$\((\w+)\)", lambda found: variables[found[1]], text)
+        for source in self.container.get("envFrom", ()):
+            variables |= config_maps[source["configMapRef"]["name"]]["data"]
         for each in self.container.get("env", ()):
-            field = each.get("valueFrom", {}).get("fieldRef", {}).get("fieldPath", "").removeprefix("metadata.")
-            variables[each["name"]] = pod["metadata"][field] if field else expanded(each["value"])
+            field = each.get("valueFrom", {}).get("fieldRef", {}).get("fieldPath")
+            variables[each["name"]] = field_of(pod, field) if field else expanded(each["value"])
         mounts = {each["mountPath"]: volumes[each["name"]] for each in self.container["volumeMounts"]}
         command = image.command([*map(expanded, self.container["command"])], mounts, variables,
                                 pod["spec"]["securityContext"].get("runAsUser", 0))

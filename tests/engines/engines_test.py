@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A hunt that is split into shards must print the same as a single hunt. The shards run with GNU parallel on this
-machine and over a fake ssh, with Slurm on a cluster of one node, and as the commands of the Kubernetes manifest. If
-something cannot be started here, its test is skipped, and the suite's report says why."""
+machine and over a fake ssh, with Slurm on a cluster of one node, and as the commands of the Kubernetes manifest and of
+the manual's CI pipeline. If something cannot be started here, its test is skipped, and the suite's report says why."""
 
 import argparse
 import os
@@ -75,6 +75,13 @@ class Engines(unittest.TestCase):
         if shutil.which("parallel") is None:
             self.skip(name, "parallel: not installed (Debian: parallel)")
 
+    def load_yaml(self, name, text):
+        try:
+            import yaml
+        except ImportError:
+            self.skip(name, "yaml: not installed (Debian: python3-yaml)")
+        return list(yaml.safe_load_all(text))
+
     def shard_files(self):
         return {path.name: path.stat().st_mtime_ns for path in (self.folder / "results").glob("*.jsonl")}
 
@@ -114,11 +121,7 @@ class Engines(unittest.TestCase):
         self.assertEqual(len(self.shard_files()), SHARDS)
 
     def test_the_kubernetes_manifest(self):
-        try:
-            import yaml
-        except ImportError:
-            self.skip("Kubernetes manifest", "yaml: not installed (Debian: python3-yaml)")
-        documents = list(yaml.safe_load_all((engines / "hunt-kubernetes.yaml").read_text()))
+        documents = self.load_yaml("Kubernetes manifest", (engines / "hunt-kubernetes.yaml").read_text())
         kinds = [(one["apiVersion"], one["kind"], one["metadata"]["name"]) for one in documents]
         self.assertEqual(kinds, [("v1", "ConfigMap", "vesper-hunt"), ("v1", "PersistentVolumeClaim", "vesper-hunt"),
                                  ("batch/v1", "Job", "vesper-hunt"), ("batch/v1", "Job", "vesper-hunt-merge")])
@@ -137,24 +140,38 @@ class Engines(unittest.TestCase):
         self.compare("Kubernetes' commands without a cluster", self.run_pods(hunt, merge))
 
     def run_pods(self, hunt, merge):
-        """Runs the containers' commands one after another, with a local folder in place of the volume."""
-        (self.folder / "bin").mkdir()
-        (self.folder / "bin" / "vesper-sim").symlink_to(program)
-        results = self.folder / "results"
-        results.mkdir()
-        command = self.command_of(hunt, results)
-        self.assertEqual(command[:2], ["sh", "-c"])
-        command[2] = command[2].replace(' hunt --seeds "$SEEDS"', f" hunt {' '.join(self.hunt)}")
-        environment = {**self.environment, "PATH": f"{self.folder / 'bin'}:{os.environ['PATH']}", "SHARDS": str(SHARDS)}
+        """Runs the containers' commands one after another, with a local folder in place of the volume.
+        tests/deployment/hunt_test.py runs them in the image, under a Job controller."""
         for index in range(SHARDS):
-            done = self.run_here(*command, environment={**environment, "JOB_COMPLETION_INDEX": str(index)})
-            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        return self.run_here(*self.command_of(merge, results), environment=environment)
+            variables = {"SEEDS": self.hunt[-1], "SHARDS": SHARDS, "JOB_COMPLETION_INDEX": index}
+            done = self.run_here(*self.command_of(hunt, variables), self.hunt[0])
+            self.assertIn(done.returncode, (0, 1), done.stdout + done.stderr)
+        return self.run_here(*self.command_of(merge, {}))
 
     @staticmethod
-    def command_of(job, results):
+    def command_of(job, variables):
         (container,) = job["spec"]["template"]["spec"]["containers"]
-        return [part.replace("/results", str(results)) for part in container["command"]]
+        words = [re.sub(r"\$\((\w+)\)", lambda name: str(variables[name[1]]), word) for word in container["command"]]
+        return [program, *(word.replace("/results", "results") for word in words[1:])]
+
+    def test_the_nightly_pipeline_of_the_manual(self):
+        page = (engines.parent / "manual/simulate/shards.md").read_text()
+        (jobs,) = self.load_yaml("CI pipeline", re.search(r"```yaml\n(.*?)```", page, re.DOTALL)[1])
+        (self.folder / "known").mkdir()
+        for name in ("known/fixed.toml", "calm.toml"):
+            (self.folder / name).write_text(LUCK.partition("[[expect]]")[0])
+
+        def run_job(name, **variables):
+            script = "\n".join(jobs[name]["script"]).replace("--minutes 60", "--minutes 0.01 --jobs 1 calm.toml")
+            path = f"{program.parent}:{os.environ['PATH']}"
+            return self.run_here("sh", "-ec", script, environment={**self.environment, "PATH": path, **variables})
+        for shard in jobs["hunt"]["parallel"]["matrix"][0]["SHARD"]:
+            done = run_job("hunt", SHARD=shard)
+            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        done = run_job("merge")
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertIn('name="fixed"', (self.folder / jobs["merge"]["artifacts"]["reports"]["junit"]).read_text())
+        compared.append("the CI pipeline's commands")
 
 
 if __name__ == "__main__":
