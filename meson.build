@@ -89,7 +89,7 @@ subdir('apps')
 subdir('tests')
 
 # The manual and what it links to, laid out as in the source. Not in share/doc, which some systems leave out or compress.
-foreach folder : ['scenarios', 'tests/property/examples', 'tests/serve/examples']
+foreach folder : ['apps/engines', 'scenarios', 'tests/property/examples', 'tests/serve/examples']
   install_subdir(folder, install_dir: data_dir / folder, strip_directory: true, install_tag: 'runtime')
 endforeach
 install_subdir('apps/manual', install_dir: data_dir / 'apps', install_tag: 'doc')

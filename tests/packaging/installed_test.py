@@ -115,6 +115,13 @@ class Installed(unittest.TestCase):
         self.sim("shrink", NAME, "--out", "small.toml", program=self.other_installation(), status=1)
         self.sim("run", "small", status=1)
 
+    def test_the_engines_are_installed_and_find_the_simulator(self):
+        engines = self.scenarios.parent / "apps/engines"
+        self.assertEqual(sorted(os.listdir(engines)), sorted(os.listdir(ROOT / "apps/engines")))
+        self.assertIn("SHARDS RESULTS", self.sim(program=engines / "hunt-parallel", status=2).stderr)
+        self.sim("SLURM_ARRAY_TASK_ID=0", engines / "hunt-slurm", "1", "results", NAME, "--seeds=4..4", program="env")
+        self.assertIn("seeds=1 failures=0", self.sim("merge", "results").stdout)
+
     def test_a_link_and_the_build_folder(self):
         os.symlink(self.program, "link")
         self.assertIn(str(self.scenarios), self.sim("list", program="./link").stderr)
