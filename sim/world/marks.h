@@ -210,6 +210,16 @@ inline constexpr MarkRow kMarkRows[] = {
     {"members settled after the load"},
     {"leases ended after the load"},
     {"learner stayed to the end"},
+    // The counts of a verdict (sim/check/coverage/guarantees.h).
+    {"checked: election"},
+    {"checked: write of a leader"},
+    {"checked: copy of an entry"},
+    {"checked: entry before an election"},
+    {"checked: entry applied again"},
+    {"checked: answer to a client"},
+    {"checked: entry on a quorum's disks"},
+    {"checked: convergence"},
+    {"checkers dismissed"},
 };
 inline constexpr std::size_t kMarks = std::size(kMarkRows);
 
@@ -255,7 +265,7 @@ inline constexpr std::string_view kStrikeNames[] = {
     "disk stall", "full disk", "disk error", "damage", "clock fault"};
 inline constexpr std::size_t kPairs = std::size(kTransientNames) * std::size(kStrikeNames);
 
-// The rules whose time in force is counted. Safety always is.
+// The rules whose time in force is counted.
 enum class Rule : std::uint8_t { kSafety, kProgress, kRate, kLoad };
 inline constexpr std::string_view kRuleNames[] = {"safety", "progress", "service-rate", "load"};
 
