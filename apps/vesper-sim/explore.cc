@@ -23,6 +23,7 @@
 #include "apps/vesper-sim/unit_options.h"
 #include "apps/vesper-sim/verdict_lines.h"
 #include "core/base/shell_word.h"
+#include "sim/check/coverage/guarantees.h"
 #include "sim/explore/explorer.h"
 #include "sim/explore/to_scenario.h"
 
@@ -49,6 +50,15 @@ void print_coverage(const explore::Coverage& coverage, double seconds) {
       coverage.network_max, coverage.machines, coverage.messages, coverage.bytes >> 20, seconds,
       cpu, static_cast<double>(coverage.states) / std::max(cpu, 0.001));
   std::fflush(stdout);
+}
+
+void print_properties() {
+  std::vector<std::string_view> checked;
+  std::vector<std::string_view> others;
+  for (const sim::Guarantee& each : sim::kGuarantees)
+    (each.is_explored ? checked : others).push_back(each.name);
+  fmt::print("checked after each step: {}\nnot checked: {}\n", fmt::join(checked, ", "),
+             fmt::join(others, ", "));
 }
 
 // Writes the path as a scenario, and runs it with complete nodes.
@@ -106,6 +116,7 @@ int explore_command(const ExploreCommand& command) {
   }
   print_coverage(explorer.coverage(), timer.seconds());
   if (explorer.violation()) return report_violation(explorer, command.file);
+  print_properties();
   if (explorer.coverage().exhausted) {
     fmt::print("PASS explore: the space is exhausted\n");
   } else if (is_interrupted()) {

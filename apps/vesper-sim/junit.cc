@@ -70,12 +70,17 @@ void Junit::add_undecided(std::string_view name, double seconds, std::string_vie
   add(name, seconds, xml_problem("error", text));
 }
 
+void Junit::add_skipped(std::string_view name, std::string_view text) {
+  ++skipped_;
+  add(name, 0, xml_problem("skipped", text));
+}
+
 int Junit::finish(const std::string& file, int status) const {
   if (file.empty()) return status;
   const std::string text = fmt::format(
       "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"vesper-sim\" tests=\"{}\" "
-      "failures=\"{}\" errors=\"{}\" time=\"{:.3f}\">\n{}</testsuite>\n",
-      tests_, failures_, errors_, wall_seconds() - start_, cases_);
+      "failures=\"{}\" errors=\"{}\" skipped=\"{}\" time=\"{:.3f}\">\n{}</testsuite>\n",
+      tests_, failures_, errors_, skipped_, wall_seconds() - start_, cases_);
   return write_file(file, text) ? status : kExitBadInput;
 }
 

@@ -16,6 +16,8 @@ class Junit {
   void add_failed(std::string_view name, double seconds, std::string_view text);
   // The same, for a test without a verdict. JUnit calls that an error.
   void add_undecided(std::string_view name, double seconds, std::string_view text);
+  // For a test that neither passed nor failed. The first line of `text` says why.
+  void add_skipped(std::string_view name, std::string_view text);
   // Writes the file, unless its name is empty. Returns the command's exit status: `status`, or that
   // for bad input if the file cannot be written.
   int finish(const std::string& file, int status) const;
@@ -27,6 +29,7 @@ class Junit {
   std::size_t tests_ = 0;
   std::size_t failures_ = 0;
   std::size_t errors_ = 0;
+  std::size_t skipped_ = 0;
   double start_ = wall_seconds();
 };
 

@@ -33,6 +33,9 @@ constexpr std::size_t kShrunkMost = 10;
 constexpr std::size_t kStuckRunsNamed = 20;
 // At most this many poorly served seeds are listed and saved.
 constexpr std::size_t kPoorSeedsNamed = 20;
+// Without --statistics, the summary has at most this many lines of remarks, and names at most this
+// many poorly served seeds.
+constexpr std::size_t kShownMost = 4;
 // Within the folder of failures. --known-failures does not look into subfolders.
 constexpr const char* kPoorFolder = "poorly-served";
 
@@ -57,7 +60,8 @@ void HuntReport::count(std::size_t run, const sim::RunResult& result) {
   faults_ += result.counts.faults;
   operations_ += result.counts.operations;
   simulated_us_ += static_cast<std::uint64_t>(result.at.nanoseconds() / 1000);
-  coverage_.add(result.marks);
+  verdict_.add(result, !is_undecided(result) && !plan_.is_failure(result));
+  coverage_.add(result.marks, result.at - Instant());
   matrix_.add(result, plan_.is_failure(result));
   if (plan_.is_random()) poor_service_.add(result);
   recoveries_.add(result.recovery);
@@ -161,13 +165,14 @@ std::string HuntReport::poor_base(std::size_t run) const {
          failure_stem(plan_.name_of(run), plan_.seed_of(run));
 }
 
-std::string HuntReport::poor_report() const {
+std::string HuntReport::poor_report(bool is_full) const {
   if (poor_service_.compared() == 0) return {};
   const std::string count = fmt::format("poorly served: {} of {} seeds with a sick minority",
                                         poor_service_.poor(), poor_service_.compared());
   if (poor_runs_.empty()) return count + '\n';
   std::vector<std::uint64_t> seeds;
   for (const std::size_t run : poor_runs_) seeds.push_back(plan_.seed_of(run));
+  if (!is_full && seeds.size() > kShownMost) seeds.resize(kShownMost);
   std::string where = poor_files_.empty() ? "not saved" : "saved in " + poor_folder();
   if (options_.write_failures.empty()) where = "--write-failures saves them";
   return fmt::format("{}: {}{}; {}\n", count,
@@ -219,10 +224,11 @@ void HuntReport::shrink_failed() const {
 
 std::string HuntReport::tables() const {
   std::string matrix = options_.matrix ? matrix_.report() : "";
+  if (!options_.statistics) return matrix;
   // Only random scenarios are meant to reach everything.
-  if (!plan_.is_random() && !options_.statistics) return matrix;
   using enum sim::Coverage::Unreached;
-  return coverage_.report(plan_.is_random() ? kListed : kCounted) + matrix + recoveries_.report();
+  return coverage_.report(plan_.is_random() ? kListed : kCounted) + matrix + recoveries_.report() +
+         stuck_report();
 }
 
 // If the bug were still there at this rate, so many seeds would all pass in only 1 % of the hunts.
@@ -243,10 +249,17 @@ std::string HuntReport::rate_report() const {
   return text;
 }
 
-std::string HuntReport::remark_report() const {
+std::string HuntReport::remark_report(bool is_full) const {
   std::string text;
   const std::uint64_t seeds = plan_.seeds().count();
+  const std::size_t shown =
+      is_full || remarks_.size() <= kShownMost ? remarks_.size() : kShownMost - 1;
+  std::size_t lines = 0;
   for (const auto& [key, each] : remarks_) {
+    if (lines++ == shown) {
+      return text +
+             fmt::format("{} more remarks, which --statistics lists\n", remarks_.size() - shown);
+    }
     const std::uint64_t tried = std::min(seeds, runs_ - plan_.group_of(each.first_run) * seeds);
     text +=
         fmt::format("{} in {} of {} seeds, first in scenario={} seed={}\n", remark_line(each.first),
@@ -266,6 +279,7 @@ std::string HuntReport::stuck_report() const {
 }
 
 void HuntReport::add_details(JsonObject& json) const {
+  verdict_.add_to(json);
   json.add("recovery", RawJson{recoveries_.json()});
   json.object("stuck").add("runs", stuck_).array("first");
   for (const auto& [run, why] : stuck_runs_) {
@@ -332,13 +346,15 @@ int HuntReport::finish(double wall) {
   progress_.clear();
   judge_poor_service();
   if (options_.shrink) shrink_failed();
-  if (!options_.json)
-    fmt::print("{}{}{}{}{}", tables(), stuck_report(), remark_report(), poor_report(),
-               rate_report());
+  if (!options_.json) {
+    fmt::print("{}{}{}{}{}", tables(), verdict_.text(), remark_report(options_.statistics),
+               poor_report(options_.statistics), rate_report());
+  }
   const std::uint64_t passed = runs_ - failures_ - undecided_;
   if (options_.junit != nullptr && passed > 0)
     options_.junit->add_passed(fmt::format("{} seeds", passed), wall,
-                               remark_report() + poor_report());
+                               remark_report(true) + poor_report(true));
+  if (options_.junit != nullptr) verdict_.add_to(*options_.junit);
   if (!interruption_.empty()) {
     if (options_.junit != nullptr) options_.junit->add_undecided("interrupted", 0, interruption_);
     if (!options_.json) fmt::print("{}\n", interruption_);

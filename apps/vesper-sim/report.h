@@ -1,4 +1,4 @@
-// The output of a hunt: a line for each failure, then how many seeds reached what, and the totals.
+// The output of a hunt: a line for each failure, then the verdict and the totals.
 // The results come from the runs (hunt), from a shard's file, or from the files of all shards
 // (merge). The same results always print the same.
 #pragma once
@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/hunt_verdict.h"
 #include "apps/vesper-sim/junit.h"
 #include "apps/vesper-sim/matrix.h"
 #include "apps/vesper-sim/plan.h"
@@ -72,11 +73,12 @@ class HuntReport {
   void judge_poor_service();
   std::string poor_folder() const;
   std::string poor_base(std::size_t run) const;
-  std::string poor_report() const;
+  // Without `is_full`, the lists of poor_report and remark_report are cut to fit one screen.
+  std::string poor_report(bool is_full) const;
   std::string last_line(double wall) const;
   std::string tables() const;
   std::string rate_report() const;
-  std::string remark_report() const;
+  std::string remark_report(bool is_full) const;
   std::string stuck_report() const;
   void add_details(JsonObject& json) const;
   std::string failure_base(std::size_t run) const;
@@ -98,6 +100,7 @@ class HuntReport {
   std::uint64_t faults_ = 0;
   std::uint64_t operations_ = 0;
   std::uint64_t simulated_us_ = 0;
+  HuntVerdict verdict_;
   sim::Coverage coverage_;
   FaultMatrix matrix_;
   sim::Recoveries recoveries_;

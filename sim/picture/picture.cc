@@ -10,6 +10,7 @@
 #include "core/base/json_object.h"
 #include "core/base/text.h"
 #include "core/node/api/wire.h"
+#include "sim/check/coverage/guarantees.h"
 #include "sim/check/meanings.h"
 #include "sim/picture/story_json.h"
 #include "sim/picture/summaries.h"
@@ -445,6 +446,12 @@ std::string Picture::json(std::string_view scenario, const RunResult& result,
   if (later_events_) json.add("later", *later_events_);
   if (recorded) json.add("recorded", *recorded);
   if (scenario_ != nullptr) json.add("story", story_json(*scenario_, result.story));
+  json.add("checkersDismissed", result.marks["checkers dismissed"] > 0).array("guarantees");
+  for (const Guarantee& each : kGuarantees) {
+    json.object().add("name", each.name).add("count", result.marks[each.tested]);
+    json.add("of", each.counted).end();
+  }
+  json.end();
   std::vector<std::string_view> remarks;
   for (const Remark& each : result.remarks) remarks.push_back(each.text);
   json.add("idle", fmt::to_string(fmt::join(remarks, "; "))).add("nodes", nodes_.size());

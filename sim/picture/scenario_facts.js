@@ -126,16 +126,24 @@ function expectationFact(run, {time, since, outcome, line, text, found}) {
           text: result && `${result}${found && outcome === FAILED ? ": " + found : ""}.`, title: found};
 }
 
-function passedText(run) {
+// The counts are the checkers' own, and cover the whole run.
+function checkedFact(run) {
+  const tested = run.guarantees.filter(each => each.count > 0), untested = run.guarantees.filter(each => each.count === 0);
+  const names = guarantees => listed(guarantees.map(each => each.name));
+  return {title: tested.map(each => `${each.name}: ${each.count.toLocaleString("en")} ${each.of}`).join("\n"),
+          text: ["The run has passed.", tested.length > 0 && `Checked: ${names(tested)}.`,
+                 untested.length > 0 && `Not tested: ${names(untested)}.`,
+                 run.checkersDismissed && "After the restore or the forced cluster, most checkers were off."].filter(Boolean).join(" ")};
+}
+
+function outcomeText(run) {
   const asked = [...run.asked.values()].filter(each => ["get", "put"].includes(each.topic) && each.end >= 0);
   const done = asked.filter(each => each.outcome === DONE).length;
   const commits = statesAt(run, run.lastMoment).filter(isRunning).map(state => state.commit);
   const isLevel = commits.length > 1 && commits.every(commit => commit === commits[0]);
-  return ["The run has passed: no two leaders in a term, and no committed entry lost.",
-          run.keepsQuorum && "The quorum was never lost: a majority of the voters was always running and connected.",
+  return [run.keepsQuorum && "The quorum was never lost: a majority of the voters was always running and connected.",
           isLevel && `All ${commits.length} running nodes have committed up to entry ${commits[0]}.`,
-          asked.length > 10 && `${done.toLocaleString("en")} of ${counted(asked.length, "request")} succeeded` +
-              (run.story.isLinearizable ? ", and the history is linearizable." : ".")].filter(Boolean).join(" ");
+          asked.length > 10 && `${done.toLocaleString("en")} of ${counted(asked.length, "request")} succeeded.`].filter(Boolean).join(" ");
 }
 
 function endFacts(run) {
@@ -143,11 +151,12 @@ function endFacts(run) {
   if (run.later) return [{...end, text: "The picture ends here."}];
   if (run.violation) return [{...end, verdict: "bad", text: `The run fails: ${run.violation}.`}];
   if (!run.hasScenario || run.isOfProgram) return [{...end, text: "The run ends."}];
-  // After a disaster, committed entries may be gone. And a picture that begins late knows only a part of the run.
-  const hasDisaster = run.faults.some(fault => /^(restore|force a new)/.test(fault.text));
   const code = run.story.final;
   const expected = code ? [{...end, verdict: "good", lead: "Expected at the end:", code, gloss: namedNodeText(run, code)}] : [];
-  return [...expected, {...end, verdict: "good", text: hasDisaster || run.skipped ? "The run has passed." : passedText(run)}];
+  const {title, text} = checkedFact(run);
+  // After a disaster, committed entries may be gone. And a picture that begins late knows only a part of the run.
+  const outcome = run.checkersDismissed || run.skipped ? "" : outcomeText(run);
+  return [...expected, {...end, verdict: "good", title, text: `${text} ${outcome}`.trim()}];
 }
 
 function scenarioFacts(run) {

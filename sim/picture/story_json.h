@@ -38,7 +38,7 @@ inline RawJson story_json(const Scenario& scenario, const Story& story) {
   JsonObject json;
   json.add("description", scenario.description);
   json.add("final", scenario.at_end.that ? scenario.at_end.that->text() : std::string());
-  json.add("isLinearizable", scenario.at_end.linearizable).object("comments");
+  json.object("comments");
   if (scenario.source.value) {
     for (const auto& [line, text] : comments_above(*scenario.source.value))
       json.add(std::to_string(line), text);

@@ -195,6 +195,29 @@ TEST_CASE("logs with an entry of the same index and term are identical up to it"
   CHECK(invariant(other_term.violations) == "none");
 }
 
+TEST_CASE("the counts of a verdict rise only where the checker compares") {
+  Logs logs;
+  const Marks& marks = logs.checker.marks();
+  logs.checker.on_new_leader(leader_of(0, 1));
+  logs.write(leader_of(0, 1), {entry(1, 1), entry(2, 1), entry(3, 1)});
+  CHECK(marks["checked: copy of an entry"] == 0);
+  logs.write(view_of(1, 1), {entry(1, 1), entry(2, 1)});
+  logs.write(view_of(2, 2), {entry(1, 2)});  // the first entry with this index and term
+  CHECK(marks["checked: copy of an entry"] == 2);
+  CHECK(marks["checked: write of a leader"] == 1);
+
+  logs.sync(0);
+  logs.sync(1);
+  logs.commit(leader_of(0, 1), 2);
+  logs.commit(view_of(1, 1), 2);
+  CHECK(marks["checked: entry on a quorum's disks"] == 2);
+  CHECK(marks["checked: entry before an election"] == 0);
+  logs.checker.on_new_leader(leader_of(1, 3));
+  logs.checker.on_new_leader(leader_of(0, 4));
+  CHECK(marks["checked: entry before an election"] == 2);
+  CHECK(invariant(logs.violations) == "none");
+}
+
 TEST_CASE("a log grows without gaps") {
   Logs gap;
   gap.write(leader_of(0, 1), {entry(2, 1)});

@@ -167,7 +167,7 @@ class Commands(unittest.TestCase):
 
     def test_a_failure_of_one_hunt_runs_first_in_the_next(self):
         options = ["--seeds", "1..1", "--known-failures", "found", "--write-failures", "found"]
-        self.assertEqual(self.junit_of("hunt", "good.toml", *options, status=0), {"1 seeds": None})
+        self.assertEqual(self.junit_of("hunt", "good.toml", *options, status=0)["1 seeds"], None)
         self.assertEqual(list(self.junit_of("hunt", "broken.toml", *options, status=1)), ["broken.toml seed 1"])
         self.assertEqual(list(self.junit_of("hunt", "good.toml", *options, status=1)), ["broken_1"])
 
@@ -176,14 +176,15 @@ class Commands(unittest.TestCase):
         self.assertIn("lost: the link is cut", trace)
         self.assertNotIn("lost on the way", trace)
 
-    def test_a_hunt_of_a_file_prints_no_statistics_by_default(self):
-        self.assertRegex(self.output_of("hunt", "good.toml", "--seeds", "1..1", status=0), r"\Aseeds=1 .*\n\Z")
-        self.assertIn("what happened", self.output_of("hunt", "--seeds", "1..1", status=0))
+    def test_a_hunt_prints_no_statistics_by_default(self):
+        for hunt in ["hunt", "--seeds", "1..1"], ["hunt", "--seeds", "1..1", "good.toml"]:
+            self.assertNotIn("what happened", self.output_of(*hunt, status=0))
+            self.assertIn("what happened", self.output_of(*hunt, "--statistics", status=0))
 
     def test_a_hunt_of_a_file_only_counts_what_never_happened(self):
         counted = r"\nnever happened: \d+ others, which --json lists\n"
         self.assertRegex(self.output_of("hunt", "good.toml", "--seeds", "1..1", "--statistics", status=0), counted)
-        self.assertNotRegex(self.output_of("hunt", "--seeds", "1..1", status=0), counted)
+        self.assertNotRegex(self.output_of("hunt", "--seeds", "1..1", "--statistics", status=0), counted)
 
     def test_json_parses_although_a_name_is_not_utf8(self):
         name = os.fsdecode("größe".encode("latin-1") + "é.toml".encode())

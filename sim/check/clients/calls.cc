@@ -196,7 +196,9 @@ void CallChecker::judge(NodeId node, Taken& taken, Index place,
     const auto refusal = model_.refusal(operation, taken.call->caller, then);
     taken.expected = refusal ? *refusal : model_.read(operation, then);
   }
-  if (altered_.is_altered(node) || StoreModel::is_same(answer, taken.expected)) return;
+  if (altered_.is_altered(node)) return;
+  if (!StoreModel::may_be_stale(operation)) marks_.hit("checked: answer to a client");
+  if (StoreModel::is_same(answer, taken.expected)) return;
   const StoreModel::Moment before = state_after(taken.entry == Index() ? place : place.previous());
   const auto* failure = std::get_if<kv::Failure>(&answer);
   const bool is_of_rights = (failure && *failure == kv::Failure::kDenied) ||

@@ -13,6 +13,7 @@
 #include "sim/check/clients/leases.h"
 #include "sim/check/safety/altered.h"
 #include "sim/service/call.h"
+#include "sim/world/marks.h"
 #include "sim/world/observers.h"
 
 namespace vesper::sim {
@@ -37,6 +38,7 @@ class CallChecker final : public Checker {
 
   const LeaseChecker& leases() const { return leases_; }
   const StoreModel& model() const { return model_; }
+  const Marks& marks() const { return marks_; }
   bool is_any_altered() const { return altered_.any(); }
   // The last entry that any node has applied.
   Index last() const { return Index(moments_.size() - 1); }
@@ -99,6 +101,7 @@ class CallChecker final : public Checker {
   Term term_;  // of the last entry
   LeaseChecker leases_;
   SharedCall submitted_;
+  Marks marks_;
 };
 
 }  // namespace vesper::sim

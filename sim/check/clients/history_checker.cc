@@ -58,6 +58,7 @@ void HistoryChecker::end(Instant at, OperationId id, const node::Answer* answer)
     if (const SharedBytes* value = value_of(*answer)) operation.value = std::string(value->text());
   }
   recorded.is_open = false;
+  if (operation.outcome == HistoryOutcome::kOk) marks_.hit("checked: answer to a client");
   witness_.add(operation);
   while (!operations_.empty() && !operations_.front().is_open) {
     operations_.pop_front();

@@ -12,6 +12,7 @@
 #include "sim/check/clients/history.h"
 #include "sim/check/clients/witness.h"
 #include "sim/check/violation.h"
+#include "sim/world/marks.h"
 
 namespace vesper::sim {
 
@@ -21,6 +22,7 @@ class HistoryChecker final : public Checker {
   Linearizability judged() const;
   // The number of open operations and of values that a get may still return.
   std::size_t kept() const { return operations_.size() + witness_.versions(); }
+  const Marks& marks() const { return marks_; }
 
   void on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
                   const node::Applied& applied) override;
@@ -43,6 +45,7 @@ class HistoryChecker final : public Checker {
   std::deque<Recorded> operations_;  // by id, from first_open_ on
   std::uint64_t ended_ = 0;          // operations, since the last call of settle
   Witness witness_;
+  Marks marks_;
 };
 
 }  // namespace vesper::sim

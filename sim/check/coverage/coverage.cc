@@ -11,8 +11,9 @@
 
 namespace vesper::sim {
 
-void Coverage::add(const Marks& run) {
+void Coverage::add(const Marks& run, Duration length) {
   ++runs_;
+  milliseconds_ += static_cast<std::uint64_t>(length.nanoseconds() / 1'000'000);
   for (std::size_t i = 0; i < kMarks; ++i) {
     if (run.times()[i] > 0) ++reached_[i];
   }
@@ -40,7 +41,7 @@ std::string Coverage::times_in_force(const char* form) const {
   std::vector<std::string> shares;
   for (std::size_t i = 0; i < times.size(); ++i)
     shares.push_back(fmt::format(fmt::runtime(form), kRuleNames[i],
-                                 times[i] * 100 / std::max<std::uint64_t>(times[0], 1)));
+                                 times[i] * 100 / std::max<std::uint64_t>(milliseconds_, 1)));
   return fmt::format("{}", fmt::join(shares, ", "));
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/time.h"
 #include "sim/check/coverage/features.h"
 #include "sim/world/marks.h"
 
@@ -13,7 +14,8 @@ namespace vesper::sim {
 
 class Coverage {
  public:
-  void add(const Marks& run);
+  // `length`: the run's simulated time, of which the rules' times in force are shares.
+  void add(const Marks& run, Duration length = {});
 
   enum class Unreached : std::uint8_t { kListed, kCounted };
   // One line for each mark that was reached, in the order of the list: number of runs, share of
@@ -31,6 +33,7 @@ class Coverage {
   std::string times_in_force(const char* form) const;
 
   std::uint64_t runs_ = 0;
+  std::uint64_t milliseconds_ = 0;
   std::array<std::uint64_t, kMarks> reached_{};  // runs, by mark
   Marks total_;
   FeaturePairs features_;

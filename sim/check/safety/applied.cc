@@ -75,6 +75,7 @@ void AppliedChecker::on_applied(const node::NodeView& view, const raft::Entry& e
     if (entry.kind() == raft::EntryKind::kCommand) on_first_applied(view, entry, applied.verdict);
     return;
   }
+  marks_.hit("checked: entry applied again");
   Applied& first = applied_[entry.index().value() - settled_.value() - 1];
   const bool is_altered = altered_.is_altered(view.id);
   if (!first.state_hash && !is_altered) first.state_hash = applied.state_hash;

@@ -26,6 +26,7 @@
 #include "sim/check/clients/sessions.h"
 #include "sim/check/safety/altered.h"
 #include "sim/check/violation.h"
+#include "sim/world/marks.h"
 #include "sim/world/observer.h"
 
 namespace vesper::sim {
@@ -68,6 +69,7 @@ class AppliedChecker {
   void settle(Index to, Index newest);
   // The number of entries and puts in memory.
   std::uint64_t kept() const { return applied_.size() + operations_.size() + puts_.size(); }
+  const Marks& marks() const { return marks_; }
 
  private:
   struct Applied {
@@ -126,6 +128,7 @@ class AppliedChecker {
   SessionChecker sessions_;
   std::uint64_t registrations_asked_ = 0;
   std::uint64_t registrations_applied_ = 0;
+  Marks marks_;
   Violations& violations_;
 };
 

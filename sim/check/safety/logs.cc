@@ -224,6 +224,8 @@ void LogChecker::on_snapshot(const node::NodeView& view) {
 void LogChecker::on_ready(const node::NodeView& view, const raft::Ready& ready) {
   Node& node = nodes_[view.id.value()];
   if (!view.doubt) node.lost.clear();
+  if (view.role == node::Role::kLeader && (ready.truncate_from || !ready.entries.empty()))
+    marks_.hit("checked: write of a leader");
   if (ready.truncate_from) {
     if (view.role == node::Role::kLeader) {
       violations_.blame({view.id, *ready.truncate_from}, "leader-append-only",
@@ -292,13 +294,14 @@ void LogChecker::match(const node::NodeView& view, Index index, ShadowLog::Cell 
   if (index <= settled()) return;
   // Logs have no gaps, so the first log that reaches an index is the longest so far.
   if (index > cells_.last()) return cells_.push(cell);
-  const ShadowLog::Cell first = cells_.at(index);
-  if (first == cell) return;
-  const std::uint64_t known =
-      first.term == cell.term
-          ? first.rolling
-          : other_cells_.try_emplace({index, cell.term}, cell.rolling).first->second;
-  if (known == cell.rolling) return;
+  ShadowLog::Cell known = cells_.at(index);
+  if (known.term != cell.term) {
+    const auto [other, is_first] = other_cells_.try_emplace({index, cell.term}, cell.rolling);
+    if (is_first) return;
+    known.rolling = other->second;
+  }
+  marks_.hit("checked: copy of an entry");
+  if (known.rolling == cell.rolling) return;
   violations_.blame({view.id, index}, "log-matching",
                     "'s log up to entry {} of term {} differs from another node's", index.value(),
                     cell.term.value());
@@ -395,6 +398,7 @@ void LogChecker::on_commit_moved(const Node& node, const node::NodeView& view) {
                       view.commit.value(), view.term.value(), copies, nodes_.size());
   }
   for (Index index = committed_.last().next(); index <= view.commit; index = index.next()) {
+    marks_.hit("checked: entry on a quorum's disks");
     committed_.push(node.memory.at(index));
   }
   if (view.commit < settled()) return;
@@ -471,6 +475,9 @@ void LogChecker::on_new_leader(const node::NodeView& view) {
   for (const CommitMark& mark : commits_) {
     if (mark.term >= view.term) break;
     if (mark.index < node.memory.base()) continue;  // settled, so every log holds it
+    // The rolling hash covers all earlier entries too. Each entry counts once.
+    const Index sought = std::exchange(sought_in_leader_, std::max(sought_in_leader_, mark.index));
+    marks_.hit("checked: entry before an election", sought_in_leader_.value() - sought.value());
     if (mark.index <= node.memory.last() && node.memory.at(mark.index) == mark.cell) continue;
     violations_.blame({view.id, mark.index}, "leader-completeness",
                       " leads term {} without entry {}, committed in term {}", view.term.value(),

@@ -37,6 +37,7 @@
 #include "sim/check/safety/memberships.h"
 #include "sim/check/safety/shadow_log.h"
 #include "sim/check/violation.h"
+#include "sim/world/marks.h"
 
 namespace vesper::sim {
 
@@ -75,6 +76,7 @@ class LogChecker {
   Index newest() const { return cells_.last(); }
   // The number of entries in memory.
   std::uint64_t kept() const { return newest().value() - settled().value(); }
+  const Marks& marks() const { return marks_; }
 
   // What is known to be on the node's disk.
   const raft::HardState& durable_hard_state(NodeId node) const {
@@ -172,6 +174,8 @@ class LogChecker {
   std::vector<CommitMark> commits_;  // one for each term, in ascending order
   // The terms of the entries before settled(), by the first index of each term.
   std::map<Index, Term> settled_terms_;
+  Index sought_in_leader_;  // the last committed entry that was sought in a new leader's log
+  Marks marks_;
   Violations& violations_;
 };
 

@@ -22,6 +22,13 @@ SafetyChecker::SafetyChecker(std::size_t founders, std::size_t spares, std::size
       snapshots_(founders + spares),
       disks_(founders + spares) {}
 
+Marks SafetyChecker::marks() const {
+  Marks marks = terms_.marks();
+  marks.add(logs_.marks());
+  marks.add(applied_.marks());
+  return marks;
+}
+
 void SafetyChecker::on_start(Instant at, NodeId node, std::uint64_t /*life*/) {
   violations_.set_now(at);
   ++lives_[node.value()];

@@ -29,6 +29,8 @@ class SafetyChecker final : public Checker {
   void allow_equal_puts() { applied_.allow_equal_puts(); }
   // The number of entries and puts in memory.
   std::uint64_t kept() const { return logs_.kept() + applied_.kept(); }
+  // How much the checks have compared (sim/check/coverage/guarantees.h).
+  Marks marks() const;
 
   void on_start(Instant at, NodeId node, std::uint64_t life) override;
   void on_opened(Instant at, const node::Node& node) override;

@@ -51,6 +51,7 @@ bool TermChecker::is_new_leader(const node::NodeView& view) {
   Node& node = nodes_[view.id.value()];
   if (node.led == view.term) return false;
   node.led = view.term;
+  marks_.hit("checked: election");
   const auto [at, is_first] = leaders_.try_emplace(view.term, view.id);
   if (!is_first) {
     violations_.report("election-safety",

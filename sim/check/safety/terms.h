@@ -14,6 +14,7 @@
 #include "core/node/api/environment.h"
 #include "core/raft/ready.h"
 #include "sim/check/violation.h"
+#include "sim/world/marks.h"
 
 namespace vesper::sim {
 
@@ -41,6 +42,7 @@ class TermChecker {
     const auto leader = leaders_.find(term);
     return leader != leaders_.end() && leader->second == node;
   }
+  const Marks& marks() const { return marks_; }
 
  private:
   struct Node {
@@ -58,6 +60,7 @@ class TermChecker {
 
   std::vector<Node> nodes_;
   std::map<Term, NodeId> leaders_;
+  Marks marks_;
   Violations& violations_;
 };
 
