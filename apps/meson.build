@@ -39,7 +39,7 @@ sim_commands = static_library('sim_commands',
   'vesper-sim/verify.cc', 'vesper-sim/watch.cc', 'vesper-sim/words.cc', 'vesper-sim/catalog.cc',
   'vesper-sim/interrupt.cc', 'vesper-sim/failure_file.cc', 'vesper-sim/progress.cc',
   'vesper-sim/clocks.cc', 'vesper-sim/files.cc', 'vesper-sim/scenario_files.cc', 'vesper-sim/verdict_lines.cc',
-  'vesper-sim/turn_comments.cc', 'vesperd/cgroup.cc',
+  'vesper-sim/turn_comments.cc', 'vesperd/cgroup.cc', 'vesper-sim/hunt_verdict.cc',
   cpp_args: ['-DVESPER_BINDIR="@0@"'.format(get_option('prefix') / get_option('bindir')),
              '-DVESPER_DATADIR="@0@"'.format(get_option('prefix') / data_dir)],
   cpp_pch: 'pch/sim.h', dependencies: [sim, cli11, rapidjson], override_options: cold)

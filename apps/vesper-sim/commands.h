@@ -47,7 +47,7 @@ int report_total(const std::vector<FinishedRun>& runs, bool json);
 struct ReportOptions {
   bool json = false;
   bool matrix = false;
-  bool statistics = false;     // a hunt with random scenarios always prints them
+  bool statistics = false;     // print the tables, and the long lists in full
   std::string write_failures;  // a folder for the scenarios of failed seeds
   bool shrink = false;         // also shrink these scenarios
   std::size_t jobs = 1;

@@ -44,9 +44,10 @@ void add_strict(CLI::App& app, bool& strict) {
 }
 
 void add_tables(CLI::App& app, ReportOptions& report) {
-  app.add_flag("--statistics", report.statistics,
-               "Also prints the tables: what happened in the runs and what never did, how fast the "
-               "cluster recovered, and which runs ended stuck");
+  app.add_flag(
+      "--statistics", report.statistics,
+      "Also prints what happened and what never did, how fast the cluster recovered, which "
+      "seeds ended without a quorum, and all remarks");
   app.add_flag("--matrix", report.matrix,
                "Also prints how often each fault was injected, and in how many of its runs the "
                "cluster masked all faults, repaired, refused or stopped");

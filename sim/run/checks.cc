@@ -99,6 +99,11 @@ Observers FullChecks::of_one_history() {
 
 Marks FullChecks::marks() const {
   Marks marks = lineages_.marks();
+  marks.add(safety_.marks());
+  if (scenario_.at_end.linearizable) {
+    marks.add(history_.marks());
+    marks.add(calls_.marks());
+  }
   marks.add(nodes_->marks());
   marks.add(replacements_.marks());
   marks.add(liveness_.marks());

@@ -66,6 +66,7 @@ RunResult Run::run() {
   result_.marks.add(marker_.marks(world_));
   result_.marks.add(service_.marks());
   result_.marks.add(checks_.marks());
+  if (world_.had_disaster()) result_.marks.hit("checkers dismissed");
   result_.recovery = recovery_.recovery();
   for (const auto& [step, how] : requests_.failures())
     result_.failed_requests.push_back(describe_failure(scenario_.steps[step], how));

@@ -218,6 +218,7 @@ class CheckedRun final : public Run {
       if (!failed()) probed = probe_progress(world_, crowd_, probe);
     }
     if (probed.missing) return fail("progress", std::move(*probed.missing));
+    if (probed.stuck.empty() && !failed()) result_.marks.hit("checked: convergence");
     // A leader needs only its own links.
     const std::optional<NodeId> leader = world_.had_disaster() ? std::nullopt : world_.leader();
     if (!leader ||

@@ -39,6 +39,8 @@ test('sim_command', find_program('python3'),
 test('sim_shrink_command', find_program('python3'), args: [files('shrink_command_test.py'), vesper_sim],
   suite: 'sim', timeout: 300)
 test('sim_verdict', find_program('python3'), args: [files('verdict_test.py'), vesper_sim], suite: 'sim', timeout: 300)
+test('sim_hunt_verdict', find_program('python3'), args: [files('hunt_verdict_test.py'), vesper_sim],
+  suite: 'sim', timeout: 300)
 test('sim_interfaces', find_program('python3'), args: [files('interfaces_test.py'), vesper_sim],
   env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'sim', timeout: 300)
 test('sim_long_work', find_program('python3'), args: [files('long_work_test.py'), vesper_sim], suite: 'sim', timeout: 300)
