@@ -87,7 +87,7 @@ void Liveness::on_node_event(Instant /*at*/, const node::NodeEvent& event) {
 
 void Liveness::observe(const World& world, bool owes_progress) {
   const Instant now = world.now();
-  count_time(now);
+  count_time(now, world.had_disaster());
   if (!is_calm_) calm_since_ = now;
   const std::tuple state(world.counts().faults + world.members_version() + world.roles_version() +
                              lineage_groups_.version() + changes_of_nodes_,
@@ -101,14 +101,14 @@ void Liveness::observe(const World& world, bool owes_progress) {
     load_.observe(world, std::clamp(settled_at_, calm_since_, now));
 }
 
-void Liveness::count_time(Instant now) {
+void Liveness::count_time(Instant now, bool had_disaster) {
   const auto time = static_cast<std::uint64_t>((now - counted_to_).nanoseconds() / 1'000'000);
   if (time == 0) return;
   counted_to_ = counted_to_ + Duration::milliseconds(static_cast<std::int64_t>(time));
-  marks_.add_time(Rule::kSafety, time);
   if (times_progress_ && situation_.has_majority) marks_.add_time(Rule::kProgress, time);
+  if (!had_disaster) marks_.add_time(Rule::kSafety, time);
   if (rate_.is_in_force(now)) marks_.add_time(Rule::kRate, time);
-  if (checks_load_ && load_.is_in_force(now)) marks_.add_time(Rule::kLoad, time);
+  if (checks_load_ && !had_disaster && load_.is_in_force(now)) marks_.add_time(Rule::kLoad, time);
 }
 
 void Liveness::survey(const World& world) {

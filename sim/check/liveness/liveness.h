@@ -57,7 +57,7 @@ class Liveness final : public Checker {
   void survey(const World& world);
   void judge_stops(const World& world);
   void admit(const World& world, const Group& group, RateChecker::Terms& terms);
-  void count_time(Instant now);
+  void count_time(Instant now, bool had_disaster);
 
   const WorldConfig& config_;
   const bool demands_recovery_;
