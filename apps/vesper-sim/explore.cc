@@ -97,6 +97,7 @@ int report_violation(explore::Explorer& explorer, const std::string& file) {
 int explore_command(const ExploreCommand& command) {
   explore::Explorer explorer(command.bounds, command.strategy);
   catch_interrupts();
+  print_properties();
   ProgressTimer timer;
   const char* limit = "none";
   const auto goes_on = [&](const explore::Coverage& coverage) {
@@ -116,7 +117,6 @@ int explore_command(const ExploreCommand& command) {
   }
   print_coverage(explorer.coverage(), timer.seconds());
   if (explorer.violation()) return report_violation(explorer, command.file);
-  print_properties();
   if (explorer.coverage().exhausted) {
     fmt::print("PASS explore: the space is exhausted\n");
   } else if (is_interrupted()) {

@@ -103,7 +103,7 @@ class Verdicts(unittest.TestCase):
 
     def test_explore_names_what_it_checks(self):
         checked = ", ".join([*PROPERTIES[:5], "durability"])
-        self.assertIn(f"checked after each step: {checked}\nnot checked: linearizability, convergence\nPASS ",
+        self.assertIn(f"checked after each step: {checked}\nnot checked: linearizability, convergence\n",
                       self.sim("explore", "--terms", "1", "--entries", "1"))
 
 
