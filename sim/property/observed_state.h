@@ -1,5 +1,5 @@
-// The State that the conditions of a property read: the store at one revision, the nodes and the
-// time. ObservedState remembers what a condition has read, to explain a failure.
+// The State that the conditions of a property read: the store at one revision, the nodes with their
+// logs, and the time. ObservedState remembers what a condition has read, to explain a failure.
 #pragma once
 
 #include <fmt/format.h>
@@ -42,6 +42,21 @@ class ObservedState final : public State {
                          machine == nullptr ? 0 : machine->store().keys().revision()};
     }
     return all;
+  }
+  Log log(std::size_t node) const override {
+    has_read_world_ = true;
+    require_between("the node of State::log", static_cast<std::int64_t>(node), 0,
+                    static_cast<std::int64_t>(world_.config().nodes) - 1);
+    const NodeId id(static_cast<std::uint32_t>(node));
+    const raft::Raft* const raft = world_.is_up(id) ? world_.node(id).raft() : nullptr;
+    if (raft == nullptr) return {};
+    const raft::Log& own = raft->log();
+    Log copy{.first = std::max<std::uint64_t>(own.base().index.value(), 1),
+             .commit = raft->commit().value()};
+    copy.terms.reserve(own.last_index().value() + 1 - copy.first);
+    for (Index index(copy.first); index <= own.last_index(); index = index.next())
+      copy.terms.push_back(own.term_at(index).value());
+    return copy;
   }
 
   bool has_read(const std::vector<Keys>& keys) const {

@@ -7,6 +7,39 @@
 namespace vesper::property::case_test {
 namespace {
 
+TEST_CASE("a condition reads a log that grows, is compacted, and is empty while its node is down") {
+  std::string seen;
+  const auto see = [&](const char* what) {
+    if (seen.find(what) == std::string::npos) seen += what;
+  };
+  const auto property = [&](Simulation& simulation) {
+    simulation.always("the log fits its node", [&](const State& state) {
+      const Node node = state.nodes()[0];
+      const State::Log log = state.log(0);
+      if (!node.is_up) see("down ");
+      if (log.commit < log.last()) see("uncommitted ");
+      if (log.first > 1) see("compacted ");
+      if (node.term > 1 && log.term_at(log.commit) == node.term) see("reelected ");
+      if (!node.is_up) return log.last() == 0 && log.commit == 0;
+      return log.term_at(log.first - 1) == 0 && log.term_at(log.first) > 0 &&
+             log.term_at(log.last()) <= node.term && log.commit <= log.last() &&
+             std::cmp_greater_equal(log.commit + 1, node.revision);
+    });
+    Plan<Body> plan{.cluster = {.nodes = 1, .snapshot_entries = 4}, .faults = {{.at = 5s}}};
+    plan.operations.assign(20, {.what = put_one});
+    simulation.eventually("the new leader commits", [](const State& state) {
+      return state.log(0).term_at(state.log(0).commit) > 1;
+    });
+    run_plan(simulation, plan);
+  };
+  CHECK(verdict_of(property) == "passes");
+  CHECK(seen == "uncommitted compacted down reelected ");
+  CHECK(verdict_of([](Simulation& simulation) {
+          simulation.always("no node", [](const State& state) { return state.log(3).commit > 0; });
+          run_once(simulation, put_one);
+        }).starts_with("exception: the node of State::log "));
+}
+
 TEST_CASE("a fault of a client decides what the program sees, and whether its write happens") {
   struct {
     ClientFault::Kind kind;

@@ -132,7 +132,14 @@ def check_controller(arguments):
     assert "skipped events" in line_of(check_example(arguments.program, "--relist", "eventually"), "remark:")
 
 
-EXAMPLES = {"lock": check_lock, "controller": check_controller,
+def check_raft_safety(arguments):
+    """This example has no bug. raft_safety_test.cc shows that each of its conditions can fail."""
+    output = run([arguments.program], RC_PARAMS=PASSING_PARAMS)
+    check_pass(output)
+    assert "entries of two terms are committed" in line_of(output, "sometimes:"), output
+
+
+EXAMPLES = {"lock": check_lock, "controller": check_controller, "raft_safety": check_raft_safety,
             "queue": lambda arguments: check_example(arguments.program, "--idempotent", "assertion"),
             "transfers": lambda arguments: check_example(arguments.program, "--guarded", "always")}
 

@@ -12,6 +12,11 @@ foreach source : ['release_5c59629.cc', 'release_24eb08c.cc']
     suite: 'property', timeout: 300, env: {'RC_PARAMS': 'seed=1 max_success=3'})
 endforeach
 
+# By itself, because it includes the example's source.
+test('property_raft_conditions',
+  executable('raft_conditions', 'raft_safety_test.cc', dependencies: [property, test_main], override_options: cold),
+  suite: ['property', 'short'])
+
 test('property_fatal', find_program('python3'),
   args: [files('fatal_test.py'), executable('fatal', 'fatal.cc', dependencies: property, override_options: cold)],
   suite: 'property', timeout: 300)
@@ -32,9 +37,9 @@ test('property_lock', find_program('python3'),
   args: [files('examples_test.py'), '--example', 'lock', '--build', meson.project_build_root(), '--', compiler],
   depends: property_lib, suite: 'property', timeout: 300, priority: 2)
 foreach name, source : {'controller': 'examples/controller.cc', 'queue': 'examples/queue.cc',
-                        'transfers': 'examples/transfers.cc'}
+                        'raft_safety': 'examples/raft_safety.cc', 'transfers': 'examples/transfers.cc'}
   test('property_' + name, find_program('python3'),
     args: [files('examples_test.py'), '--example', name, '--program',
            executable(name + '_example', source, dependencies: property, override_options: cold)],
-    suite: ['property'] + (name == 'queue' ? ['short'] : []), timeout: 300, priority: 2)
+    suite: ['property'] + (name in ['queue', 'raft_safety'] ? ['short'] : []), timeout: 300, priority: 2)
 endforeach

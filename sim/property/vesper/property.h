@@ -327,11 +327,29 @@ struct Node {
 // What is true at one moment: the committed keys, and the nodes.
 class State {
  public:
+  // A node's Raft log, including entries that are not yet on its disk. Indexes count from 1.
+  struct Log {
+    // The index of terms[0]. After a compaction, that is the last entry that a snapshot has
+    // replaced. All earlier entries are committed, and their terms are unknown.
+    std::uint64_t first = 1;
+    std::vector<std::uint64_t> terms = {};  // of each entry
+    std::uint64_t commit = 0;               // the node's commit index; a restart may lower it
+
+    std::uint64_t last() const { return first + terms.size() - 1; }  // 0 if the log is empty
+    // 0 for an index before `first` or after last().
+    std::uint64_t term_at(std::uint64_t index) const {
+      return index < first || index - first >= terms.size() ? 0 : terms[index - first];
+    }
+  };
+
   virtual Time now() const = 0;  // the same clock as Client::now()
   virtual Revision revision() const = 0;
   virtual KeyValue get(std::string_view key) const = 0;
   virtual std::vector<KeyValue> list(std::string_view prefix) const = 0;
   virtual std::vector<Node> nodes() const = 0;
+  // The log of nodes()[node]. A node that is down has an empty log and the commit index 0. Throws
+  // std::invalid_argument if there is no such node.
+  virtual Log log(std::size_t /*node*/) const { throw std::logic_error("this State has no logs"); }
 
  protected:
   ~State() = default;
