@@ -10,7 +10,8 @@ names = ['altered', 'blame', 'check_damage', 'check_lineages', 'check_members', 
          'overload', 'progress', 'reach', 'recovery', 'replay', 'scenario_files', 'scenario_keys', 'scenario_language', 'scenario_links',
          'planner', 'poor_service', 'random_steps', 'rewriter', 'same_failure', 'scenario_time',
          'scenario_meaning', 'scenario_properties', 'scenario_refusals', 'scenario_steps', 'serve_plan', 'service', 'shrink', 'sparse_bytes',
-         'scenario_hunt', 'stability', 'store', 'thresholds', 'turns', 'waits', 'witnesses', 'world', 'world_nodes']
+         'scenario_hunt', 'stability', 'store', 'thresholds', 'turns', 'waits', 'witnesses', 'world', 'world_nodes',
+         'hunt_settings']
 sources = [playground_source, '../../apps/vesper-sim/jobs.cc', '../../apps/vesper-sim/result.cc',
            '../../apps/vesper-sim/watch.cc', '../../apps/vesper-sim/interrupt.cc', '../storage/memory_disk.cc']
 foreach name : names
@@ -30,6 +31,8 @@ foreach part : range(parts)
     args: [files('scenarios_test.py'), '--vesper-sim', vesper_sim, '--part', part.to_string(), '--parts', parts.to_string()],
     suite: ['scenarios', 'short'], timeout: 120)
 endforeach
+
+test('sim_open', find_program('python3'), args: [files('open_test.py'), vesper_sim], suite: ['sim', 'short'], timeout: 120)
 
 # The command line of vesper-sim.
 test('sim_command', find_program('python3'),
