@@ -1,5 +1,5 @@
-// Judges, over many random seeds, how well clients are served beside a sick minority. The cluster
-// finds a sick member by heuristics, so correct code breaks `worse-than-dead` in a few seeds. Only
+// Judges, over many random seeds, how well clients are served compared with a control run: one in which a sick minority crashes (`worse-than-dead`), or one without automatic replacement (`worse-than-manual`). The two runs diverge, and the cluster
+// finds a sick member by heuristics, so correct code does worse than its control in a few seeds. Only
 // a larger share of such "poorly served" seeds shows a bug. HuntReport owns one.
 #pragma once
 
@@ -14,15 +14,17 @@ class PoorService {
   static constexpr std::uint64_t kPoorLeast = 5;
   static constexpr std::uint64_t kPercentAllowed = 5;
 
-  // A run reports this violation only if it has passed everything else.
+  // A run reports these violations only if it has passed everything else.
   static bool is_poor(const sim::RunResult& result) {
-    return result.violation == "worse-than-dead";
+    return result.violation == "worse-than-dead" || result.violation == "worse-than-manual";
   }
 
   // Takes the result of any run, in any order.
   void add(const sim::RunResult& result) {
     if (is_poor(result)) ++poor_;
-    if (is_poor(result) || result.marks["sick minority measured"] > 0) ++compared_;
+    if (is_poor(result) || result.marks["sick minority measured"] > 0 ||
+        result.marks["stuck with automatic replacement"] > 0)
+      ++compared_;
   }
 
   std::uint64_t poor() const { return poor_; }
