@@ -1,0 +1,67 @@
+// Records when Raft's messages have really arrived at one process, so that checkers need not
+// believe whom a node says it hears. All instants are by the node's clock.
+//
+// A node may rightly ignore a frame, such as one from a replaced data directory. So each question
+// has two forms: `may_` counts every frame that has arrived, and `must_` only the frames that the
+// node has no reason to ignore. A member that a leader has not heard yet counts as heard at the
+// election, or when the member was added.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "core/node/node.h"
+
+namespace vesper::sim {
+
+class Contacts {
+ public:
+  explicit Contacts(const node::Node& node) : node_(node) {}
+
+  // Requires: the frame is intact and has a Raft message, and the node runs Raft.
+  void on_raft_frame(NodeId from, ByteView frame);
+  // Call it for each Ready of a leader.
+  void on_leading(const node::NodeView& view);
+  void on_turn_end(Instant now) { last_turn_ = now; }
+
+  // No input that the node has handled since its previous turn is older.
+  Instant last_turn() const { return last_turn_; }
+  // When a leader or a candidate may last have restarted the node's election timeout.
+  Instant courted_at() const { return courted_at_; }
+
+  // --- About the last term that the node has led. The node always hears itself ---
+  Term led() const { return led_; }
+  bool may_have_heard(NodeId member, Instant since) const;
+  bool must_have_heard(NodeId member, Instant since) const;
+  // For these two, neither the election nor the member's addition counts.
+  bool may_have_answered(NodeId member, Instant since) const;
+  bool must_have_answered(NodeId member, Instant since) const;
+  // Whether the member may have been silent for the longest election timeout at some time from
+  // `since` on.
+  bool may_have_missed(NodeId member, Instant since) const;
+  // Whether a message has arrived that ends the term: one of a later term, or from a voter whose
+  // doubt only a later term can end.
+  bool is_term_over() const { return is_term_over_; }
+
+ private:
+  struct Peer {
+    Instant maybe_heard;
+    Instant surely_heard;
+    std::optional<Instant> maybe_answered;
+    std::optional<Instant> surely_answered;  // a round of heartbeats
+    std::optional<Instant> returned;         // after the longest election timeout
+  };
+
+  void on_reply(NodeId from, ByteView frame);
+  bool is_self(NodeId member) const { return member == node_.config().id; }
+
+  const node::Node& node_;
+  Instant last_turn_ = node_.now();
+  Instant courted_at_ = last_turn_;
+  Term led_;
+  ClusterId cluster_;
+  bool is_term_over_ = false;
+  std::vector<Peer> peers_;  // by id
+};
+
+}  // namespace vesper::sim
