@@ -36,6 +36,11 @@ StoreContents contents_of(const kv::Store& store) {
   for (auto place = store.keys().tree().find({}); place.get() != nullptr; place.advance()) {
     if (place.get()->is_live()) contents.hash += place.get()->newest().hash();
   }
+  for (const kv::Record& each : store.all_leases()) {
+    const kv::Lease lease = kv::lease_in(each);
+    contents.hash +=
+        mix64(static_cast<std::uint64_t>(lease.id), static_cast<std::uint64_t>(lease.seconds));
+  }
   return contents;
 }
 

@@ -51,6 +51,7 @@ void LineageChecker::on_directory_restored(Instant /*at*/, const storage::Identi
     if (each.cluster != identity.cluster) continue;
     restore = std::max(restore, each.restore + (each.node == identity.node ? 1 : 0));
   }
+  new_clusters_.on_restored(identity);
   marks_.hit("directory restored");
   if (restore > 1) marks_.hit("restored again, with the same token");
   machines_[identity.node.value()].directory =
@@ -63,6 +64,17 @@ void LineageChecker::on_directory_restored(Instant /*at*/, const storage::Identi
 
 void LineageChecker::on_damage(Instant /*at*/, NodeId node) {
   if (Directory* const own = machines_[node.value()].directory) own->is_damaged = true;
+  new_clusters_.on_damage(node);
+}
+
+void LineageChecker::on_fault(Instant /*at*/, const Fault& fault) {
+  using enum ProcessFault::Kind;
+  const auto* const struck = std::get_if<ProcessFault>(&fault);
+  if (struck == nullptr) return;
+  if (struck->kind == kForced) new_clusters_.on_forced(struck->node);
+  const node::Node* const process = machines_[struck->node.value()].process;
+  if (process != nullptr && (struck->kind == kCrashed || struck->kind == kExited))
+    new_clusters_.on_ending(*process);
 }
 
 void LineageChecker::on_wipe(Instant /*at*/, NodeId node) {
@@ -72,6 +84,8 @@ void LineageChecker::on_wipe(Instant /*at*/, NodeId node) {
 
 void LineageChecker::on_opened(Instant at, const node::Node& node) {
   machines_[node.view().id.value()].process = &node;
+  violations_.set_now(at);
+  new_clusters_.on_opened(node);
   if (node.machine() != nullptr)
     on_recovered(at, node.view(), contents_of(node.machine()->store()));
 }

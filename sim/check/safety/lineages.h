@@ -6,7 +6,8 @@
 //                         one directory of each node, and once it has applied an entry, only within
 //                         its lineage
 //   restored-state        a restored directory begins with the backup's contents, and a forced
-//                         cluster with at least the revision that its node had on its disk
+//                         cluster with at least the revision that its node had on its disk;
+//                         new_clusters.h has the other rules of this name
 //   election-safety, leader-completeness, state-machine-safety
 //                         as in safety.h, within each lineage
 // A forked lineage is exempt from the three rules of safety.h. A lineage is forked if its members
@@ -21,6 +22,7 @@
 #include <set>
 #include <vector>
 
+#include "sim/check/safety/new_clusters.h"
 #include "sim/check/violation.h"
 #include "sim/world/marks.h"
 
@@ -49,7 +51,8 @@ class LineageChecker final : public Checker {
     std::map<NodeId, Directory*> partners;
   };
 
-  explicit LineageChecker(std::size_t nodes) : machines_(nodes) {}
+  explicit LineageChecker(std::size_t nodes)
+      : machines_(nodes), new_clusters_(nodes, violations_) {}
 
   // The node's current directory, or nullptr if the node is in no cluster.
   const Directory* directory_of(NodeId node) const { return machines_[node.value()].directory; }
@@ -67,6 +70,9 @@ class LineageChecker final : public Checker {
 
   void on_directory_restored(Instant at, const storage::Identity& identity,
                              const StoreContents& promised) override;
+  void on_start(Instant /*at*/, NodeId node, std::uint64_t /*life*/) override {
+    new_clusters_.on_start(node);
+  }
   void on_opened(Instant at, const node::Node& node) override;
   // A restored cluster assigns ids again. So a node may join it under the node id that is stored on
   // its detached volume, and this checker then needs the node's process.
@@ -74,6 +80,8 @@ class LineageChecker final : public Checker {
   void on_crash(Instant /*at*/, NodeId node) override { machines_[node.value()].process = nullptr; }
   void on_wipe(Instant at, NodeId node) override;
   void on_damage(Instant at, NodeId node) override;
+  void on_altered(Instant /*at*/, NodeId node) override { new_clusters_.on_damage(node); }
+  void on_fault(Instant at, const Fault& fault) override;
   void on_frame(Instant at, const FrameStep& step) override;
   void on_turn_end(Instant at, const node::Node& node, const SimDisk& disk) override;
   void on_node_event(Instant at, const node::NodeEvent& event) override;
@@ -116,6 +124,7 @@ class LineageChecker final : public Checker {
   std::deque<Directory> directories_;
   std::vector<Machine> machines_;
   std::map<LineageId, Lineage> lineages_;
+  NewClusters new_clusters_;
   Marks marks_;
 };
 
