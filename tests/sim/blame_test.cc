@@ -130,6 +130,26 @@ TEST_CASE("a node that is no member may stop for that reason, but not for a disk
   CHECK_FALSE(faults.explains_stop(bench.world, NodeId(0)));
 }
 
+TEST_CASE("a node's word that it was removed, or that a mount covers it, is not believed") {
+  Bench bench;
+  const auto is_explained = [&](ErrorCode code) {
+    bench.faults.on_stopped(bench.world.now(), NodeId(0), {code, "stopped"});
+    return bench.faults.explains_stop(bench.world, NodeId(0));
+  };
+  CHECK_FALSE(is_explained(ErrorCode::kRemoved));
+  CHECK_FALSE(is_explained(ErrorCode::kUnavailable));
+  CHECK_FALSE(is_explained(ErrorCode::kCovered));
+
+  bench.faults.on_fault(bench.world.now(), ProcessFault{ProcessFault::Kind::kMounted, NodeId(0)});
+  CHECK(is_explained(ErrorCode::kCovered));
+  bench.faults.on_start(bench.world.now(), NodeId(0), 3);
+  CHECK_FALSE(is_explained(ErrorCode::kCovered));
+
+  bench.world.wipe(NodeId(0));
+  CHECK(is_explained(ErrorCode::kUnavailable));
+  CHECK_FALSE(is_explained(ErrorCode::kRemoved));
+}
+
 TEST_CASE("a link that loses all frames from some number on separates its nodes") {
   const RunResult result = run_text(std::string(kThreeNodes) +
                                     "[[link]]\nfrom = \"n0\"\nto = \"n1\"\nlose = [\"20..\"]\n" +

@@ -1,5 +1,6 @@
 #include "sim/check/liveness/ledger.h"
 
+#include "sim/world/starter.h"
 #include "sim/world/world.h"
 
 namespace vesper::sim {
@@ -24,6 +25,7 @@ void FaultLedger::on_start(Instant at, NodeId node, std::uint64_t life) {
   of.changed_at = at;
   of.stop.reset();
   of.error.reset();
+  of.was_covered = false;
   of.was_full = of.full.has_value();
 }
 
@@ -41,19 +43,29 @@ void FaultLedger::on_node_event(Instant at, const node::NodeEvent& event) {
 bool FaultLedger::explains_stop(const World& world, NodeId node) const {
   const Node& of = nodes_[node.value()];
   if (of.stop->follows_fault) return true;
-  if (of.stop->reason.code == ErrorCode::kLimit)
-    return world.config().extra_memory(of.life) < world.config().memory_swing;
-  // A node with an empty data directory cannot rejoin after the cluster has removed its member.
-  return of.stop->reason.code == ErrorCode::kMismatch && !world.had_disaster() &&
-         world.members().find(node) == nullptr;
+  const bool is_member = world.members().find(node) != nullptr;
+  switch (of.stop->reason.code) {
+    case ErrorCode::kLimit:
+      return world.config().extra_memory(of.life) < world.config().memory_swing;
+    case ErrorCode::kRemoved:
+      // After a disaster, LineageGroups knows the members of each lineage.
+      return world.had_disaster() || (!is_member && node < world.members().next_id());
+    case ErrorCode::kUnavailable:
+      // An empty node may give up joining, or start again to look for its id. A member needs a
+      // peer's answer to start only if it has lost its stored list of members.
+      return !has_data(world.disk(node)) || !is_member || of.damaged.has_value();
+    case ErrorCode::kMismatch:
+      // A node with an empty data directory cannot rejoin after the cluster has removed its member.
+      return !world.had_disaster() && !is_member;
+    default:
+      return false;
+  }
 }
 
 bool FaultLedger::follows_fault(const Node& of, ErrorCode reason) const {
   switch (reason) {
-    case ErrorCode::kRemoved:
-    case ErrorCode::kUnavailable:  // removed before it joined
-    case ErrorCode::kCovered:      // only a late mount causes that
-      return true;
+    case ErrorCode::kCovered:
+      return of.was_covered;
     case ErrorCode::kIo:
     case ErrorCode::kVanished:
       return of.error.has_value();
@@ -85,6 +97,8 @@ void FaultLedger::on_fault(Instant at, const Fault& fault) {
     if (process->kind == ProcessFault::Kind::kDetached) on_wipe(at, process->node);
     if (process->kind == ProcessFault::Kind::kForced)
       nodes_[process->node.value()].was_forced = true;
+    if (process->kind == ProcessFault::Kind::kMounted)
+      nodes_[process->node.value()].was_covered = true;
     if (is_held) nodes_[process->node.value()].changed_at = at;
   } else if (const auto* filled = std::get_if<DiskFilled>(&fault)) {
     nodes_[filled->node.value()].full = at;

@@ -18,7 +18,7 @@ class FaultLedger final : public WorldObserver {
   struct Stop {
     Instant at;
     Error reason;
-    bool follows_fault = false;  // a fault or the node's removal explains `reason`
+    bool follows_fault = false;  // a fault explains `reason`
   };
   struct Node {
     Instant changed_at;        // last crash, start, pause or resume
@@ -30,6 +30,7 @@ class FaultLedger final : public WorldObserver {
     std::optional<Instant> full;       // since when its disk is full
     std::optional<Instant> led_until;  // Instant::never() while it leads
     bool was_full = false;             // the disk was full at some time since the last start
+    bool was_covered = false;          // a volume was mounted over its files since the last start
     // The node has forced a new cluster. That needs disk space for a snapshot beside the whole log,
     // and so explains a stop for lack of space.
     bool was_forced = false;

@@ -5,7 +5,8 @@
 //                  the backoff since the previous replacement at that address has passed
 //   one-directory  each member id is only ever used by one data directory, and no second cluster is
 //                  bootstrapped while a directory of the first exists
-//   late-mount     a node that does not vote starts again when a mount covers its directory
+//   late-mount     a node that does not vote starts again when a mount covers its directory,
+//                  and a voter with data stays, because its memory may be the last copy
 #pragma once
 
 #include <map>
