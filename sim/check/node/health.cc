@@ -1,9 +1,13 @@
 // Checks how a node reports its health and schedules its turns.
 //   disk-full  a node reports a full disk only until there is space again
-//   handover   if a leader hands over or a follower refuses calls because of an ailment, such as a
-//              hung disk, the node really has that ailment
+//   handover   if a leader hands over because of its disk, or a follower refuses calls because of an
+//              ailment, the node really has that ailment; a follower that was told long ago that it
+//              is behind refuses calls; a voter offers to take over only after its peers' answers
+//   upkeep     a node's doubt ends when its log is repaired
 //   fence      after an idle time or a graceful stop, a node restarts without needing a quorum
 //   wakeup     a node asks for a turn soon if it has entries to apply, and sleeps if it has no work
+#include "core/node/api/policy.h"
+#include "core/raft/quorum.h"
 #include "sim/check/node/facts.h"
 
 namespace vesper::sim {
@@ -42,7 +46,10 @@ class HealthInvariants final : public NodeInvariants {
     }
     const auto* handover = std::get_if<node::HandsOver>(&event.body);
     if (handover == nullptr || !handover->why) return;
-    facts_.require(is_true(*handover->why, event.view), "handover",
+    // leadership.h judges the ailments of links.
+    const bool is_of_links =
+        handover->why == node::Ailment::kSlow || handover->why == node::Ailment::kCutOff;
+    facts_.require(is_of_links || is_true(*handover->why, event.view), "handover",
                    "hands over because {}, which is not true", describe(*handover->why));
     if (handover->why == node::Ailment::kCutOff) facts_.marks.hit("half cut leader handed over");
     if (handover->why == node::Ailment::kSlow)
@@ -50,39 +57,107 @@ class HealthInvariants final : public NodeInvariants {
                                          : Mark("slow leader handed over"));
   }
 
+  // What a follower has exchanged with the other members since it began to follow its leader.
+  struct Probes {
+    // A leader's request for a trial, and the voters that have answered a ping since.
+    struct Question {
+      bool needs_all = false;
+      Index configuration;
+      std::set<NodeId> answered;
+    };
+    std::uint64_t epoch = 0;
+    std::map<std::uint64_t, Question> questions;  // by id
+    std::deque<Instant> pings;                    // to the leader, and not answered yet
+    Index told;  // the leader has said at `told_at` that this entry is committed
+    Instant told_at;
+  };
+
+  Probes& probes() {
+    if (probes_.epoch != facts_.epoch) probes_ = {.epoch = facts_.epoch};
+    return probes_;
+  }
+
   void on_received(const node::Frame& frame) override {
+    using enum node::LinkProbe::Step;
     const auto* probe = std::get_if<node::LinkProbe>(&frame.body);
-    if (probe != nullptr && probe->step == node::LinkProbe::Step::kOffer)
-      outdone_in_ = facts_.raft.term();
+    if (probe == nullptr) return;
+    Probes& own = probes();
+    if (probe->step == kAsk || probe->step == kAskForAll) {
+      own.questions.try_emplace(probe->id, Probes::Question{probe->step == kAskForAll,
+                                                            facts_.node.view().configuration,
+                                                            {facts_.config.id}});
+    } else if (probe->step == kPong && frame.from != facts_.raft.leader()) {
+      for (auto& [id, question] : own.questions) question.answered.insert(frame.from);
+    }
+    if (frame.from != facts_.raft.leader() || !facts_.must_accept(frame)) return;
+    if (probe->step == kPong)
+      std::erase_if(own.pings, [&](Instant at) { return node::LinkProbe::id_at(at) <= probe->id; });
+    if (probe->step == kCommitted && own.told <= facts_.applied) {
+      own.told = Index(probe->id);
+      own.told_at = facts_.now();
+    }
   }
 
   void on_sent(const node::Frame& frame) override {
+    using enum node::LinkProbe::Step;
     const auto* probe = std::get_if<node::LinkProbe>(&frame.body);
-    if (probe != nullptr && probe->step == node::LinkProbe::Step::kBulkPing &&
-        frame.to == facts_.raft.leader())
-      measured_in_ = facts_.raft.term();
+    if (probe == nullptr || frame.to != facts_.raft.leader()) return;
+    if (probe->step == kBulkPing) probes().pings.push_back(facts_.now());
+    if (probe->step == kOffer) judge_offer(probe->id);
   }
 
-  bool is_true(node::Ailment ailment, const node::NodeView& view) const {
-    const auto is_silent = [&](const raft::Progress& each) {
-      return each.member() != view.id &&
-             facts_.now() - each.heard_at > facts_.config.raft.election_timeout_min;
+  void judge_offer(std::uint64_t id) {
+    const auto asked = probes().questions.find(id);
+    if (asked == probes_.questions.end() ||
+        asked->second.configuration != facts_.node.view().configuration)
+      return;
+    const Probes::Question& question = asked->second;
+    const raft::Configuration& members = facts_.raft.configuration();
+    const auto has_answered = [&](std::size_t i) {
+      return question.answered.contains(members.members()[i].id);
     };
+    const auto is_missing = [&](const raft::Member& each) {
+      return members.is_voter(each.id) && each.id != facts_.raft.leader() &&
+             !question.answered.contains(each.id);
+    };
+    facts_.require(raft::has_quorum(members, has_answered) &&
+                       !(question.needs_all && std::ranges::any_of(members.members(), is_missing)),
+                   "handover", "offers to take over, although too few voters have answered it");
+  }
+
+  // The node has applied all entries that the cluster had committed at `caught_up_at_`.
+  void follow_commits() {
+    if (commits_.empty() || commits_.back().first != facts_.highest_commit)
+      commits_.emplace_back(facts_.highest_commit, Instant());
+    commits_.back().second = facts_.now();
+    for (; !commits_.empty() && commits_.front().first <= facts_.applied; commits_.pop_front())
+      caught_up_at_ = commits_.front().second;
+  }
+
+  bool is_true(node::Ailment ailment, const node::NodeView& view) {
     switch (ailment) {
       case node::Ailment::kDiskFull:
         return view.disk_full || view.log_full;
       case node::Ailment::kDiskHangs:
         return facts_.now() - rested_at_ >= facts_.wait(WaitKind::kHungDisk, facts_.election);
       case node::Ailment::kSlow:
-        return outdone_in_ == view.term;
       case node::Ailment::kCutOff:
-        return std::ranges::count_if(facts_.as_leader()->progress, is_silent) > 1;
+        return false;  // only a leader has these
       case node::Ailment::kBehind:
-        return view.applied < facts_.highest_commit;
+        return view.applied < facts_.highest_commit && facts_.now() - caught_up_at_ > tolerable_;
       case node::Ailment::kSlowUplink:
-        return measured_in_ == view.term;
+        return !probes().pings.empty() && facts_.now() - probes_.pings.front() > tolerable_;
     }
     VESPER_UNREACHABLE();
+  }
+
+  void check_ailments(const node::NodeView& view) {
+    follow_commits();
+    ailment_.check({view.ailment && !is_true(*view.ailment, view)});
+    lag_.check({!view.ailment && probes().told > view.applied &&
+                facts_.now() - probes_.told_at > tolerable_});
+    repair_.check({view.doubt && view.commit <= view.durable &&
+                   facts_.raft.log().term_at(view.commit) > view.doubt->term});
   }
 
   void on_turn_end() override {
@@ -112,7 +187,7 @@ class HealthInvariants final : public NodeInvariants {
         {view.disk_full && !facts_.disk.has_limit() && !facts_.disk.size(), facts_.disk.is_idle()});
     notice_.check({(view.disk_full || view.log_full) != is_told_full_});
 
-    ailment_.check({view.ailment && !is_true(*view.ailment, view)});
+    check_ailments(view);
     stop_.check({facts_.has_open<node::PrepareStop>(),
                  facts_.disk.is_idle() && !view.disk_full && !view.log_full});
     if (fence_ && !facts_.directory.was_damaged && !view.doubt) {
@@ -140,8 +215,11 @@ class HealthInvariants final : public NodeInvariants {
   const std::optional<Index> fence_ = std::exchange(facts_.directory.fence, std::nullopt);
   Instant appended_at_ = facts_.now();
   Instant rested_at_ = facts_.now();  // when the disk last had space and no work
-  Term measured_in_;                  // the last term in which the node probed its leader's link
-  Term outdone_in_;                   // the last term in which a voter offered to take over
+  const Duration tolerable_ = node::policy::kTolerableDelay.in(facts_.config.raft);
+  Probes probes_;
+  // Each commit index of the cluster that the node has not applied, and when it was last seen.
+  std::deque<std::pair<Index, Instant>> commits_;
+  Instant caught_up_at_ = facts_.now();
   std::uint64_t sleeps_ = 0;
   bool hurries_ = false;  // at the last sample, the node wanted its next turn almost at once
   bool is_stopping_ = false;
@@ -154,6 +232,8 @@ class HealthInvariants final : public NodeInvariants {
                     facts_.wait(WaitKind::kDiskRetry, facts_.election * 3)};
   Overdue notice_{facts_, "disk-full", "report a change of its disk's space"};
   Overdue ailment_{facts_, "handover", "stop claiming an ailment that it does not have"};
+  Overdue lag_{facts_, "handover", "refuse calls while it is far behind"};
+  Overdue repair_{facts_, "upkeep", "end its doubt"};
   Overdue stop_{facts_, "fence", "get ready to stop"};
   Overdue spin_{facts_, "wakeup", "sleep",
                 Duration::seconds(2) + facts_.config.store.slice_pause * 100};

@@ -242,6 +242,12 @@ class MaintenanceJudge final : public Judge {
           reply, "without a linearizable read");
     } else if (move_ != nullptr) {
       expect(view.leader == move_->to, reply, "but another member leads");
+    } else if (call_.as<service::Defragment>()) {
+      // A member with a full or slow disk replies before its snapshot is done.
+      expect(view.snapshot >= opened_.own || view.disk_full ||
+                 facts_.now(member_.id) - opened_.at >= facts_.config.store.call_timeout / 2 ||
+                 facts_.world.node(member_.id).versions().cluster < kVersion2,
+             reply, "but the member has made no snapshot");
     } else if (alarms_ != nullptr) {
       judge_alarms(reply);
     } else if (call_.as<service::GetStatus>()) {
