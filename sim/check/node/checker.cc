@@ -5,6 +5,7 @@
 #include "sim/check/node/checker.h"
 
 #include "sim/check/node/ballots.h"
+#include "sim/check/node/conduct.h"
 #include "sim/check/node/facts.h"
 #include "sim/check/node/leases.h"
 #include "sim/check/node/promises.h"
@@ -26,9 +27,13 @@ bool is_raft_frame(ByteView frame, ClusterId cluster) {
 class NodeDispatcher final : public NodeChecker {
  public:
   explicit NodeDispatcher(std::size_t nodes)
-      : lives_(nodes), directories_(nodes), fences_(nodes), verifier_(nodes) {}
+      : lives_(nodes),
+        directories_(nodes),
+        fences_(nodes),
+        verifier_(nodes),
+        conduct_(nodes, violations_) {}
 
-  Observers observers() override { return {this, &verifier_}; }
+  Observers observers() override { return {this, &verifier_, &conduct_}; }
 
   void on_opened(Instant /*at*/, const node::Node& node) override {
     commits_.on_opened(node.view());
@@ -269,6 +274,7 @@ class NodeDispatcher final : public NodeChecker {
   Ballots ballots_;
   Replicas replicas_;
   Verifier verifier_;
+  Conduct conduct_;
 };
 
 }  // namespace
