@@ -133,7 +133,9 @@ void RecordInvariants::on_sample(const node::NodeView& view) {
 // on its way there: its batch has lacked a sync.
 void RecordInvariants::on_turn_end() {
   follow_version();
-  doubt_ = facts_.raft.doubt();
+  if (std::exchange(doubt_, facts_.raft.doubt()) != facts_.raft.doubt()) judged_operations_.reset();
+  if (std::exchange(judged_operations_, facts_.disk.operations()) == facts_.disk.operations())
+    return;
   for (const std::string& name : facts_.disk.unsynced_files()) {
     // A full disk may take a part of a group, and a damaged log is cut in several batches.
     const bool is_segment = storage::format::segment_of(name).has_value();

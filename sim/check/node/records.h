@@ -66,6 +66,7 @@ class RecordInvariants final : public NodeInvariants {
   std::optional<Fence> fence_;  // a crash could leave it as the last commit record
   Index marked_;                // by the last durable commit record of this life
   std::optional<Term> doubt_;   // at the end of the last turn
+  std::optional<std::uint64_t> judged_operations_;  // of the disk, when its files were last judged
   ClusterVersion version_ = facts_.machine.version();
   Index version_since_;
 };
