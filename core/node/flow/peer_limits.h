@@ -30,8 +30,7 @@ class PeerLimits {
     if (std::exchange(told_in_, current) == current && !is_news && now < tell_at_) return;
     tell_at_ = now + raft_.config().waits.of(policy::kLimitInterval);
     for (const raft::Member& each : raft_.configuration().members()) {
-      const bool has_joined = each.incarnation != Incarnation();
-      if (each.id != raft_.id() && has_joined) peers_.send_frame(each.id, own);
+      if (each.id != raft_.id() && each.has_joined()) peers_.send_frame(each.id, own);
     }
   }
 
