@@ -28,6 +28,7 @@ struct Context {
   const Config config;
   const node::StoreOptions store_options;
   const WaitScales waits;
+  const Duration election_timeout_min;
   const Phase& phase;
   const Instant& knew_leader_at;  // when the node last knew a leader; initially, its start time
   const Replica& replica;

@@ -19,9 +19,9 @@ std::size_t question_bytes(const Config& config) {
 }
 
 // A lease must outlast an election: one and a half election timeouts, as in etcd.
-std::int64_t least_lease_seconds(const raft::Raft* raft) {
+std::int64_t least_lease_seconds(Duration election_timeout) {
   constexpr std::int64_t kSecond = Duration::seconds(1).nanoseconds();
-  const Duration time = raft ? raft->config().election_timeout_min * 3 / 2 : Duration();
+  const Duration time = election_timeout * 3 / 2;
   return std::max<std::int64_t>(2, (time.nanoseconds() + kSecond - 1) / kSecond);
 }
 
@@ -206,7 +206,7 @@ SharedHandler handler_for(Opening&& opening, OpenKeepAliveStream /*request*/) {
 SharedHandler handler_for(Opening&& opening, GrantLease request) {
   const kv::Grant grant{
       request.lease != 0 ? request.lease : new_lease_id(opening.context.crypto),
-      std::max(request.seconds, least_lease_seconds(opening.context.replica.raft()))};
+      std::max(request.seconds, least_lease_seconds(opening.context.election_timeout_min))};
   return handler_for(std::move(opening), Execute({grant}));
 }
 
