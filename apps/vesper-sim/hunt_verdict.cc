@@ -7,8 +7,11 @@
 namespace vesper::app {
 
 void HuntVerdict::add(const sim::RunResult& result, bool has_passed) {
+  // A run that misses the deadline of `progress` ends before its convergence is tested.
+  const bool is_only_late =
+      result.violation == "progress" && result.marks["checked: convergence"] == 0;
   for (std::size_t i = 0; i < tallies_.size(); ++i) {
-    if (sim::kGuarantees[i].is_broken_by(result.violation)) ++tallies_[i].broken;
+    if (sim::kGuarantees[i].is_broken_by(result.violation) && !is_only_late) ++tallies_[i].broken;
     const std::uint64_t count = has_passed ? result.marks[sim::kGuarantees[i].tested] : 0;
     tallies_[i].count += count;
     if (count > 0) ++tallies_[i].runs;

@@ -10,6 +10,7 @@
 
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/junit.h"
+#include "apps/vesper-sim/report.h"
 #include "apps/vesper-sim/shard_file.h"
 
 namespace vesper::app {
@@ -37,8 +38,12 @@ class KnownReport {
     report_total(runs_, command_.json);
     is_total_due_ = false;
   }
-  // Call this after the report of the seeds, with its exit status. Returns the status of both.
-  int finish(int status_of_seeds) const {
+  // Finishes the report of the seeds too, and returns the exit status of both.
+  int finish(HuntReport& seeds, double wall) const {
+    for (const FinishedRun& run : runs_) {
+      if (!run.result.passed) seeds.add_known_failure(run.result);
+    }
+    const int status_of_seeds = seeds.finish(wall);
     const int status = is_total_due_ ? report_total(runs_, command_.json) : kExitPassed;
     return status == kExitViolation || status_of_seeds == kExitPassed ? status : status_of_seeds;
   }

@@ -196,7 +196,7 @@ class Merge {
       report_->set_interrupted(
           fmt::format(". {} of {} shards are complete", complete_, header_->shard.count));
     }
-    return known.finish(report_->finish(wall_));
+    return known.finish(*report_, wall_);
   }
 
   const MergeCommand& command_;

@@ -40,6 +40,8 @@ class HuntReport {
   void count(std::size_t run, const sim::RunResult& result);
   void add_unpassed(std::size_t run, const sim::RunResult& result);
   void add_hash(std::uint64_t hash);
+  // A known failure has failed again, so the verdict must not say that every property has held.
+  void add_known_failure(const sim::RunResult& result) { verdict_.add(result, false); }
 
   std::uint64_t runs() const { return runs_; }
   // Too many poorly served seeds are one failure, which only `finish` adds.

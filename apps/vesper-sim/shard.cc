@@ -192,7 +192,7 @@ class ShardRun {
 
   int finish_reports() {
     known_.begin_seeds();
-    return known_.finish(report_.finish(wall_));
+    return known_.finish(report_, wall_);
   }
 
   // Even after a failure the status is not 1, which tells the scripts of apps/engines that the

@@ -193,7 +193,8 @@ class CheckedRun final : public Run {
       worse_than_control_ = {"worse-than-dead", *text + lasting_hindrances(world_)};
   }
 
-  // A random hunt only counts the runs that do worse than their control, so that verdict must not hide another violation.
+  // A random hunt only counts the runs that do worse than their control, so that verdict must not
+  // hide another violation.
   void judge_end() override {
     judge_demands();
     if (worse_than_control_) fail(*worse_than_control_);
@@ -214,11 +215,11 @@ class CheckedRun final : public Run {
         unsettled_members(world_, script_.admin()) != nullptr) {
       result_.marks.hit("members settled after the load");
       if (const char* const missing = probe_members(world_, script_.admin(), probe))
-        return fail("progress", missing);
-      if (!failed()) probed = probe_progress(world_, crowd_, probe);
+        probed.missing = missing;
+      if (!failed() && !probed.missing) probed = probe_progress(world_, crowd_, probe);
     }
-    if (probed.missing) return fail("progress", std::move(*probed.missing));
     if (probed.stuck.empty() && !failed()) result_.marks.hit("checked: convergence");
+    if (probed.missing) return fail("progress", std::move(*probed.missing));
     // A leader needs only its own links.
     const std::optional<NodeId> leader = world_.had_disaster() ? std::nullopt : world_.leader();
     if (!leader ||

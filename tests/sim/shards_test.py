@@ -107,7 +107,7 @@ class Shards(unittest.TestCase):
         hunt = ["luck.toml", "--seeds", "1..12"]
         self.expect(1, "FAIL", "hunt", *hunt, "--junit", "a.xml")
         single = self.junit()
-        self.assertEqual(set(single.values()), {"passed", "failure"})
+        self.assertEqual(set(single.values()), {"passed", "failure", "skipped"})
         (self.folder / "a.xml").unlink()
         self.shards("r", 3, *hunt)
         self.expect(1, "FAIL", "merge", "r", "--junit", "a.xml")
