@@ -41,16 +41,9 @@ std::uint64_t least_segment_of(const Scenario& scenario) {
                                    : scenario.cluster.segment_bytes.value();
 }
 
-// A swamped leader commits the end of a lease late. So leases have a deadline under load only if the
-// machines can carry the highest rate that the scenario gives its clients.
-bool times_leases_under_load(const Scenario& scenario, WorldConfig config) {
-  for (const Step& step : scenario.steps) {
-    const auto* load = std::get_if<actions::Clients>(&step.action);
-    if (load == nullptr) continue;
-    for (ClientsSpec& each : config.clients)
-      each.rate = std::max(each.rate.value(), load->rate.value());
-  }
-  const Capacity capacity(config);
+// A swamped leader commits the end of a lease late. If the clients can swamp the leader, leases are
+// due only after the clients have stopped.
+bool times_leases_under_load(const Scenario& scenario, const Capacity& capacity) {
   return scenario.at_end.deadlines.has(Deadline::kLeaseLate) && capacity.carries_puts() &&
          !capacity.is_overloaded();
 }
@@ -74,7 +67,8 @@ FullChecks::FullChecks(const Scenario& scenario)
                  {.sessions = scenario.cluster.sessions_max.value(),
                   .numbers = scenario.cluster.session_numbers_max.value()}),
       lineage_clients_(lineages_, fastest_clock_of(scenario), scenario.at_end.linearizable),
-      unswamped_at_(times_leases_under_load(scenario, config_) ? Instant() : Instant::never()) {}
+      unswamped_at_(times_leases_under_load(scenario, Capacity(config_)) ? Instant()
+                                                                         : Instant::never()) {}
 
 Observers FullChecks::observers() {
   Observers all{&safety_, &reads_, &promotions_, &room_, &history_};

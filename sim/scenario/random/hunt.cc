@@ -214,8 +214,9 @@ Scenario draw_scenario(std::uint64_t seed, std::uint64_t attempt) {
     const Duration election = scenario.cluster.election_timeout_max.value();
     use_real_settings(scenario);
     ready = ready + (scenario.cluster.election_timeout_max.value() - election);
-    scenario.at_end.deadlines.listed = {Deadline::kProgress, Deadline::kStability,
-                                        Deadline::kCatchUp, Deadline::kLeaseLate};
+    std::vector<Deadline>& deadlines = scenario.at_end.deadlines.listed;
+    deadlines = {Deadline::kProgress, Deadline::kStability, Deadline::kCatchUp};
+    if (does_load_fit(scenario)) deadlines.push_back(Deadline::kLeaseLate);
   } else {
     draw_waits(Dice(stream(kWaits)), scenario.cluster);
     scenario.at_end.deadlines.listed.clear();

@@ -197,9 +197,9 @@ Duration test_boundaries(Dice& draws, Scenario& scenario) {
   return ready;
 }
 
-// The share of a workload's seeds that get real settings, in percent. A workload that exists to test
-// deadlines always gets them, and one that needs a scaled-down window never does. A quarter of all
-// seeds result.
+// The share of a workload's seeds that get real settings, in percent. A workload that exists to
+// test deadlines always gets them, and one that needs a scaled-down window never does. A quarter of
+// all seeds result.
 enum RealPercent : std::uint64_t { kNever = 0, kSometimes = 20, kAlways = 100 };
 
 struct WorkloadKind {
