@@ -146,7 +146,7 @@ void HuntReport::judge_poor_service() {
   const std::size_t run = poor_runs_.front();
   sim::RunResult result = *first_poor_;
   result.detail = fmt::format(
-      "{} of {} compared seeds are poorly served, which is over {} %. In the first: {}",
+      "{} of {} compared seeds are poorly served, over {} % in one comparison. In the first: {}",
       poor_service_.poor(), poor_service_.compared(), PoorService::kPercentAllowed, result.detail);
   ++failures_;
   announce(run, result);
