@@ -35,8 +35,8 @@
 // "stuck" says why a fault kept the cluster from working at the end of a run. A failed run also has
 // "violation", "detail", "found" and "replay", its command. So has a run without a verdict, whose
 // violation is "undecided" and which is not among the failures. Nor is a random seed with the
-// violation of a comparison with a control run, which also has "poorly_served" (poor_service.h). (In the file, each
-// object is one line.)
+// violation of a comparison with a control run, which also has "poorly_served" (poor_service.h).
+// (In the file, each object is one line.)
 #pragma once
 
 #include <cstdint>

@@ -182,8 +182,8 @@ class Generator {
     return all;
   }
 
-  // A transaction that is exactly at a size limit: the limit for its bytes or its total number of parts,
-  // or the limit for one list of compares or operations, which may be nested.
+  // A transaction that is exactly at a size limit: the limit for its bytes or its total number of
+  // parts, or the limit for one list of compares or operations, which may be nested.
   kv::Transaction long_transaction() {
     const kv::Compare test{{"n/f", {}}};
     const kv::Operation count{kv::Range{.keys = test.keys, .count_only = true}};

@@ -20,7 +20,8 @@ struct DrawnCall {
 };
 using SharedCall = std::shared_ptr<const DrawnCall>;
 
-// Decodes a copy of the operation. Returns nullptr if it is invalid whatever the store contains, or exceeds the limits.
+// Decodes a copy of the operation. Returns nullptr if it is invalid whatever the store contains, or
+// exceeds the limits.
 SharedCall copy_call(std::string_view operation, kv::Caller caller, RequestLimits most = {});
 
 struct ClientCall {

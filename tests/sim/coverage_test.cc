@@ -174,9 +174,9 @@ TEST_CASE("the report adds up the runs, and names the marks that no run reached"
   Marks other;
   other.hit("crash");
   Coverage coverage;
-  coverage.add(one);
-  coverage.add(other);
-  coverage.add(Marks());
+  coverage.add(one, Duration::seconds(1));
+  coverage.add(other, Duration::seconds(1));
+  coverage.add(Marks(), Duration::seconds(1));
 
   const std::string report = coverage.report();
   CHECK(report.find("\ncrash                                      2   66.6 %           4\n") !=

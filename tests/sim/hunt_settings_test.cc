@@ -20,8 +20,8 @@ constexpr std::uint64_t kSeeds = 1000;
 class FieldValues {
  public:
   void add(const node::NodeConfig& config) {
-    // The fields that note() does not get say who the node is. A start derives them from its directory, its
-    // peers, and the keys nodes, spares, named, version and old_nodes.
+    // The fields that note() does not get say who the node is. A start derives them from its
+    // directory, its peers, and the keys nodes, spares, named, version and old_nodes.
     const auto& [id, cluster_size, addresses, join_by, raft, wal, snapshots, store, request_timeout,
                  waiting_requests, unwritten_bytes, sessions, check_interval, scrub_pairs,
                  hello_interval, form, listen_intervals, profile, initial_cluster, other_cluster,

@@ -209,7 +209,7 @@ TEST_CASE("a step waits for a node in a transient state, and the report knows th
                "[final]\nthat = 'it.role == candidate'\n");
   CHECK_MESSAGE(result.passed, result.detail);
   Coverage coverage;
-  coverage.add(result.marks);
+  coverage.add(result.marks, result.at - Instant());
   CHECK(coverage.report().find("any fault in[election]") == std::string::npos);
   CHECK(coverage.report().find("any fault in[handover]") != std::string::npos);
 }

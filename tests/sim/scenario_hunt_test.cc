@@ -78,7 +78,7 @@ TEST_CASE("seeds pass, with ten seconds, ten faults and 200 operations on averag
     operations += result.counts.operations;
     events += result.counts.events;
     hashes.insert(result.hash);
-    coverage.add(result.marks);
+    coverage.add(result.marks, result.at - Instant());
     seeds_with_retries += result.counts.retries > 0 ? 1 : 0;
     seeds_with_repeats += result.counts.repeated > 0 ? 1 : 0;
     seeds_with_refusals += result.counts.refused > 0 ? 1 : 0;

@@ -10,7 +10,7 @@ namespace vesper::sim {
 
 // The reasons why an operation is invalid; empty if it is valid. The store may report any of them.
 using Flaws = std::set<kv::Failure>;
-// Fills `decoded` with views into
+// Returns the flaws of the operation in `encoded`. Fills `decoded` with views into
 // `encoded`, as far as decoding succeeds.
 Flaws flaws_of(ByteView encoded, kv::Operation& decoded, RequestLimits most = {});
 

@@ -15,7 +15,7 @@ namespace vesper::sim {
 class Coverage {
  public:
   // `length`: the run's simulated time, of which the rules' times in force are shares.
-  void add(const Marks& run, Duration length = {});
+  void add(const Marks& run, Duration length);
 
   enum class Unreached : std::uint8_t { kListed, kCounted };
   // One line for each mark that was reached, in the order of the list: number of runs, share of
