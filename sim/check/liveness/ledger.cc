@@ -17,6 +17,14 @@ bool changes_links(const Fault& fault) {
   return link->kind != LinkFault::Kind::kReplayed && link->kind != LinkFault::Kind::kStray;
 }
 
+// Whether the node has run on the data directory that the cluster has recorded for it. An earlier
+// loss of its data then explains nothing.
+bool has_recorded_directory(const World& world, NodeId node) {
+  const raft::Member* const member = world.members().find(node);
+  return !world.had_disaster() && member != nullptr && world.is_up(node) &&
+         world.node(node).raft() != nullptr && member->incarnation == world.view(node).incarnation;
+}
+
 }  // namespace
 
 void FaultLedger::on_start(Instant at, NodeId node, std::uint64_t life) {
@@ -42,7 +50,8 @@ void FaultLedger::on_node_event(Instant at, const node::NodeEvent& event) {
 
 bool FaultLedger::explains_stop(const World& world, NodeId node) const {
   const Node& of = nodes_[node.value()];
-  if (of.stop->follows_fault) return true;
+  if (of.stop->follows_fault)
+    return of.stop->reason.code != ErrorCode::kMismatch || !has_recorded_directory(world, node);
   const bool is_member = world.members().find(node) != nullptr;
   switch (of.stop->reason.code) {
     case ErrorCode::kLimit:

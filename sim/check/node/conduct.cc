@@ -2,6 +2,7 @@
 
 #include "core/node/api/wire.h"
 #include "sim/check/node/contacts.h"
+#include "sim/check/node/elections.h"
 #include "sim/check/node/leadership.h"
 #include "sim/check/node/member_changes.h"
 
@@ -11,11 +12,14 @@ struct Conduct::Process {
   Process(const node::Node& running, Violations& violations)
       : node(running),
         contacts(node),
+        elections(node, violations),
         leadership(node, contacts, violations),
         changes(node, contacts, violations) {}
 
   const node::Node& node;
+  ClusterId cluster;  // 0 until the node runs Raft
   Contacts contacts;
+  Elections elections;
   Leadership leadership;
   MemberChanges changes;
   Instant next_sample;
@@ -40,6 +44,7 @@ Conduct::Process* Conduct::enter(Instant at, NodeId node) {
   if (process == nullptr || process->node.stopped() || process->node.raft() == nullptr)
     return nullptr;
   violations_.set_now(at);
+  if (process->cluster == ClusterId()) process->cluster = process->node.view().cluster;
   return process;
 }
 
@@ -47,13 +52,21 @@ void Conduct::on_frame(Instant at, const FrameStep& step) {
   // Kinds of frames (core/node/api/wire.h). Decoding all frames would slow the simulator.
   constexpr std::byte kRaft{1};
   constexpr std::byte kHello{2};
+  constexpr std::byte kRefusal{4};
   constexpr std::byte kPublish{11};
   constexpr std::byte kLinkProbe{15};
+  if (step.kind == FrameStep::Kind::kSent && step.bytes[4] == kRefusal) {
+    if (Process* const sender = enter(at, step.from)) sender->elections.on_refusal_sent(step.to);
+  }
   if (step.kind != FrameStep::Kind::kArrived || step.is_corrupt) return;
   Process* const process = enter(at, step.to);
   if (process == nullptr) return;
   const std::byte kind = step.bytes[4];
-  if (kind == kRaft) return process->contacts.on_raft_frame(step.from, step.bytes);
+  if (kind == kRaft) {
+    const RawMessage message(step.bytes);
+    process->contacts.on_message(message, process->cluster);
+    return process->elections.on_message(message, process->cluster);
+  }
   if ((kind != kHello && kind != kPublish && kind != kLinkProbe) ||
       !process->node.raft()->is_leader())
     return;
@@ -78,13 +91,13 @@ void Conduct::on_request_answered(Instant at, NodeId node, RequestId id,
 }
 
 void Conduct::on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) {
-  if (ready.entries.empty()) return;  // an election and a new member each begin with an entry
   Process* const process = enter(at, view.id);
   if (process == nullptr) return;
   if (view.role == node::Role::kLeader) {
     process->contacts.on_leading(view);
-    process->leadership.on_leading();
+    process->leadership.on_ready(ready);
   }
+  process->elections.on_ready(view, ready);
   process->changes.on_ready(ready);
 }
 
@@ -97,13 +110,14 @@ void Conduct::on_node_event(Instant at, const node::NodeEvent& event) {
   if (Process* const process = enter(at, event.view.id)) process->leadership.on_event(event);
 }
 
-void Conduct::on_turn_end(Instant at, const node::Node& node, const SimDisk& /*disk*/) {
+void Conduct::on_turn_end(Instant at, const node::Node& node, const SimDisk& disk) {
   const NodeId id = node.config().id;
   Process* const process = enter(at, id);
   // The first call may come before the node's first turn.
   if (process == nullptr || !std::exchange(process->has_turned, true)) return;
   const Instant now = node.now();
   process->contacts.on_turn_end(now);
+  process->elections.on_turn_end(now, disk);
   if (now < process->next_sample) return;
   process->next_sample = now + node.config().raft.heartbeat_interval;
   process->leadership.on_sample(now);

@@ -1,4 +1,4 @@
-// Records when Raft's messages have really arrived at one process, so that checkers need not
+// Records when the members' answers have really arrived at a leader, so that checkers need not
 // believe whom a node says it hears. All instants are by the node's clock.
 //
 // A node may rightly ignore a frame, such as one from a replaced data directory. So each question
@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "core/node/node.h"
+#include "sim/check/node/raw_message.h"
 
 namespace vesper::sim {
 
@@ -18,16 +19,14 @@ class Contacts {
  public:
   explicit Contacts(const node::Node& node) : node_(node) {}
 
-  // Requires: the frame is intact and has a Raft message, and the node runs Raft.
-  void on_raft_frame(NodeId from, ByteView frame);
+  // Requires: the node runs Raft, in this cluster.
+  void on_message(const RawMessage& message, ClusterId cluster);
   // Call it for each Ready of a leader.
   void on_leading(const node::NodeView& view);
   void on_turn_end(Instant now) { last_turn_ = now; }
 
   // No input that the node has handled since its previous turn is older.
   Instant last_turn() const { return last_turn_; }
-  // When a leader or a candidate may last have restarted the node's election timeout.
-  Instant courted_at() const { return courted_at_; }
 
   // --- About the last term that the node has led. The node always hears itself ---
   Term led() const { return led_; }
@@ -52,14 +51,11 @@ class Contacts {
     std::optional<Instant> returned;         // after the longest election timeout
   };
 
-  void on_reply(NodeId from, ByteView frame);
   bool is_self(NodeId member) const { return member == node_.config().id; }
 
   const node::Node& node_;
   Instant last_turn_ = node_.now();
-  Instant courted_at_ = last_turn_;
   Term led_;
-  ClusterId cluster_;
   bool is_term_over_ = false;
   std::vector<Peer> peers_;  // by id
 };

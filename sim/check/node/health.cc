@@ -2,7 +2,8 @@
 //   disk-full  a node reports a full disk only until there is space again
 //   handover   if a leader hands over because of its disk, or a follower refuses calls because of an
 //              ailment, the node really has that ailment; a follower that was told long ago that it
-//              is behind refuses calls; a voter offers to take over only after its peers' answers
+//              is behind refuses calls; a voter offers to take over only after its peers' answers;
+//              a leader whose WAL hangs asks for such offers, and hands over when it has one
 //   upkeep     a node's doubt ends when its log is repaired
 //   fence      after an idle time or a graceful stop, a node restarts without needing a quorum
 //   wakeup     a node asks for a turn soon if it has entries to apply, and sleeps if it has no work
@@ -46,18 +47,23 @@ class HealthInvariants final : public NodeInvariants {
     }
     const auto* handover = std::get_if<node::HandsOver>(&event.body);
     if (handover == nullptr || !handover->why) return;
+    handed_over_at_ = facts_.now();
     // leadership.h judges the ailments of links.
     const bool is_of_links =
         handover->why == node::Ailment::kSlow || handover->why == node::Ailment::kCutOff;
     facts_.require(is_of_links || is_true(*handover->why, event.view), "handover",
                    "hands over because {}, which is not true", describe(*handover->why));
+    // Other disks work if a voter has passed a trial, or if they commit without this node's disk.
+    facts_.require(is_of_links || !probes().offers.empty() || event.view.commit > rested_last_ ||
+                       facts_.machine.version() < kVersion4,
+                   "handover", "hands over without evidence that other disks work");
     if (handover->why == node::Ailment::kCutOff) facts_.marks.hit("half cut leader handed over");
     if (handover->why == node::Ailment::kSlow)
       facts_.marks.hit(handover->resigns ? Mark("slow leader resigned")
                                          : Mark("slow leader handed over"));
   }
 
-  // What a follower has exchanged with the other members since it began to follow its leader.
+  // What the node has exchanged with the other members since its term or its leader last changed.
   struct Probes {
     // A leader's request for a trial, and the voters that have answered a ping since.
     struct Question {
@@ -70,6 +76,8 @@ class HealthInvariants final : public NodeInvariants {
     std::deque<Instant> pings;                    // to the leader, and not answered yet
     Index told;  // the leader has said at `told_at` that this entry is committed
     Instant told_at;
+    std::optional<std::uint64_t> asked;      // the question that this leader has sent last
+    std::map<NodeId, std::uint64_t> offers;  // the question that each voter has passed last
   };
 
   Probes& probes() {
@@ -86,6 +94,8 @@ class HealthInvariants final : public NodeInvariants {
       own.questions.try_emplace(probe->id, Probes::Question{probe->step == kAskForAll,
                                                             facts_.node.view().configuration,
                                                             {facts_.config.id}});
+    } else if (probe->step == kOffer) {
+      own.offers[frame.from] = facts_.must_accept(frame) ? probe->id : 0;
     } else if (probe->step == kPong && frame.from != facts_.raft.leader()) {
       for (auto& [id, question] : own.questions) question.answered.insert(frame.from);
     }
@@ -101,6 +111,10 @@ class HealthInvariants final : public NodeInvariants {
   void on_sent(const node::Frame& frame) override {
     using enum node::LinkProbe::Step;
     const auto* probe = std::get_if<node::LinkProbe>(&frame.body);
+    if (probe != nullptr && probe->step == kAsk) {
+      ++questions_;
+      if (has_hung_wal()) probes().asked = probe->id;
+    }
     if (probe == nullptr || frame.to != facts_.raft.leader()) return;
     if (probe->step == kBulkPing) probes().pings.push_back(facts_.now());
     if (probe->step == kOffer) judge_offer(probe->id);
@@ -151,11 +165,45 @@ class HealthInvariants final : public NodeInvariants {
     VESPER_UNREACHABLE();
   }
 
+  bool has_hung_wal() const {
+    return !facts_.disk.is_idle(storage::DiskLane::kLog) &&
+           facts_.disk.under_way(storage::DiskLane::kLog).ticket == ticket_ &&
+           facts_.now() - ticket_seen_at_ >= facts_.wait(WaitKind::kHungDisk, facts_.election * 4);
+  }
+
+  void check_succession() {
+    const bool writes = !facts_.disk.is_idle(storage::DiskLane::kLog);
+    const std::uint64_t ticket = writes ? facts_.disk.under_way(storage::DiskLane::kLog).ticket : 0;
+    if (std::exchange(ticket_, ticket) != ticket) ticket_seen_at_ = facts_.now();
+    const bool must_leave =
+        facts_.raft.is_leader() && has_hung_wal() && facts_.machine.version() >= kVersion5;
+    if (!must_leave) probes_.asked.reset();
+    const auto is_other_voter = [&](const raft::Member& each) {
+      return each.id != facts_.config.id && each.standing == raft::Standing::kVoter;
+    };
+    const auto has_offered = [&](const raft::Progress& each) {
+      const auto offer = probes().offers.find(each.member());
+      return offer != probes_.offers.end() && offer->second == probes_.asked &&
+             facts_.raft.may_succeed(each, facts_.now());
+    };
+    const bool is_free = !facts_.raft.transfer_target();
+    const Duration pause = node::policy::kTransferPause.in(facts_.config.raft);
+    search_.check(
+        {must_leave && std::ranges::any_of(facts_.raft.configuration().members(), is_other_voter),
+         is_free, questions_});
+    succession_.check({must_leave && std::ranges::any_of(facts_.as_leader()->progress, has_offered),
+                       is_free && (!handed_over_at_ || facts_.now() - *handed_over_at_ >= pause)});
+  }
+
   void check_ailments(const node::NodeView& view) {
     follow_commits();
-    ailment_.check({view.ailment && !is_true(*view.ailment, view)});
-    lag_.check({!view.ailment && probes().told > view.applied &&
-                facts_.now() - probes_.told_at > tolerable_});
+    check_succession();
+    const Duration lag = node::policy::kLag.in(facts_.config.raft);
+    ailment_.check({(view.ailment && !is_true(*view.ailment, view)) ||
+                    (view.is_lagging && facts_.now() - caught_up_at_ <= lag)});
+    const Duration behind =
+        probes().told > view.applied ? facts_.now() - probes_.told_at : Duration();
+    lag_.check({(behind > tolerable_ && !view.ailment) || (behind > lag && !view.is_lagging)});
     repair_.check({view.doubt && view.commit <= view.durable &&
                    facts_.raft.log().term_at(view.commit) > view.doubt->term});
   }
@@ -171,6 +219,7 @@ class HealthInvariants final : public NodeInvariants {
     }
     if (!facts_.disk.is_idle() || is_told_full_) return;
     rested_at_ = facts_.last_turn;
+    if (!facts_.raft.transfer_target()) rested_last_ = facts_.raft.log().last_index();
     const bool has_work = facts_.applied < facts_.raft.commit() || facts_.table().is_sweeping();
     if (!has_work || appended_at_ == facts_.last_turn || facts_.is_short_of_memory() ||
         is_stopping_)
@@ -215,6 +264,11 @@ class HealthInvariants final : public NodeInvariants {
   const std::optional<Index> fence_ = std::exchange(facts_.directory.fence, std::nullopt);
   Instant appended_at_ = facts_.now();
   Instant rested_at_ = facts_.now();  // when the disk last had space and no work
+  Index rested_last_;                 // the log's last entry at that time
+  std::uint64_t ticket_ = 0;          // of the WAL's write at the last sample; 0: none
+  Instant ticket_seen_at_;
+  std::uint64_t questions_ = 0;
+  std::optional<Instant> handed_over_at_;
   const Duration tolerable_ = node::policy::kTolerableDelay.in(facts_.config.raft);
   Probes probes_;
   // Each commit index of the cluster that the node has not applied, and when it was last seen.
@@ -232,7 +286,10 @@ class HealthInvariants final : public NodeInvariants {
                     facts_.wait(WaitKind::kDiskRetry, facts_.election * 3)};
   Overdue notice_{facts_, "disk-full", "report a change of its disk's space"};
   Overdue ailment_{facts_, "handover", "stop claiming an ailment that it does not have"};
-  Overdue lag_{facts_, "handover", "refuse calls while it is far behind"};
+  Overdue lag_{facts_, "handover", "admit that it is behind"};
+  Overdue search_{facts_, "handover", "look for a successor while its WAL hangs",
+                  node::policy::kQuestionRepeat.in(facts_.config.raft)};
+  Overdue succession_{facts_, "handover", "hand over while its WAL hangs"};
   Overdue repair_{facts_, "upkeep", "end its doubt"};
   Overdue stop_{facts_, "fence", "get ready to stop"};
   Overdue spin_{facts_, "wakeup", "sleep",

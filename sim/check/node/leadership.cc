@@ -50,6 +50,7 @@ void Leadership::judge_handover(const node::HandsOver& handover) {
   };
   if (handover.resigns) resigned_in_ = raft.term();
   transfer_began_ = node_.now();
+  transfer_end_ = raft.log().last_index();
   const raft::Member* const successor = raft.configuration().find(handover.to);
   require(successor != nullptr && raft::is_new_voter(successor->standing) && handover.to != id_,
           "which is not another voter");
@@ -67,19 +68,36 @@ void Leadership::judge_handover(const node::HandsOver& handover) {
     require(offers_[handover.to] == raft.term(), "which has not offered to take over");
 }
 
-void Leadership::on_sample(Instant now) const {
+bool Leadership::has_whole_log(NodeId member) const {
   const raft::Raft& raft = *node_.raft();
-  if (raft.is_leader()) return judge_leader(now);
-  // After terms without a leader, the range of the timeout is wider.
-  const Duration timeout = std::max(config_.election_timeout_max, config_.election_timeout_min * 2);
-  if (raft.leader() && now - contacts_.courted_at() > timeout)
-    violations_.blame({id_}, "upkeep", " follows {}, but has heard no leader for {} ms",
-                      name_of(*raft.leader()),
-                      (now - contacts_.courted_at()).nanoseconds() / 1'000'000);
+  const raft::Progress* const progress = progress_of(std::get<raft::Leader>(raft.role()), member);
+  return progress != nullptr && progress->match() == raft.log().last_index();
 }
 
-void Leadership::judge_leader(Instant now) const {
+void Leadership::on_ready(const raft::Ready& ready) {
   const raft::Raft& raft = *node_.raft();
+  leads_ = true;
+  const std::optional<NodeId> successor = raft.transfer_target();
+  if (!successor && raft.configuration().is_voter(id_)) return;
+  for (const raft::Entry& entry : ready.entries) {
+    const bool is_leaving = (successor && entry.index() > transfer_end_) ||
+                            !raft.configurations().at(entry.index()).is_voter(id_);
+    if (is_leaving && entry.kind() == raft::EntryKind::kCommand)
+      violations_.blame({id_, entry.index()}, "handover",
+                        " appends entry {}, which its successor may lack", entry.index().value());
+  }
+  for (const raft::Message& message : ready.send_now) {
+    if (!node::is_any_of<raft::TimeoutNow>(message.body)) continue;
+    told_at_ = node_.now();
+    if (message.to != successor || !has_whole_log(message.to))
+      violations_.blame({id_}, "handover", " asks {} to campaign before that has the whole log",
+                        name_of(message.to));
+  }
+}
+
+void Leadership::on_sample(Instant now) const {
+  const raft::Raft& raft = *node_.raft();
+  if (!raft.is_leader()) return;
   const raft::Configuration& members = raft.configuration();
   // A leader counts its quorum before each regular round of heartbeats.
   const Duration longest = config_.election_timeout_min + raft.round_interval() * 2;
@@ -93,6 +111,10 @@ void Leadership::judge_leader(Instant now) const {
   const Duration transfer = config_.waits.of(WaitKind::kTransfer, config_.election_timeout_min);
   if (raft.transfer_target() && (!transfer_began_ || now - *transfer_began_ > transfer))
     violations_.blame({id_}, "handover", " refuses writes for a transfer that has timed out");
+  const Duration repeat = config_.waits.of(WaitKind::kTransfer, config_.heartbeat_interval);
+  if (raft.transfer_target() && has_whole_log(*raft.transfer_target()) &&
+      (!told_at_ || now - *told_at_ > repeat))
+    violations_.blame({id_}, "handover", " does not ask its successor to campaign");
 
   const bool is_settled = raft.configurations().latest_index() <= raft.commit() &&
                           raft.log().term_at(raft.commit()) == raft.term();

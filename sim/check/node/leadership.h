@@ -1,10 +1,10 @@
-// Checks when one process gives up leadership or its leader, by the messages that have really
-// reached the process.
+// Checks when and how one process gives up leadership, by the messages that have really reached the
+// process.
 //   handover  a leader steps down if it hears no quorum or its removal is committed, and otherwise
-//             only for a later term or a handover; it hands over only if an operator asks or it has
-//             an ailment, and only to the voter that was named or to one that answers; and it takes
-//             writes again when a transfer has timed out
-//   upkeep    a follower gives up a leader that it does not hear
+//             only for a later term or a handover. It hands over only if an operator asks or it has
+//             an ailment, and only to the voter that was named or to one that answers. Meanwhile it
+//             takes no write, and asks its successor to campaign once that has the whole log. It
+//             takes writes again when the transfer has timed out
 #pragma once
 
 #include <map>
@@ -21,7 +21,7 @@ class Leadership {
       : node_(node), contacts_(contacts), violations_(violations) {}
 
   // Call it for each Ready of a leader.
-  void on_leading() { leads_ = true; }
+  void on_ready(const raft::Ready& ready);
   void on_request(const node::MoveLeader& request) { request_ = request; }
   void on_offer(NodeId from) { offers_[from] = node_.raft()->term(); }
   void on_event(const node::NodeEvent& event);
@@ -32,7 +32,7 @@ class Leadership {
   void judge_step_down() const;
   void judge_handover(const node::HandsOver& handover);
   bool is_cut_off() const;
-  void judge_leader(Instant now) const;
+  bool has_whole_log(NodeId member) const;
 
   const node::Node& node_;
   const Contacts& contacts_;
@@ -45,6 +45,8 @@ class Leadership {
   std::optional<node::MoveLeader> request_;  // the latest, unless it has begun a transfer
   std::map<NodeId, Term> offers_;  // the last term in which each voter has offered to take over
   std::optional<Instant> transfer_began_;
+  Index transfer_end_;              // the log's last entry at that time
+  std::optional<Instant> told_at_;  // when the node last sent TimeoutNow
 };
 
 }  // namespace vesper::sim

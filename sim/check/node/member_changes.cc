@@ -164,6 +164,13 @@ void MemberChanges::judge_entry(const raft::Entry& entry) {
   }
   require(is_own || !causes.empty(), "for which it has no cause");
   require(keeps_quorum(known, after), "after which no quorum is known to answer");
+  // A voter that was heard a moment ago may be gone. So the leader asks again after the request.
+  const auto is_confirmed = [&](const Asked* each) {
+    return after.settled().has_quorum(
+        [&](NodeId id) { return contacts_.may_have_answered(id, each->at); });
+  };
+  require(is_own || after == after.settled() || std::ranges::any_of(causes, is_confirmed),
+          "although no quorum of the new voters has answered since the request");
   for (Asked* const each : causes) {
     each->is_appended = true;
     each->is_sole_cause = !is_own && causes.size() == 1;

@@ -133,7 +133,8 @@ class UpkeepInvariants final : public NodeInvariants {
                       can_promote && facts_.raft.is_confirmed_by(
                                          members, facts_.as_leader()->last_round, view.commit),
                       view.configuration.value()});
-    search_.check({!view.leader && !view.is_voter && members.members().size() > 1, true, hellos_});
+    search_.check({!view.leader && (!view.is_voter || view.doubt) && members.members().size() > 1,
+                   true, hellos_});
     comparison_.check({facts_.config.check_interval != Duration() &&
                            std::max(check_point_, started_with_) < view.applied &&
                            facts_.is_active_leader() && !facts_.table().is_sweeping(),

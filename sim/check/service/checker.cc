@@ -6,6 +6,8 @@
 //                  after half a second
 //   limit          a member answers "too many requests" only near a limit, and admits no calls
 //                  beyond the limit
+//   has-leader     a sick follower passes no put on to its node, and neither does a follower that has
+//                  completed no read since it lost its leader, if the put's client rotates
 //   token          a member relays a call with a token that is valid at every member
 //   needless-work  a member remembers a correct password, instead of hashing it again and again
 //   memory-limit   a node's usable memory shrinks as fragmentation grows, and recovers afterwards
@@ -52,6 +54,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     std::optional<Duration> ready_uptime;  // when the member first caught up with a leader
     Duration setback_uptime;               // when the member last had no leader, or began to lag
     bool was_lagging = false;
+    bool has_setback = false;    // the member has no leader, or begins to lag in this turn
+    bool may_be_proven = false;  // the member has led or completed a read since its last setback
     std::uint64_t fragmentation = 0;
     // How often the member has hashed each password. The key is the version of the access rules and
     // the password's hash.
@@ -104,6 +108,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
       mark_inputs(facts_.calls.submitted()->operation, facts_.marks);
     if (is_any_of<node::AddMember, node::MoveMember, node::ChangeMembers>(request))
       on_member_change(life, id);
+    if (call && facts_.calls.submitted()) check_fitness(life, *facts_.calls.submitted());
     if (is_any_of<node::OpenStream>(request)) life.streams.insert(id);
     if (const auto* close = std::get_if<node::CloseStream>(&request))
       life.streams.erase(close->stream);
@@ -114,6 +119,25 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     const auto* cancel = std::get_if<node::Cancel>(&request);
     if (cancel && life.waiting.contains(cancel->call))
       life.waiting.at(cancel->call).is_cancelled = true;
+  }
+
+  // A put that is passed on may time out with an unknown outcome, and its client then cannot try
+  // another member. Several calls may make the same put, so all of them must be unfit.
+  void check_fitness(const Life& life, const DrawnCall& call) const {
+    if (!is_any_of<kv::Put>(call.operation.what)) return;
+    const bool is_sick = facts_.world.view(life.id).ailment.has_value();
+    if (!is_sick && life.may_be_proven) return;
+    const Attempt* unfit = nullptr;
+    for (const auto& [id, judge] : life.judges) {
+      const Attempt& attempt = judge->attempt();
+      if (!attempt.call->decoded || attempt.call->decoded->encoded != call.encoded) continue;
+      if (!attempt.call->as<service::Execute>() || !(is_sick || attempt.options.rotates)) return;
+      unfit = &attempt;
+    }
+    if (unfit == nullptr) return;
+    facts_.report("has-leader", life.id,
+                  describe(*unfit) + ", is passed on by a follower that is sick or unproven",
+                  {witness_of(*unfit, "should wait, or go to another member")});
   }
 
   // A request to the node does not say which call made it. So a membership change is checked only
@@ -194,6 +218,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     VESPER_CHECK(!asked.empty());
     Exchange& done = life.answered.emplace_back(std::move(asked.mapped()));
     done.answer = answer;
+    life.may_be_proven |= is_any_of<node::Called, node::Failed, node::Got>(answer);
     if (const auto change = life.changes.extract(id); change && is_any_of<node::Unknown>(answer))
       life.undecided.insert(change.mapped());
     if (done.call && StoreModel::writes(done.call->operation) && !is_any_of<node::Called>(answer))
@@ -221,11 +246,12 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
 
   static void follow_proof(Life& life, const node::NodeView& view) {
     const bool was_lagging = std::exchange(life.was_lagging, view.is_lagging);
-    if (!view.leader || (view.is_lagging && !was_lagging)) {
+    life.has_setback = !view.leader || (view.is_lagging && !was_lagging);
+    if (life.has_setback) {
       life.is_proven = false;
       life.setback_uptime = life.uptime;
     }
-    if (view.leader == view.id) life.is_proven = true;
+    if (view.leader == view.id) life.is_proven = life.may_be_proven = true;
   }
 
   // Called after a call has succeeded. Some calls are served only by a proven member, which has
@@ -242,6 +268,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
   void after_run(NodeId member, Instant next_deadline) override {
     Life& life = life_of(member);
     life.answered.clear();
+    if (life.has_setback) life.may_be_proven = false;
     for (const RequestId id : life.orphans) {
       if (life.waiting.contains(id) && !life.waiting.at(id).is_cancelled)
         facts_.report("nothing-left", member, "the node goes on with a put whose call is over",

@@ -218,7 +218,8 @@ void Judge::judge_sent_away() const {
 bool Judge::has_cause_to_send_away() const {
   const node::NodeView& view = facts_.world.view(member_.id);
   constexpr Duration kLeast = Duration::milliseconds(70);
-  const bool has_tried = view.leader != view.id && facts_.now(member_.id) - opened_.at >= kLeast;
+  const bool has_tried =
+      view.leader != view.id && !member_.is_proven && facts_.now(member_.id) - opened_.at >= kLeast;
   return has_tried || view.ailment || member_.drained_at || member_.is_stopping ||
          view.phase == node::Phase::kStopped;
 }
