@@ -9,6 +9,7 @@
 #include "sim/check/node/facts.h"
 #include "sim/check/node/leases.h"
 #include "sim/check/node/promises.h"
+#include "sim/check/node/raw_message.h"
 #include "sim/check/node/records.h"
 #include "sim/check/node/replicas.h"
 #include "sim/check/node/verifier.h"
@@ -106,6 +107,8 @@ class NodeDispatcher final : public NodeChecker {
     const NodeId node = is_sent ? step.from : step.to;
     if (const auto& life = lives_[node.value()]; life && is_raft_frame(step.bytes, life->cluster)) {
       if (is_sent && life->batched_messages > 0) --life->batched_messages;
+      if (!is_sent && RawMessage(step.bytes).commit() > life->raft.log().last_index())
+        ++life->overtaking_appends;
       return;
     }
     Life* const life = enter(at, node);

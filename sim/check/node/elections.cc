@@ -18,6 +18,9 @@ void Elections::on_message(const RawMessage& message, ClusterId cluster) {
       surely_led_in_ = message.term();
     }
   }
+  if (message.term() > raft.term() && (message.is_heartbeat() || message.answers_leader()) &&
+      must_accept())
+    duties_.push_back({Duty::Kind::kAdoptTerm, message.from(), message.term()});
   if (!message.is_about_election()) return;
 
   raft::Message whole = message.decoded();
@@ -151,7 +154,9 @@ void Elections::judge_duty(const Duty& duty, const SimDisk& disk) const {
                          node_.view().disk_full || led_ != Term(),
                      "does not campaign at the request of");
     case Duty::Kind::kTurnAway:
-      return require(false, "does not tell of its removal the candidate");
+      return require(false, "sends no refusal to the removed member");
+    case Duty::Kind::kAdoptTerm:
+      return require(raft.term() >= duty.term, "ignores the later term of");
   }
 }
 

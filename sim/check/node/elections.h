@@ -3,7 +3,8 @@
 //             supports no candidate whose log is behind, and none while it hears a leader, unless
 //             that leader has sent the candidate. Otherwise it does support the candidate, or tells
 //             a removed one of its removal. It gives up a leader that it does not hear, and
-//             campaigns if it votes and has no leader, or if its leader asks
+//             campaigns if it votes and has no leader, or if its leader asks. It adopts the later
+//             term of a heartbeat or of a follower's answer
 #pragma once
 
 #include <map>
@@ -31,10 +32,17 @@ class Elections {
  private:
   // What the node must have done at the end of its next turn, because of a message.
   struct Duty {
-    enum class Kind : std::uint8_t { kGrantPreVote, kRefusePreVote, kVote, kCampaign, kTurnAway };
+    enum class Kind : std::uint8_t {
+      kGrantPreVote,
+      kRefusePreVote,
+      kVote,
+      kCampaign,
+      kTurnAway,
+      kAdoptTerm
+    };
     Kind kind;
     NodeId sender;
-    Term term;  // the node's when the message arrived; for kVote, the candidate's
+    Term term;  // the node's when the message arrived; for kVote and kAdoptTerm, the sender's
   };
 
   void on_candidate(const raft::Message& request, bool must_accept);

@@ -81,6 +81,8 @@ struct NodeFacts {
   std::size_t write_bytes = 0;   // the total size of the writes in `open`
   // At cluster version 4, a leader may hold writes back after a voter has offered to take over.
   bool may_hold_back = false;
+  // Counts the AppendRequests that have arrived with a commit index beyond the end of the log.
+  std::uint64_t overtaking_appends = 0;
   Index incoming;  // the last entry of the latest snapshot that a leader has begun to send here
 
   Instant now() const { return node.now(); }

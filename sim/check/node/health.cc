@@ -65,9 +65,10 @@ class HealthInvariants final : public NodeInvariants {
 
   // What the node has exchanged with the other members since its term or its leader last changed.
   struct Probes {
-    // A leader's request for a trial, and the voters that have answered a ping since.
+    // A leader's request for a trial, and the voters that have answered a ping in time since.
     struct Question {
       bool needs_all = false;
+      Duration within;
       Index configuration;
       std::set<NodeId> answered;
     };
@@ -92,17 +93,26 @@ class HealthInvariants final : public NodeInvariants {
     Probes& own = probes();
     if (probe->step == kAsk || probe->step == kAskForAll) {
       own.questions.try_emplace(probe->id, Probes::Question{probe->step == kAskForAll,
+                                                            probe->within,
                                                             facts_.node.view().configuration,
                                                             {facts_.config.id}});
     } else if (probe->step == kOffer) {
       own.offers[frame.from] = facts_.must_accept(frame) ? probe->id : 0;
     } else if (probe->step == kPong && frame.from != facts_.raft.leader()) {
-      for (auto& [id, question] : own.questions) question.answered.insert(frame.from);
+      // The id of a ping is the time at which it was sent.
+      const std::uint64_t took = node::LinkProbe::id_at(facts_.now()) - probe->id;
+      for (auto& [id, question] : own.questions) {
+        if (took <= static_cast<std::uint64_t>(question.within.nanoseconds()))
+          question.answered.insert(frame.from);
+      }
     }
+    if (probe->step == kCommitted) ++commit_probes_;
     if (frame.from != facts_.raft.leader() || !facts_.must_accept(frame)) return;
     if (probe->step == kPong)
       std::erase_if(own.pings, [&](Instant at) { return node::LinkProbe::id_at(at) <= probe->id; });
-    if (probe->step == kCommitted && own.told <= facts_.applied) {
+    // A follower times only a limited number of such notices at once.
+    const bool is_timed = notices() - reached_notices_ <= node::policy::kTimedCommits;
+    if (probe->step == kCommitted && is_timed && own.told <= facts_.applied) {
       own.told = Index(probe->id);
       own.told_at = facts_.now();
     }
@@ -136,11 +146,17 @@ class HealthInvariants final : public NodeInvariants {
     };
     facts_.require(raft::has_quorum(members, has_answered) &&
                        !(question.needs_all && std::ranges::any_of(members.members(), is_missing)),
-                   "handover", "offers to take over, although too few voters have answered it");
+                   "handover",
+                   "offers to take over, although too few voters have answered in time");
   }
+
+  // How often the node may have been told of a commit that it lacks.
+  std::uint64_t notices() const { return facts_.overtaking_appends + commit_probes_; }
 
   // The node has applied all entries that the cluster had committed at `caught_up_at_`.
   void follow_commits() {
+    reached_notices_ = applied_notices_;
+    if (facts_.applied >= facts_.highest_commit) applied_notices_ = notices();
     if (commits_.empty() || commits_.back().first != facts_.highest_commit)
       commits_.emplace_back(facts_.highest_commit, Instant());
     commits_.back().second = facts_.now();
@@ -271,6 +287,10 @@ class HealthInvariants final : public NodeInvariants {
   std::optional<Instant> handed_over_at_;
   const Duration tolerable_ = node::policy::kTolerableDelay.in(facts_.config.raft);
   Probes probes_;
+  std::uint64_t commit_probes_ = 0;
+  // The node has applied the commits of this many notices(). It stops timing them a turn later.
+  std::uint64_t applied_notices_ = 0;
+  std::uint64_t reached_notices_ = 0;
   // Each commit index of the cluster that the node has not applied, and when it was last seen.
   std::deque<std::pair<Index, Instant>> commits_;
   Instant caught_up_at_ = facts_.now();

@@ -16,6 +16,8 @@ class RawMessage {
   // These two are 0 unless the message answers a heartbeat.
   Round round() const { return answers_heartbeat() ? Round(at(kFields)) : Round(); }
   Term doubt() const { return kind_ == kHeartbeatReplyInDoubt ? Term(at(kFields + 8)) : Term(); }
+  // 0 unless the message is an AppendRequest.
+  Index commit() const { return kind_ == kAppendRequest ? Index(at(kFields + 16)) : Index(); }
 
   bool is_heartbeat() const { return kind_ == kHeartbeatRequest; }
   bool is_from_leader() const {
