@@ -1,9 +1,9 @@
 // Checks how a node reports its health and schedules its turns.
 //   disk-full  a node reports a full disk only until there is space again
-//   handover   if a leader hands over because of its disk, or a follower refuses calls because of an
-//              ailment, the node really has that ailment; a follower that was told long ago that it
-//              is behind refuses calls; a voter offers to take over only after its peers' answers;
-//              a leader whose WAL hangs asks for such offers, and hands over when it has one
+//   handover   if a leader hands over because of its disk, or a follower refuses calls because of
+//              an ailment, the node really has that ailment; a follower that was told long ago that
+//              it is behind refuses calls; a voter offers to take over only after its peers' timely
+//              answers; a leader whose WAL hangs asks for offers, and hands over when it has one
 //   upkeep     a node's doubt ends when its log is repaired
 //   fence      after an idle time or a graceful stop, a node restarts without needing a quorum
 //   wakeup     a node asks for a turn soon if it has entries to apply, and sleeps if it has no work

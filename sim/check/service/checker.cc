@@ -6,8 +6,8 @@
 //                  after half a second
 //   limit          a member answers "too many requests" only near a limit, and admits no calls
 //                  beyond the limit
-//   has-leader     a sick follower passes no put on to its node, and neither does a follower that has
-//                  completed no read since it lost its leader, if the put's client rotates
+//   has-leader     a sick follower passes no put on to its node; if the put's client rotates, nor
+//                  does a follower that has completed no read since it lost its leader
 //   token          a member relays a call with a token that is valid at every member
 //   needless-work  a member remembers a correct password, instead of hashing it again and again
 //   memory-limit   a node's usable memory shrinks as fragmentation grows, and recovers afterwards
