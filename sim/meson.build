@@ -55,7 +55,7 @@ sim_check_sources = files(
   'check/node/ballots.cc', 'check/node/promises.cc', 'check/node/records.cc',
   'check/node/replicas.cc', 'check/node/upkeep.cc', 'check/node/verifier.cc', 'check/node/versions.cc',
   'check/node/conduct.cc', 'check/node/contacts.cc', 'check/node/leadership.cc', 'check/node/member_changes.cc',
-  'check/node/member_model.cc', 'check/safety/new_clusters.cc',
+  'check/node/member_model.cc', 'check/node/elections.cc', 'check/safety/new_clusters.cc',
 )
 sim_cold_sources = files(
   # These run once for a step or a failure.

@@ -115,8 +115,9 @@ constexpr Meaning kMeanings[] = {
      "A node whose memory was altered must be detected and stop, and no other node may be accused. "
      "Wrong data stays in service, or a sound node is lost."},
     {Area::kRaft, "membership",
-     "Members must change one step at a time by joint consensus, and only an eligible node may "
-     "lead. Otherwise two quorums need not overlap."},
+     "Members must change one step at a time by joint consensus, each step exactly as its cause "
+     "demands, and only an eligible node may lead. Two quorums need not overlap, or a member has "
+     "changed unasked."},
     {Area::kRaft, "promotion",
      "A learner must catch up before it becomes a voter. A voter that is behind can stall "
      "commits."},
@@ -205,8 +206,8 @@ constexpr Meaning kMeanings[] = {
     {Area::kCauses, "needless-write",
      "An idle node must stop writing its WAL. It wears its disk without need."},
     {Area::kCauses, "upkeep",
-     "A node must publish its profile, look for a leader, promote learners and compare states when "
-     "that is due. Work that no client asks for stays undone."},
+     "A node must publish its profile, look for a leader, promote learners, compare states and end "
+     "its doubt when that is due. Work that no client asks for stays undone."},
     {Area::kCauses, "lease-abandoned",
      "A lease that nobody renews must end, however often the leader changes. The locks of a dead "
      "client would stay for ever."},
@@ -250,9 +251,14 @@ constexpr Meaning kMeanings[] = {
     {Area::kCauses, "disk-full",
      "A node must report each change between a full disk and one with room, and no other. "
      "Operators and peers act on a wrong state."},
+    {Area::kCauses, "election",
+     "A node may begin a term only after a quorum's pre-votes or at its leader's request, must "
+     "support exactly the candidates that deserve it, and must campaign when it has no leader. "
+     "A healthy leader is deposed, or a cluster stays without one."},
     {Area::kCauses, "handover",
-     "A node may hand over leadership, or refuse calls, only for an ailment that it has. A healthy "
-     "member disturbs the cluster."},
+     "A leader must step down without a quorum or with a hung disk, and otherwise only for a later "
+     "term or in an orderly transfer; a node may hand over, or refuse calls, only for an ailment "
+     "that it has. A healthy member disturbs the cluster, or a sick one keeps its clients."},
     {Area::kCauses, "fence",
      "After an idle time or a graceful stop, a node must restart without a quorum, and it must get "
      "ready to stop when asked. It stays unavailable although it has its data."},
@@ -266,8 +272,9 @@ constexpr Meaning kMeanings[] = {
      "A directory may accept entries or votes only within its cluster id, from one directory of "
      "each node, and must stay in its lineage. Two histories have mixed."},
     {Area::kDisaster, "restored-state",
-     "A restored directory must have the backup's contents, and its revision plus the bump; a "
-     "forced cluster must keep the revision on its disk. The recovery has lost or changed data."},
+     "A restored or forced cluster must have the contents of its backup or disk, the revision plus "
+     "any bump, the members that were asked for, the newest version and no alarm. The recovery has "
+     "lost or changed data."},
     {Area::kDisaster, "quorum-stops",
      "No member may stop itself while it is in a connected quorum, or awaits its first leader "
      "after a restore. A stale directory has brought down a sound member."},
