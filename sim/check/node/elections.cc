@@ -72,7 +72,11 @@ void Elections::on_candidate(const raft::Message& request, bool must_accept) {
 // --- What the node sends ---
 
 void Elections::on_ready(const node::NodeView& view, const raft::Ready& ready) {
-  if (view.role == node::Role::kLeader) led_ = view.term;
+  // After a pause or a jump of its clock, a node may win a term and step down in one turn.
+  const bool has_won = view.vote == id_ && !ready.entries.empty() && !view.leader &&
+                       ready.entries.back().term() == view.term;
+  if (has_won) was_busy_ = true;
+  if (has_won || view.role == node::Role::kLeader) led_ = view.term;
   for (const raft::Message& each : ready.send_now) judge_sent(each);
   for (const raft::Message& each : ready.send_after_durable) judge_sent(each);
 }

@@ -38,8 +38,9 @@ void NewClusters::on_ending(const node::Node& node) {
 
 void NewClusters::on_opened(const node::Node& node) {
   Machine& machine = machines_[node.config().id.value()];
-  if (node.raft() != nullptr && node.view().incarnation == machine.incarnation &&
-      !machine.is_damaged)
+  // A start on an empty directory says nothing about the volume, which may return.
+  if (node.raft() == nullptr) return;
+  if (node.view().incarnation == machine.incarnation && !machine.is_damaged)
     judge_start(node, machine);
   machine.estate.reset();
   machine.initial_members = 0;
