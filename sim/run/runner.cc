@@ -174,8 +174,8 @@ class CheckedRun final : public Run {
     ManualRun control(manual, checks, {.observers = of_control_});
     if (!control.serves_among(sound)) return;
     worse_than_control_ = {
-        "worse-than-manual",
-        "the same run recovers without auto_replace, but this cluster " + result_.stuck};
+        .invariant = "worse-than-manual",
+        .detail = "the same run recovers without auto_replace, but this cluster " + result_.stuck};
   }
 
   void compare_with_dead() {
@@ -190,7 +190,8 @@ class CheckedRun final : public Run {
     FullChecks checks(scenario_);
     const Served control = ControlRun(scenario_, checks, {.observers = of_control_}).measure();
     if (auto text = worse_than_dead(world_, sick, *served, control, result_.marks))
-      worse_than_control_ = {"worse-than-dead", *text + lasting_hindrances(world_)};
+      worse_than_control_ = {.invariant = "worse-than-dead",
+                             .detail = *text + lasting_hindrances(world_)};
   }
 
   // A random hunt only counts the runs that do worse than their control, so that verdict must not

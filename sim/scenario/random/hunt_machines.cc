@@ -177,13 +177,12 @@ void draw_options(Dice draws, Scenario& scenario) {
 
 void use_real_settings(Scenario& scenario) {
   ClusterSpec& cluster = scenario.cluster;
-  const ClusterSpec real;
-  for (const auto window :
-       {&ClusterSpec::append_entries_max, &ClusterSpec::append_bytes_max,
-        &ClusterSpec::inflight_appends_max, &ClusterSpec::uncommitted_bytes_max})
-    cluster.*window = real.*window;
-  cluster.store.slice_keys = real.store.slice_keys;
-  cluster.knobs = real.knobs;
+  cluster.append_entries_max = limits::kAppendEntries;
+  cluster.append_bytes_max = limits::kAppendBytes;
+  cluster.inflight_appends_max = limits::kInflightAppends;
+  cluster.uncommitted_bytes_max = limits::kUncommittedBytes;
+  cluster.store.slice_keys = limits::kSliceKeys;
+  cluster.knobs = ClusterSpec().knobs;
 
   WorldConfig machines = world_config_of(scenario);
   machines.clients.clear();  // a round trip carries no value
