@@ -61,25 +61,32 @@ class Builder:
         command = [self.linker.compiler, "-std=c++20", *flags, f"-I{COPY}", "-c", source, "-o", output]
         return float(must(command, f"compiling {source}", cwd=OBJECTS).cpu)
 
-    def plant(self, planted: planted_patches.Planted, program: Path = PROGRAM) -> float:
-        """Builds `program` with the bug: vesper-sim, or the unit tests if one of them must find it. Returns the CPU
-        seconds for compiling and linking. Threads may build programs in different folders at once."""
+    def write_unit(self, planted: planted_patches.Planted, changed: Path) -> tuple[Path, list[str]]:
+        """Writes the files with the bug to `changed`, which must precede COPY on the include path. Returns a file that
+        includes all affected sources, and these sources."""
         texts = planted_patches.changed_files(planted, COPY)
-        changed = program.parent / "changed"  # holds the files with the bug; precedes COPY on the include path
         shutil.rmtree(changed, ignore_errors=True)
         for file, text in texts.items():
             (changed / file).parent.mkdir(parents=True, exist_ok=True)
             (changed / file).write_text(text)
         affected = [source for source in self.sources if not inputs_of(source).isdisjoint(texts)]
-        unit, output = changed / "unit.cc", changed / "unit.o"
+        unit = changed / "unit.cc"
         unit.write_text("".join(f'#include "{source}"\n' for source in affected))
+        return unit, affected
+
+    def plant(self, planted: planted_patches.Planted, program: Path = PROGRAM) -> float:
+        """Builds `program` with the bug: vesper-sim, or the unit tests if one of them must find it. Returns the CPU
+        seconds for compiling and linking. Threads may build programs in different folders at once."""
+        changed = program.parent / "changed"
+        unit, affected = self.write_unit(planted, changed)
+        output = changed / "unit.o"
         kept = [object_of(source) for source in self.sources if source not in affected]
         linker = Linker(self.linker.build, program, planted_runs.TESTS_TARGET) if planted.test else self.linker
         level = 1 if planted.seeds > SHORT_SEARCH else 0
         flags = [f"-O{level}", f"-I{changed}"]
         # The linker keeps the first copy of an inline function. If the bug changes a header, the new object goes first,
         # so that the changed copy wins. Otherwise it goes last, so that an optimised copy from `kept` wins.
-        if any(file.endswith(".h") for file in texts):
+        if any(file.endswith(".h") for file, _, _ in planted.replacements):
             return self.compile(flags, unit, output) + linker.link([output, *kept], *QUICK_LINKER, output=program)
         return (self.compile([*flags, "-include", f"O{level}.h"], unit, output)
                 + linker.link([*kept, output], *QUICK_LINKER, output=program))
