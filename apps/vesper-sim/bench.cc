@@ -6,7 +6,7 @@
 
 #include "apps/vesper-sim/clocks.h"
 #include "apps/vesper-sim/commands.h"
-#include "apps/vesper-sim/verdict_lines.h"
+#include "apps/vesper-sim/report/verdict_lines.h"
 #include "sim/scenario/random/hunt.h"
 
 namespace vesper::app {

@@ -5,7 +5,7 @@
 #include "apps/vesper-sim/catalog.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/mapped_file.h"
-#include "apps/vesper-sim/picture.h"
+#include "apps/vesper-sim/report/picture.h"
 #include "apps/vesper-sim/serve/live_replay.h"
 #include "core/base/shell_word.h"
 #include "core/base/version.h"

@@ -5,7 +5,7 @@
 
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/commands.h"
-#include "apps/vesper-sim/jobs.h"
+#include "apps/vesper-sim/hunt/jobs.h"
 #include "apps/vesper-sim/scenario_files.h"
 #include "core/base/random.h"
 #include "sim/run/trail.h"

@@ -13,7 +13,7 @@
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/interrupt.h"
-#include "apps/vesper-sim/plan.h"
+#include "apps/vesper-sim/hunt/plan.h"
 #include "apps/vesper-sim/progress.h"
 #include "apps/vesper-sim/scenario_files.h"
 

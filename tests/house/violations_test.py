@@ -15,7 +15,7 @@ FOLDERS = ("sim/check", "sim/scenario", "sim/run", "sim/shrink", "sim/explore", 
 # These files are skipped, because their fail() reports bad input and not a violation.
 READERS = ("sim/check/clients/history.cc", "sim/check/clients/json_members.cc",
            "sim/check/coverage/coverage.cc", "sim/check/liveness/recovery.cc",
-           "apps/vesper-sim/shard_file.cc")
+           "apps/vesper-sim/hunt/shard_file.cc")
 
 NAME = r'"([a-z]+(?:-[a-z]+)*)"'
 TOKEN = re.compile(r'''"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])'|//[^\n]*|.''', re.DOTALL)

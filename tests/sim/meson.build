@@ -12,7 +12,7 @@ names = ['altered', 'blame', 'check_damage', 'check_lineages', 'check_members', 
          'scenario_meaning', 'scenario_properties', 'scenario_refusals', 'scenario_steps', 'serve_plan', 'service', 'shrink', 'sparse_bytes',
          'scenario_hunt', 'stability', 'store', 'thresholds', 'turns', 'waits', 'witnesses', 'world', 'world_nodes',
          'hunt_settings']
-sources = [playground_source, '../../apps/vesper-sim/jobs.cc', '../../apps/vesper-sim/result.cc',
+sources = [playground_source, '../../apps/vesper-sim/hunt/jobs.cc', '../../apps/vesper-sim/report/result.cc',
            '../../apps/vesper-sim/watch.cc', '../../apps/vesper-sim/interrupt.cc', '../storage/memory_disk.cc']
 foreach name : names
   sources += name + '_test.cc'

@@ -1,5 +1,5 @@
 // When the poorly served seeds of a hunt are too many.
-#include "apps/vesper-sim/poor_service.h"
+#include "apps/vesper-sim/hunt/poor_service.h"
 
 #include <doctest/doctest.h>
 

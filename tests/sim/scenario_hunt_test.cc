@@ -11,7 +11,7 @@
 #include <string>
 #include <utility>
 
-#include "apps/vesper-sim/jobs.h"
+#include "apps/vesper-sim/hunt/jobs.h"
 #include "sim/check/coverage/coverage.h"
 #include "sim/scenario/parser.h"
 #include "sim/scenario/random/hunt.h"

@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include "apps/vesper-sim/result.h"
+#include "apps/vesper-sim/report/result.h"
 #include "apps/vesper-sim/serve/messages.h"
 #include "apps/vesper-sim/serve/reduce.h"
-#include "apps/vesper-sim/verdict_lines.h"
+#include "apps/vesper-sim/report/verdict_lines.h"
 #include "sim/serve/control.h"
 
 namespace vesper::app {

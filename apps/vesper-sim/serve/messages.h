@@ -2,7 +2,7 @@
 // the struct's encoded fields.
 #pragma once
 
-#include "apps/vesper-sim/jobs.h"
+#include "apps/vesper-sim/hunt/jobs.h"
 #include "sim/serve/codec.h"
 
 namespace vesper::app {

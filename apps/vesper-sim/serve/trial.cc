@@ -14,8 +14,8 @@
 #include <list>
 
 #include "apps/vesper-sim/clocks.h"
-#include "apps/vesper-sim/jobs.h"
-#include "apps/vesper-sim/result.h"
+#include "apps/vesper-sim/hunt/jobs.h"
+#include "apps/vesper-sim/report/result.h"
 #include "apps/vesper-sim/serve/messages.h"
 #include "apps/vesper-sim/serve/program.h"
 #include "core/base/shell_word.h"

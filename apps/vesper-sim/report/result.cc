@@ -1,4 +1,4 @@
-#include "apps/vesper-sim/result.h"
+#include "apps/vesper-sim/report/result.h"
 
 namespace vesper::app {
 

@@ -1,4 +1,4 @@
-#include "apps/vesper-sim/junit.h"
+#include "apps/vesper-sim/report/junit.h"
 
 #include <fmt/format.h>
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "apps/vesper-sim/jobs.h"
-#include "apps/vesper-sim/poor_service.h"
+#include "apps/vesper-sim/hunt/jobs.h"
+#include "apps/vesper-sim/hunt/poor_service.h"
 #include "core/base/result.h"
 #include "sim/scenario/scenario.h"
 

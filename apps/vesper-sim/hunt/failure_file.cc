@@ -1,4 +1,4 @@
-#include "apps/vesper-sim/failure_file.h"
+#include "apps/vesper-sim/hunt/failure_file.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "apps/vesper-sim/shrink.h"
+#include "apps/vesper-sim/shrink/shrink.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -13,15 +13,15 @@
 
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/commands.h"
-#include "apps/vesper-sim/failure_file.h"
+#include "apps/vesper-sim/hunt/failure_file.h"
 #include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/interrupt.h"
-#include "apps/vesper-sim/jobs.h"
-#include "apps/vesper-sim/picture.h"
+#include "apps/vesper-sim/hunt/jobs.h"
+#include "apps/vesper-sim/report/picture.h"
 #include "apps/vesper-sim/progress.h"
 #include "apps/vesper-sim/scenario_files.h"
-#include "apps/vesper-sim/turn_comments.h"
-#include "apps/vesper-sim/verdict_lines.h"
+#include "apps/vesper-sim/shrink/turn_comments.h"
+#include "apps/vesper-sim/report/verdict_lines.h"
 #include "core/base/shell_word.h"
 #include "sim/picture/operation_log.h"
 #include "sim/scenario/parser.h"

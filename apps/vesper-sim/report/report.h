@@ -13,11 +13,11 @@
 #include <vector>
 
 #include "apps/vesper-sim/commands.h"
-#include "apps/vesper-sim/hunt_verdict.h"
-#include "apps/vesper-sim/junit.h"
-#include "apps/vesper-sim/matrix.h"
-#include "apps/vesper-sim/plan.h"
-#include "apps/vesper-sim/poor_service.h"
+#include "apps/vesper-sim/report/hunt_verdict.h"
+#include "apps/vesper-sim/report/junit.h"
+#include "apps/vesper-sim/report/matrix.h"
+#include "apps/vesper-sim/hunt/plan.h"
+#include "apps/vesper-sim/hunt/poor_service.h"
 #include "apps/vesper-sim/progress.h"
 #include "core/base/json_object.h"
 #include "sim/check/coverage/coverage.h"

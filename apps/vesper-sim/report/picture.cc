@@ -1,4 +1,4 @@
-#include "apps/vesper-sim/picture.h"
+#include "apps/vesper-sim/report/picture.h"
 
 #include <fmt/format.h>
 #include <sys/wait.h>

@@ -1,4 +1,4 @@
-#include "apps/vesper-sim/matrix.h"
+#include "apps/vesper-sim/report/matrix.h"
 
 #include <fmt/format.h>
 

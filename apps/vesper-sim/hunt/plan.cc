@@ -1,4 +1,4 @@
-#include "apps/vesper-sim/plan.h"
+#include "apps/vesper-sim/hunt/plan.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "apps/vesper-sim/hunt_verdict.h"
+#include "apps/vesper-sim/report/hunt_verdict.h"
 
 #include <fmt/format.h>
 

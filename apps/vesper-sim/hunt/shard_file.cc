@@ -1,4 +1,4 @@
-#include "apps/vesper-sim/shard_file.h"
+#include "apps/vesper-sim/hunt/shard_file.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -1,4 +1,4 @@
-#include "apps/vesper-sim/jobs.h"
+#include "apps/vesper-sim/hunt/jobs.h"
 
 #include <poll.h>
 #include <unistd.h>
@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "apps/vesper-sim/interrupt.h"
-#include "apps/vesper-sim/result.h"
+#include "apps/vesper-sim/report/result.h"
 
 namespace vesper::app {
 

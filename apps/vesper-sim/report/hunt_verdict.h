@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "apps/vesper-sim/junit.h"
+#include "apps/vesper-sim/report/junit.h"
 #include "core/base/json_object.h"
 #include "sim/check/coverage/guarantees.h"
 #include "sim/run/runner.h"

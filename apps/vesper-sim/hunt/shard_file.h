@@ -47,8 +47,8 @@
 #include <string_view>
 
 #include "apps/vesper-sim/commands.h"
-#include "apps/vesper-sim/plan.h"
-#include "apps/vesper-sim/result.h"
+#include "apps/vesper-sim/hunt/plan.h"
+#include "apps/vesper-sim/report/result.h"
 #include "core/base/result.h"
 #include "sim/run/runner.h"
 

@@ -1,4 +1,4 @@
-#include "apps/vesper-sim/verdict_lines.h"
+#include "apps/vesper-sim/report/verdict_lines.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "apps/vesper-sim/turn_comments.h"
+#include "apps/vesper-sim/shrink/turn_comments.h"
 
 #include <fmt/format.h>
 
@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "apps/vesper-sim/files.h"
-#include "apps/vesper-sim/jobs.h"
+#include "apps/vesper-sim/hunt/jobs.h"
 #include "sim/picture/turn_words.h"
 #include "sim/shrink/shrink_parts.h"
 
