@@ -29,6 +29,8 @@ sim_check_sources = files(
   'check/safety/replacements.cc', 'check/liveness/replacement.cc', 'check/liveness/stability.cc',
   'check/safety/memberships.cc', 'check/safety/promotions.cc', 'check/liveness/recovery.cc', 'check/safety/room.cc',
   'check/safety/safety.cc', 'check/safety/terms.cc',
+  'run/histories/histories.cc', 'run/histories/history_checks.cc', 'run/histories/operation_router.cc',
+  'run/histories/service_router.cc',
   # What a run has reached.
   'check/coverage/coverage.cc', 'check/coverage/features.cc', 'check/clients/evidence.cc', 'check/coverage/marker.cc', 'check/clients/witness.cc',
   'check/explain/chronicle.cc', 'check/explain/refusals.cc', 'check/coverage/inputs.cc',
@@ -37,7 +39,7 @@ sim_check_sources = files(
   'picture/summaries.cc', 'picture/watch_gaps.cc',
   # What clients see.
   'check/clients/calls.cc', 'check/clients/history.cc', 'check/clients/history_checker.cc',
-  'check/clients/json_members.cc', 'check/clients/leases.cc', 'check/clients/lineage_clients.cc',
+  'check/clients/json_members.cc', 'check/clients/leases.cc',
   'check/clients/linearizability.cc', 'check/clients/reads.cc', 'check/clients/revisions.cc',
   'check/clients/rules_model.cc', 'check/clients/sessions.cc', 'check/clients/store_model.cc',
   'check/clients/validity_model.cc',

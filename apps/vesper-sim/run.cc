@@ -14,15 +14,15 @@
 #include "apps/vesper-sim/clocks.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/files.h"
-#include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/hunt/jobs.h"
+#include "apps/vesper-sim/interrupt.h"
+#include "apps/vesper-sim/progress.h"
 #include "apps/vesper-sim/report/json_line.h"
 #include "apps/vesper-sim/report/junit.h"
 #include "apps/vesper-sim/report/picture.h"
-#include "apps/vesper-sim/progress.h"
 #include "apps/vesper-sim/report/result.h"
-#include "apps/vesper-sim/scenario_files.h"
 #include "apps/vesper-sim/report/verdict_lines.h"
+#include "apps/vesper-sim/scenario_files.h"
 #include "core/base/json_object.h"
 #include "core/base/shell_word.h"
 #include "sim/picture/operation_log.h"
@@ -97,6 +97,7 @@ void print_json(const std::string& scenario, const sim::RunResult& result, doubl
   const char* const verdict = result.passed ? "PASS" : is_undecided(result) ? "UNDECIDED" : "FAIL";
   json.add("result", verdict).add("scenario", scenario);
   json.add("seed", result.seed).add("stuck", null_if_empty(result.stuck));
+  json.add("unchecked_ms", result.marks["unchecked milliseconds"]);
   json.add("violation", null_if_empty(violation));
   json.add("detail", result.detail).add("found", result.found);
   json.add("explanation", result.explanation);
@@ -120,6 +121,8 @@ void print_result(const Form& form, const sim::RunResult& result, double wall) {
   if (form.is_alone) print_story(result);
   fmt::print("{}", remark_lines(result.remarks));
   if (!result.stuck.empty()) fmt::print("stuck: {}\n", result.stuck);
+  if (const std::uint64_t time = result.marks["unchecked milliseconds"]; time > 0)
+    fmt::print("unchecked: for {} ms, the safety checkers could not follow a history\n", time);
 }
 
 int exit_status_of(const sim::RunResult& result) {

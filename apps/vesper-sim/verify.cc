@@ -12,8 +12,8 @@
 #include "apps/vesper-sim/catalog.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/files.h"
-#include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/hunt/plan.h"
+#include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/progress.h"
 #include "apps/vesper-sim/scenario_files.h"
 

@@ -1,6 +1,7 @@
 // Lists the features that each cluster version enables (core/FORMATS.md). A node and its service
 // ask for a feature by name. Version numbers are compared only where bytes are encoded, where the
-// state machine applies an entry, and where the version itself is raised.
+// state machine applies an entry, where the version itself is raised, and where a start reads the
+// format of a directory before any node runs.
 #pragma once
 
 #include "core/base/version.h"

@@ -303,6 +303,10 @@ Versions Node::versions() const {
   return {.cluster = machine()->version(), .format = running_->replication().format()};
 }
 
+ClusterId Node::frame_cluster() const {
+  return running_ ? running_->replication().frame_cluster() : identity_.cluster;
+}
+
 MemoryUse Node::memory() const {
   if (running_) {
     MemoryUse use = running_->driver().memory();

@@ -142,6 +142,9 @@ class Node final : public FrameSink, public Reporter {
   const raft::Raft* raft() const;
   const kv::StateMachine* machine() const;
   Versions versions() const;
+  // The cluster id in this node's frames. After a restore it differs from the id in the view
+  // (core/node/members/lineage.h).
+  ClusterId frame_cluster() const;
   MemoryUse memory() const;
   DiskUse disk_use() const;
   NodeCounts counts() const;

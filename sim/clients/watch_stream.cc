@@ -67,6 +67,8 @@ void WatchStream::on_created(const service::Reply& reply) {
   confirmed_[std::get<service::WatchCreated>(reply.body).id] = number;
   if (!has(number)) return remove(number);
   Watcher& watcher = watchers_.at(number);
+  // The watcher may resume in another history, whose events before that revision it will not get.
+  if (client_.cluster().world.had_disaster()) watcher.delivered = watcher.wanted.from - 1;
   if (watcher.wanted.from != 0) return;
   watcher.wanted.from = reply.revision + 1;
   watcher.delivered = reply.revision;

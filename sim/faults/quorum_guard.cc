@@ -30,12 +30,13 @@ Harm harm_of(const Action& action, const Stage& stage, const std::vector<NodeId>
 }
 
 bool leaves_quorum(const World& world, const Harm& harm) {
-  // After a restore or a forced new cluster, there may be several clusters, and so no single
-  // quorum.
-  if (world.had_disaster()) return false;
   const Works is_healthy = at_least(world, Reach::kFair);
   const auto is_touched = [&](NodeId from, NodeId to) {
     return std::ranges::count(harm.links, LinkEnds(from, to)) != 0;
+  };
+  // Two restores may have the same cluster id, but not in their frames.
+  const auto are_kin = [&](NodeId a, NodeId b) {
+    return !world.had_disaster() || world.node(a).frame_cluster() == world.node(b).frame_cluster();
   };
   Group cluster = whole_cluster(world);
   if (cluster.voters.empty()) {  // before the bootstrap
@@ -43,9 +44,10 @@ bool leaves_quorum(const World& world, const Harm& harm) {
     cluster.voters.front().resize(world.config().nodes);
   }
   return has_quorum(cluster, [&](NodeId a, NodeId b) {
-    if (a != b) return !is_touched(a, b) && !is_touched(b, a) && must_cooperate(world, a, b);
-    return !raft::has(harm.nodes, a) && is_healthy(a, a) && !world.is_terminating(a) &&
-           !world.is_struck(a) && !world.disk(a).has_refusal();
+    if (a != b)
+      return !is_touched(a, b) && !is_touched(b, a) && must_cooperate(world, a, b) && are_kin(a, b);
+    return !raft::has(harm.nodes, a) && is_healthy(a, a) && world.is_in_newest_cluster(a) &&
+           !world.is_terminating(a) && !world.is_struck(a) && !world.disk(a).has_refusal();
   });
 }
 

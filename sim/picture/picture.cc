@@ -446,7 +446,9 @@ std::string Picture::json(std::string_view scenario, const RunResult& result,
   if (later_events_) json.add("later", *later_events_);
   if (recorded) json.add("recorded", *recorded);
   if (scenario_ != nullptr) json.add("story", story_json(*scenario_, result.story));
-  json.add("checkersDismissed", result.marks["checkers dismissed"] > 0).array("guarantees");
+  json.add("hadDisaster",
+           result.marks["directory restored"] + result.marks["new cluster forced"] > 0);
+  json.add("uncheckedMs", result.marks["unchecked milliseconds"]).array("guarantees");
   for (const Guarantee& each : kGuarantees) {
     json.object().add("name", each.name).add("count", result.marks[each.tested]);
     json.add("of", each.counted).end();

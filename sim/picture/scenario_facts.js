@@ -133,7 +133,7 @@ function checkedFact(run) {
   return {title: tested.map(each => `${each.name}: ${each.count.toLocaleString("en")} ${each.of}`).join("\n"),
           text: ["The run has passed.", tested.length > 0 && `Checked: ${names(tested)}.`,
                  untested.length > 0 && `Not tested: ${names(untested)}.`,
-                 run.checkersDismissed && "After the restore or the forced cluster, most checkers were off."].filter(Boolean).join(" ")};
+                 run.uncheckedMs > 0 && `Safety was not checked for ${run.uncheckedMs.toLocaleString("en")} ms.`].filter(Boolean).join(" ")};
 }
 
 function outcomeText(run) {
@@ -155,7 +155,7 @@ function endFacts(run) {
   const expected = code ? [{...end, verdict: "good", lead: "Expected at the end:", code, gloss: namedNodeText(run, code)}] : [];
   const {title, text} = checkedFact(run);
   // After a disaster, committed entries may be gone. And a picture that begins late knows only a part of the run.
-  const outcome = run.checkersDismissed || run.skipped ? "" : outcomeText(run);
+  const outcome = run.hadDisaster || run.skipped ? "" : outcomeText(run);
   return [...expected, {...end, verdict: "good", title, text: `${text} ${outcome}`.trim()}];
 }
 

@@ -11,34 +11,15 @@ namespace vesper::sim {
 
 namespace {
 
-// Two rounds of one election timeout each, on a leader's clock that may be slow. If a clock stops
-// or jumps, nobody can tell how long a round took.
-Duration promotion_gap_of(const Scenario& scenario) {
-  if (has_step<actions::Clock>(scenario)) return Duration::seconds(24 * 3600);
-  return scenario.cluster.election_timeout_min.value() * 5 / 2;
-}
-
-Drift fastest_clock_of(const Scenario& scenario) {
-  Drift fastest = std::max(Drift(), scenario.clock.drift_ppm.value());
-  for (const Step& step : scenario.steps) {
-    const auto* clock = std::get_if<actions::Clock>(&step.action);
-    if (clock != nullptr && clock->drift_ppm)
-      fastest = std::max(fastest, clock->drift_ppm->value());
-  }
-  for (const auto& [node, clock] : scenario.clocks)
-    fastest = std::max(fastest, clock.drift_ppm.value());
-  return fastest;
-}
-
 bool needs_model(const Scenario& scenario) {
   if (!condition_values(scenario, &Condition::stored_values).empty()) return true;
   return has_service_clients(scenario) || has_finite_disk(scenario);
 }
 
-// On a disk with a size, segments shrink with the free space.
-std::uint64_t least_segment_of(const Scenario& scenario) {
-  return has_finite_disk(scenario) ? storage::kSegmentBytesMin
-                                   : scenario.cluster.segment_bytes.value();
+// The calls of a driver may set off a restore, even if the scenario has no clients of its own.
+bool may_branch(const Scenario& scenario) {
+  return has_disaster(scenario) ||
+         std::ranges::count(scenario.call_faults, CallFault::Kind::kRestore, &CallFault::kind) > 0;
 }
 
 // A swamped leader commits the end of a lease late. If the clients can swamp the leader, leases are
@@ -50,56 +31,37 @@ bool times_leases_under_load(const Scenario& scenario, const Capacity& capacity)
 
 }  // namespace
 
-Checks::Checks(const Scenario& scenario)
+Checks::Checks(const Scenario& scenario, Kind kind)
     : scenario_(scenario),
-      safety_(scenario.cluster.nodes.value(), scenario.cluster.spares.value(),
-              scenario.cluster.sessions_max.value()),
-      calls_(safety_.applied().altered(), scenario.cluster.store.bytes_max.value(),
-             fastest_clock_of(scenario), scenario.cluster.store.request_limits()) {}
+      histories_({scenario_, config_, kind.is_live, kind.needs_model}, kind.may_branch) {}
+
+void FullChecks::count_time(Instant now) {
+  const std::int64_t time = (now - counted_to_).nanoseconds() / 1'000'000;
+  counted_to_ = counted_to_ + Duration::milliseconds(time);
+  if (is_checked_) return times_.add_time(Rule::kSafety, static_cast<std::uint64_t>(time));
+  times_.hit("unchecked milliseconds", static_cast<std::uint64_t>(time));
+}
 
 FullChecks::FullChecks(const Scenario& scenario)
-    : Checks(scenario),
-      reads_(scenario.cluster.machines(), scenario.cluster.lease_reads),
-      promotions_(scenario.cluster.machines(), promotion_gap_of(scenario)),
-      room_(scenario.cluster.machines(),
-            std::min(limits::kReserveBytes, least_segment_of(scenario) / 4)),
+    : Checks(scenario, {.needs_model = needs_model(scenario), .may_branch = may_branch(scenario)}),
       revisions_(scenario.cluster.machines(),
                  {.sessions = scenario.cluster.sessions_max.value(),
                   .numbers = scenario.cluster.session_numbers_max.value()}),
-      lineage_clients_(lineages_, fastest_clock_of(scenario), scenario.at_end.linearizable),
       unswamped_at_(times_leases_under_load(scenario, Capacity(config_)) ? Instant()
                                                                          : Instant::never()) {}
 
 Observers FullChecks::observers() {
-  Observers all{&safety_, &reads_, &promotions_, &room_, &history_};
-  all.add_all(nodes_->observers());
+  Observers all = histories_.observers();
   all.add(revisions_);
-  if (scenario_.cluster.auto_replace || has_step<actions::LateMount>(scenario_) ||
-      has_step<actions::WrongDirectory>(scenario_))
-    all.add(replacements_);
-  if (has_disaster(scenario_)) all.add_all(Observers{&lineages_, &lineage_clients_});
-  all.add_all(liveness_.observers(has_disaster(scenario_)));
-  // Only if it is needed: the model's memory grows with the length of the run.
-  if (needs_model(scenario_)) all.add(calls_);
-  return all;
-}
-
-Observers FullChecks::of_one_history() {
-  Observers all{&safety_,  &reads_,      &promotions_, &room_,
-                &history_, nodes_.get(), &calls_,      &replacements_};
-  all.add_all(liveness_.of_one_history());
+  if (histories_.may_branch()) all.add(lineages_);
+  all.add_all(liveness_.observers(histories_.may_branch()));
   return all;
 }
 
 Marks FullChecks::marks() const {
-  Marks marks = lineages_.marks();
-  marks.add(safety_.marks());
-  if (scenario_.at_end.linearizable) {
-    marks.add(history_.marks());
-    marks.add(calls_.marks());
-  }
-  marks.add(nodes_->marks());
-  marks.add(replacements_.marks());
+  Marks marks = times_;
+  for (const Histories::History& each : histories_.all()) marks.add(each.checks.marks());
+  marks.add(lineages_.marks());
   marks.add(liveness_.marks());
   return marks;
 }
@@ -107,19 +69,22 @@ Marks FullChecks::marks() const {
 bool FullChecks::is_recovering(const World& world) const {
   const Instant now = world.now();
   // A lease that the load keeps from ending would end once the clients have stopped.
-  const bool is_overdue =
-      has_time_for_leases(world, liveness_.calm_since()) && calls_.leases().has_overdue(now);
-  return is_overdue || liveness_.rate().is_recovering(now, liveness_.calm_since());
+  const LeaseChecker* const leases = awaited_leases(world, liveness_.calm_since());
+  return (leases != nullptr && leases->has_overdue(now)) ||
+         liveness_.rate().is_recovering(now, liveness_.calm_since());
 }
 
 bool FullChecks::awaits_lease(const World& world, Instant since) const {
-  return has_time_for_leases(world, since) && calls_.leases().has_abandoned(since);
+  const LeaseChecker* const leases = awaited_leases(world, since);
+  return leases != nullptr && leases->has_abandoned(since);
 }
 
-bool FullChecks::has_time_for_leases(const World& world, Instant since) const {
+const LeaseChecker* FullChecks::awaited_leases(const World& world, Instant since) const {
   const Instant now = world.now();
-  return !world.had_disaster() && leases_due_since() < now &&
-         now - since < liveness_.deadline(now) + LeaseChecker::kLongestAwaited * 2;
+  const HistoryChecks* const only = histories_.only_running(world);
+  const bool has_time = leases_due_since() < now &&
+                        now - since < liveness_.deadline(now) + LeaseChecker::kLongestAwaited * 2;
+  return only != nullptr && has_time ? &only->calls().leases() : nullptr;
 }
 
 // An old keep-alive that is replayed renews its lease.
@@ -132,27 +97,35 @@ std::optional<Violation> FullChecks::late_lease(const World& world) const {
   const Instant since = leases_due_since();
   if (since >= world.now()) return std::nullopt;
   const bool is_timed = scenario_.at_end.deadlines.has(Deadline::kLeaseLate);
-  if (world.had_disaster()) return is_timed ? lineage_clients_.late_lease(since) : std::nullopt;
   // Only a leader ends leases. So time counts up to the last write, or up to now if a leader is
   // idle. An election or a commit that takes too long breaks the invariant `progress`.
   const std::optional<NodeId> leader = world.leader();
-  const bool is_idle = leader && world.view(*leader).applied == world.view(*leader).last;
-  // Without the deadline, a leader that is still busy may end its leases slowly.
-  if (!is_timed && !is_idle) return std::nullopt;
-  return calls_.leases().late(
-      since, scenario_.at_end.recovery && is_idle ? std::optional(world.now()) : std::nullopt);
+  const bool has_idle_leader = leader && world.view(*leader).applied == world.view(*leader).last;
+  for (const Histories::History& each : histories_.all()) {
+    const bool is_idle = has_idle_leader && &each.checks == histories_.only_running(world);
+    // Without the deadline, a leader that is still busy may end its leases slowly.
+    if (!each.is_checked || (!is_timed && !is_idle)) continue;
+    const bool counts_to_now = scenario_.at_end.recovery && is_idle;
+    if (auto late = each.checks.calls().leases().late(
+            since, counts_to_now ? std::optional(world.now()) : std::nullopt))
+      return late;
+  }
+  return std::nullopt;
 }
 
 std::optional<Violation> FullChecks::at_end(const World& world) const {
   if (auto unnoticed = unnoticed_alteration(world)) return unnoticed;
   if (auto late = late_lease(world)) return late;
   if (!scenario_.at_end.linearizable) return std::nullopt;
-  const Linearizability judged = history_.judged();
-  if (judged.ok()) return std::nullopt;
-  return Violation{.invariant = "linearizability",
-                   .detail = judged.detail,
-                   .at = world.now(),
-                   .evidence = {.operations = judged.operations}};
+  for (const Histories::History& each : histories_.all()) {
+    const Linearizability judged = each.checks.judge_operations();
+    if (judged.ok()) continue;
+    return Violation{.invariant = "linearizability",
+                     .detail = judged.detail,
+                     .at = world.now(),
+                     .evidence = {.operations = judged.operations}};
+  }
+  return std::nullopt;
 }
 
 // Without faults, nodes compare their states within one interval after an election and an applied
@@ -160,8 +133,8 @@ std::optional<Violation> FullChecks::at_end(const World& world) const {
 // correct state: two nodes that differ cannot tell which of them is wrong.
 std::optional<Violation> FullChecks::unnoticed_alteration(const World& world) const {
   const Duration interval = scenario_.cluster.check_interval.value();
-  if (interval == Duration() || world.had_disaster()) return std::nullopt;
-  const Altered& altered = safety_.applied().altered();
+  if (interval == Duration()) return std::nullopt;
+  const Altered& altered = histories_.all().front().checks.safety().applied().altered();
   const Instant late = world.now() - liveness_.election_deadline() - interval * 3;
   Group sound = whole_cluster(world);
   std::erase_if(sound.nodes, [&](NodeId node) { return !altered.is_witness(node, late); });

@@ -1,24 +1,13 @@
-// The invariants of a run. Checks has the part that every kind of run needs. FullChecks adds the
-// clients' history and its linearizability, the nodes' invariants, and liveness; live_run.cc has
-// the other kind. Most checkers know only one history. At the first disaster they are dismissed,
-// and those of lineages take over.
+// The invariants of a run. Checks has the part that every kind of run needs: the checkers of each
+// history. FullChecks adds those that span histories, and liveness; live_run.cc has the other kind.
 #pragma once
 
-#include <array>
 #include <optional>
 
-#include "sim/check/clients/calls.h"
-#include "sim/check/clients/history_checker.h"
-#include "sim/check/clients/lineage_clients.h"
-#include "sim/check/clients/reads.h"
 #include "sim/check/clients/revisions.h"
 #include "sim/check/liveness/liveness.h"
-#include "sim/check/node/checker.h"
-#include "sim/check/safety/promotions.h"
-#include "sim/check/safety/replacements.h"
-#include "sim/check/safety/room.h"
-#include "sim/check/safety/safety.h"
 #include "sim/check/violation.h"
+#include "sim/run/histories/histories.h"
 #include "sim/scenario/scenario.h"
 #include "sim/world/observers.h"
 #include "sim/world/world.h"
@@ -27,22 +16,28 @@ namespace vesper::sim {
 
 class Checks {
  public:
-  // Requires: the scenario is drawn and outlives this.
-  explicit Checks(const Scenario& scenario);
   virtual ~Checks() = default;
 
   virtual Observers observers() = 0;
-  // Those of them that know only one history.
-  virtual Observers of_one_history() { return {&safety_, &calls_}; }
   // Call it after each event. Returns the first invariant broken so far; nullptr if none is.
   virtual const Violation* check(World& world) = 0;
   virtual Marks marks() const { return {}; }
-  CallChecker& calls() { return calls_; }
+  Histories& histories() { return histories_; }
+  // Of the first history. Conditions and properties are stated about that history's store.
+  CallChecker& calls() { return histories_.all().front().checks.calls(); }
 
  protected:
+  struct Kind {
+    bool is_live = false;
+    bool needs_model = false;
+    bool may_branch = false;
+  };
+  // Requires: the scenario is drawn and outlives this.
+  Checks(const Scenario& scenario, Kind kind);
+
   const Scenario& scenario_;
-  SafetyChecker safety_;
-  CallChecker calls_;
+  const WorldConfig config_ = world_config_of(scenario_);
+  Histories histories_;
 };
 
 class FullChecks final : public Checks {
@@ -50,16 +45,14 @@ class FullChecks final : public Checks {
   explicit FullChecks(const Scenario& scenario);
 
   Observers observers() override;
-  Observers of_one_history() override;
   const Violation* check(World& world) override {
-    liveness_.observe(world, scenario_.at_end.progress);
-    const std::array<const Checker*, 10> checkers = {
-        &safety_,    &reads_,    &promotions_,      &room_,        &calls_, nodes_.get(),
-        &revisions_, &lineages_, &lineage_clients_, &replacements_};
-    for (const Checker* const each : checkers) {
-      if (each->violation()) return &*each->violation();
-    }
-    if (scenario_.at_end.linearizable && history_.violation()) return &*history_.violation();
+    if (world.now() - counted_to_ >= Duration::milliseconds(1)) count_time(world.now());
+    is_checked_ = histories_.is_checked();
+    HistoryChecks* const only = histories_.only_running(world);
+    liveness_.observe(world, scenario_.at_end.progress, only ? &only->under_load() : nullptr);
+    if (lineages_.violation()) return &*lineages_.violation();
+    if (const Violation* const found = histories_.violation()) return found;
+    if (revisions_.violation()) return &*revisions_.violation();
     if (scenario_.at_end.recovery && world.now() >= next_lease_check_ && !late_lease_) {
       next_lease_check_ = world.now() + Duration::milliseconds(250);
       late_lease_ = late_lease(world);
@@ -80,22 +73,19 @@ class FullChecks final : public Checks {
   std::optional<Violation> unnoticed_alteration(const World& world) const;
   std::optional<Violation> late_lease(const World& world) const;
   Instant leases_due_since() const;
-  bool has_time_for_leases(const World& world, Instant since) const;
+  void count_time(Instant now);
+  // The leases of the only running history, if the run may still wait for them; otherwise nullptr.
+  const LeaseChecker* awaited_leases(const World& world, Instant since) const;
 
-  const WorldConfig config_ = world_config_of(scenario_);
-  ReadChecker reads_;
-  PromotionChecker promotions_;
-  ReplacementChecker replacements_{config_};
-  RoomChecker room_;
-  const std::unique_ptr<NodeChecker> nodes_ = NodeChecker::make(scenario_.cluster.machines());
-  HistoryChecker history_;
   RevisionChecker revisions_;
   LineageChecker lineages_{scenario_.cluster.machines()};
-  LineageClients lineage_clients_;
   Liveness liveness_{config_, lineages_, scenario_.at_end.recovery, scenario_.at_end.deadlines};
   Instant unswamped_at_;  // leases are due from then on: from the start, or once the load has ended
   Instant next_lease_check_;
   std::optional<Violation> late_lease_;
+  Instant counted_to_;
+  bool is_checked_ = true;  // since the last event
+  Marks times_;
 };
 
 }  // namespace vesper::sim

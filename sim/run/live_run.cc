@@ -13,35 +13,34 @@ namespace {
 class LiveChecks final : public Checks {
  public:
   LiveChecks(const Scenario& scenario, const RunOptions& options)
-      : Checks(scenario),
-        needs_model_(has_step<actions::ByClient>(scenario) ||
-                     options.observers.is_heard<&WorldObserver::on_store_change>()) {
-    safety_.allow_equal_puts();
-  }
+      // Named clients need the model for their leases, and pictures need it to show the store.
+      : Checks(scenario,
+               {.is_live = true,
+                .needs_model = has_step<actions::ByClient>(scenario) ||
+                               options.observers.is_heard<&WorldObserver::on_store_change>(),
+                .may_branch = true}) {}
 
   Observers observers() override {
-    Observers all{&safety_, &named_keys_};
-    if (needs_model_) all.add(calls_);
+    Observers all = histories_.observers();
+    all.add(named_keys_);
     return all;
   }
 
   // While a member is down, the safety checker cannot discard any Raft log entry, so the checker's
   // memory would grow without bound. The checker is therefore switched off above kKeptMost.
-  const Violation* check(World& world) override {
+  const Violation* check(World& /*world*/) override {
     constexpr std::uint64_t kKeptMost = 500'000;
-    if (safety_.kept() > kKeptMost && !std::exchange(has_given_up_, true))
-      world.dismiss(Observers{&safety_});
-    return safety_.violation() ? &*safety_.violation() : nullptr;
+    for (Histories::History& each : histories_.all()) {
+      if (each.checks.safety().kept() > kKeptMost)
+        each.observers.remove_all(Observers{&each.checks.safety()});
+    }
+    return histories_.violation();
   }
 
   const NamedKeys& named_keys() const { return named_keys_; }
 
  private:
-  // Whether to run the model of the store. Named clients need the model for their leases, and
-  // pictures need it to show the store.
-  const bool needs_model_;
   NamedKeys named_keys_{scenario_};
-  bool has_given_up_ = false;
 };
 
 class LiveRun final : public Run, private OpenScenario {

@@ -31,7 +31,7 @@ Run::Run(const Scenario& scenario, Checks& checks, const RunOptions& options)
       effects_(scenario_),
       recovery_(scenario_.cluster.election_timeout_max.value()),
       world_(world_config_of(scenario_), all_observers(options)),
-      service_(scenario_, world_, checks_.calls()),
+      service_(scenario_, world_, checks_.histories()),
       crowd_(world_, service_.cluster()),
       script_(scenario_, world_, crowd_, named_, &checks_.calls().model(), this),
       expectations_(scenario_, script_),
@@ -39,7 +39,6 @@ Run::Run(const Scenario& scenario, Checks& checks, const RunOptions& options)
       is_strict_(options.strict),
       tells_story_(options.tells_story) {
   result_.seed = scenario_.seed;
-  world_.dismiss_at_disaster(checks_.of_one_history());
   marker_.watch(world_);
   requests_.follow(script_.requests());
   for (const ConditionValue& value : condition_values(scenario_, &Condition::stored_values)) {
@@ -66,7 +65,6 @@ RunResult Run::run() {
   result_.marks.add(marker_.marks(world_));
   result_.marks.add(service_.marks());
   result_.marks.add(checks_.marks());
-  if (world_.had_disaster()) result_.marks.hit("checkers dismissed");
   result_.recovery = recovery_.recovery();
   for (const auto& [step, how] : requests_.failures())
     result_.failed_requests.push_back(describe_failure(scenario_.steps[step], how));

@@ -261,7 +261,7 @@ class CheckedRun final : public Run {
     if (failed()) return;
     remark_on_final();
     if (const auto violation = full_.at_end(world_)) return fail(*violation);
-    if (!scenario_.at_end.progress || world_.had_disaster()) return;
+    if (!scenario_.at_end.progress || full_.histories().only_running(world_) == nullptr) return;
     service_.probe(probe);
     if (service_.violation()) fail(*service_.violation());
   }

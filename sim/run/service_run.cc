@@ -2,21 +2,22 @@
 
 #include <fmt/format.h>
 
-#include "sim/check/service/checker.h"
 #include "sim/clients/probe.h"
 #include "sim/clients/stock_client.h"
 #include "sim/clients/workloads.h"
 #include "sim/run/finite_disks.h"
+#include "sim/run/histories/service_router.h"
 #include "sim/run/named_clients.h"
 #include "sim/service/server.h"
 
 namespace vesper::sim {
 
 struct ServiceRun::Parts {
-  Parts(const Scenario& of, World& world, CallChecker& calls, Violations& violations, Marks& marks)
+  Parts(const Scenario& of, World& world, Histories& histories, Violations& violations,
+        Marks& marks)
       : scenario(of),
         spec(of.service.value_or(ServiceSpec())),
-        checker(make_service_checker(world, spec, calls, violations, marks)),
+        checker(make_service_router(world, spec, histories, violations, marks)),
         cluster{world, spec, *checker, marks} {}
 
   Probe& prober(const ProgressProbe& how) {
@@ -34,11 +35,11 @@ struct ServiceRun::Parts {
   std::optional<StockClient> stock;
 };
 
-ServiceRun::ServiceRun(const Scenario& scenario, World& world, CallChecker& calls) {
+ServiceRun::ServiceRun(const Scenario& scenario, World& world, Histories& histories) {
   if (!has_service_clients(scenario) && !has_finite_disk(scenario) &&
       !has_step<actions::Stop>(scenario) && !has_step<actions::RollingRestart>(scenario))
     return;
-  parts_ = std::make_unique<Parts>(scenario, world, calls, violations_, marks_);
+  parts_ = std::make_unique<Parts>(scenario, world, histories, violations_, marks_);
   for (std::uint32_t id = 0; id < world.config().all_nodes(); ++id) {
     Server& server = parts_->servers.emplace_back(parts_->cluster, NodeId(id));
     parts_->cluster.servers.push_back(&server);

@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "sim/check/clients/calls.h"
+#include "sim/check/violation.h"
 #include "sim/run/progress_probe.h"
 #include "sim/scenario/scenario.h"
 #include "sim/world/marks.h"
@@ -12,13 +12,14 @@
 namespace vesper::sim {
 
 struct Cluster;
+class Histories;
 class StockClient;
 
 class ServiceRun {
  public:
   // The arguments must outlive this object. Requires: the scenario has no random choice left (see
   // drawn()), and the world has not started.
-  ServiceRun(const Scenario& scenario, World& world, CallChecker& calls);
+  ServiceRun(const Scenario& scenario, World& world, Histories& histories);
   ~ServiceRun();
 
   // The clients that the scenario's steps name; nullptr if there are none.

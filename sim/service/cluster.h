@@ -34,9 +34,7 @@ struct Cluster {
   Injector faults{*this};
   bool has_rules = true;  // false with real clients, because `rules` can check only simulated ones
 
-  // The checker `rules` assumes that the store never loses a committed write. So `rules` gets no
-  // more events after a restore or a forced new cluster.
-  ServiceObserver& observer() { return !has_rules || world.had_disaster() ? nobody : rules; }
+  ServiceObserver& observer() { return has_rules ? rules : nobody; }
   Server& server(NodeId member) const { return *servers[member.value()]; }
   std::string client_name(std::uint64_t id) const {
     return own_or(client_names, id, "client " + std::to_string(id));

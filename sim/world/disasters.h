@@ -8,7 +8,7 @@
 #include <string>
 
 #include "core/store/store.h"
-#include "sim/world/observers.h"
+#include "sim/world/observer.h"
 
 namespace vesper::sim {
 
@@ -30,9 +30,6 @@ struct Disasters {
   // The cluster that the latest disaster created. World::leader() and members() refer to it.
   std::optional<ClusterId> newest;
   std::optional<Forcing> forcing;
-  // Observers that assume that the store never loses a committed write. The first disaster detaches
-  // them.
-  Observers of_one_history;
 };
 
 // Requires: the store is not in the middle of a large delete, which it applies in slices.

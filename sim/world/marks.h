@@ -219,7 +219,7 @@ inline constexpr MarkRow kMarkRows[] = {
     {"checked: answer to a client"},
     {"checked: entry on a quorum's disks"},
     {"checked: convergence"},
-    {"checkers dismissed"},
+    {"unchecked milliseconds"},
 };
 inline constexpr std::size_t kMarks = std::size(kMarkRows);
 

@@ -247,7 +247,8 @@ std::vector<raft::Configuration> World::configurations_in_force() const {
   std::vector<raft::Configuration> found{members_now};
   for (const auto& member : WorldImpl::members) {
     if (member->node == nullptr || member->has_stopped) continue;
-    if (member->standing.configuration <= members_known_to) continue;
+    if (member->standing.configuration <= members_known_to || !is_in_newest_cluster(member->id))
+      continue;
     found.push_back(member->node->raft()->configuration());
   }
   return found;

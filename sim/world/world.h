@@ -6,7 +6,9 @@
 // keyed by seed, purpose, place and count.
 //
 // The nodes run the production code (core/node). SimClock, SimDisk and Member (world_impl.h)
-// replace only their environment.
+// replace their environment. A start runs the production Bootstrap, but Starter (starter.h) stands
+// in for the rest of vesperd's start: it decides when a process starts again, and it overrules a
+// Bootstrap that chooses an id which the simulated machine cannot take.
 #pragma once
 
 #include <cstdint>
@@ -185,11 +187,11 @@ class World : private WorldImpl {
   // that the last one has made.
   bool had_disaster() const { return disasters.count > 0; }
   std::uint64_t disaster_count() const { return disasters.count; }
-  // These observers know only one history, so they hear nothing from the first disaster on.
-  void dismiss_at_disaster(const Observers& those) { disasters.of_one_history = those; }
+  // Whether the node belongs to the cluster that leader() and members() describe. Requires: is_up.
+  bool is_in_newest_cluster(NodeId node) const {
+    return WorldImpl::is_in_newest_cluster(member(node));
+  }
 
-  // They hear nothing more. Call it between events.
-  void dismiss(const Observers& those) { observers.remove_all(those); }
   // nullptr: none. The interceptor must outlive its use.
   void intercept(Interceptor* by) { interceptor = by; }
   // The same for disk operations.

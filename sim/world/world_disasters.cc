@@ -57,7 +57,7 @@ std::optional<SharedBytes> World::newest_snapshot(NodeId node) const {
 // --- New clusters ---
 
 void WorldImpl::begin_disaster(const ProcessFault& fault) {
-  if (disasters.count++ == 0) observers.remove_all(disasters.of_one_history);
+  ++disasters.count;
   note_roles_changed();
   tell(fault);
 }

@@ -46,9 +46,9 @@ class Machines {
                                          .term = views[leader].term,
                                          .body = raft::AppendReply{.accepted = true}}}});
   }
-  void apply(std::uint32_t node, std::string_view value = "1", std::uint64_t state_hash = 5) {
+  void apply(std::uint32_t node, std::string_view value = "1") {
     views[node].last = Index(1);
-    lineages.on_applied({}, views[node], testing::entry(1, 1, value), {.state_hash = state_hash});
+    lineages.on_applied({}, views[node], testing::entry(1, 1, value), {});
     ready(node, {});
   }
   // Makes `leader` lead term 1 with `follower`, and lets both apply an entry with `value`.
@@ -143,28 +143,6 @@ TEST_CASE("a leader takes no second directory of a node, and none of another clu
     all.follow(1, 0);
   }
   CHECK(broken(all.lineages) == "lineages-mix");
-}
-
-TEST_CASE("within a lineage, Raft's safety holds") {
-  Machines all;
-  all.work(0, 1);
-  all.follow(2, 0);
-  SUBCASE("another entry") {
-    all.apply(2, "other");
-    CHECK(broken(all.lineages) == "state-machine-safety");
-  }
-  SUBCASE("another state") {
-    all.apply(2, "1", 6);
-    CHECK(broken(all.lineages) == "state-machine-safety");
-  }
-  SUBCASE("two leaders") {
-    all.lead(1, 1);
-    CHECK(broken(all.lineages) == "election-safety");
-  }
-  SUBCASE("a leader without an applied entry") {
-    all.lead(2, 2);
-    CHECK(broken(all.lineages) == "leader-completeness");
-  }
 }
 
 TEST_CASE("a restored directory begins with the backup's contents and the bumped revision") {

@@ -1,6 +1,7 @@
 // Backups, restores and forced new clusters as steps: what is refused, and what a run reports.
 #include <doctest/doctest.h>
 
+#include "sim/run/histories/operation_router.h"
 #include "tests/sim/three_nodes.h"
 
 namespace vesper::sim::disasters_test {
@@ -64,6 +65,98 @@ TEST_CASE("a restored quorum that cannot work fails the run, unless its links ex
   const RunResult lossy = run_text(restored + step_at("3s", "do = 'network'\ndrop = 0.999"));
   CHECK(lossy.passed);
   CHECK(lossy.stuck.find("loses 99.9%") != std::string::npos);
+}
+
+TEST_CASE("a restored or forced cluster is checked from its first state on") {
+  const std::string before = kThreeNodes + kSave;
+  const RunResult plain = run_text(before);
+  for (const std::string& disaster : {kRestore, kForce}) {
+    const RunResult result = run_text(before + disaster);
+
+    CHECK(result.passed);
+    CHECK(result.marks["checked: election"] > plain.marks["checked: election"]);
+    CHECK(result.marks["unchecked milliseconds"] == 0);
+  }
+}
+
+TEST_CASE("keep_quorum counts the members of the restored cluster") {
+  const std::string restored = kThreeNodes + kSave + kRestore;
+  const auto crash = [](const char* at, const std::string& node) {
+    return step_at(at, "do = 'crash'\nkeep_quorum = true\nnode = '" + node + "'");
+  };
+
+  const RunResult result = run_text(restored + crash("5s", "n0") + crash("6s", "n1"));
+
+  CHECK(result.passed);
+  CHECK(result.stuck.empty());
+  CHECK(result.counts.faults == run_text(restored).counts.faults + 1);
+}
+
+TEST_CASE("keep_quorum does not count a member of an earlier restore with the same cluster id") {
+  const std::string again = step_at("6s", "do = 'restore'\nnode = ['n0', 'n1']\nfrom = 'b'");
+  const std::string crash = step_at("9s", "do = 'crash'\nkeep_quorum = true\nnode = 'n0'");
+
+  const RunResult result = run_text(kThreeNodes + kSave + kRestore + again + crash);
+
+  CHECK(result.passed);
+  CHECK(result.stuck.empty());
+}
+
+TEST_CASE("a forked history counts as unchecked") {
+  const std::string first = step_at("3s", "do = 'restore'\nnode = ['n0', 'n1']\nfrom = 'b'");
+  const std::string second = step_at("5s", "do = 'restore'\nnode = 'n0'\nfrom = 'b'") +
+                             step_at("5500ms", "do = 'crash'\nnode = 'n0'") +
+                             step_at("6s", "do = 'restore'\nnode = 'n2'\nfrom = 'b'");
+
+  // n2 belongs to the second restore, but meets only n1, which belongs to the first.
+  const RunResult result = run_text(kThreeNodes + kSave + first + second);
+
+  CHECK(result.passed);
+  CHECK(result.marks["member joined another restore"] > 0);
+  CHECK(result.marks["unchecked milliseconds"] > 0);
+}
+
+// Records the answers that the checkers of one history get.
+struct Told final : WorldObserver {
+  void on_invoke(Instant /*at*/, const Operation& operation) override {
+    text += "put " + std::string(operation.key) + ", ";
+  }
+  void on_answer(Instant /*at*/, OperationId /*id*/, const node::Answer& /*answer*/) override {
+    text += "answered";
+  }
+  void on_give_up(Instant /*at*/, OperationId /*id*/) override { text += "unknown"; }
+
+  std::string text;
+  Observers observers{this};
+};
+
+TEST_CASE("an answer binds a history only if no other history can have given it") {
+  OperationRouter router;
+  Told old_one;
+  Told new_one;
+  const OperationId id(1);
+  const kv::IdempotencyKey once{SessionId(5), RequestNumber(1)};
+  router.add({}, old_one.observers);
+  router.on_node_answer(node::Registered{once.session}, old_one.observers);
+  router.on_invoke({}, {.id = id, .kind = OperationKind::kPut, .key = "k", .once = once});
+  router.add({}, new_one.observers);
+  router.on_reached(id, new_one.observers);
+  node::Answer answer = node::PutDone();
+  std::string expected = "put k, unknown";
+  SUBCASE("all attempts have reached one history") {
+    expected = "put k, answered";
+  }
+  SUBCASE("an attempt has reached the other history") {
+    router.on_reached(id, old_one.observers);
+  }
+  SUBCASE("the history refuses a session of the other") {
+    answer = node::PutRefused{kv::Verdict::kNeverIssued};
+  }
+
+  router.on_answer({}, id, answer);
+
+  CHECK(new_one.text == expected);
+  CHECK(old_one.text == "put k, unknown");
 }
 
 }  // namespace

@@ -87,10 +87,10 @@ class Verdicts(unittest.TestCase):
         self.assertEqual((rows["convergence"]["broken_in"], rows["Election Safety"]["count"]), (3, 6))
         self.assertIn("3 of 6 seeds did not pass", text)
 
-    def test_a_restore_is_told_to_end_most_checks(self):
-        restore = pathlib.Path(__file__).resolve().parents[2] / "scenarios/restore_one_by_one.toml"
-        text, _ = self.hunt(restore, *self.files(HEAD))
-        self.assertIn("3 of 6 seeds restored or forced a cluster", text)
+    def test_only_time_that_the_checkers_cannot_follow_is_unchecked(self):
+        scenarios = pathlib.Path(__file__).resolve().parents[2] / "scenarios"
+        text, _ = self.hunt(scenarios / "restore_one_by_one.toml", scenarios / "old_volume_returns_after_restore.toml")
+        self.assertIn("3 of 6 seeds had a history that the safety checkers could not follow", text)
 
     def test_a_passing_hunt_fits_one_screen(self):
         idle = HEAD + '[[step]]\nat = "1s"\ndo = "heal"\n' * 30

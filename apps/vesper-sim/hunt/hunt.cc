@@ -9,10 +9,10 @@
 #include "apps/vesper-sim/catalog.h"
 #include "apps/vesper-sim/clocks.h"
 #include "apps/vesper-sim/commands.h"
-#include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/hunt/jobs.h"
-#include "apps/vesper-sim/report/junit.h"
 #include "apps/vesper-sim/hunt/plan.h"
+#include "apps/vesper-sim/interrupt.h"
+#include "apps/vesper-sim/report/junit.h"
 #include "apps/vesper-sim/report/report.h"
 
 namespace vesper::app {

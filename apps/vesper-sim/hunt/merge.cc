@@ -11,10 +11,10 @@
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/files.h"
+#include "apps/vesper-sim/hunt/shard_file.h"
 #include "apps/vesper-sim/report/junit.h"
 #include "apps/vesper-sim/report/known_report.h"
 #include "apps/vesper-sim/report/report.h"
-#include "apps/vesper-sim/hunt/shard_file.h"
 
 namespace vesper::app {
 

@@ -17,8 +17,11 @@ void HuntVerdict::add(const sim::RunResult& result, bool has_passed) {
     if (count > 0) ++tallies_[i].runs;
   }
   ++(has_passed ? passed_ : unpassed_);
-  if (has_passed && result.marks["checkers dismissed"] > 0) ++with_disaster_;
-  if (has_passed && !result.stuck.empty()) ++without_quorum_;
+  if (!has_passed) return;
+  if (result.marks["directory restored"] + result.marks["new cluster forced"] > 0) ++with_disaster_;
+  if (result.marks["unchecked milliseconds"] > 0) ++partly_unchecked_;
+  unchecked_milliseconds_ += result.marks["unchecked milliseconds"];
+  if (!result.stuck.empty()) ++without_quorum_;
 }
 
 std::string_view HuntVerdict::word_of(Outcome outcome) {
@@ -45,9 +48,9 @@ std::string HuntVerdict::limits() const {
     if (runs > 0) text += fmt::format("{} of {} seeds {}\n", runs, passed_ + unpassed_, what);
   };
   add_line(unpassed_, "did not pass; the counts are of the others");
-  add_line(with_disaster_,
-           "restored or forced a cluster; from then on most checkers were off, and only "
-           "convergence is counted");
+  add_line(partly_unchecked_,
+           fmt::format("had a history that the safety checkers could not follow, for {} ms in all",
+                       unchecked_milliseconds_));
   add_line(without_quorum_,
            "were left without a quorum by their faults, and could not test convergence");
   return text;
@@ -97,6 +100,7 @@ void HuntVerdict::add_to(JsonObject& json) const {
     json.add("broken_in", tally.broken).end();
   }
   json.end().add("not_passed", unpassed_).add("restored_or_forced", with_disaster_);
+  json.add("partly_unchecked", partly_unchecked_).add("unchecked_ms", unchecked_milliseconds_);
   json.add("without_quorum", without_quorum_).end();
 }
 

@@ -48,6 +48,8 @@ class HuntVerdict {
   std::uint64_t unpassed_ = 0;
   // Among the passed runs.
   std::uint64_t with_disaster_ = 0;
+  std::uint64_t partly_unchecked_ = 0;
+  std::uint64_t unchecked_milliseconds_ = 0;
   std::uint64_t without_quorum_ = 0;
 };
 

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/hunt/shard_file.h"
 #include "apps/vesper-sim/report/junit.h"
 #include "apps/vesper-sim/report/report.h"
-#include "apps/vesper-sim/hunt/shard_file.h"
 
 namespace vesper::app {
 

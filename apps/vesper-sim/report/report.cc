@@ -10,15 +10,15 @@
 #include <iterator>
 
 #include "apps/vesper-sim/commands.h"
-#include "apps/vesper-sim/hunt/failure_file.h"
 #include "apps/vesper-sim/files.h"
+#include "apps/vesper-sim/hunt/failure_file.h"
 #include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/report/json_line.h"
 #include "apps/vesper-sim/report/picture.h"
 #include "apps/vesper-sim/report/result.h"
+#include "apps/vesper-sim/report/verdict_lines.h"
 #include "apps/vesper-sim/scenario_files.h"
 #include "apps/vesper-sim/shrink/shrink.h"
-#include "apps/vesper-sim/report/verdict_lines.h"
 #include "core/base/hash.h"
 
 namespace vesper::app {

@@ -13,12 +13,12 @@
 #include <vector>
 
 #include "apps/vesper-sim/commands.h"
-#include "apps/vesper-sim/report/hunt_verdict.h"
-#include "apps/vesper-sim/report/junit.h"
-#include "apps/vesper-sim/report/matrix.h"
 #include "apps/vesper-sim/hunt/plan.h"
 #include "apps/vesper-sim/hunt/poor_service.h"
 #include "apps/vesper-sim/progress.h"
+#include "apps/vesper-sim/report/hunt_verdict.h"
+#include "apps/vesper-sim/report/junit.h"
+#include "apps/vesper-sim/report/matrix.h"
 #include "core/base/json_object.h"
 #include "sim/check/coverage/coverage.h"
 #include "sim/check/liveness/recovery.h"

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include "apps/vesper-sim/report/result.h"
+#include "apps/vesper-sim/report/verdict_lines.h"
 #include "apps/vesper-sim/serve/messages.h"
 #include "apps/vesper-sim/serve/reduce.h"
-#include "apps/vesper-sim/report/verdict_lines.h"
 #include "sim/serve/control.h"
 
 namespace vesper::app {

@@ -6,8 +6,8 @@
 #include <cmath>
 #include <filesystem>
 
-#include "apps/vesper-sim/hunt/failure_file.h"
 #include "apps/vesper-sim/files.h"
+#include "apps/vesper-sim/hunt/failure_file.h"
 #include "apps/vesper-sim/scenario_files.h"
 #include "apps/vesper-sim/serve/account.h"
 #include "apps/vesper-sim/serve/live_replay.h"

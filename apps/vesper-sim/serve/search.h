@@ -3,8 +3,8 @@
 #pragma once
 
 #include "apps/vesper-sim/commands.h"
-#include "apps/vesper-sim/report/junit.h"
 #include "apps/vesper-sim/hunt/plan.h"
+#include "apps/vesper-sim/report/junit.h"
 #include "sim/scenario/scenario.h"
 
 namespace vesper::app {

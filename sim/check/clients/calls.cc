@@ -4,6 +4,18 @@
 
 namespace vesper::sim {
 
+void CallChecker::begin_with(Instant at, LogPosition last, const kv::Store& store) {
+  model_.begin_with(store);
+  first_ = last.index;
+  moments_ = {model_.now()};
+  // Each lease gets its whole TTL again, because a backup lacks the later renewals.
+  for (const kv::Record& each : store.all_leases()) {
+    const kv::Lease lease = kv::lease_in(each);
+    leases_.on_done(at, NodeId(), last, {kv::Grant{lease.id, lease.seconds}}, true);
+    if (listener_ != nullptr) listener_->on_inherited(lease.id);
+  }
+}
+
 void CallChecker::on_submitted(Instant at, NodeId /*node*/, RequestId id,
                                const node::Request& request, OperationId /*operation*/) {
   if (const auto* call = std::get_if<node::Call>(&request)) {
@@ -192,7 +204,7 @@ void CallChecker::judge(NodeId node, Taken& taken, Index place,
                               place.value(), taken.newest.value()),
                   {{taken.newest, "was applied before the read began"}});
   } else {
-    const StoreModel::Moment then = moments_[static_cast<std::size_t>(place.value())];
+    const StoreModel::Moment then = state_after(place);
     const auto refusal = model_.refusal(operation, taken.call->caller, then);
     taken.expected = refusal ? *refusal : model_.read(operation, then);
   }

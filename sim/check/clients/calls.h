@@ -24,6 +24,8 @@ class ModelListener {
   virtual ~ModelListener() = default;
   // The model has just taken this entry's operation.
   virtual void on_write(const kv::Operation& operation, const StoreModel::Expected& result) = 0;
+  // The history begins with this lease.
+  virtual void on_inherited(kv::LeaseId lease) = 0;
 };
 
 class CallChecker final : public Checker {
@@ -40,10 +42,16 @@ class CallChecker final : public Checker {
   const StoreModel& model() const { return model_; }
   const Marks& marks() const { return marks_; }
   bool is_any_altered() const { return altered_.any(); }
+  // The history begins with this store, which is the state after the entry `last`.
+  void begin_with(Instant at, LogPosition last, const kv::Store& store);
+  // The entry with which the history begins; 0 if it begins with an empty store.
+  Index first() const { return first_; }
   // The last entry that any node has applied.
-  Index last() const { return Index(moments_.size() - 1); }
+  Index last() const { return first_.plus(moments_.size() - 1); }
+  // A member that is before first() has not received the first snapshot, so its store is empty.
   StoreModel::Moment state_after(Index entry) const {
-    return moments_[static_cast<std::size_t>(std::min(entry, last()).value())];
+    if (entry < first_) return {};
+    return moments_[static_cast<std::size_t>(std::min(entry, last()).value() - first_.value())];
   }
   // The last node::Call that any node has taken.
   const SharedCall& submitted() const { return submitted_; }
@@ -94,7 +102,8 @@ class CallChecker final : public Checker {
   StoreModel model_;
   Observers audience_;
   ModelListener* listener_ = nullptr;
-  std::vector<StoreModel::Moment> moments_{1};  // by index: after that entry
+  Index first_;
+  std::vector<StoreModel::Moment> moments_{1};  // after each entry, from `first_` on
   std::map<RequestId, Taken> taken_;            // until nothing more may happen to them
   std::map<RequestId, std::pair<std::string, kv::KeptCaller>> gets_;
   std::map<NodeId, Index> applied_;

@@ -20,6 +20,14 @@ HistoryOutcome outcome_of(const node::Answer& answer) {
 
 }  // namespace
 
+void HistoryChecker::begin_with(Index last, const kv::Store& store) {
+  applied_ = last;
+  for (auto place = store.keys().tree().find({}); place.get() != nullptr; place.advance()) {
+    if (place.get()->is_live())
+      witness_.begin_with(place.get()->key(), place.get()->newest().value());
+  }
+}
+
 // Only the first node that applies an entry counts here. AppliedChecker checks that the other nodes
 // apply the same.
 void HistoryChecker::on_applied(Instant at, const node::NodeView& /*view*/,
@@ -37,6 +45,7 @@ void HistoryChecker::on_applied(Instant at, const node::NodeView& /*view*/,
 }
 
 void HistoryChecker::on_invoke(Instant at, const Operation& operation) {
+  if (operations_.empty()) first_open_ = operation.id.value();
   VESPER_CHECK(operation.id.value() == first_open_ + operations_.size());
   HistoryOperation& added = operations_.emplace_back().operation;
   added.id = operation.id;

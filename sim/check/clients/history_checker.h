@@ -2,7 +2,7 @@
 //   linearizability  each operation took effect at one instant between its start and its end; the
 //                    puts took effect in the order in which they were applied
 // Data that no later operation needs is discarded, so memory use does not grow with the length of
-// the run. Checks owns one.
+// the run. HistoryChecks owns one.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +18,8 @@ namespace vesper::sim {
 
 class HistoryChecker final : public Checker {
  public:
+  // The keys have these values after the entry `last`, before all operations.
+  void begin_with(Index last, const kv::Store& store);
   // The verdict on the whole history. Operations that are still open count as unknown.
   Linearizability judged() const;
   // The number of open operations and of values that a get may still return.

@@ -89,6 +89,7 @@ void ReadChecker::on_configuration(Instant at, const node::NodeView& view, Index
 // --- Clients ---
 
 void ReadChecker::on_invoke(Instant at, const Operation& operation) {
+  if (asked_.empty()) first_asked_ = operation.id.value();
   VESPER_CHECK(operation.id.value() == first_asked_ + asked_.size());
   asked_.push_back({.node = operation.node,
                     .invoked = at,

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "core/store/users.h"
 #include "core/store/verifier.h"
 
 namespace vesper::sim {
@@ -15,10 +14,27 @@ bool is_in_range(std::string_view key, std::string_view first, std::string_view 
 
 }  // namespace
 
+RulesModel::RulesModel(const kv::Users& users)
+    : is_enabled_(users.is_enabled()),
+      changes_(users.revision()),
+      disablings_(users.token_epoch()) {
+  for (const auto& [name, user] : users.users()) {
+    make(kv::SetUser{.user = name, .verifier = user.verifier, .is_new = true});
+    for (const Name& role : user.roles) assigned_.emplace(name, role);
+  }
+  for (const auto& [name, role] : users.roles()) {
+    roles_.insert(name);
+    for (const auto& [keys, rights] : role) permitted_[{name, keys.first, keys.second}] = rights;
+  }
+}
+
 // --- Changes ---
 
 std::optional<kv::Failure> RulesModel::change(const kv::ChangeRules& change) {
-  return std::visit([this](const auto& each) { return this->make(each); }, change.what);
+  const Outcome failure =
+      std::visit([this](const auto& each) { return this->make(each); }, change.what);
+  if (!failure) ++changes_;
+  return failure;
 }
 
 RulesModel::Outcome RulesModel::make(const kv::SetAuth& set) {

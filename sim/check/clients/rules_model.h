@@ -6,12 +6,16 @@
 #include <map>
 #include <set>
 
-#include "core/store/operation.h"
+#include "core/store/users.h"
 
 namespace vesper::sim {
 
 class RulesModel {
  public:
+  RulesModel() = default;
+  // The rules of a restored or forced store.
+  explicit RulesModel(const kv::Users& users);
+
   // Makes the change, or says why not.
   std::optional<kv::Failure> change(const kv::ChangeRules& change);
   // The user whose verifier this completes (core/store/verifier.h). That counts as no change.
@@ -21,6 +25,8 @@ class RulesModel {
   std::optional<kv::Failure> refusal(const kv::Operation& operation, kv::Caller caller,
                                      const KeysOfLease& keys_of) const;
   bool is_enabled() const { return is_enabled_; }
+  // How many changes have succeeded.
+  std::uint64_t changes() const { return changes_; }
   // How often enabled rules were disabled.
   std::uint64_t disablings() const { return disablings_; }
   const auto& verifiers() const { return verifiers_; }
@@ -43,6 +49,7 @@ class RulesModel {
   bool may(const Name& user, const kv::Operation& operation, const KeysOfLease& keys_of) const;
 
   bool is_enabled_ = false;
+  std::uint64_t changes_ = 0;
   std::uint64_t disablings_ = 0;
   std::map<Name, std::string> verifiers_;  // of all users
   std::set<Name> roles_;

@@ -7,6 +7,26 @@
 
 namespace vesper::sim {
 
+// Reads the encoding that core/store/sessions.h describes.
+void SessionChecker::begin_with(const kv::Sessions& sessions) {
+  std::vector<std::byte> bytes;
+  sessions.encode(bytes);
+  ByteReader in(bytes);
+  in.u64();  // the highest expired id is below that of a session that is kept
+  for (std::uint32_t left = in.u32(); left > 0; --left) {
+    const SessionId session(in.u64());
+    issued_.insert(session);
+    kept_[session].last_use = Index(in.u64());
+    for (std::uint32_t numbers = in.u32(); numbers > 0; --numbers) {
+      const RequestNumber number(in.u64());
+      applied_[{session, number}] = in.u64() | 1;
+      highest_[session] = number;
+    }
+  }
+  if (in.remaining() == 0) return;
+  for (auto& [session, each] : kept_) each.owner = OwnerId(in.u64());
+}
+
 void SessionChecker::on_opened(Index index, OwnerId owner) {
   const SessionId session(index.value());
   issued_.insert(session);

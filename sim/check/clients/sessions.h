@@ -25,8 +25,10 @@ class SessionChecker {
   SessionChecker(Violations& violations, std::size_t sessions_max)
       : sessions_max_(sessions_max), violations_(violations) {}
 
+  // The history begins with the sessions of a backup, or of a forced node.
+  void begin_with(const kv::Sessions& sessions);
   void on_opened(Index index, OwnerId owner);
-  // `body`: the hash of the put's key and value.
+  // `body`: kv::pair_hash of the put's key and value, with the lowest bit set.
   void on_judged(Index index, kv::IdempotencyKey once, std::uint64_t body, kv::Verdict verdict);
   // No attempt of the request is left.
   void forget(kv::IdempotencyKey once) { applied_.erase(once); }

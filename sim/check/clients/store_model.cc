@@ -50,6 +50,35 @@ bool adds_records(const kv::Operation& operation) {
 
 }  // namespace
 
+void StoreModel::begin_with(const kv::Store& store) {
+  const kv::Table& table = store.keys();
+  const auto keep = [this](const kv::Record& record) {
+    kv::KeyValue numbers = record.fields();
+    numbers.key = numbers.value = {};
+    history_[std::string(record.key())][record.revision()] = {std::string(record.value()), numbers};
+  };
+  for (auto place = table.tree().find({}); place.get() != nullptr; place.advance()) {
+    std::ranges::for_each(place.get()->older(), keep);
+    keep(place.get()->newest());
+    keep(place.get()->last().as_record());
+  }
+  for (const kv::Change& each : table.changes()) changes_.push_back(each.as_record());
+  now_ = {.revision = table.revision(), .compacted = table.compacted()};
+  for (const kv::KeyValue& each : find({{}, kv::kNoEnd}, now_.revision)) {
+    ++keys_;
+    memory_ += kv::kRecordOverhead + each.key.size() + each.value.size();
+  }
+  for (const kv::Record& each : store.all_leases()) {
+    const kv::Lease lease = kv::lease_in(each);
+    leases_[lease.id] = lease.serial;
+    memory_ += kLeaseMemory;
+  }
+  serial_ = store.leases().revision();
+  if (store.users().revision() == 0) return;
+  rules_.emplace_back(store.users());
+  ++now_.rules;
+}
+
 bool StoreModel::writes(const kv::Operation& operation) {
   const auto* transaction = std::get_if<kv::Transaction>(&operation.what);
   if (transaction != nullptr) return has_any(*transaction, writes);

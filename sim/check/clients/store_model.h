@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "core/store/change_reader.h"
-#include "core/store/lease_checkpoint.h"
+#include "core/store/store.h"
 #include "sim/check/clients/rules_model.h"
 
 namespace vesper::sim {
@@ -24,6 +24,10 @@ class StoreModel {
     std::size_t alarms = 0;  // the same
   };
   using Expected = std::variant<kv::Outcome, kv::Failure>;
+
+  // Takes over the contents of a restored or forced store, with their history. Requires: the model
+  // is empty, and the store has just been loaded. Moment() stays the state of an empty store.
+  void begin_with(const kv::Store& store);
 
   // Both require a valid operation. `memory_max`: 0 for no limit.
   Expected write(const kv::Operation& operation, std::uint64_t memory_max);

@@ -31,6 +31,13 @@ std::size_t Witness::register_of(std::string_view key) {
   return place - 1;
 }
 
+void Witness::begin_with(std::string_view key, std::string_view value) {
+  on_applied(key, value);
+  Register& written = registers_[register_of(key)];
+  written.versions.pop_front();  // no get may find the key absent
+  ++written.first;
+}
+
 void Witness::on_applied(std::string_view key, std::string_view value) {
   const std::uint64_t name = name_of(key, value);
   if (known_.find(name) != nullptr) {

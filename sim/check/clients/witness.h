@@ -21,6 +21,8 @@ namespace vesper::sim {
 
 class Witness {
  public:
+  // The key has this value before all operations. Requires: nothing is known of the key yet.
+  void begin_with(std::string_view key, std::string_view value);
   // The next put in the order. Requires: no two puts of one key have the same value.
   void on_applied(std::string_view key, std::string_view value);
   // An operation that has ended. Requires: if it is a successful put, it was applied before. A put

@@ -44,15 +44,12 @@ Liveness::Liveness(const WorldConfig& config, const LineageChecker& lineages, bo
 Observers Liveness::observers(bool may_have_disaster) {
   Observers all{&faults_, &progress_, this};
   if (checks_rate_) all.add(rate_);
-  if (checks_load_) all.add(load_);
-  if (checks_stability_) all.add(stability_);
   if (may_have_disaster) all.add(lineage_groups_);
   return all;
 }
 
 const Violation* Liveness::first_violation() const {
-  const std::array<const Checker*, 6> checkers{this,   &lineage_groups_, &progress_,
-                                               &rate_, &stability_,      &load_};
+  const std::array<const Checker*, 4> checkers{this, &lineage_groups_, &progress_, &rate_};
   for (const Checker* const each : checkers) {
     if (each->violation() && (each != &rate_ || times_progress_)) return &*each->violation();
   }
@@ -64,8 +61,6 @@ const Violation* Liveness::first_violation() const {
 Marks Liveness::marks() const {
   Marks marks = marks_;
   marks.add(lineage_groups_.marks());
-  marks.add(load_.marks());
-  marks.add(stability_.marks());
   marks.add(rate_.marks());
   return marks;
 }
@@ -85,9 +80,11 @@ void Liveness::on_node_event(Instant /*at*/, const node::NodeEvent& event) {
     ++changes_of_nodes_;
 }
 
-void Liveness::observe(const World& world, bool owes_progress) {
+void Liveness::observe(const World& world, bool owes_progress, LoadRules* under_load) {
   const Instant now = world.now();
-  count_time(now, world.had_disaster());
+  count_time(now);
+  if (under_load != under_load_ && under_load_ != nullptr) under_load_->suspend(now);
+  under_load_ = under_load;
   if (!is_calm_) calm_since_ = now;
   const std::tuple state(world.counts().faults + world.members_version() + world.roles_version() +
                              lineage_groups_.version() + changes_of_nodes_,
@@ -97,18 +94,18 @@ void Liveness::observe(const World& world, bool owes_progress) {
   if (std::exchange(delayed_frames_, world.counts().delayed) != world.counts().delayed)
     settled_at_ = std::max(settled_at_, now + aftermath_of(world, capacity_));
   progress_.observe(now, times_progress_ ? situation_ : Situation());
-  if (checks_load_ && !world.had_disaster())
-    load_.observe(world, std::clamp(settled_at_, calm_since_, now));
+  if (under_load_ != nullptr && under_load_->checks_load)
+    under_load_->load.observe(world, std::clamp(settled_at_, calm_since_, now));
 }
 
-void Liveness::count_time(Instant now, bool had_disaster) {
+void Liveness::count_time(Instant now) {
   const auto time = static_cast<std::uint64_t>((now - counted_to_).nanoseconds() / 1'000'000);
   if (time == 0) return;
   counted_to_ = counted_to_ + Duration::milliseconds(static_cast<std::int64_t>(time));
   if (times_progress_ && situation_.has_majority) marks_.add_time(Rule::kProgress, time);
-  if (!had_disaster) marks_.add_time(Rule::kSafety, time);
   if (rate_.is_in_force(now)) marks_.add_time(Rule::kRate, time);
-  if (checks_load_ && !had_disaster && load_.is_in_force(now)) marks_.add_time(Rule::kLoad, time);
+  if (under_load_ != nullptr && under_load_->checks_load && under_load_->load.is_in_force(now))
+    marks_.add_time(Rule::kLoad, time);
 }
 
 void Liveness::survey(const World& world) {
@@ -141,7 +138,8 @@ void Liveness::survey(const World& world) {
   // counts as a new fault too, and an estimate made after that end would miss the slowdown.
   const Duration earlier = std::exchange(aftermath_, aftermath_of(world, capacity_));
   if (has_new_fault) settled_at_ = std::max(settled_at_, fault_at + std::max(earlier, aftermath_));
-  if (checks_stability_ && !world.had_disaster()) stability_.survey(world, settled_at_);
+  if (under_load_ != nullptr && under_load_->checks_stability)
+    under_load_->stability.survey(world, settled_at_);
   if (has_new_fault || (terms.serving.none() && world.counts().successes > 0)) rate_.restart();
 
   const Works is_whole = [&](NodeId a, NodeId b) {

@@ -9,10 +9,9 @@
 #include "sim/check/liveness/blame.h"
 #include "sim/check/liveness/deadlines.h"
 #include "sim/check/liveness/lineage_groups.h"
-#include "sim/check/liveness/load.h"
+#include "sim/check/liveness/load_rules.h"
 #include "sim/check/liveness/progress.h"
 #include "sim/check/liveness/rate.h"
-#include "sim/check/liveness/stability.h"
 
 namespace vesper::sim {
 
@@ -23,13 +22,10 @@ class Liveness final : public Checker {
            Deadlines deadlines = {});
 
   Observers observers(bool may_have_disaster);
-  // The observers that assume a single history of the log. They do not apply after a disaster (a
-  // restore or a forced new cluster).
-  Observers of_one_history() { return {&load_, &stability_}; }
   // Call this after each event. If `owes_progress` is false, the cluster need not make progress.
   // Only two things are then checked: why nodes stop, and how long each request waits for an
-  // answer.
-  void observe(const World& world, bool owes_progress);
+  // answer. `under_load` belongs to the only history that runs; nullptr if there is none.
+  void observe(const World& world, bool owes_progress, LoadRules* under_load = nullptr);
   // The first violation among the checkers of liveness, or nullptr.
   const Violation* first_violation() const;
   Marks marks() const;
@@ -57,7 +53,7 @@ class Liveness final : public Checker {
   void survey(const World& world);
   void judge_stops(const World& world);
   void admit(const World& world, const Group& group, RateChecker::Terms& terms);
-  void count_time(Instant now, bool had_disaster);
+  void count_time(Instant now);
 
   const WorldConfig& config_;
   const bool demands_recovery_;
@@ -65,17 +61,11 @@ class Liveness final : public Checker {
   const Capacity capacity_{config_};
   const bool times_progress_ = deadlines_.has(Deadline::kProgress);
   const bool checks_rate_ = times_progress_ || deadlines_.has(Deadline::kServiceRate);
-  const bool is_load_judged_ =
-      (capacity_.is_limited() || demands_recovery_) && capacity_.carries_heartbeats();
-  const bool checks_stability_ = is_load_judged_ && deadlines_.has(Deadline::kStability);
-  const bool checks_load_ = is_load_judged_ && (deadlines_.has(Deadline::kCatchUp) ||
-                                                deadlines_.has(Deadline::kLoadLease));
   FaultLedger faults_{config_.all_nodes()};
   LineageGroups lineage_groups_;
   ProgressChecker progress_{config_.all_nodes(), {.elect = election_deadline()}};
   RateChecker rate_{config_};
-  LoadChecker load_{config_, deadlines_};
-  StabilityChecker stability_{config_};
+  LoadRules* under_load_ = nullptr;
 
   std::vector<NodeId> stopped_;  // nodes that have stopped since the last survey()
   std::uint64_t changes_of_nodes_ = 0;

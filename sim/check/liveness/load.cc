@@ -145,7 +145,7 @@ void LoadChecker::on_request_answered(Instant at, NodeId /*node*/, RequestId id,
 
 void LoadChecker::on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
                              const node::Applied& /*applied*/) {
-  if (entry.index().value() != bytes_up_to_.size()) return;
+  if (entry.index() != last_applied().next()) return;
   bytes_up_to_.push_back(bytes_up_to_.back() + entry.payload().size());
   if (!checks_leases_ || entry.kind() != raft::EntryKind::kCommand || !kv::is_call(entry.payload()))
     return;
@@ -173,8 +173,8 @@ void LoadChecker::on_applied(Instant at, const node::NodeView& view, const raft:
 
 LogAmount LoadChecker::between(Index from, Index to) const {
   const auto place = [&](Index index) {
-    return static_cast<std::size_t>(
-        std::min<std::uint64_t>(index.value(), bytes_up_to_.size() - 1));
+    return static_cast<std::size_t>(std::clamp(index, first_, last_applied()).value() -
+                                    first_.value());
   };
   return {place(to) - place(from), bytes_up_to_[place(to)] - bytes_up_to_[place(from)]};
 }
@@ -199,7 +199,7 @@ void LoadChecker::watch_member(const World& world, NodeId member) {
   const NodeId leader = leadership_->leader;
   if (race.due == Instant::never()) {
     const Capacity capacity(config_, leader, member);
-    const Index last(bytes_up_to_.size() - 1);
+    const Index last = last_applied();
     const Duration needed = race.ahead + (busy_[leader] + busy_[member] - race.busy) / 2 +
                             capacity.time_for(between(race.from, last));
     if (now - race.began < needed * 2) return;

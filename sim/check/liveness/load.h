@@ -34,6 +34,13 @@ class LoadChecker final : public Checker {
   // Call it after each event. `undisturbed_since` is the time since which a quorum has worked
   // without a fault.
   void observe(const World& world, Instant undisturbed_since);
+  // The history begins after the entry `last`.
+  void begin_with(Index last) { first_ = last; }
+  // Forgets the leader until the next observe().
+  void suspend(Instant at) {
+    excuse(at);
+    leadership_.reset();
+  }
   const Marks& marks() const { return marks_; }
 
   void on_fault(Instant at, const Fault& /*fault*/) override { excuse(at); }
@@ -91,6 +98,7 @@ class LoadChecker final : public Checker {
   void excuse(Instant at);
   bool is_settled(Instant at) const;
   void watch_leader(const World& world);
+  Index last_applied() const { return first_.plus(bytes_up_to_.size() - 1); }
   // The entries after `from` up to `to`, as far as any node has applied them.
   LogAmount between(Index from, Index to) const;
   Race begin_race(const World& world, NodeId member);
@@ -108,7 +116,8 @@ class LoadChecker final : public Checker {
   std::uint64_t waits_ = 0;                // queued frames plus late turns, as last observed
   std::map<RequestId, Renewal> renewals_;  // renewals that are not answered yet
   std::map<kv::LeaseId, Kept> kept_;
-  std::vector<std::uint64_t> bytes_up_to_{0};  // by index: total payload bytes up to that entry
+  Index first_;
+  std::vector<std::uint64_t> bytes_up_to_{0};  // the total payload up to each entry from `first_`
   std::map<NodeId, Duration> busy_;
   std::map<NodeId, Race> races_;
   std::map<NodeId, Piece> pieces_;

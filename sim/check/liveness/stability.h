@@ -21,6 +21,11 @@ class StabilityChecker final : public Checker {
   // Call it after each fault and each change of roles or members. The queues that faults have
   // filled are empty at `drained_at`.
   void survey(const World& world, Instant drained_at);
+  // Forgets the leader until the next survey().
+  void suspend() {
+    leadership_.reset();
+    steady_since_ = Instant::never();
+  }
   const Marks& marks() const { return marks_; }
 
   void on_fault(Instant at, const Fault& fault) override;

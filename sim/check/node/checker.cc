@@ -105,7 +105,8 @@ class NodeDispatcher final : public NodeChecker {
     const bool is_sent = step.kind == FrameStep::Kind::kSent;
     if (step.is_corrupt || (!is_sent && step.kind != FrameStep::Kind::kArrived)) return;
     const NodeId node = is_sent ? step.from : step.to;
-    if (const auto& life = lives_[node.value()]; life && is_raft_frame(step.bytes, life->cluster)) {
+    if (const auto& life = lives_[node.value()];
+        life && is_raft_frame(step.bytes, life->node.frame_cluster())) {
       if (is_sent && life->batched_messages > 0) --life->batched_messages;
       if (!is_sent && RawMessage(step.bytes).commit() > life->raft.log().last_index())
         ++life->overtaking_appends;
@@ -115,7 +116,7 @@ class NodeDispatcher final : public NodeChecker {
     node::Frame frame;
     if (life == nullptr || !node::decode_frame(SharedBytes::copy_of(step.bytes), frame).ok())
       return;
-    if (is_sent && frame.cluster != life->cluster) return;  // the simulator has forged this frame
+    if (is_sent && !life->is_own(frame)) return;  // the simulator has forged this frame
     const auto* probe = std::get_if<node::LinkProbe>(&frame.body);
     if (probe && !is_sent && probe->step == node::LinkProbe::Step::kOffer)
       life->may_hold_back = life->machine.version() < kVersion5;

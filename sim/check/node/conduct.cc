@@ -17,7 +17,6 @@ struct Conduct::Process {
         changes(node, contacts, violations) {}
 
   const node::Node& node;
-  ClusterId cluster;  // 0 until the node runs Raft
   Contacts contacts;
   Elections elections;
   Leadership leadership;
@@ -44,7 +43,6 @@ Conduct::Process* Conduct::enter(Instant at, NodeId node) {
   if (process == nullptr || process->node.stopped() || process->node.raft() == nullptr)
     return nullptr;
   violations_.set_now(at);
-  if (process->cluster == ClusterId()) process->cluster = process->node.view().cluster;
   return process;
 }
 
@@ -64,8 +62,8 @@ void Conduct::on_frame(Instant at, const FrameStep& step) {
   const std::byte kind = step.bytes[4];
   if (kind == kRaft) {
     const RawMessage message(step.bytes);
-    process->contacts.on_message(message, process->cluster);
-    return process->elections.on_message(message, process->cluster);
+    process->contacts.on_message(message, process->node.frame_cluster());
+    return process->elections.on_message(message, process->node.frame_cluster());
   }
   if ((kind != kHello && kind != kPublish && kind != kLinkProbe) ||
       !process->node.raft()->is_leader())

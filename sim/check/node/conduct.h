@@ -1,6 +1,5 @@
 // Passes the events of each process to the checkers that judge the process by nothing but its own
-// inputs: elections.h, leadership.h and member_changes.h. Their invariants therefore also hold
-// after a restore or a forced new cluster. This file checks one rule itself:
+// inputs: elections.h, leadership.h and member_changes.h. This file checks one rule itself:
 //   membership  a node stops when it learns that its removal is committed
 #pragma once
 

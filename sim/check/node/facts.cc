@@ -7,7 +7,7 @@ namespace vesper::sim {
 
 bool NodeFacts::must_accept(const node::Frame& frame) const {
   const raft::Member* const sender = raft.configuration().find(frame.from);
-  return frame.cluster == cluster && !raft.doubt() && sender != nullptr &&
+  return is_own(frame) && !raft.doubt() && sender != nullptr &&
          sender->incarnation == frame.incarnation;
 }
 

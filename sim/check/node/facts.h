@@ -93,6 +93,10 @@ struct NodeFacts {
     return std::ranges::any_of(open,
                                [](const auto& each) { return is_any_of<Kinds...>(each.request); });
   }
+  // Whether the frame has the cluster id that this node puts into such a frame.
+  bool is_own(const node::Frame& frame) const {
+    return frame.cluster == (is_any_of<node::Form>(frame.body) ? cluster : node.frame_cluster());
+  }
   // Whether the node has no reason to ignore the frame.
   bool must_accept(const node::Frame& frame) const;
   // The bytes that open backups hold beyond their own share of the memory.

@@ -224,7 +224,7 @@ class PromiseInvariants final : public NodeInvariants {
   }
 
   void on_received(const node::Frame& frame) override {
-    if (frame.cluster != ClusterId() && frame.cluster != facts_.cluster)
+    if (frame.cluster != ClusterId() && frame.cluster != facts_.node.frame_cluster())
       strangers_.insert(frame.from);
   }
 

@@ -19,12 +19,23 @@ class UpkeepInvariants final : public NodeInvariants {
     std::uint64_t lease_requests = 0;  // the peer's requests that are not answered yet
     std::uint64_t fingerprints = 0;  // extra fingerprints allowed because the peer's state differs
     Index fingerprint;
-    bool is_astray = false;  // the peer has sent a frame with a missing or foreign cluster id
+    bool is_astray = false;     // the peer has sent a frame with a missing or foreign cluster id
+    storage::Founders lineage;  // as the node has last sent it to the peer
   };
 
   void on_received(const node::Frame& frame) override {
     if (is_any_of<node::LeaseRequest>(frame.body)) ++peers_[frame.from].lease_requests;
-    if (frame.cluster != facts_.cluster) peers_[frame.from].is_astray = true;
+    // Restored members exchange their lineages in Form frames (core/node/members/lineage.h).
+    const auto* form = std::get_if<node::Form>(&frame.body);
+    if (!facts_.is_own(frame) || (form != nullptr && !form->lineage.empty()))
+      peers_[frame.from].is_astray = true;
+  }
+
+  // A restored member announces its lineage when that has grown, and until it knows a quorum.
+  static bool is_announcement(const node::Form& form, Peer& peer) {
+    const auto unknown = static_cast<std::size_t>(std::ranges::count(form.lineage, Incarnation()));
+    return std::exchange(peer.lineage, form.lineage) != form.lineage ||
+           (unknown > 0 && 2 * unknown >= form.lineage.size());
   }
 
   bool is_unpublished() const {
@@ -50,8 +61,9 @@ class UpkeepInvariants final : public NodeInvariants {
       const bool is_lost = !facts_.raft.leader() && !campaigns;
       needs(is_lost || facts_.config.is_joining() || facts_.config.profile.is_named(), "a hello");
       ++hellos_;
-    } else if (is_any_of<node::Form>(frame.body)) {
-      needs(std::exchange(peer.is_astray, false), "the initial members");
+    } else if (const auto* form = std::get_if<node::Form>(&frame.body)) {
+      needs(is_announcement(*form, peer) || std::exchange(peer.is_astray, false),
+            "the initial members");
     } else if (is_any_of<node::LeaseReply>(frame.body)) {
       needs(peer.lease_requests-- > 0, "the times of leases");
     } else if (const auto* own = std::get_if<node::Fingerprint>(&frame.body)) {

@@ -8,6 +8,12 @@
 
 namespace vesper::sim {
 
+void AppliedChecker::begin_with(LogPosition last, const kv::StateMachine& machine) {
+  settled_ = last.index;
+  snapshots_[last.index] = {.term = last.term, .state_hash = machine.state_hash()};
+  sessions_.begin_with(machine.sessions());
+}
+
 void AppliedChecker::on_recovered(const node::NodeView& view, std::uint64_t life,
                                   const raft::Log* log) {
   applied_by_[view.id.value()] = view.applied;
@@ -136,6 +142,7 @@ void AppliedChecker::on_first_put(const node::NodeView& view, const raft::Entry&
 }
 
 void AppliedChecker::on_invoke(const Operation& operation) {
+  if (operations_.empty()) first_open_ = operation.id.value();
   VESPER_CHECK(operation.id.value() == first_open_ + operations_.size());
   Open& open = operations_.emplace_back();
   if (operation.kind != OperationKind::kPut || !are_puts_unique_) return;

@@ -21,7 +21,7 @@
 
 #include "core/node/api/environment.h"
 #include "core/raft/log.h"
-#include "core/store/command.h"
+#include "core/store/state_machine.h"
 #include "sim/check/clients/name_table.h"
 #include "sim/check/clients/sessions.h"
 #include "sim/check/safety/altered.h"
@@ -47,6 +47,8 @@ class AppliedChecker {
   // Clients may write a value twice, so puts cannot be told apart, and their rules are off.
   void allow_equal_puts() { are_puts_unique_ = false; }
 
+  // The history begins with this state, which is the result of the entries up to `last`.
+  void begin_with(LogPosition last, const kv::StateMachine& machine);
   // A node has started with the state of its snapshot. In its first life, `log` contains the preset
   // entries.
   void on_recovered(const node::NodeView& view, std::uint64_t life, const raft::Log* log);

@@ -102,19 +102,13 @@ void LineageChecker::on_recovered(Instant at, const node::NodeView& view,
                       "restore should give revision {} with {:016x}",
                       contents.revision, contents.hash, promised->revision, promised->hash);
   }
-  if (own.has_applied) return compare_state(own, view.applied, view.state_hash);
-  if (contents.revision >= own.durable_revision) return;
+  if (own.has_applied || contents.revision >= own.durable_revision) return;
   violations_.blame({view.id}, "restored-state",
                     " forces a new cluster at revision {}, but its disk had {}", contents.revision,
                     own.durable_revision);
 }
 
 // --- Who follows whom ---
-
-void LineageChecker::join(Directory& directory, LineageId lineage) {
-  directory.lineage = lineage;
-  lineages_[lineage].directories.push_back(&directory);
-}
 
 void LineageChecker::on_node_event(Instant at, const node::NodeEvent& event) {
   violations_.set_now(at);
@@ -134,31 +128,11 @@ void LineageChecker::on_ready(Instant at, const node::NodeView& view, const raft
 
 void LineageChecker::on_leader(Directory& leader, const node::NodeView& view) {
   leader.campaigns.insert(view.term);
-  if (!leader.lineage) {
-    LineageId chosen(lineages_.size());
-    for (const auto& [node, voter] : leader.partners) {
-      if (voter->has_applied) chosen = *voter->lineage;
-    }
-    join(leader, chosen);
+  if (leader.lineage) return;
+  for (const auto& [node, voter] : leader.partners) {
+    if (voter->has_applied) leader.lineage = voter->lineage;
   }
-  Lineage& lineage = lineage_of(leader);
-  const auto [known, is_new] = lineage.leaders.try_emplace(view.term, &leader);
-  if (known->second != &leader) {
-    report_within(leader, "election-safety",
-                  fmt::format("{} and {} both lead term {} of one lineage",
-                              name_of(known->second->node), name_of(view.id), view.term.value()),
-                  {.nodes = {view.id, known->second->node}});
-  }
-  if (!is_new || lineage.applied.empty()) return;
-  // Only the newest term's leader must have all applied entries: delayed votes can still elect a
-  // leader of an older term.
-  const auto& [last, applied] = *lineage.applied.rbegin();
-  if (view.last >= last || lineage.leaders.rbegin()->first != view.term) return;
-  report_within(
-      leader, "leader-completeness",
-      fmt::format("{} leads term {} without entry {}, which {} has applied", name_of(view.id),
-                  view.term.value(), last.value(), name_of(applied.first)),
-      {.nodes = {view.id, applied.first}, .entries = {last}});
+  if (!leader.lineage) leader.lineage = std::exchange(next_lineage_, next_lineage_.next());
 }
 
 void LineageChecker::on_frame(Instant /*at*/, const FrameStep& step) {
@@ -215,8 +189,7 @@ void LineageChecker::on_reply_of(Directory& sender, const raft::Message& reply) 
   Directory* const asker = addressee(sender, reply);
   if (asker == nullptr) return;
   meet(sender, *asker, append != nullptr);
-  if (append != nullptr && asker->lineage && sender.lineage != asker->lineage)
-    join(sender, *asker->lineage);
+  if (append != nullptr && asker->lineage) sender.lineage = asker->lineage;
 }
 
 void LineageChecker::meet(Directory& one, Directory& other, bool takes_entries) {
@@ -241,10 +214,8 @@ void LineageChecker::meet(Directory& one, Directory& other, bool takes_entries) 
       {.nodes = {one.node, other.node}});
 }
 
-// --- Within a lineage ---
-
 void LineageChecker::on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
-                                const node::Applied& applied) {
+                                const node::Applied& /*applied*/) {
   violations_.set_now(at);
   Directory& own = directory_in(view);
   const node::Node* const process = machines_[view.id.value()].process;
@@ -254,53 +225,6 @@ void LineageChecker::on_applied(Instant at, const node::NodeView& view, const ra
     own.durable_revision =
         std::max(own.durable_revision, process->machine()->store().keys().revision());
   }
-  const Applied first{view.id, entry.checksum(), applied.state_hash};
-  const Applied& known = lineage_of(own).applied.try_emplace(entry.index(), first).first->second;
-  if (known.checksum != entry.checksum()) {
-    report_within(own, "state-machine-safety",
-                  fmt::format("{} applies another entry {} than {} has applied in its lineage",
-                              name_of(view.id), entry.index().value(), name_of(known.first)),
-                  {.nodes = {view.id, known.first}, .entries = {entry.index()}});
-  }
-  if (applied.state_hash) compare_state(own, entry.index(), *applied.state_hash);
-}
-
-void LineageChecker::on_restored(Instant at, const node::NodeView& view, LogPosition last,
-                                 std::uint64_t state_hash) {
-  violations_.set_now(at);
-  const Directory& own = directory_in(view);
-  if (own.has_applied) compare_state(own, last.index, state_hash);
-}
-
-void LineageChecker::compare_state(const Directory& directory, Index index,
-                                   std::uint64_t state_hash) {
-  const std::map<Index, Applied>& applied = lineage_of(directory).applied;
-  const auto known = applied.find(index);
-  if (known == applied.end() || known->second.state_hash.value_or(state_hash) == state_hash) return;
-  report_within(directory, "state-machine-safety",
-                fmt::format("{} has another state after entry {} than {} had in its lineage",
-                            name_of(directory.node), index.value(), name_of(known->second.first)),
-                {.nodes = {directory.node, known->second.first}, .entries = {index}});
-}
-
-void LineageChecker::report_within(const Directory& directory, const char* invariant,
-                                   const std::string& detail, Evidence evidence) {
-  if (!has_forked(*directory.lineage)) violations_.report(invariant, detail, std::move(evidence));
-}
-
-bool LineageChecker::has_forked(LineageId lineage) const {
-  std::vector<const Directory*> seen(machines_.size());
-  const auto is_second = [&](const Directory* each) {
-    const Directory* const first = std::exchange(seen[each->node.value()], each);
-    return first != nullptr && first != each;
-  };
-  for (const Directory* const each : lineages_.at(lineage).directories) {
-    if (is_second(each)) return true;
-    for (const auto& [node, partner] : each->partners) {
-      if (is_second(partner)) return true;
-    }
-  }
-  return false;
 }
 
 }  // namespace vesper::sim

@@ -8,12 +8,7 @@
 //   restored-state        a restored directory begins with the backup's contents, and a forced
 //                         cluster with at least the revision that its node had on its disk;
 //                         new_clusters.h has the other rules of this name
-//   election-safety, leader-completeness, state-machine-safety
-//                         as in safety.h, within each lineage
-// A forked lineage is exempt from the three rules of safety.h. A lineage is forked if its members
-// have exchanged votes or entries with two different directories of one node. That can happen when
-// a node is restored a second time: its new directory lacks the old directory's votes and entries,
-// and a member that never met the old directory cannot notice the loss.
+// All other invariants are checked for each history by itself (sim/run/histories/histories.h).
 #pragma once
 
 #include <deque>
@@ -60,9 +55,6 @@ class LineageChecker final : public Checker {
   const Directory* find(NodeId node, ClusterId cluster, Incarnation incarnation) const;
   // Whether a node was restored more than once with this cluster id.
   bool is_restored_again(ClusterId cluster) const;
-  bool has_forked(LineageId lineage) const;
-  // Requires: the node is running.
-  const node::Node& process_of(NodeId node) const { return *machines_[node.value()].process; }
   const Marks& marks() const { return marks_; }
 
   // A node has started with this state.
@@ -88,8 +80,6 @@ class LineageChecker final : public Checker {
   void on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) override;
   void on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
                   const node::Applied& applied) override;
-  void on_restored(Instant at, const node::NodeView& view, LogPosition last,
-                   std::uint64_t state_hash) override;
 
  private:
   struct Machine {
@@ -99,31 +89,16 @@ class LineageChecker final : public Checker {
     // turn.
     std::vector<Directory*> late_senders;
   };
-  struct Applied {
-    NodeId first;
-    std::uint32_t checksum = 0;
-    std::optional<std::uint64_t> state_hash;
-  };
-  struct Lineage {
-    std::map<Term, const Directory*> leaders;
-    std::map<Index, Applied> applied;
-    std::vector<const Directory*> directories;  // all that have ever belonged to the lineage
-  };
 
   Directory& directory_in(const node::NodeView& view);
   Directory* addressee(const Directory& sender, const raft::Message& reply);
-  Lineage& lineage_of(const Directory& directory) { return lineages_[*directory.lineage]; }
-  void join(Directory& directory, LineageId lineage);
   void on_leader(Directory& leader, const node::NodeView& view);
   void on_reply_of(Directory& sender, const raft::Message& reply);
   void meet(Directory& one, Directory& other, bool takes_entries);
-  void compare_state(const Directory& directory, Index index, std::uint64_t state_hash);
-  void report_within(const Directory& directory, const char* invariant, const std::string& detail,
-                     Evidence evidence);
 
   std::deque<Directory> directories_;
   std::vector<Machine> machines_;
-  std::map<LineageId, Lineage> lineages_;
+  LineageId next_lineage_;
   NewClusters new_clusters_;
   Marks marks_;
 };

@@ -16,6 +16,12 @@ ShadowLog::Cell ShadowLog::next_cell(const raft::Entry& entry) const {
 
 // --- Lives ---
 
+void LogChecker::begin_with(LogPosition last, const raft::Configuration& members) {
+  committed_.begin_at(last.index, {.term = last.term});
+  cells_ = committed_;
+  memberships_.add(last, members);
+}
+
 // The log as the node read it. Entries replaced by a snapshot are taken from the committed log.
 ShadowLog LogChecker::found_log(const node::NodeView& view, const raft::Log* log) {
   ShadowLog found;

@@ -50,6 +50,9 @@ class LogChecker {
         memberships_(founders),
         violations_(violations) {}
 
+  // The history begins with a restored or forced snapshot, which ends at `last` and has these
+  // members. Requires: no node has recovered a log yet.
+  void begin_with(LogPosition last, const raft::Configuration& members);
   // A node has started. `log` is what it read from its disk; nullptr if it has no log yet.
   void on_recovered(const node::NodeView& view, const raft::Log* log);
   // Called after on_recovered. `found`: the configurations that the node read from its disk.

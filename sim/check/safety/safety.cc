@@ -29,6 +29,13 @@ Marks SafetyChecker::marks() const {
   return marks;
 }
 
+void SafetyChecker::begin_with(const node::Node& node) {
+  const Index index = node.view().applied;
+  const LogPosition last{node.raft()->log().term_at(index), index};
+  logs_.begin_with(last, node.raft()->configurations().at(index));
+  applied_.begin_with(last, *node.machine());
+}
+
 void SafetyChecker::on_start(Instant at, NodeId node, std::uint64_t /*life*/) {
   violations_.set_now(at);
   ++lives_[node.value()];
@@ -111,6 +118,14 @@ void SafetyChecker::on_send(Instant at, const node::NodeView& view, const raft::
 void SafetyChecker::on_damage(Instant /*at*/, NodeId node) {
   disks_[node.value()].is_damaged = true;
   logs_.on_damage(node);
+}
+
+// A forced start refuses damage that an earlier start has found, and that is not repaired yet.
+void SafetyChecker::on_fault(Instant /*at*/, const Fault& fault) {
+  const auto* const process = std::get_if<ProcessFault>(&fault);
+  if (process == nullptr || process->kind != ProcessFault::Kind::kForced) return;
+  Disk& disk = disks_[process->node.value()];
+  disk.is_damaged |= disk.may_be_in_doubt();
 }
 
 void SafetyChecker::on_corrupted(Instant at, NodeId from, NodeId to, ByteView frame,

@@ -26,6 +26,8 @@ class SafetyChecker final : public Checker {
                          std::size_t sessions_max = limits::kSessions);
 
   const AppliedChecker& applied() const { return applied_; }
+  // See HistoryChecks::begin_with.
+  void begin_with(const node::Node& node);
   void allow_equal_puts() { applied_.allow_equal_puts(); }
   // The number of entries and puts in memory.
   std::uint64_t kept() const { return logs_.kept() + applied_.kept(); }
@@ -52,6 +54,7 @@ class SafetyChecker final : public Checker {
                    std::uint64_t state_hash) override;
   void on_node_event(Instant at, const node::NodeEvent& event) override;
   void on_damage(Instant at, NodeId node) override;
+  void on_fault(Instant at, const Fault& fault) override;
   void on_corrupted(Instant at, NodeId from, NodeId to, ByteView frame, bool left_trace) override;
   void on_invoke(Instant at, const Operation& operation) override;
   void on_register(Instant /*at*/, ClientId /*client*/, NodeId /*node*/) override {

@@ -32,7 +32,8 @@ constexpr FixedWait kDrainTime{WaitKind::kDrain, Duration::milliseconds(500)};
 
 class ServiceChecker final : public ServiceObserver, public ModelListener {
  public:
-  explicit ServiceChecker(Facts facts) : facts_(std::move(facts)) {}
+  ServiceChecker(Facts facts, std::shared_ptr<Tokens> tokens)
+      : facts_(std::move(facts)), shared_tokens_(std::move(tokens)) {}
 
  private:
   struct Life : MemberFacts {
@@ -84,6 +85,10 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     }
     effects_.on_write(operation);
     locks_.on_write(operation, *outcome);
+  }
+
+  void on_inherited(kv::LeaseId lease) override {
+    facts_.leases.push_back({lease, facts_.calls.first()});
   }
 
   // --- A member ---
@@ -161,7 +166,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     const auto* token = std::get_if<service::Token>(&proof);
     if (!token || token->expires > wall_seconds(facts_.world, member)) return;
     const RulesModel& rules = facts_.model.rules(facts_.state_of(member));
-    if (rules.disablings() != own_or(tokens_.epochs, *token, {}).least) return;
+    const Tokens::Epoch epoch = own_or(tokens_.epochs, *token, {});
+    if (rules.disablings() != epoch.least || epoch.is_foreign_to(facts_.model)) return;
     const auto& verifiers = rules.verifiers();
     if (verifiers.contains(token->user) &&
         verifiers.at(token->user) == own_or(tokens_.verifiers, *token, {}))
@@ -309,7 +315,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     check_admission(life, view);
     check_usable_memory(life);
     locks_.check_queues(life);
-    effects_.on_members(facts_.world.members());
+    if (facts_.knows_members(life.id)) effects_.on_members(facts_.world.members());
   }
 
   // Checks the node's usable memory against the formula in apps/manual/operate/size.md.
@@ -514,7 +520,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
   }
 
   Facts facts_;
-  Tokens tokens_;
+  const std::shared_ptr<Tokens> shared_tokens_;
+  Tokens& tokens_ = *shared_tokens_;
   EffectChecker effects_{facts_};
   LockChecker locks_{facts_};
   std::vector<Life> lives_ = std::vector<Life>(facts_.world.config().all_nodes());
@@ -525,7 +532,16 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
 std::unique_ptr<ServiceObserver> make_service_checker(const World& world, const ServiceSpec& spec,
                                                       CallChecker& calls, Violations& violations,
                                                       Marks& marks) {
-  auto checker = std::make_unique<ServiceChecker>(Facts{world, spec, calls, violations, marks});
+  return make_service_checker(world, spec, calls, violations, marks, std::make_shared<Tokens>(),
+                              [](NodeId /*member*/) { return true; });
+}
+
+std::unique_ptr<ServiceObserver> make_service_checker(const World& world, const ServiceSpec& spec,
+                                                      CallChecker& calls, Violations& violations,
+                                                      Marks& marks, std::shared_ptr<Tokens> tokens,
+                                                      std::function<bool(NodeId)> knows_members) {
+  auto checker = std::make_unique<ServiceChecker>(
+      Facts{world, spec, calls, violations, marks, std::move(knows_members)}, std::move(tokens));
   calls.set_listener(*checker);
   return checker;
 }

@@ -12,4 +12,13 @@ std::unique_ptr<ServiceObserver> make_service_checker(const World& world, const 
                                                       CallChecker& calls, Violations& violations,
                                                       Marks& marks);
 
+// The same for one of several histories. A token may be valid in each of them, so they share
+// `tokens`. `knows_members` says whether World::members() describes the cluster of a running
+// member.
+struct Tokens;
+std::unique_ptr<ServiceObserver> make_service_checker(const World& world, const ServiceSpec& spec,
+                                                      CallChecker& calls, Violations& violations,
+                                                      Marks& marks, std::shared_ptr<Tokens> tokens,
+                                                      std::function<bool(NodeId)> knows_members);
+
 }  // namespace vesper::sim

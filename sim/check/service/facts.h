@@ -78,6 +78,8 @@ struct Facts {
   const CallChecker& calls;
   Violations& violations;
   Marks& marks;
+  // Whether World::members() describes the cluster of this member, and not that of another history.
+  const std::function<bool(NodeId)> knows_members;
   const StoreModel& model = calls.model();
   const node::NodeConfig& config = world.config().node;
 
@@ -97,7 +99,8 @@ struct Facts {
   }
   // Whether `holds` is true of the state after the entry `since`, or of any later state.
   bool ever(Index since, const std::function<bool(Moment)>& holds) const {
-    for (Index at = since; at <= calls.last(); at = at.next()) {
+    if (since < calls.first() && holds(calls.state_after(since))) return true;
+    for (Index at = std::max(since, calls.first()); at <= calls.last(); at = at.next()) {
       if (holds(calls.state_after(at))) return true;
     }
     return false;

@@ -77,6 +77,9 @@ Witnesses Identity::witnesses(const kv::Operation& operation) const {
 bool Identity::may_have_expired() const {
   if (life_ == nullptr) return false;
   if (facts_.model.rules(facts_.model.now()).disablings() > disablings_) return true;
+  // Nothing promises that a token outlives a restore.
+  if (own_or(tokens_.epochs, std::get<service::Token>(said_), {}).is_foreign_to(facts_.model))
+    return true;
   // A member with too many tokens forgets renewals. A token may then expire at the time that was
   // set at its login.
   const bool is_renewed = facts_.spec.renews_tokens &&

@@ -21,6 +21,11 @@ struct Tokens {
     std::uint64_t least = 0;
     // Stays UINT64_MAX before cluster version 4, where disabling does not invalidate tokens.
     std::uint64_t most = UINT64_MAX;
+    const StoreModel* counted_in = nullptr;  // the model of the history that has issued the token
+
+    bool is_foreign_to(const StoreModel& model) const {
+      return counted_in != nullptr && counted_in != &model;
+    }
   };
   std::map<service::Token, Epoch> epochs;
   std::map<service::Token, std::string> verifiers;  // the user's password verifier at the login

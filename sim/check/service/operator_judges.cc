@@ -23,6 +23,7 @@ class MembersJudge final : public Judge {
     if (list_ != nullptr) return judge_list(*said, reply);
     facts_.marks.hit("members changed by a client");
     expect(shows_change(said->members, *said), reply, "which does not show the change");
+    if (!knew_members_ || facts_.world.disaster_count() != disasters_before_) return;
     // A membership that was committed during the call must show the change, although another call
     // may have undone the change since. So may an earlier committed membership that the member has
     // just listed, because a call that finds its change in place proposes nothing.
@@ -113,6 +114,8 @@ class MembersJudge final : public Judge {
   }
 
   const service::ListMembers* const list_ = call_.as<service::ListMembers>();
+  const bool knew_members_ = facts_.knows_members(member_.id);
+  const std::uint64_t disasters_before_ = facts_.world.disaster_count();
   const raft::Configuration before_ = facts_.world.members();
   const std::size_t changes_before_ = facts_.world.members_history().size();
 };

@@ -54,6 +54,7 @@ class LoginJudge final : public Judge {
            reply, "with a wrong time", "token");
     tokens_.verifiers[*token] = verifier_behind(*token);
     Tokens::Epoch& epoch = tokens_.epochs[*token];
+    epoch.counted_in = &facts_.model;
     epoch.least = disablings_at(facts_.calls.state_after(opened_.newest));
     if (facts_.world.node(member_.id).versions().cluster >= kVersion4)
       epoch.most = disablings_at(facts_.model.now());
@@ -166,7 +167,7 @@ class RulesJudge final : public Judge {
     const RulesModel& rules = facts_.model.rules(at);
     if (const auto* status = std::get_if<service::AuthStatus>(&body))
       return asked_.what == What::kStatus && status->is_enabled == rules.is_enabled() &&
-             status->revision == at.rules + 1;
+             status->revision == rules.changes() + 1;
     if (const auto* permissions = std::get_if<service::Permissions>(&body)) {
       kv::Users::Role role;
       for (const auto& [which, rights] : rules.permitted()) {

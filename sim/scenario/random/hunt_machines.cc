@@ -186,6 +186,7 @@ void use_real_settings(Scenario& scenario) {
 
   WorldConfig machines = world_config_of(scenario);
   machines.clients.clear();  // a round trip carries no value
+  ++machines.spares;         // a sole node has no link, but later steps may add a member
   const Duration least =
       ms(1 + static_cast<std::uint64_t>(Capacity(machines).mean_round_trip().nanoseconds()) * 8 /
                  1'000'000);

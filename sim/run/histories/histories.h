@@ -1,0 +1,200 @@
+// Gives each history of a run its own checkers (history_checks.h), and passes each event to the
+// history of the data directory on which the event's process runs.
+//
+// Directories that are restored with one cluster id share a history, until a node is restored with
+// that id a second time, which begins the next history. A forced node begins a history of its own.
+// An empty directory counts for the newest history, and moves if it joins another one.
+//
+// A history is unchecked in two cases, and is_checked() says so while one of its nodes runs:
+// - it has forked: one of its members has joined another restore with the same cluster id. The
+//   member's node then has two directories in that cluster, which Raft does not allow for;
+// - the first of its members to start has lost its snapshot through damage.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+
+#include "sim/run/histories/history_checks.h"
+#include "sim/run/histories/operation_router.h"
+#include "sim/world/world.h"
+
+namespace vesper::sim {
+
+class Histories final : public WorldObserver {
+ public:
+  struct History {
+    explicit History(const HistoryChecks::Setup& setup) : checks(setup) {}
+
+    HistoryChecks checks;
+    Observers observers = checks.observers();  // empty once the history is unchecked
+    ClusterId cluster;                         // 0 until the first directory has one
+    std::vector<NodeId> restored;              // the nodes that were restored into it
+    bool has_first_state = false;
+    bool is_checked = true;
+  };
+
+  // If `may_branch` is false, the run must have no restore and no forced cluster. The checkers then
+  // observe the world directly, which is faster.
+  Histories(const HistoryChecks::Setup& setup, bool may_branch);
+
+  Observers observers() { return may_branch_ ? Observers{this} : all_.front().observers; }
+  bool may_branch() const { return may_branch_; }
+  // Oldest first. References stay valid.
+  std::deque<History>& all() { return all_; }
+  const std::deque<History>& all() const { return all_; }
+  // Calls `then` for each history that begins from now on, before that history gets an event.
+  void on_each_new(std::function<void(History&)> then) { on_new_ = std::move(then); }
+
+  const History& history_of(NodeId node) const { return *machines_[node.value()].history; }
+  // Whether the process has moved to its history while it ran, so that the history has missed the
+  // beginning of the calls that are open there.
+  bool has_moved(NodeId node) const { return machines_[node.value()].has_moved; }
+  // Whether a directory of another history has the same cluster id.
+  bool has_twin(const History& history) const;
+  // The checked history to which all running members belong, if World::leader() and members()
+  // describe it. Otherwise nullptr.
+  HistoryChecks* only_running(const World& world) const {
+    return !some_member_ || world.is_in_newest_cluster(*some_member_) ? only_running_ : nullptr;
+  }
+  // Whether all checkers apply to all running members.
+  bool is_checked() const { return is_checked_; }
+  const Violation* violation() const {
+    for (const History& each : all_) {
+      if (const Violation* const found = each.checks.violation()) return found;
+    }
+    return nullptr;
+  }
+
+  // --- Processes and their directories ---
+  void on_start(Instant at, NodeId node, std::uint64_t life) override;
+  void on_opened(Instant at, const node::Node& node) override { open(at, node, false); }
+  void on_opened_off_volume(Instant at, const node::Node& node) override { open(at, node, true); }
+  void on_crash(Instant at, NodeId node) override;
+  void on_stopped(Instant at, NodeId node, const Error& reason) override;
+  void on_wipe(Instant at, NodeId node) override;
+  void on_damage(Instant at, NodeId node) override;
+  void on_directory_restored(Instant at, const storage::Identity& identity,
+                             const StoreContents& promised) override;
+  void on_fault(Instant at, const Fault& fault) override;
+  void on_clock_jumped(Instant at, Duration by) override;
+  void on_frame(Instant at, const FrameStep& step) override;
+
+  // --- Events of one node ---
+  void on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) override {
+    of(at, view).tell<&WorldObserver::on_ready>(at, view, ready);
+  }
+  void on_send(Instant at, const node::NodeView& view, const raft::Message& message) override {
+    of(at, view).tell<&WorldObserver::on_send>(at, view, message);
+  }
+  void on_log_submitted(Instant at, const node::NodeView& view, std::uint64_t ticket,
+                        WriteId last) override {
+    of(at, view).tell<&WorldObserver::on_log_submitted>(at, view, ticket, last);
+  }
+  void on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
+                  const node::Applied& applied) override {
+    of(at, view).tell<&WorldObserver::on_applied>(at, view, entry, applied);
+  }
+  void on_restored(Instant at, const node::NodeView& view, LogPosition last,
+                   std::uint64_t state_hash) override {
+    of(at, view).tell<&WorldObserver::on_restored>(at, view, last, state_hash);
+  }
+  void on_configuration(Instant at, const node::NodeView& view, Index index,
+                        const raft::Configuration& configuration) override {
+    of(at, view).tell<&WorldObserver::on_configuration>(at, view, index, configuration);
+  }
+  void on_node_event(Instant at, const node::NodeEvent& event) override {
+    of(at, event.view).tell<&WorldObserver::on_node_event>(at, event);
+  }
+  void on_turn_end(Instant at, const node::Node& node, const SimDisk& disk) override {
+    of(node.config().id).tell<&WorldObserver::on_turn_end>(at, node, disk);
+  }
+  void on_log_durable(Instant at, NodeId node, std::uint64_t ticket) override {
+    of(node).tell<&WorldObserver::on_log_durable>(at, node, ticket);
+  }
+  void on_busy(Instant at, NodeId node, Duration lasts) override {
+    of(node).tell<&WorldObserver::on_busy>(at, node, lasts);
+  }
+  void on_altered(Instant at, NodeId node) override {
+    of(node).tell<&WorldObserver::on_altered>(at, node);
+  }
+  void on_corrupted(Instant at, NodeId from, NodeId to, ByteView frame, bool left_trace) override {
+    of(to).tell<&WorldObserver::on_corrupted>(at, from, to, frame, left_trace);
+  }
+  void on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
+                    OperationId operation) override {
+    operations_.on_reached(operation, of(node));
+    of(node).tell<&WorldObserver::on_submitted>(at, node, id, request, operation);
+  }
+  void on_request_answered(Instant at, NodeId node, RequestId id,
+                           const node::Answer& answer) override {
+    operations_.on_node_answer(answer, of(node));
+    of(node).tell<&WorldObserver::on_request_answered>(at, node, id, answer);
+  }
+
+  // --- Clients ---
+  void on_invoke(Instant at, const Operation& operation) override {
+    operations_.on_invoke(at, operation);
+    operations_.on_reached(operation.id, of(operation.node));
+  }
+  void on_retry(Instant at, OperationId id, NodeId node) override {
+    operations_.on_retry(at, id, node);
+  }
+  void on_register(Instant at, ClientId client, NodeId node) override {
+    operations_.on_register(at, client, node);
+  }
+  void on_answer(Instant at, OperationId id, const node::Answer& answer) override {
+    operations_.on_answer(at, id, answer);
+  }
+  void on_give_up(Instant at, OperationId id) override { operations_.on_give_up(at, id); }
+  void on_try_end(Instant at, OperationId id) override { operations_.on_try_end(at, id); }
+
+ private:
+  struct Directory {
+    ClusterId cluster;
+    Incarnation incarnation;
+    History* history = nullptr;
+  };
+  struct Machine {
+    History* history = nullptr;           // that gets the machine's events
+    std::vector<Directory> directories;   // that still exist; one may be on a detached volume
+    std::optional<std::uint64_t> life;    // of the process; none: it is down
+    const node::Node* process = nullptr;  // once it has opened its directory
+    bool is_member = false;               // the process runs on a directory of `history`
+    bool is_off_volume = false;
+    bool has_moved = false;
+    bool is_damaged = false;  // since a process last opened the directory
+    std::optional<DiskFilled> filled;
+  };
+
+  Observers& of(NodeId node) { return machines_[node.value()].history->observers; }
+  // The same, after the process has been moved to the history of the directory that it shows.
+  Observers& of(Instant at, const node::NodeView& view) {
+    if (!machines_[view.id.value()].is_member && view.cluster != ClusterId()) place(at, view);
+    return of(view.id);
+  }
+  void open(Instant at, const node::Node& node, bool is_off_volume);
+  void tell_opened(Instant at, const Machine& machine);
+  void place(Instant at, const node::NodeView& view);
+  History& history_for(Instant at, const node::NodeView& view);
+  History& add_history(Instant at, ClusterId cluster);
+  // Tells each history that has a directory on the machine, and the machine's present history.
+  template <auto kCall>
+  void tell_owners(Instant at, NodeId node);
+  void note_frame_cluster(NodeId node);
+  void give_up(History& history);
+  void survey();
+
+  const HistoryChecks::Setup setup_;
+  const bool may_branch_;
+  std::deque<History> all_;
+  std::vector<Machine> machines_;
+  OperationRouter operations_;
+  std::map<ClusterId, History*> by_frame_cluster_;
+  std::function<void(History&)> on_new_;
+  HistoryChecks* only_running_ = nullptr;
+  std::optional<NodeId> some_member_;  // that runs
+  bool is_checked_ = true;
+};
+
+}  // namespace vesper::sim
