@@ -97,6 +97,7 @@ class NodeDispatcher final : public NodeChecker {
     ballots_.on_send(message);
     if (const auto& life = lives_[view.id.value()]) {
       ++life->batched_messages;
+      life->batched_with.insert(life->node.frame_cluster());
       life->records->on_send(message);
     }
   }
@@ -105,8 +106,7 @@ class NodeDispatcher final : public NodeChecker {
     const bool is_sent = step.kind == FrameStep::Kind::kSent;
     if (step.is_corrupt || (!is_sent && step.kind != FrameStep::Kind::kArrived)) return;
     const NodeId node = is_sent ? step.from : step.to;
-    if (const auto& life = lives_[node.value()];
-        life && is_raft_frame(step.bytes, life->node.frame_cluster())) {
+    if (const auto& life = lives_[node.value()]; life && life->is_own_raft_frame(step, is_sent)) {
       if (is_sent && life->batched_messages > 0) --life->batched_messages;
       if (!is_sent && RawMessage(step.bytes).commit() > life->raft.log().last_index())
         ++life->overtaking_appends;
@@ -219,12 +219,19 @@ class NodeDispatcher final : public NodeChecker {
   struct Life : NodeFacts {
     Life(NodeFacts facts, CommitLedgers& ledgers)
         : NodeFacts(std::move(facts)), committed(ledgers.of(cluster)) {}
+    // A restored node's id in frames may change while a message waits for its batch.
+    bool is_own_raft_frame(const FrameStep& step, bool is_sent) const {
+      const auto has_id = [&](ClusterId id) { return is_raft_frame(step.bytes, id); };
+      return has_id(node.frame_cluster()) || (is_sent && std::ranges::any_of(batched_with, has_id));
+    }
+
     CommitLedger& committed;
     RecordInvariants* records = nullptr;  // one of `invariants`
 
     std::vector<std::unique_ptr<NodeInvariants>> invariants;
     Instant next_sample;
     std::uint64_t batched_messages = 0;
+    std::set<ClusterId> batched_with;  // the cluster ids of all Raft frames of this life
     std::pair<Index, WriteId> written;
     std::uint64_t log_bytes = 0;
     int idle_writes = 0;

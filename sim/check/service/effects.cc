@@ -29,6 +29,10 @@ std::string tag_of(const ClientCall& call) {
 void EffectChecker::on_open(const Attempt& attempt) {
   const std::string tag = tag_of(*attempt.call);
   if (tag.find('#') == std::string::npos) return;
+  // A forced cluster inherits its member's address from a call in the earlier history.
+  if (!tallies_.contains(tag) &&
+      std::ranges::count(facts_.world.members().members(), tag, &raft::Member::address) > 0)
+    return;
   Tally& tally = tallies_[tag];
   tally.last = attempt;
   tally.calls.insert(attempt.call->id);
