@@ -168,7 +168,7 @@ class Histories final : public WorldObserver {
   };
 
   Observers& of(NodeId node) { return machines_[node.value()].history->observers; }
-  // The same, after the process has been moved to the history of the directory that it shows.
+  // The observers of the directory that `view` shows. Moves the process to that history if needed.
   Observers& of(Instant at, const node::NodeView& view) {
     if (!machines_[view.id.value()].is_member && view.cluster != ClusterId()) place(at, view);
     return of(view.id);

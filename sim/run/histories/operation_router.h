@@ -22,7 +22,7 @@ class OperationRouter {
   void on_reached(OperationId id, const Observers& history);
   void on_node_answer(const node::Answer& answer, const Observers& history);
 
-  // As in WorldObserver.
+  // The clients' events, which WorldObserver describes. Each is passed on to all histories.
   void on_invoke(Instant at, const Operation& operation);
   void on_retry(Instant at, OperationId id, NodeId node);
   void on_register(Instant at, ClientId client, NodeId node);
