@@ -9,6 +9,7 @@ core_sources = files(
   # The WAL and snapshots.
   'snapshot/backup.cc', 'snapshot/intake.cc', 'snapshot/loader.cc', 'snapshot/snapshots.cc', 'snapshot/writer.cc',
   'storage/disk.cc', 'storage/doubt.cc', 'storage/file_window.cc', 'storage/identity.cc', 'storage/lineage.cc',
+  'storage/retirement.cc',
   'storage/small_file.cc', 'storage/snapshot_format.cc', 'storage/wal.cc', 'storage/wal_format.cc',
   'storage/wal_reader.cc', 'storage/wal_recovery.cc', 'storage/wal_salvage.cc', 'storage/wal_space.cc',
   'snapshot/verify.cc', 'storage/verify.cc',

@@ -93,6 +93,8 @@ class Runtime final : public service::Replica,
   // See Options::on_formed.
   void release() { is_held_ = false; }
   std::int64_t substitute_since() const { return options_.substitute_since; }
+  // Requires: start() has succeeded.
+  PosixDisk& disk() { return *disk_; }
   const Histogram& log_syncs() const { return disk_->syncs(storage::DiskLane::kLog); }
   const Histogram& file_syncs() const { return disk_->syncs(storage::DiskLane::kBackground); }
   const Histogram& snapshot_saves() const { return disk_->snapshot_saves(); }

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <sys/file.h>
 
-#include "apps/vesperd/member_folder.h"
 #include "net/api/etcd/database.h"
 #include "net/api/etcd/database_loader.h"
 #include "net/disk/file_io.h"
@@ -108,7 +107,7 @@ Result<node::Backup> EtcdRestore::read_database(const std::string& path) {
 
 Status EtcdRestore::remove() {
   const Status renamed =
-      disk_.run({storage::RemoveFile{kOuterMarker},
+      disk_.run({storage::RemoveFile{storage::kOuterMarker},
                  storage::RenameFile{kMemberFolder, kConvertedFolder}, storage::SyncDirectory{}});
   if (!renamed.ok()) {
     return Error{renamed.error().code,

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "core/base/shell_word.h"
+#include "core/storage/retirement.h"
 
 namespace vesper {
 
@@ -97,7 +98,7 @@ bool has_files_of_a_node(const std::string& directory) {
   std::error_code error;
   for (fs::directory_iterator at(directory, error), end; at != end; at.increment(error)) {
     const std::string name = at->path().filename();
-    if (name == "identity" || name.starts_with("restoring") ||
+    if (name == "identity" || name.starts_with("restoring") || storage::is_retiring_file(name) ||
         (name.starts_with("segment-") && name.ends_with(".log")))
       return true;
   }
@@ -114,7 +115,8 @@ Status refuse_foreign_directory(const std::string& directory, NodeId node) {
       if (++seen > kSearchedEntries) return {};
       // Skip hidden folders, because file systems keep copies of old data in .snapshot or .zfs.
       const std::string name = at->path().filename();
-      if (name.starts_with('.') || name == "lost+found") continue;
+      if (name.starts_with('.') || name == "lost+found" || storage::is_retired_folder(name))
+        continue;
       if (const std::string data = describe_data(at->path(), level, node); !data.empty()) {
         return Error{
             ErrorCode::kMismatch,

@@ -27,6 +27,7 @@
 #include "apps/vesperd/wal_directory.h"
 #include "core/base/version.h"
 #include "core/storage/notes.h"
+#include "core/storage/retirement.h"
 #include "net/api/router.h"
 #include "net/io/threads.h"
 #include "net/loop/thread_pool.h"
@@ -312,6 +313,19 @@ NewStart start_on_new_directory(const vesper::Error& why, vesper::net::Logger& l
   return {};
 }
 
+// A directory beneath a mount would come back at the next boot with a late volume.
+void retire_if_covered(vesper::net::PosixDisk& disk, vesper::net::Logger& logger) {
+  if (!disk.is_covered()) return;
+  disk.stop();
+  auto plan = vesper::storage::plan_retirement(disk);
+  if (plan.ok() && plan.value().ops.empty()) return;
+  const vesper::Status done = plan.ok() ? disk.run(std::move(plan.value().ops)) : plan.error();
+  logger.line(LogLevel::kWarning,
+              done.ok()
+                  ? "has moved its files beneath the mount into the folder " + plan.value().folder
+                  : "cannot retire the directory beneath the mount: " + done.error().message);
+}
+
 // Waits until the node ends, and stops the loop.
 Ending await_end(vesper::net::Runtime& runtime, vesper::net::Router& router,
                  const vesper::VesperdOptions& options, vesper::StopWatcher& stop) {
@@ -335,7 +349,10 @@ Ending await_end(vesper::net::Runtime& runtime, vesper::net::Router& router,
   }
   loop.stop();
   if (!runtime.caller().empty()) return NewStart{runtime.caller()};
-  if (starts_again) return start_on_new_directory(failure, logger);
+  if (starts_again) {
+    retire_if_covered(runtime.disk(), logger);
+    return start_on_new_directory(failure, logger);
+  }
   logger.line(LogLevel::kError, "ended: " + failure.message);
   if (is_removed) vesper::explain_removal(as_removed(runtime), options, logger);
   return exit_status_of(failure);

@@ -3,15 +3,13 @@
 #include <fmt/format.h>
 
 #include "apps/vesperd/foreign_directory.h"
+#include "core/storage/notes.h"
 #include "net/disk/posix_disk.h"
 
 namespace vesper {
 
-namespace {
-
-constexpr const char* kInnerMarker = "member/vesper-data-is-in-the-parent-directory";
-
-}  // namespace
+using storage::kInnerMarker;
+using storage::kOuterMarker;
 
 Status check_member_folder(const std::filesystem::path& directory) {
   std::error_code error;

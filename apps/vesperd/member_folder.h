@@ -11,8 +11,6 @@
 
 namespace vesper {
 
-inline constexpr const char* kOuterMarker = "has-member-folder";
-
 // Checks the markers without changing any file. Errors: kMismatch; the message says what to do.
 Status check_member_folder(const std::filesystem::path& directory);
 bool is_member_folder_marked(const std::filesystem::path& directory);

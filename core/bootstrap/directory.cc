@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "core/offline/survivor.h"
+#include "core/storage/retirement.h"
 #include "core/storage/small_file.h"
 
 namespace vesper::node {
@@ -60,6 +61,11 @@ DirectoryPreparer::Batch DirectoryPreparer::next_batch() {
   if (!listed.ok()) return listed.error();
   files_ = std::move(listed.value());
 
+  if (storage::is_retiring(files_)) {
+    environment_.log.inform("completes the retirement of the data directory");
+    auto rest = storage::plan_retirement(environment_.disk);
+    return rest.ok() ? Batch(std::move(rest.value().ops)) : rest.error();
+  }
   if (has(kRestoringPlan)) {
     const auto plan = RestorationPlan::read(environment_.disk, kRestoringPlan);
     if (!plan.ok()) return plan.error();

@@ -41,11 +41,12 @@ struct ReadFile {
   std::uint64_t offset = 0;
   std::vector<std::byte> bytes;
 };
+// `to` may be in a folder of the directory, which is created if it is missing.
 struct RenameFile {
   std::string from;
   std::string to;
 };
-// Removing a missing file succeeds.
+// Removing a missing file succeeds. A file in a folder is removed durably, and an empty folder too.
 struct RemoveFile {
   std::string name;
 };
@@ -131,7 +132,7 @@ class Disk {
 
   // These block and are for start-up only. Ensures: what they return is durable, even if an earlier
   // process did not sync it, because the node will acknowledge it.
-  // The names are in no particular order.
+  // The names are in no particular order, and files in folders are left out.
   virtual Result<std::vector<FileInfo>> list() = 0;
   // Returns the whole file. An unreadable sector is filled with kUnreadable, so that its checksum
   // fails: a read error is damage at that place. (Zeros would look like a sector that was never

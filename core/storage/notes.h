@@ -21,6 +21,10 @@ inline constexpr const char* kSubstituteFile = "substitute";
 // The node has learnt that the cluster has removed the directory's member.
 inline constexpr const char* kRemovedFile = "removed";
 
+// The two markers of a node with etcd's flags (apps/vesperd/member_folder.h).
+inline constexpr const char* kOuterMarker = "has-member-folder";
+inline constexpr const char* kInnerMarker = "member/vesper-data-is-in-the-parent-directory";
+
 // Also true for the temporary file of a note.
 inline bool is_note(std::string_view name) {
   if (name.ends_with(".tmp")) name.remove_suffix(4);

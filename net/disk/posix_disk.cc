@@ -183,6 +183,8 @@ class Executor {
   Status run(const storage::RenameFile& op) {
     forget(op.from);
     forget(op.to);
+    const std::size_t slash = op.to.find('/');
+    if (slash != std::string::npos) return move_into(op.to.substr(0, slash), op);
     if (::renameat(directory_, op.from.c_str(), directory_, op.to.c_str()) != 0) {
       return room_error("rename", op.from + " to " + op.to);
     }
@@ -192,12 +194,35 @@ class Executor {
     return {};
   }
 
+  // Never replaces a file, because a folder holds what must be kept.
+  Status move_into(const std::string& folder, const storage::RenameFile& op) const {
+    if (::mkdirat(directory_, folder.c_str(), 0700) != 0 && errno != EEXIST)
+      return room_error("create the folder", folder);
+    if (::faccessat(directory_, op.to.c_str(), F_OK, 0) == 0)
+      return io_error("create", op.to, EEXIST);
+    if (::renameat(directory_, op.from.c_str(), directory_, op.to.c_str()) != 0)
+      return room_error("rename", op.from + " to " + op.to);
+    return sync_folder(folder);
+  }
+
+  Status sync_folder(const std::string& folder) const {
+    const FileDescriptor opened(
+        ::openat(directory_, folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    if (!options_.syncs || (!opened.is_open() && errno == ENOENT)) return {};
+    return opened.is_open() && ::fsync(opened.get()) == 0 ? Status() : io_error("sync", folder);
+  }
+
   // Removing a missing file succeeds.
   Status run(const storage::RemoveFile& op) {
     forget(op.name);
     if (::unlinkat(directory_, op.name.c_str(), 0) != 0 && errno != ENOENT) {
       return io_error("remove", op.name);
     }
+    const std::size_t slash = op.name.find('/');
+    if (slash == std::string::npos) return {};
+    const std::string folder = op.name.substr(0, slash);
+    VESPER_TRY(sync_folder(folder));
+    ::unlinkat(directory_, folder.c_str(), AT_REMOVEDIR);  // fails unless the folder is empty
     return {};
   }
 
@@ -314,7 +339,7 @@ Result<std::unique_ptr<PosixDisk>> PosixDisk::open(Options options) {
       new PosixDisk(std::move(options), std::move(directory), std::move(lock)));
 }
 
-PosixDisk::~PosixDisk() {
+void PosixDisk::stop() {
   for (Lane& lane : lanes_) {
     {
       const std::lock_guard guard(lane.mutex);
@@ -323,8 +348,19 @@ PosixDisk::~PosixDisk() {
     lane.submitted.notify_one();
     if (lane.thread.joinable()) lane.thread.join();
   }
-  if (on_done_ != nullptr && !inventory_.check({}).ok())
+  if (std::exchange(on_done_, nullptr) != nullptr && !inventory_.check({}).ok())
     returned_.before_exit(*inventory_.lost_writes());
+}
+
+// The kernel names an open directory by the path that led to it, also if a mount hides it now. A
+// directory that was renamed, deleted or unmounted has another name.
+bool PosixDisk::is_covered() const {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  const fs::path opened = "/proc/self/fd/" + std::to_string(directory_.get());
+  const fs::path name = fs::read_symlink(opened, error);
+  return !error && name == fs::weakly_canonical(options_.directory, error) &&
+         !fs::equivalent(opened, options_.directory, error);
 }
 
 void PosixDisk::start(OnDone on_done, OnReturn on_return) {

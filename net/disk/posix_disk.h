@@ -42,14 +42,17 @@ class PosixDisk : public storage::Disk {
   // (To read, a copy needs no lock file.)
   // Errors: kMismatch (another process uses it), kIo.
   static Result<std::unique_ptr<PosixDisk>> open(Options options);
-  // Waits until all submitted batches are finished.
-  ~PosixDisk() override;
+  ~PosixDisk() override { stop(); }
   PosixDisk(const PosixDisk&) = delete;
   PosixDisk& operator=(const PosixDisk&) = delete;
 
   // Starts the lanes. Call once, before the first submit.
   void start(OnDone on_done, OnReturn on_return = {});
-  // Without start: runs the operations now.
+  // Waits until all submitted batches are finished, and ends the lanes.
+  void stop();
+  // Whether a mount hides the open directory, which the path would show again without that mount.
+  bool is_covered() const;
+  // Without start, or after stop: runs the operations now.
   Status run(std::vector<storage::DiskOp> ops);
 
   Result<std::vector<storage::FileInfo>> list() override;

@@ -30,6 +30,7 @@ Result<std::vector<FileInfo>> MemoryDisk::list() {
   unsynced_names_.clear();
   std::vector<FileInfo> files;
   for (const auto& [name, file] : names_) files.push_back({name, files_[file].now.size()});
+  std::erase_if(files, [](const auto& each) { return each.name.find('/') != std::string::npos; });
   return files;
 }
 
