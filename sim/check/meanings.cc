@@ -268,6 +268,9 @@ constexpr Meaning kMeanings[] = {
     {Area::kCauses, "status",
      "A node must report its true members, streams, failed writes and installed snapshots. "
      "Operators and metrics see wrong numbers."},
+    {Area::kDisaster, "retired-directory",
+     "A directory that a node has left for a late volume must never run as a member again. At a "
+     "later boot, it could revive an empty cluster beside the real one, or a removed member."},
     {Area::kDisaster, "lineages-mix",
      "A directory may accept entries or votes only within its cluster id, from one directory of "
      "each node, and must stay in its lineage. Two histories have mixed."},

@@ -78,8 +78,7 @@ void Operator::start_spares() {
              : world_.members();
   for (const raft::Member& each : members.members()) {
     if (each.id.value() >= world_.config().all_nodes()) continue;  // added by a real client
-    if (world_.origin_of(each) != each.id) continue;               // a substitute starts by itself
-    if (!world_.has_begun(each.id)) world_.restart(each.id, ProcessFault::Kind::kStarted);
+    world_.start_spare(each);
   }
 }
 
@@ -108,7 +107,7 @@ bool Operator::go_on_with_members() {
   if (latest.is_joint() || known.latest_index() > world_.view(*leader).commit) return false;
   // The operator means machines, so a substitute counts as the member that it has replaced.
   const auto stands_for = [&](const raft::Member& each, NodeId node) {
-    return each.id == node || world_.origin_of(each) == node;
+    return each.id == node || world_.first_id_at(each) == node;
   };
   const auto is_listed = [&](NodeId node) {
     return std::ranges::any_of(latest.members(),
@@ -137,7 +136,7 @@ bool Operator::go_on_with_members() {
     if (is_wanted && each.becomes_voter) return false;
     if (!is_wanted) change.remove.push_back(each.id);
     if (is_wanted && each.standing == raft::Standing::kLearner && !is_learner(each.id) &&
-        !is_learner(world_.origin_of(each)))
+        !is_learner(world_.first_id_at(each)))
       change.promote.push_back(each.id);
   }
   if (change.remove.empty() && change.promote.empty()) {

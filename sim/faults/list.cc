@@ -164,8 +164,10 @@ bool Calm::run(Stage& stage) const {
   for (const NodeId a : stage.all()) {
     for (const NodeId b : stage.all()) {
       if (a == b || !(raft::has(kept, a) || raft::has(kept, b))) continue;
-      world.set_link(a, b, before.config(a, b));
-      if (!before.passes(a, b) || before.is_clogged(a, b)) Cut().strike(stage, a, b);
+      const MachineId from = world.machine_id(a);
+      const MachineId to = world.machine_id(b);
+      world.set_link(a, b, before.config(from, to));
+      if (!before.passes(from, to) || before.is_clogged(from, to)) Cut().strike(stage, a, b);
     }
   }
   world.release_held();
@@ -173,17 +175,17 @@ bool Calm::run(Stage& stage) const {
   stage.endings.clear();
   if (stage.clients != nullptr) stage.clients->resume_all();
   for (const NodeId node : stage.all()) {
-    world.discard_unjoined_volume(node);  // no lost volume returns now, even to a node of `except`
     if (raft::has(kept, node)) {
       // No machine works on for ever while its clock stands still.
       if (!world.is_clock_as_usual(node)) world.change_clock(node, {.stands_still = false});
       continue;
     }
     AllActions::calm(stage, node);
-    // A node that stopped itself restarts as after a crash.
-    if (world.is_up(node) && world.has_stopped(node)) world.crash(node);
-    if (!world.is_up(node)) world.restart(node);
-    if (world.is_paused(node)) world.resume(node);
+    // A node that stopped itself restarts as after a crash. Its volume may bring another id.
+    const MachineId machine = world.machine_id(node);
+    if (world.has_stopped(world.node_on(machine))) world.crash(world.node_on(machine));
+    world.restart(world.node_on(machine));
+    world.resume(world.node_on(machine));
   }
   return true;
 }
@@ -279,7 +281,7 @@ std::optional<std::vector<LinkEnds>> links_of(const OnLinks& action, const Stage
   std::vector<LinkEnds> links;
   for (const NodeId a : *from) {
     for (const NodeId b : *to) {
-      if (a == b) continue;
+      if (stage.world.machine_id(a) == stage.world.machine_id(b)) continue;
       links.emplace_back(a, b);
       if (ends.both) links.emplace_back(b, a);
     }
@@ -339,6 +341,7 @@ bool carry_out(const Action& action, Stage& stage, const std::vector<NodeId>& no
           plan_ending(each, stage);
           return true;
         } else if constexpr (std::derived_from<Each, OnNodes>) {
+          if constexpr (std::derived_from<Each, actions::Boot>) each.shut_down(stage, nodes);
           for (const NodeId node : nodes) {
             each.strike(stage, node);
             plan_ending(each, stage, node);

@@ -37,7 +37,16 @@ struct MoveMachine : OnNodes {
   static void calm(Stage& stage, NodeId node) { stage.world.forward_old_addresses(node); }
 };
 
-struct LoseVolume : OnNodes {
+// A fault that boots its machines. All of them are down before the first one starts.
+struct Boot : OnNodes {
+  static void shut_down(Stage& stage, const std::vector<NodeId>& nodes) {
+    for (const NodeId node : nodes) {
+      if (stage.world.has_own_volume(node)) stage.world.crash(stage.world.present_id(node));
+    }
+  }
+};
+
+struct LoseVolume : Boot {
   static constexpr ActionWord kWord{"lose-volume",
                                     "the process at a node's address restarts on an empty volume; "
                                     "with `for`, it then restarts on the old volume",
@@ -48,29 +57,32 @@ struct LoseVolume : OnNodes {
   void strike(Stage& stage, NodeId node) const {
     stage.world.lose_volume(node, stage.until.has_value());
   }
-  void undo(Stage& stage, NodeId node) const { stage.world.return_volume(node); }
+  void undo(Stage& stage, NodeId node) const {
+    stage.world.return_volume(node, VolumeAbsence::kLost);
+  }
   // Only `for` returns the old volume. After `calm`, a lost volume stays lost.
   static void calm(Stage& /*stage*/, NodeId /*node*/) {}
 };
 
-struct LateMount : OnNodes {
+struct LateMount : Boot {
   static constexpr ActionWord kWord{
       "late-mount",
       "the process at a node's address restarts before its volume is mounted. After `for`, or at "
-      "`calm`, the mount covers the directory that the process uses",
+      "`calm`, the mount covers the directory that the process uses, which is still there at the "
+      "next such boot",
       "node = \"n1\"\nfor = \"5s\""};
   static constexpr auto kTraits =
       ActionTraits::fault(Endangers::kTargets, InNemesis::kNever, Sends::kLater, EndedBy());
 
   void strike(Stage& stage, NodeId node) const {
-    stage.world.leave_volume(node, VolumeReturn::kByMount);
+    stage.world.leave_volume(node, VolumeAbsence::kLateMount);
   }
   void undo(Stage& stage, NodeId node) const {
-    stage.world.regain_volume(node, VolumeReturn::kByMount);
+    stage.world.return_volume(node, VolumeAbsence::kLateMount);
   }
 };
 
-struct WrongDirectory : OnNodes {
+struct WrongDirectory : Boot {
   static constexpr ActionWord kWord{
       "wrong-directory",
       "the process at a node's address restarts on another directory. After `for`, or at `calm`, "
@@ -80,10 +92,10 @@ struct WrongDirectory : OnNodes {
       ActionTraits::fault(Endangers::kTargets, InNemesis::kNever, Sends::kLater, EndedBy());
 
   void strike(Stage& stage, NodeId node) const {
-    stage.world.leave_volume(node, VolumeReturn::kByRestart);
+    stage.world.leave_volume(node, VolumeAbsence::kWrongDirectory);
   }
   void undo(Stage& stage, NodeId node) const {
-    stage.world.regain_volume(node, VolumeReturn::kByRestart);
+    stage.world.return_volume(node, VolumeAbsence::kWrongDirectory);
   }
 };
 

@@ -32,7 +32,13 @@ Harm harm_of(const Action& action, const Stage& stage, const std::vector<NodeId>
 bool leaves_quorum(const World& world, const Harm& harm) {
   const Works is_healthy = at_least(world, Reach::kFair);
   const auto is_touched = [&](NodeId from, NodeId to) {
-    return std::ranges::count(harm.links, LinkEnds(from, to)) != 0;
+    return std::ranges::any_of(harm.links, [&](const LinkEnds& each) {
+      return world.present_id(each.first) == from && world.present_id(each.second) == to;
+    });
+  };
+  const auto is_harmed = [&](NodeId node) {
+    return std::ranges::any_of(harm.nodes,
+                               [&](NodeId each) { return world.present_id(each) == node; });
   };
   // Two restores may have the same cluster id, but not in their frames.
   const auto are_kin = [&](NodeId a, NodeId b) {
@@ -46,7 +52,7 @@ bool leaves_quorum(const World& world, const Harm& harm) {
   return has_quorum(cluster, [&](NodeId a, NodeId b) {
     if (a != b)
       return !is_touched(a, b) && !is_touched(b, a) && must_cooperate(world, a, b) && are_kin(a, b);
-    return !raft::has(harm.nodes, a) && is_healthy(a, a) && world.is_in_newest_cluster(a) &&
+    return !is_harmed(a) && is_healthy(a, a) && world.is_in_newest_cluster(a) &&
            !world.is_terminating(a) && !world.is_struck(a) && !world.disk(a).has_refusal();
   });
 }

@@ -28,7 +28,7 @@ std::optional<SharedBytes> Stage::backup(const std::string& name) const {
 std::vector<NodeId> Stage::all() const {
   std::vector<NodeId> nodes;
   for (std::uint32_t i = 0; i < world.config().all_nodes(); ++i) {
-    if (world.has_begun(NodeId(i))) nodes.emplace_back(i);
+    if (world.has_begun(NodeId(i)) && world.is_present(NodeId(i))) nodes.emplace_back(i);
   }
   return nodes;
 }

@@ -17,8 +17,11 @@ bool needs_model(const Scenario& scenario) {
 }
 
 // The calls of a driver may set off a restore, even if the scenario has no clients of its own.
+// With a second volume or a substitute, an id may have several directories.
 bool may_branch(const Scenario& scenario) {
-  return has_disaster(scenario) ||
+  return has_disaster(scenario) || scenario.cluster.auto_replace ||
+         has_step<actions::LoseVolume>(scenario) || has_step<actions::LateMount>(scenario) ||
+         has_step<actions::WrongDirectory>(scenario) ||
          std::ranges::count(scenario.call_faults, CallFault::Kind::kRestore, &CallFault::kind) > 0;
 }
 

@@ -18,8 +18,10 @@ bool is_change_due(const World& world, const Operator& admin) {
     // A restored or forced cluster assigns ids again whose machines still have an old directory.
     // Otherwise a substitute that has not started yet depends on the machine at its address.
     const raft::Member* const listed = world.members().find(wanted);
-    const NodeId origin = listed != nullptr ? world.origin_of(*listed) : wanted;
-    const NodeId node = world.had_disaster() ? wanted : world.occupant_of(origin);
+    const NodeId node = listed != nullptr && !world.had_disaster()
+                            ? world.node_on(world.machine_id(*listed))
+                        : world.had_disaster() ? wanted
+                                               : world.present_id(wanted);
     if (!world.has_begun(node)) return is_healthy(*leader, node);
     return is_healthy(node, node) && is_healthy(*leader, node) &&
            (!world.had_disaster() || world.view(node).leader == leader);

@@ -37,7 +37,8 @@ Duration longest_transfer(const World& world) {
   if (!leader) return {};
   WorldConfig present = world.config();
   for (const NodeId to : all_machines(present))
-    present.links[{*leader, to}] = world.network().config(*leader, to);
+    present.links[{*leader, to}] =
+        world.network().config(world.machine_id(*leader), world.machine_id(to));
   const Capacity capacity(present);
   const Duration batch = capacity.is_limited()
                              ? capacity.time_for({1, world.config().node.raft.append_bytes_max})

@@ -6,12 +6,12 @@ namespace vesper::sim {
 
 constexpr Duration kCloneLatency = Duration::milliseconds(1);
 
-Clone::Clone(WorldImpl& world, const Member& original, NodeId beside)
+Clone::Clone(WorldImpl& world, const Machine& original, MachineId beside)
     : world_(world),
-      claim_(world.new_site(original.id)),
+      claim_(world.new_site(original.member)),
       beside_(beside),
       clock_(world.now, ClockSpec()),
-      disk_({original.id, Random(world.config.seed), DiskSpec()}, *this),
+      disk_({original.member, Random(world.config.seed), DiskSpec()}, *this),
       node_(original.node->config(), {clock_, *this, disk_, *this, nobody_,
                                       Random(mix64(world.config.seed, claim_.process.value()))}) {
   disk_.copy_files(original.disk);
@@ -23,7 +23,7 @@ bool Clone::start() {
   return true;
 }
 
-bool Clone::reaches(NodeId machine) const {
+bool Clone::reaches(MachineId machine) const {
   return machine == beside_ ||
          (world_.links.passes(beside_, machine) && world_.links.passes(machine, beside_));
 }
@@ -36,10 +36,10 @@ void Clone::receive(const SharedBytes& frame) {
 }
 
 void Clone::send(NodeId to, ByteView frame) {
-  if (to.value() >= world_.members.size() || !reaches(to)) return;
+  if (to.value() >= world_.machines.size() || !reaches(world_.machine_of(to).id)) return;
   later(kCloneLatency, [this, to, bytes = SharedBytes::copy_of(frame)] {
-    Member& receiver = world_.member(to);
-    if (!receiver.runs() || receiver.is_paused) return;
+    Machine& receiver = world_.machine_of(to);
+    if (receiver.member != to || !receiver.runs() || receiver.is_paused) return;
     ++world_.counts.clone_frames;
     if (!world_.admits(receiver, claim_, record_)) return;
     receiver.node->on_message(bytes);

@@ -10,10 +10,11 @@
 #include "core/node/node.h"
 #include "sim/world/clock.h"
 #include "sim/world/disk.h"
+#include "sim/world/machine_id.h"
 
 namespace vesper::sim {
 
-class Member;
+class Machine;
 class WorldImpl;
 
 class Clone final : public std::enable_shared_from_this<Clone>,
@@ -23,12 +24,12 @@ class Clone final : public std::enable_shared_from_this<Clone>,
  public:
   // The clone is subject to the same partitions and cuts as the machine `beside`. Requires: the
   // original is running.
-  Clone(WorldImpl& world, const Member& original, NodeId beside);
+  Clone(WorldImpl& world, const Machine& original, MachineId beside);
 
   // Returns false if the clone's node cannot start from the copied files.
   bool start();
   void receive(const SharedBytes& frame);
-  bool reaches(NodeId machine) const;
+  bool reaches(MachineId machine) const;
   const node::PeerClaim& claim() const { return claim_; }
 
  private:
@@ -42,7 +43,7 @@ class Clone final : public std::enable_shared_from_this<Clone>,
 
   WorldImpl& world_;
   const node::PeerClaim claim_;
-  const NodeId beside_;
+  const MachineId beside_;
   node::AddressRecord record_;
   SimClock clock_;
   SimDisk disk_;

@@ -1,11 +1,13 @@
-// The state for simulating disaster recovery. Here a "disaster" is a restore from a backup, or a
-// forced new cluster. After the first disaster, a world may contain several clusters at a time.
+// The state for simulating disaster recovery. Here a "disaster" is a restore from a backup, a
+// forced new cluster, or a bootstrap while every directory with data is on a volume that no process
+// uses. After the first disaster, a world may contain several clusters at a time.
 // world_disasters.cc has the code.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "core/store/store.h"
 #include "sim/world/observer.h"
@@ -22,7 +24,7 @@ struct RestoreOrder {
 struct Disasters {
   // A node that was told to force a new cluster, while the new cluster's id is not known yet.
   struct Forcing {
-    NodeId node;
+    MachineId machine;
     std::uint32_t life = 0;
   };
 
@@ -30,6 +32,7 @@ struct Disasters {
   // The cluster that the latest disaster created. World::leader() and members() refer to it.
   std::optional<ClusterId> newest;
   std::optional<Forcing> forcing;
+  std::vector<ClusterId> clusters;  // all that there have been, oldest first
 };
 
 // Requires: the store is not in the middle of a large delete, which it applies in slices.

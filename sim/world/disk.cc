@@ -87,7 +87,9 @@ void SimDisk::set_room(std::optional<Room> room) {
 
 std::vector<storage::FileInfo> SimDisk::files() const {
   std::vector<storage::FileInfo> files;
-  for (const auto& [name, file] : names_) files.push_back({name, files_.at(file).bytes.size()});
+  for (const auto& [name, file] : names_) {
+    if (name.find('/') == std::string::npos) files.push_back({name, files_.at(file).bytes.size()});
+  }
   return files;
 }
 
@@ -295,6 +297,15 @@ void SimDisk::preset(std::vector<storage::DiskOp> ops) {
   VESPER_CHECK(name_changes_.empty());
 }
 
+Status SimDisk::run_beneath_cover(std::vector<storage::DiskOp> ops) {
+  const bool was_covered = std::exchange(is_covered_, false);
+  Status status;
+  for (std::size_t i = 0; i < ops.size() && status.ok(); ++i)
+    status = carry_out(ops[i], storage::DiskLane::kBackground);
+  is_covered_ = was_covered;
+  return status;
+}
+
 void SimDisk::copy_files(const SimDisk& other) {
   for (const auto& [name, size] : other.files()) {
     const SharedBytes bytes = other.look_at(name).value();
@@ -304,13 +315,12 @@ void SimDisk::copy_files(const SimDisk& other) {
   }
 }
 
-void SimDisk::take_files(SimDisk& other) {
+SimDisk::Files SimDisk::exchange_files(Files other) {
+  Files shown{std::move(files_), std::move(names_)};
   wipe();
-  files_ = std::move(other.files_);
-  names_ = other.names_;
-  durable_names_ = other.names_;
-  next_file_ = other.next_file_;
-  other.wipe();
+  files_ = std::move(other.by_number);
+  names_ = durable_names_ = std::move(other.names);
+  return shown;
 }
 
 void SimDisk::wipe() {

@@ -44,6 +44,16 @@ class SimDisk final : public storage::Disk {
     Random random;
     DiskSpec config;
   };
+  struct File {
+    SparseBytes bytes;
+    // Old contents of the sectors written since the last sync, in the order of their first write.
+    std::vector<std::pair<std::uint32_t, SparseBytes::Sector>> unsynced;
+    std::vector<bool> is_unsynced;  // by sector
+  };
+  struct Files {
+    std::map<std::uint32_t, File> by_number;
+    std::map<std::string, std::uint32_t> names;
+  };
   // The schedule must outlive the disk.
   SimDisk(const Options& options, DiskSchedule& schedule);
 
@@ -67,9 +77,9 @@ class SimDisk final : public storage::Disk {
   void preset(std::vector<storage::DiskOp> ops);
   // The same with the files of another disk, as they are now.
   void copy_files(const SimDisk& other);
-  // Replaces all files with those of `other`, and empties `other`. Injected faults do not apply.
-  // Requires: no node runs on either disk.
-  void take_files(SimDisk& other);
+  // Shows the files of another volume, and returns those that it has shown so far. Injected faults
+  // do not apply. Requires: the node is down.
+  Files exchange_files(Files other);
   // Interrupts the current batches at stop_at or a random operation, then keeps or loses unsynced
   // data as `loss` says. Empties the lanes. Returns the tickets of completed log batches.
   std::vector<std::uint64_t> crash(CrashLoss loss);
@@ -85,6 +95,8 @@ class SimDisk final : public storage::Disk {
   bool is_idle() const { return lanes_[0].batches.empty() && lanes_[1].batches.empty(); }
   bool is_idle(storage::DiskLane of) const { return lanes_[index(of)].batches.empty(); }
   void set_config(const DiskSpec& config);
+  // The id that its faults name.
+  void set_node(NodeId node) { node_ = node; }
   // Whether a batch that began before the last set_config is still in progress.
   bool has_old_latency() const;
   const DiskSpec& config() const { return config_; }
@@ -115,6 +127,8 @@ class SimDisk final : public storage::Disk {
   // stay, and the node's next start is on that volume.
   void set_covered(bool is_covered) { is_covered_ = is_covered; }
   bool is_covered() const { return is_covered_; }
+  // Carries out the operations at once, as a process can that still has the directory open.
+  Status run_beneath_cover(std::vector<storage::DiskOp> ops);
   // Makes the sector at this offset unreadable until it is written again.
   void lose_sector(const std::string& name, std::uint64_t offset);
 
@@ -157,12 +171,6 @@ class SimDisk final : public storage::Disk {
   Misdeeds take_misdeeds();
 
  private:
-  struct File {
-    SparseBytes bytes;
-    // Old contents of the sectors written since the last sync, in the order of their first write.
-    std::vector<std::pair<std::uint32_t, SparseBytes::Sector>> unsynced;
-    std::vector<bool> is_unsynced;  // by sector
-  };
   // A change of names since the last sync of the directory.
   struct NameChange {
     std::string removed;  // empty: none

@@ -116,6 +116,7 @@ struct ProcessFault {
     kReattached,
     kImpersonated,  // an empty node elsewhere asks to replace it
     kMounted,       // its volume appears over the directory of its running process
+    kBootstrapped,  // it begins a second cluster, because all data is on volumes that are missing
   };
   Kind kind = Kind::kCrashed;
   NodeId node;
@@ -167,6 +168,9 @@ inline FaultRow row_of(ProcessFault::Kind kind) {
       return {"an impostor asks to replace {}"};
     case kMounted:
       return {"mount the volume over the directory of {}", Mark("volume mounted late")};
+    case kBootstrapped:
+      return {"{} bootstraps a second cluster",
+              Mark("cluster bootstrapped beside missing volumes")};
   }
   VESPER_UNREACHABLE();
 }

@@ -35,7 +35,7 @@ Links::Links(const WorldConfig& config)
   }
 }
 
-Links::Arrivals Links::draw(Instant now, NodeId from, NodeId to, ByteView frame) {
+Links::Arrivals Links::draw(Instant now, MachineId from, MachineId to, ByteView frame) {
   Link& link = at(from, to);
   Arrivals arrivals;
   if (is_lost_by_number(link) || !passes(from, to)) return arrivals;
@@ -71,7 +71,8 @@ std::optional<Duration> Links::time_to_retransmit(Link& link, Parts lost) const 
   return std::nullopt;
 }
 
-Duration Links::in_order(Instant now, NodeId from, NodeId to, node::Lane lane, Duration delay) {
+Duration Links::in_order(Instant now, MachineId from, MachineId to, node::Lane lane,
+                         Duration delay) {
   Instant& last = at(from, to).last_arrival[static_cast<std::size_t>(lane)];
   last = std::max(last, now + delay);
   return last - now;
@@ -106,16 +107,16 @@ bool Links::is_lost_in_burst(Instant now, Link& link) {
   return link.is_bad && happens(burst.drop, link.bursts);
 }
 
-RandomStream* Links::draw_corruption(NodeId from, NodeId to) {
+RandomStream* Links::draw_corruption(MachineId from, MachineId to) {
   Link& link = at(from, to);
   return happens(link.config.corrupt, link.corruptions) ? &link.corruptions : nullptr;
 }
 
-bool Links::passes(NodeId from, NodeId to) const {
+bool Links::passes(MachineId from, MachineId to) const {
   return group_of_[from.value()] == group_of_[to.value()] && !at(from, to).is_cut;
 }
 
-bool Links::is_silent(NodeId from, NodeId to) const {
+bool Links::is_silent(MachineId from, MachineId to) const {
   constexpr std::uint64_t kMany = 10;  // an election takes several frames; few losses only delay it
   const Link& link = at(from, to);
   const std::uint64_t next = link.sent + 1;
@@ -124,11 +125,11 @@ bool Links::is_silent(NodeId from, NodeId to) const {
   });
 }
 
-bool Links::partition(const std::vector<std::vector<NodeId>>& groups) {
+bool Links::partition(const std::vector<std::vector<MachineId>>& groups) {
   const std::vector<std::uint32_t> before = group_of_;
   for (std::uint32_t node = 0; node < nodes_; ++node) group_of_[node] = nodes_ + node;  // alone
   for (std::uint32_t group = 0; group < groups.size(); ++group) {
-    for (const NodeId node : groups[group]) group_of_[node.value()] = group;
+    for (const MachineId node : groups[group]) group_of_[node.value()] = group;
   }
   for (std::uint32_t a = 0; a < nodes_; ++a) {
     for (std::uint32_t b = 0; b < a; ++b) {
@@ -150,12 +151,12 @@ bool Links::set_all(const LinkSpec& config) {
   bool is_change = false;
   for (std::uint32_t from = 0; from < nodes_; ++from) {
     for (std::uint32_t to = 0; to < nodes_; ++to)
-      is_change |= set(NodeId(from), NodeId(to), config);
+      is_change |= set(MachineId(from), MachineId(to), config);
   }
   return is_change;
 }
 
-bool Links::set(NodeId from, NodeId to, LinkSpec config) {
+bool Links::set(MachineId from, MachineId to, LinkSpec config) {
   Link& link = at(from, to);
   config.bandwidth = slower_of(config.bandwidth.value(), link.bandwidth_max);
   config.queue = link.config.queue;

@@ -1,4 +1,4 @@
-// The links between nodes: how each direction delays, loses or changes frames, and which directions
+// The links between machines: how each direction delays, loses or changes frames, and which ones
 // are cut or clogged. Links only keeps state and draws random values; World keeps the frames in
 // flight.
 #pragma once
@@ -12,6 +12,7 @@
 #include "core/base/types.h"
 #include "core/node/api/lane.h"
 #include "sim/world/config.h"
+#include "sim/world/machine_id.h"
 
 namespace vesper::sim {
 
@@ -26,40 +27,44 @@ class Links {
     bool is_retransmitted = false;
     std::array<Duration, 2> after;
   };
-  Arrivals draw(Instant now, NodeId from, NodeId to, ByteView frame = {});
+  Arrivals draw(Instant now, MachineId from, MachineId to, ByteView frame = {});
   // From now on, a frame that is lost at random is sent again, as by TCP, and so only comes late.
   void retransmit_losses() { retransmits_ = true; }
   // The delay of a frame that leaves now, if it must not overtake the last one of its lane.
-  Duration in_order(Instant now, NodeId from, NodeId to, node::Lane lane, Duration delay);
+  Duration in_order(Instant now, MachineId from, MachineId to, node::Lane lane, Duration delay);
   // If the next copy is to be corrupted: the random stream for that. Otherwise nullptr.
-  RandomStream* draw_corruption(NodeId from, NodeId to);
+  RandomStream* draw_corruption(MachineId from, MachineId to);
   // The stream that decides whether an old frame is replayed after this one, and chooses it.
-  RandomStream& replays(NodeId from, NodeId to) { return at(from, to).replays; }
-  const LinkSpec& config(NodeId from, NodeId to) const { return at(from, to).config; }
+  RandomStream& replays(MachineId from, MachineId to) { return at(from, to).replays; }
+  const LinkSpec& config(MachineId from, MachineId to) const { return at(from, to).config; }
 
   // Whether this direction is neither cut nor partitioned.
-  bool passes(NodeId from, NodeId to) const;
-  bool is_clogged(NodeId from, NodeId to) const { return at(from, to).is_clogged; }
+  bool passes(MachineId from, MachineId to) const;
+  bool is_clogged(MachineId from, MachineId to) const { return at(from, to).is_clogged; }
   // Whether the next frame is one of many in a row that are lost by number.
-  bool is_silent(NodeId from, NodeId to) const;
+  bool is_silent(MachineId from, MachineId to) const;
   // When an interceptor last let a frame pass, and when it last dropped, held or long delayed one.
   struct Intercepted {
     std::optional<Instant> passed;
     std::optional<Instant> withheld;
   };
-  Intercepted& intercepted(NodeId from, NodeId to) { return at(from, to).intercepted; }
-  const Intercepted& intercepted(NodeId from, NodeId to) const { return at(from, to).intercepted; }
+  Intercepted& intercepted(MachineId from, MachineId to) { return at(from, to).intercepted; }
+  const Intercepted& intercepted(MachineId from, MachineId to) const {
+    return at(from, to).intercepted;
+  }
 
   // Each returns whether it changed anything.
-  bool partition(const std::vector<std::vector<NodeId>>& groups);
-  bool cut(NodeId from, NodeId to) { return !std::exchange(at(from, to).is_cut, true); }
-  bool mend(NodeId from, NodeId to) { return std::exchange(at(from, to).is_cut, false); }
+  bool partition(const std::vector<std::vector<MachineId>>& groups);
+  bool cut(MachineId from, MachineId to) { return !std::exchange(at(from, to).is_cut, true); }
+  bool mend(MachineId from, MachineId to) { return std::exchange(at(from, to).is_cut, false); }
   bool heal();
-  bool clog(NodeId from, NodeId to) { return !std::exchange(at(from, to).is_clogged, true); }
-  bool unclog(NodeId from, NodeId to) { return std::exchange(at(from, to).is_clogged, false); }
+  bool clog(MachineId from, MachineId to) { return !std::exchange(at(from, to).is_clogged, true); }
+  bool unclog(MachineId from, MachineId to) {
+    return std::exchange(at(from, to).is_clogged, false);
+  }
   // A link never gets more bandwidth than it began with, and keeps its queue.
   bool set_all(const LinkSpec& config);
-  bool set(NodeId from, NodeId to, LinkSpec config);
+  bool set(MachineId from, MachineId to, LinkSpec config);
 
  private:
   struct Link {
@@ -85,15 +90,15 @@ class Links {
   std::optional<Duration> time_to_retransmit(Link& link, Parts lost) const;
   static bool is_lost_by_number(Link& link);
   static bool is_lost_in_burst(Instant now, Link& link);
-  Link& at(NodeId from, NodeId to) { return links_[from.value() * nodes_ + to.value()]; }
-  const Link& at(NodeId from, NodeId to) const {
+  Link& at(MachineId from, MachineId to) { return links_[from.value() * nodes_ + to.value()]; }
+  const Link& at(MachineId from, MachineId to) const {
     return links_[from.value() * nodes_ + to.value()];
   }
 
   std::uint32_t nodes_;
   bool retransmits_ = false;
   std::vector<Link> links_;
-  std::vector<std::uint32_t> group_of_;  // by node
+  std::vector<std::uint32_t> group_of_;  // by machine
 };
 
 }  // namespace vesper::sim

@@ -220,6 +220,10 @@ inline constexpr MarkRow kMarkRows[] = {
     {"checked: entry on a quorum's disks"},
     {"checked: convergence"},
     {"unchecked milliseconds"},
+    {"all volumes missing"},
+    {"cluster bootstrapped beside missing volumes", mark_use::kFault},
+    {"two processes with one id"},
+    {"directory retired"},
 };
 inline constexpr std::size_t kMarks = std::size(kMarkRows);
 

@@ -16,6 +16,7 @@
 #include "core/raft/ready.h"
 #include "sim/world/config.h"
 #include "sim/world/fault.h"
+#include "sim/world/machine_id.h"
 
 namespace vesper::service {
 struct Reply;
@@ -93,18 +94,22 @@ class WorldObserver {
   // Before all other calls.
   virtual void on_world(const WorldConfig& /*config*/) {}
 
+  // --- Machines and volumes. An id begins on the own volume of its first machine (machine_id.h).
+  // The machine of `former` goes on under the id `node`. Neither id has a process at this moment.
+  virtual void on_renamed(Instant /*at*/, NodeId /*former*/, NodeId /*node*/) {}
+  // From now on, the calls for this node concern this volume. The node is down.
+  virtual void on_volume(Instant /*at*/, NodeId /*node*/, VolumeId /*volume*/) {}
+  // A member of this cluster runs, of which observers learn nothing (world_members.cc).
+  virtual void on_hidden_member(Instant /*at*/, ClusterId /*cluster*/) {}
+
   // --- Lives. A life is one run of a node's process: from start and open to a crash.
   virtual void on_start(Instant /*at*/, NodeId /*node*/, std::uint64_t /*life*/) {}
   // open succeeded. The node's view shows what was on the disk, before any turn.
   virtual void on_opened(Instant /*at*/, const node::Node& /*node*/) {}
-  // Instead of on_opened, if the node runs on another directory while its volume is detached. No
-  // on_turn_end follows in that life. Most checkers ignore this call, because they must remember
-  // the log on the detached volume.
-  virtual void on_opened_off_volume(Instant /*at*/, const node::Node& /*node*/) {}
   virtual void on_crash(Instant /*at*/, NodeId /*node*/) {}
   // open failed, or the running node stopped itself. It can be crashed and started again.
   virtual void on_stopped(Instant /*at*/, NodeId /*node*/, const Error& /*reason*/) {}
-  // Its disk is empty now; the node is down.
+  // Its volume is empty now; the node is down.
   virtual void on_wipe(Instant /*at*/, NodeId /*node*/) {}
   // Its disk has a directory from a backup now, which must begin so. The node is down.
   virtual void on_directory_restored(Instant /*at*/, const storage::Identity& /*identity*/,

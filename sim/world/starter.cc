@@ -13,57 +13,51 @@ namespace {
 constexpr Duration kQuickAnswer = Duration::milliseconds(2);
 constexpr Duration kLatestAnswer = Duration::milliseconds(500);
 
-bool is_initial_member(const WorldImpl& world, NodeId machine) {
+bool is_initial_member(const WorldImpl& world, MachineId machine) {
   return machine.value() < world.config.nodes;
 }
 
 }  // namespace
 
-bool has_data(const SimDisk& disk) {
-  const auto file = disk.look_at(storage::kIdentityFile);
-  if (!file.ok()) return false;
-  const auto identity = storage::decode_identity(file.value().view());
-  return identity.ok() && identity.value().formed();
-}
-
-Starter::Starter(WorldImpl& world, Member& member, node::NodeConfig config, Random random)
+Starter::Starter(WorldImpl& world, Machine& machine, node::NodeConfig config, Random random)
     : world_(world),
-      member_(member),
-      history_(world.member(member.origin).starts),
+      machine_(machine),
+      history_(machine.starts),
       config_(std::move(config)),
       random_(random),
       draws_(random, {Purpose::kPeerAnswer}),
-      options_{.id = member.origin,
-               .forces_new_cluster = std::exchange(member.forces_new_cluster, false),
+      options_{.id = first_id_of(machine.id),
+               .forces_new_cluster = std::exchange(machine.forces_new_cluster, false),
                .wal = config_.wal,
                .sessions = config_.sessions,
                .waits = config_.raft.waits,
                .auto_replaces = config_.auto_replaces} {
-  history_.peer_urls = urls_of(member.id);
+  history_.peer_urls = urls_of(machine.id);
   if (const auto caller = std::exchange(history_.caller, std::nullopt))
     options_.caller = urls_of(*caller).front();
   if (world.config.named) {
-    options_.named =
-        identity_of({member.origin, world.config.nodes, member.life, history_.peer_urls});
+    options_.named = identity_of(
+        {first_id_of(machine.id), world.config.nodes, machine.life, history_.peer_urls});
     // A spare that takes over an initial member's URLs may reuse that member's command line. But
     // that command line lists only initial members as peers, so one of them must still be a member.
     const bool has_initial_member =
-        is_initial_member(world, world.members_now.members().front().id);
-    const bool is_old = options_.named->state == node::ClusterState::kNew && has_initial_member;
-    if (!is_initial_member(world, member.origin) && !is_old) use_printed_command();
-  } else if (!is_initial_member(world, member.origin)) {
+        world.members_now.members().front().id.value() < world.config.nodes;
+    const bool is_old = !std::exchange(history_.has_printed_command, false) &&
+                        options_.named->state == node::ClusterState::kNew && has_initial_member;
+    if (!is_initial_member(world, machine.id) && !is_old) use_printed_command();
+  } else if (!is_initial_member(world, machine.id)) {
     // The operator puts a substitute's id into the command once the replaced member is gone.
-    bool needs_id = !has_data(member.disk);
+    bool needs_id = !has_data(machine.disk);
     for (const raft::Member& each : world.members_now.members()) {
-      if (world.origin_of(each) != member.origin) {
-        options_.join.push_back(name_of(world.origin_of(each)));
+      if (!world.is_at(each, machine)) {
+        options_.join.push_back(name_of(world.first_id_at(each)));
       } else if (std::exchange(needs_id, false)) {
         options_.id = each.id;
       }
     }
     if (options_.join.empty()) options_.join = {name_of(NodeId(0))};
     // A recovery names the node by the id of its directory, which may be a substitute's.
-    if (world.disasters.count > 0 && has_data(member.disk)) options_.id = member.id;
+    if (world.disasters.count > 0 && has_data(machine.disk)) options_.id = machine.volume.member;
   } else if (options_.auto_replaces) {
     for (NodeId id; id.value() < world.config.nodes; id = id.next())
       options_.ip_list.push_back(name_of(id));
@@ -72,7 +66,7 @@ Starter::Starter(WorldImpl& world, Member& member, node::NodeConfig config, Rand
   // may then choose a wrong id, and the cluster must refuse the node.
   if (draws_.chance_ppm(300'000))
     unanswered_ = options_.finds_id_by_url() ? 2 * world.config.nodes : 1;
-  if (!history_.place) begin();
+  begin();
 }
 
 void Starter::begin() {
@@ -80,7 +74,8 @@ void Starter::begin() {
   node::BootstrapLog& log = *this;
   node::DataPath& path = *this;
   bootstrap_ = std::make_unique<node::Bootstrap>(
-      options_, node::BootstrapEnvironment{member_.clock, member_.disk, peers, log, path, random_});
+      options_,
+      node::BootstrapEnvironment{machine_.clock, machine_.disk, peers, log, path, random_});
   bootstrap_->start();
 }
 
@@ -90,7 +85,7 @@ void Starter::use_printed_command() {
   if (!options_.named) return;
   std::vector<node::InitialMember> listed;
   for (const raft::Member& each : world_.members_now.members())
-    listed.push_back({name_of(each.id), urls_of(each.id)});
+    listed.push_back({name_of(each.id), urls_of(each)});
   options_.named->state = node::ClusterState::kExisting;
   if (auto cluster = node::InitialCluster::make(listed, "token"); cluster.ok())
     options_.named->initial_cluster = std::move(cluster.value());
@@ -100,9 +95,9 @@ void Starter::use_printed_command() {
 // the later member at the node's address into the command. False: there is no such member.
 bool Starter::use_later_id() {
   // A process that has asked for the substitute must find that id by itself.
-  if (options_.join.empty() || has_data(member_.disk) || has_asked_to_replace_) return false;
+  if (options_.join.empty() || has_data(machine_.disk) || has_asked_to_replace_) return false;
   for (const raft::Member& each : world_.members_now.members()) {
-    if (each.id <= options_.id || world_.origin_of(each) != member_.origin) continue;
+    if (each.id <= options_.id || !world_.is_at(each, machine_)) continue;
     options_.id = each.id;
     return true;
   }
@@ -110,18 +105,18 @@ bool Starter::use_later_id() {
 }
 
 Instant Starter::next_deadline() const {
-  return bootstrap_->result() != nullptr ? member_.clock.now()
+  return bootstrap_->result() != nullptr ? machine_.clock.now()
                                          : std::min(answer_at_, bootstrap_->next_deadline());
 }
 
 void Starter::pass_on_answers() {
-  if (replacement_answer_ && (*replacement_answer_ || member_.clock.now() >= answer_at_)) {
+  if (replacement_answer_ && (*replacement_answer_ || machine_.clock.now() >= answer_at_)) {
     const Status answer = std::exchange(replacement_answer_, nullptr)
                               ->value_or(Error{ErrorCode::kUnavailable, "no answer"});
     answer_at_ = Instant::never();
     bootstrap_->on_replacement_answer(answer);
   }
-  if (answer_ && member_.clock.now() >= answer_at_) {
+  if (answer_ && machine_.clock.now() >= answer_at_) {
     Result<node::PeerAnswer> answer = std::move(*answer_);
     answer_.reset();
     answer_at_ = Instant::never();
@@ -131,118 +126,124 @@ void Starter::pass_on_answers() {
 }
 
 std::optional<Result<node::NodeConfig>> Starter::run_turn() {
-  if (const auto known = std::exchange(history_.place, std::nullopt)) return outcome(*known);
   pass_on_answers();
   bootstrap_->on_time();
   bootstrap_->verify();
   const Result<node::Place>* const place = bootstrap_->result();
   if (place == nullptr) return std::nullopt;
-  if (!place->ok() && place->error().code == ErrorCode::kCovered) return place->error();
   if (!place->ok() && place->error().code == ErrorCode::kRemoved && use_later_id()) {
     begin();
     return std::nullopt;
   }
-  // The checkers know one directory for each id, so no empty node may join under the id of a volume
-  // that has not joined itself.
-  const bool is_id_reserved = member_.is_off_volume() && !has_data(*member_.detached_volume);
-  if (place->ok() && options_.auto_replaces &&
-      (place->value().id != member_.id || is_id_reserved)) {
-    if (has_data(member_.disk)) {
-      // The node keeps its command's id, and vesperd then refuses the removed member's directory.
-      if (std::as_const(world_.members_now).find(member_.id) == nullptr)
-        return Error{ErrorCode::kMismatch, "the data directory belongs to a removed member"};
-      return invalid("gives up its data directory for another id");
-    }
-    other_place_ = place->value();
-    return Error{ErrorCode::kUnavailable, "continues as " + name_of(place->value().id)};
-  }
-  if (is_id_reserved) return Error{ErrorCode::kMismatch, "its volume is empty"};
-  if (!place->ok() || place->value().id == member_.id) return outcome(*place);
-
-  // The bootstrap has chosen another id, but a simulated machine can run only under its own id. For
-  // example, a wiped initial member gets the id of the spare that has taken over its URLs.
-  if (is_initial_member(world_, member_.id) || !options_.named)
-    return Error{ErrorCode::kMismatch, "another machine has taken its place"};
-  if (has_heard_ && place->value().members.empty() && place->value().other_cluster == ClusterId())
-    return invalid("takes an initial member's id, although a member has answered");
-  // This spare has chosen a wrong id, because it got no answer or an outdated one. Try again.
-  use_printed_command();
-  begin();
-  return std::nullopt;
+  return outcome(*place);
 }
 
-Result<node::NodeConfig> Starter::outcome(const Result<node::Place>& place) const {
-  if (!place.ok()) {
-    // A spare is late if its member was removed, or got another URL, before the spare joined.
-    const bool is_late = place.error().code == ErrorCode::kMismatch && !member_.is_wiped &&
-                         !is_initial_member(world_, member_.id);
-    return is_late ? Error{ErrorCode::kUnavailable, place.error().message} : place.error();
+// A wrong id is safe, because the cluster must agree to it. But Bootstrap must not choose one if
+// it could know better. No fault explains the error, so the run fails.
+Status Starter::check_choice(const node::Place& place) const {
+  if (has_data(machine_.disk)) {
+    // A node keeps its command's id, and is then refused, if its directory's member was removed.
+    const bool is_member = std::as_const(world_.members_now).find(machine_.volume.member);
+    if (options_.auto_replaces && is_member && place.id != machine_.volume.member)
+      return invalid("gives up its data directory for another id");
+  } else if (options_.named && !is_initial_member(world_, machine_.id) && has_heard_ &&
+             place.members.empty() && place.other_cluster == ClusterId()) {
+    return invalid("takes an initial member's id, although a member has answered");
   }
-  // After a restore, the id in the command of an empty --join node may belong to a substitute on
-  // another machine. vesperd would try to listen on that machine's address.
-  for (const raft::Member& each : place.value().members) {
-    if (each.id == member_.id && world_.origin_of(each) != member_.origin)
-      return Error{ErrorCode::kUnavailable, "cannot listen on the address of another machine"};
+  return {};
+}
+
+Result<node::NodeConfig> Starter::outcome(const Result<node::Place>& found) const {
+  const bool is_spare = !is_initial_member(world_, machine_.id);
+  if (!found.ok()) {
+    // A spare is late if its member was removed, or got another URL, before the spare joined.
+    const bool is_late =
+        found.error().code == ErrorCode::kMismatch && !machine_.volume.is_wiped && is_spare;
+    return is_late ? Error{ErrorCode::kUnavailable, found.error().message} : found.error();
+  }
+  const node::Place& place = found.value();
+  VESPER_TRY(check_choice(place));
+  // The id may belong to a member on another machine, on whose address vesperd would try to listen.
+  // If two machines have one URL, the spare has taken that URL over.
+  for (const raft::Member& each : place.members) {
+    if (each.id != place.id || world_.is_at(each, machine_)) continue;
+    if (urls_of(each) == history_.peer_urls && each.id < first_id_of(machine_.id)) continue;
+    return Error{
+        has_data(machine_.disk) || is_spare ? ErrorCode::kUnavailable : ErrorCode::kMismatch,
+        "cannot listen on the address of another machine"};
   }
   node::NodeConfig config = config_;
-  config.join_by = place.value().join_by;
-  if (options_.named) node::take_place(*options_.named, place.value(), config);
+  config.id = is_spare ? place.id : options_.id;
+  config.cluster_size = is_spare ? 0 : world_.config.nodes;
+  config.join_by = place.join_by;
+  if (options_.named) {
+    node::take_place(*options_.named, place, config);
+  } else if (!is_spare) {
+    node::take_place_at_line(place, config);
+  }
   return config;
 }
 
 // --- The peers ---
 
-raft::Urls Starter::urls_of(NodeId machine) const {
-  machine = world_.member(machine).origin;
-  if (world_.config.named && is_initial_member(world_, machine)) return founder_urls(machine);
-  const raft::Member* const listed = std::as_const(world_.members_now).find(machine);
-  if (world_.config.named && listed != nullptr) return listed->peer_urls();
-  const raft::Urls& known = world_.member(machine).starts.peer_urls;
-  return known.empty() ? raft::Urls{name_of(machine)} : known;
+raft::Urls Starter::urls_of(MachineId machine) const {
+  const NodeId first = first_id_of(machine);
+  if (world_.config.named && is_initial_member(world_, machine)) return founder_urls(first);
+  const raft::Member* const listed = std::as_const(world_.members_now).find(first);
+  if (world_.config.named && listed != nullptr && world_.machine_at(*listed).id == machine)
+    return listed->peer_urls();
+  const raft::Urls& known = world_.machine(machine).starts.peer_urls;
+  return known.empty() ? raft::Urls{name_of(first)} : known;
 }
 
-Result<node::PeerAnswer> Starter::answer_of(const Member& peer) {
-  const raft::Raft& raft = *peer.node->raft();
+raft::Urls Starter::urls_of(const raft::Member& listed) const {
+  if (listed.id.value() >= world_.members.size()) return listed.peer_urls();
+  return urls_of(world_.machine_at(listed).id);
+}
+
+Result<node::PeerAnswer> Starter::answer_of(const Machine& peer) {
+  const raft::Raft& raft = *peer.real_node().raft();
   std::vector<node::PeerAnswer>& answers = history_.answers;
   node::PeerAnswer answer{.members = raft.configuration().members(),
                           .is_committed = raft.configurations().latest_index() <= raft.commit(),
                           .is_of_leader = raft.is_leader(),
-                          .cluster = peer.node->identity().cluster,
+                          .cluster = peer.real_node().identity().cluster,
                           .next_id = raft.configuration().next_id(),
-                          .token = peer.node->config().initial_cluster.token_hash(),
+                          .token = peer.real_node().config().initial_cluster.token_hash(),
                           .record = std::to_string(answers.size())};
-  if (const auto leader = raft.leader()) answer.leader_url = urls_of(*leader).front();
+  if (const auto leader = raft.leader())
+    answer.leader_url = urls_of(world_.destination_of(peer, *leader).id).front();
   for (raft::Member& each : answer.members) {
     // A simulated restore records etcd-style URLs, even for nodes that start with an ip list.
-    const NodeId origin = world_.origin_of(each);
-    const bool is_restored = !world_.config.named && each.address == founder_urls(origin).front();
-    if (each.address.empty() || is_restored) each.set_peer_urls(urls_of(origin));
+    const NodeId first = world_.first_id_at(each);
+    const bool is_restored = !world_.config.named && each.address == founder_urls(first).front();
+    if (each.address.empty() || is_restored) each.set_peer_urls(urls_of(each));
   }
   return answers.emplace_back(std::move(answer));
 }
 
-const Member* Starter::peer_at(const std::string& url) const {
-  const Member* peer = nullptr;
-  for (const auto& each : world_.members) {
-    const bool runs = each->node && each->node->raft() != nullptr && !each->has_stopped;
+const Machine* Starter::peer_at(const std::string& url) const {
+  const Machine* peer = nullptr;
+  for (const auto& each : world_.machines) {
+    const bool runs = each->node && each->real_node().raft() != nullptr && !each->has_stopped;
     if (runs && std::ranges::count(urls_of(each->id), url) > 0) peer = each.get();
   }
   return peer;
 }
 
-bool Starter::reaches(const Member& peer) const {
-  return world_.links.passes(member_.id, peer.id) && world_.links.passes(peer.id, member_.id);
+bool Starter::reaches(const Machine& peer) const {
+  return world_.links.passes(machine_.id, peer.id) && world_.links.passes(peer.id, machine_.id);
 }
 
 // The request may arrive late, even after this process has ended, and the answer may be lost.
-void Starter::ask_to_replace(const std::string& url, const node::PeerAnswer& /*members*/,
+void Starter::ask_to_replace(const std::string& url, const node::PeerAnswer& /*machines*/,
                              NodeId lost) {
   has_asked_to_replace_ = true;
   replacement_answer_ = std::make_shared<std::optional<Status>>();
-  answer_at_ = member_.clock.now() + kLatestAnswer;
-  const Member* const peer = peer_at(url);
+  answer_at_ = machine_.clock.now() + kLatestAnswer;
+  const Machine* const peer = peer_at(url);
   if (peer == nullptr || !reaches(*peer)) return;
-  const auto on_answer = [&world = world_, &member = member_,
+  const auto on_answer = [&world = world_, &machine = machine_,
                           awaited = std::weak_ptr(replacement_answer_),
                           is_lost = draws_.chance_ppm(100'000)](const node::Answer& answer) {
     if (awaited.expired() || is_lost) return;
@@ -251,22 +252,22 @@ void Starter::ask_to_replace(const std::string& url, const node::PeerAnswer& /*m
         node::is_any_of<node::MembersChanged>(answer)
             ? Status()
             : Error{ErrorCode::kUnavailable, refusal != nullptr ? refusal->why : "not committed"};
-    world.plan_turn(member);
+    world.plan_turn(machine);
   };
   const Duration latest = draws_.chance_ppm(200'000) ? kLatestAnswer * 2 : kQuickAnswer;
-  world_.after(draws_.between({}, latest), [&world = world_, to = peer->id, lost, on_answer] {
+  world_.after(draws_.between({}, latest), [&world = world_, to = peer->member, lost, on_answer] {
     world.ask_to_replace(to, lost, true, on_answer);
   });
 }
 
 void Starter::ask(const std::string& url) {
-  const Member* const peer = peer_at(url);
+  const Machine* const peer = peer_at(url);
   const bool is_reached = peer != nullptr && !peer->is_paused && reaches(*peer);
   const bool is_lost = unanswered_-- > 0;
   answer_ =
       is_reached && !is_lost ? answer_of(*peer) : Error{ErrorCode::kUnavailable, "does not answer"};
   const bool is_slow = peer != nullptr && (!is_reached || draws_.chance_ppm(200'000));
-  answer_at_ = member_.clock.now() + draws_.between({}, is_slow ? kLatestAnswer : kQuickAnswer);
+  answer_at_ = machine_.clock.now() + draws_.between({}, is_slow ? kLatestAnswer : kQuickAnswer);
 }
 
 Result<node::PeerAnswer> Starter::read_record(std::string_view record) const {
@@ -278,11 +279,11 @@ Result<node::PeerAnswer> Starter::read_record(std::string_view record) const {
 }
 
 std::uint64_t Starter::changes() {
-  return member_.disk.is_covered() ? 1 : 0;
+  return machine_.disk.is_covered() ? 1 : 0;
 }
 
 void Starter::inform(const std::string& text) {
-  world_.observers.tell<&WorldObserver::on_note>(world_.now, member_.id, text);
+  world_.observers.tell<&WorldObserver::on_note>(world_.now, machine_.member, text);
 }
 
 }  // namespace vesper::sim

@@ -10,24 +10,19 @@
 
 #include "core/bootstrap/bootstrap.h"
 #include "core/node/node.h"
+#include "sim/world/machine_id.h"
 
 namespace vesper::sim {
 
-class Member;
-class SimDisk;
+class Machine;
 class WorldImpl;
-
-// Whether the disk has a directory that belongs to a cluster.
-bool has_data(const SimDisk& disk);
 
 // The state that the simulator keeps from one start of a machine to the next.
 struct StartHistory {
   raft::Urls peer_urls;
-  std::optional<NodeId> caller;           // the peer that contacted the empty node (was_called())
+  std::optional<MachineId> caller;        // the peer that contacted the empty node (was_called())
   std::vector<node::PeerAnswer> answers;  // PeerAnswer::record holds an index into this vector
-  // The result of a bootstrap that ran before the process moved to another simulated machine
-  // (world_replacements.cc). If this is set, the next start skips Bootstrap.
-  std::optional<node::Place> place;
+  bool has_printed_command = false;       // the next start uses what `member add` has printed
 };
 
 class Starter final : private node::BootstrapPeers,
@@ -35,7 +30,7 @@ class Starter final : private node::BootstrapPeers,
                       private node::DataPath {
  public:
   // `config` has the node's settings. run_turn() adds those that depend on the bootstrap's result.
-  Starter(WorldImpl& world, Member& member, node::NodeConfig config, Random random);
+  Starter(WorldImpl& world, Machine& machine, node::NodeConfig config, Random random);
   Starter(const Starter&) = delete;
   Starter& operator=(const Starter&) = delete;
 
@@ -44,20 +39,19 @@ class Starter final : private node::BootstrapPeers,
   // while the bootstrap is running; then call again after on_disk_done() or at next_deadline().
   std::optional<Result<node::NodeConfig>> run_turn();
   Instant next_deadline() const;
-  // Set if run_turn has failed because the node must continue under an id that this machine cannot
-  // run (world_replacements.cc).
-  const std::optional<node::Place>& other_place() const { return other_place_; }
 
  private:
   void begin();
   void use_printed_command();
+  Status check_choice(const node::Place& place) const;
+  raft::Urls urls_of(const raft::Member& listed) const;
   bool use_later_id();
-  Result<node::NodeConfig> outcome(const Result<node::Place>& place) const;
-  raft::Urls urls_of(NodeId machine) const;
-  const Member* peer_at(const std::string& url) const;
-  bool reaches(const Member& peer) const;
+  Result<node::NodeConfig> outcome(const Result<node::Place>& found) const;
+  raft::Urls urls_of(MachineId machine) const;
+  const Machine* peer_at(const std::string& url) const;
+  bool reaches(const Machine& peer) const;
   void pass_on_answers();
-  Result<node::PeerAnswer> answer_of(const Member& peer);
+  Result<node::PeerAnswer> answer_of(const Machine& peer);
 
   void ask(const std::string& url) override;
   void ask_to_replace(const std::string& url, const node::PeerAnswer& members,
@@ -68,7 +62,7 @@ class Starter final : private node::BootstrapPeers,
   void warn(const std::string& text) override { inform(text); }
 
   WorldImpl& world_;
-  Member& member_;
+  Machine& machine_;
   StartHistory& history_;
   const node::NodeConfig config_;
   const Random random_;
@@ -81,7 +75,6 @@ class Starter final : private node::BootstrapPeers,
   std::optional<Result<node::PeerAnswer>> answer_;
   // Set while a replacement is requested. The peer's answer may outlive this object.
   std::shared_ptr<std::optional<Status>> replacement_answer_;
-  std::optional<node::Place> other_place_;
   Instant answer_at_ = Instant::never();
 };
 

@@ -20,7 +20,8 @@ WorldImpl::WorldImpl(WorldConfig world_config, Observers world_observers)
   hash = mix64(0, config.seed);
   VESPER_CHECK(config.nodes > 0 && config.all_nodes() <= limits::kNodes);
   for (std::uint32_t id = 0; id < config.all_nodes(); ++id) {
-    members.push_back(std::make_unique<Member>(*this, NodeId(id)));
+    machines.push_back(std::make_unique<Machine>(*this, MachineId(id)));
+    members.push_back({.machine = MachineId(id)});
   }
 }
 
@@ -29,7 +30,7 @@ void WorldImpl::start() {
   observers.tell<&WorldObserver::on_world>(config);
   const bool is_old = config.version < kNewestVersion && !config.old_nodes_bootstrap;
   if (config.preformed || !config.presets.empty() || is_old) preset_disks();
-  for (std::uint32_t id = 0; id < config.nodes; ++id) start_node(*members[id]);
+  for (std::uint32_t id = 0; id < config.nodes; ++id) start_node(*machines[id]);
   if (direct_clients != nullptr) direct_clients->on_start();
 }
 
@@ -96,10 +97,10 @@ void World::run_until(Instant at) {
 }
 
 void World::set_round_interval(Duration interval) {
-  for (const auto& each : WorldImpl::members) {
+  for (const auto& each : WorldImpl::machines) {
     if (each->node == nullptr || each->node->raft() == nullptr) continue;
     const_cast<raft::Raft*>(each->node->raft())->set_round_interval(interval);
-    if (each->node->raft()->is_leader()) wake(each->id);
+    if (each->node->raft()->is_leader()) wake(each->member);
   }
 }
 
@@ -109,10 +110,26 @@ void WorldImpl::after(Duration delay, std::function<void()> task) {
       {.at = now + delay, .what = ++last_task, .generation = slot, .kind = EventKind::kTask});
 }
 
+void World::partition(const std::vector<std::vector<NodeId>>& groups) {
+  std::vector<std::vector<MachineId>> sides;
+  for (const std::vector<NodeId>& group : groups) {
+    sides.emplace_back();
+    for (const NodeId node : group) {
+      if (is_present(node)) sides.back().push_back(machine_id(node));
+    }
+  }
+  const bool is_end = groups.size() == 1 && groups[0].size() == config().all_nodes();
+  if (is_end) {  // also for the spare machines whose ids run elsewhere
+    sides = {{}};
+    for (const auto& each : machines) sides.front().push_back(each->id);
+  }
+  if (links.partition(sides)) tell(Partition{groups, is_end});
+}
+
 void World::heal() {
   bool is_change = links.heal();
-  for (const auto& from : WorldImpl::members) {
-    for (const auto& to : WorldImpl::members) is_change |= WorldImpl::unclog(from->id, to->id);
+  for (const auto& from : WorldImpl::machines) {
+    for (const auto& to : WorldImpl::machines) is_change |= WorldImpl::unclog(from->id, to->id);
   }
   if (is_change) tell(NetworkFault{NetworkFault::Kind::kHealed});
 }
@@ -140,9 +157,9 @@ void World::stray(NodeId from, NodeId to) {
                         .body = std::move(body),
                         .version = kNewestVersion},
                        bytes);
-    Frame frame{.from = from, .bytes = SharedBytes::copy_of(bytes), .number = ++frames_sent};
-    tell_frame(FrameStep::Kind::kSent, to, frame);
-    deliver_in(Duration(), to, std::move(frame));
+    SentFrame frame = frame_between(from, to, SharedBytes::copy_of(bytes), ++frames_sent);
+    tell_frame(FrameStep::Kind::kSent, frame);
+    deliver_in(Duration(), std::move(frame));
   };
   const auto message = [&](raft::MessageBody body) {
     return raft::Message{.from = from, .to = to, .term = term, .body = std::move(body)};
@@ -158,58 +175,51 @@ void World::stray(NodeId from, NodeId to) {
 }
 
 void World::crash(NodeId node, std::optional<CrashLoss> loss) {
-  Member& member = WorldImpl::member(node);
-  if (member.node != nullptr)
-    WorldImpl::crash(member, loss.value_or(member.disk.config().on_crash));
+  if (Machine* const running = process_of(node))
+    WorldImpl::crash(*running, loss.value_or(running->disk.config().on_crash));
 }
 
 void World::restart(NodeId node, ProcessFault::Kind kind) {
-  Member& member = WorldImpl::member(node);
-  if (member.node != nullptr || occupant_of(node) != node) return;
+  Machine& machine = WorldImpl::machine_of(node);
+  if (machine.node != nullptr || !is_present(node)) return;
   tell(ProcessFault{kind, node});
-  start_node(member);
+  start_node(machine);
 }
 
 void World::fire_timer(NodeId node) {
-  Member& member = WorldImpl::member(node);
-  if (member.node == nullptr || member.is_paused || member.has_stopped) return;
+  Machine& machine = WorldImpl::machine_of(node);
+  if (!is_up(node) || machine.is_paused || machine.has_stopped) return;
   tell(ProcessFault{ProcessFault::Kind::kTimerFired, node});
-  const Instant before = member.clock.now();
+  const Instant before = machine.clock.now();
   // The timer with which a later or named member calls the others does not count.
   const raft::Raft* const joined =
-      node.value() < config().nodes && !config().named ? nullptr : member.node->raft();
-  member.clock.jump_to(joined != nullptr ? joined->next_deadline() : member.node->next_deadline());
-  observers.tell<&WorldObserver::on_clock_jumped>(now(), member.clock.now() - before);
-  take_turn(member);
+      node.value() < config().nodes && !config().named ? nullptr : machine.node->raft();
+  machine.clock.jump_to(joined != nullptr ? joined->next_deadline()
+                                          : machine.real_node().next_deadline());
+  observers.tell<&WorldObserver::on_clock_jumped>(now(), machine.clock.now() - before);
+  take_turn(machine);
 }
 
 void World::set_disk(NodeId node, const DiskSpec& disk) {
-  SimDisk& of_node = member(node).disk;
+  SimDisk& of_node = machine_of(node).disk;
   if (of_node.config() == disk) return;
   of_node.set_config(disk);
-  tell(DiskFault{DiskFault::Kind::kChanged, node});
+  tell(DiskFault{DiskFault::Kind::kChanged, present_id(node)});
 }
 
 void World::set_disk_room(NodeId node, std::optional<SimDisk::Room> room) {
-  SimDisk& disk = member(node).disk;
+  SimDisk& disk = machine_of(node).disk;
   if (!room && !disk.has_limit()) return;
   disk.set_room(room);
-  if (!room) return tell(DiskFault{DiskFault::Kind::kHasRoom, node});
-  tell(DiskFilled{.node = node, .bytes = room->bytes, .is_in_place = room->is_in_place});
-}
-
-void World::wipe(NodeId node, bool keeps_running) {
-  Member& member = WorldImpl::member(node);
-  if (!keeps_running) crash(node, CrashLoss::kLoseAll);
-  if (member.node == nullptr) return wipe_disk(member);
-  member.disk.unlink_all();
-  tell(ProcessFault{ProcessFault::Kind::kUnlinked, node});
+  if (!room) return tell(DiskFault{DiskFault::Kind::kHasRoom, present_id(node)});
+  tell(
+      DiskFilled{.node = present_id(node), .bytes = room->bytes, .is_in_place = room->is_in_place});
 }
 
 void World::release_held(const Release& release) {
-  std::vector<WorldImpl::Held>& held = WorldImpl::held;
+  std::vector<SentFrame>& held = WorldImpl::held;
   if (held.size() < release.nth.value_or(1)) return;
-  std::vector<WorldImpl::Held> released;
+  std::vector<SentFrame> released;
   if (release.nth) {
     const auto one = held.begin() + static_cast<std::ptrdiff_t>(*release.nth - 1);
     released.push_back(std::move(*one));
@@ -218,16 +228,16 @@ void World::release_held(const Release& release) {
     released = std::exchange(held, {});
   }
   if (release.is_reverse) std::reverse(released.begin(), released.end());
-  for (WorldImpl::Held& each : released) transmit(each.to, std::move(each.frame), Duration());
+  for (SentFrame& each : released) transmit(std::move(each), Duration());
   tell(NetworkFault{NetworkFault::Kind::kReleased});
 }
 
 bool World::alter(NodeId node, std::string_view key, std::optional<std::string_view> value) {
-  Member& member = WorldImpl::member(node);
-  if (member.node == nullptr || member.has_stopped) return false;
-  if (member.node->machine() == nullptr || !member.node->machine()->is_settled()) return false;
+  if (!is_up(node) || has_stopped(node)) return false;
+  const kv::StateMachine* const state = this->node(node).machine();
+  if (state == nullptr || !state->is_settled()) return false;
   // Normally only the log may change the state; here a fault does.
-  auto& machine = const_cast<kv::StateMachine&>(*member.node->machine());
+  auto& machine = const_cast<kv::StateMachine&>(*state);
   const kv::Record* held = machine.store().get(key);
   if (value) {
     std::vector<std::byte> payload;
@@ -245,28 +255,31 @@ bool World::alter(NodeId node, std::string_view key, std::optional<std::string_v
 
 std::vector<raft::Configuration> World::configurations_in_force() const {
   std::vector<raft::Configuration> found{members_now};
-  for (const auto& member : WorldImpl::members) {
-    if (member->node == nullptr || member->has_stopped) continue;
-    if (member->standing.configuration <= members_known_to || !is_in_newest_cluster(member->id))
+  for (const auto& machine : WorldImpl::machines) {
+    if (machine->node == nullptr || machine->has_stopped) continue;
+    if (machine->standing.configuration <= members_known_to ||
+        !is_in_newest_cluster(machine->member))
       continue;
-    found.push_back(member->node->raft()->configuration());
+    found.push_back(machine->node->raft()->configuration());
   }
   return found;
 }
 
 const node::NodeView& World::view(NodeId node) const {
   VESPER_CHECK(is_up(node));
-  return member(node).node->view();
+  return machine_of(node).node->view();
 }
 
 const node::Node& World::node(NodeId node) const {
   VESPER_CHECK(is_up(node));
-  return *member(node).node;
+  return *machine_of(node).node;
 }
 
 bool World::is_connected(NodeId a, NodeId b) const {
-  return links.passes(a, b) && links.passes(b, a) && !links.is_clogged(a, b) &&
-         !links.is_clogged(b, a) && (a == b || (!is_misplaced(a) && !is_misplaced(b)));
+  const MachineId one = machine_id(a);
+  const MachineId other = machine_id(b);
+  return links.passes(one, other) && links.passes(other, one) && !links.is_clogged(one, other) &&
+         !links.is_clogged(other, one) && (a == b || (!is_misplaced(a) && !is_misplaced(b)));
 }
 
 }  // namespace vesper::sim

@@ -5,10 +5,13 @@
 // the same calls produce the same events, and the same hash, on every machine: each random draw is
 // keyed by seed, purpose, place and count.
 //
-// The nodes run the production code (core/node). SimClock, SimDisk and Member (world_impl.h)
-// replace their environment. A start runs the production Bootstrap, but Starter (starter.h) stands
-// in for the rest of vesperd's start: it decides when a process starts again, and it overrules a
-// Bootstrap that chooses an id which the simulated machine cannot take.
+// The nodes run the production code (core/node). SimClock, SimDisk and Machine (machine.h) replace
+// their environment. A start runs the production Bootstrap, and Starter (starter.h) stands in for
+// the operator's command and the peers' answers.
+//
+// The functions take the ids of members. Those for a disk, a clock, a volume or a link act on the
+// machine on which the id was last used, also if that machine has another id by now. Those for a
+// process or its files (damage, wipe) then do nothing, and a partition goes by the present ids.
 #pragma once
 
 #include <cstdint>
@@ -52,16 +55,13 @@ class World : private WorldImpl {
   // --- Faults. Each call that changes something counts as a fault. The observers are told. ---
   // Messages between different groups are lost. A node that is in no group is isolated. Replaces an
   // earlier partition.
-  void partition(const std::vector<std::vector<NodeId>>& groups) {
-    const bool is_end = groups.size() == 1 && groups[0].size() == config().all_nodes();
-    if (links.partition(groups)) tell(Partition{groups, is_end});
-  }
+  void partition(const std::vector<std::vector<NodeId>>& groups);
   // Loses all messages in one direction, until mend or heal.
   void cut(NodeId from, NodeId to) {
-    if (links.cut(from, to)) tell(LinkFault{LinkFault::Kind::kCut, from, to});
+    if (links.cut(machine_id(from), machine_id(to))) tell_link(LinkFault::Kind::kCut, from, to);
   }
   void mend(NodeId from, NodeId to) {
-    if (links.mend(from, to)) tell(LinkFault{LinkFault::Kind::kMended, from, to});
+    if (links.mend(machine_id(from), machine_id(to))) tell_link(LinkFault::Kind::kMended, from, to);
   }
   // Ends every partition, cut and clog.
   void heal();
@@ -69,10 +69,12 @@ class World : private WorldImpl {
   // order of sending. As with full socket buffers, the number of held messages is limited; more are
   // lost.
   void clog(NodeId from, NodeId to) {
-    if (links.clog(from, to)) tell(LinkFault{LinkFault::Kind::kClogged, from, to});
+    if (links.clog(machine_id(from), machine_id(to)))
+      tell_link(LinkFault::Kind::kClogged, from, to);
   }
   void unclog(NodeId from, NodeId to) {
-    if (WorldImpl::unclog(from, to)) tell(LinkFault{LinkFault::Kind::kUnclogged, from, to});
+    if (WorldImpl::unclog(machine_id(from), machine_id(to)))
+      tell_link(LinkFault::Kind::kUnclogged, from, to);
   }
   // Delivers `count` old frames again, each chosen at random from those that the network kept, so
   // one may arrive more than once. `type`: a name from raft::message_name; empty: any. Requires:
@@ -102,8 +104,8 @@ class World : private WorldImpl {
     if (links.set_all(link)) note_links_changed(NetworkFault{NetworkFault::Kind::kChanged});
   }
   void set_link(NodeId from, NodeId to, const LinkSpec& link) {
-    if (links.set(from, to, link))
-      note_links_changed(LinkFault{LinkFault::Kind::kChanged, from, to});
+    if (links.set(machine_id(from), machine_id(to), link))
+      note_links_changed(LinkFault{LinkFault::Kind::kChanged, present_id(from), present_id(to)});
   }
   void retransmit_losses() { links.retransmit_losses(); }
   void set_disk(NodeId node, const DiskSpec& disk);
@@ -118,16 +120,18 @@ class World : private WorldImpl {
   // Gives the clock its configured speed again. Earlier jumps remain.
   void calm_clock(NodeId node);
   bool is_clock_as_usual(NodeId node) const;
-  std::int64_t drift_ppm(NodeId node) const { return member(node).clock.drift_ppm(); }
+  std::int64_t drift_ppm(NodeId node) const { return machine_of(node).clock.drift_ppm(); }
   // Whether stall_disk holds up the node's log writes.
   bool is_log_stalled(NodeId node) const {
-    return member(node).disk.is_stalled(storage::DiskLane::kLog);
+    return machine_of(node).disk.is_stalled(storage::DiskLane::kLog);
   }
   // Damages this part of a node's disk, at a random place. Does nothing if the disk has no such
   // part, or if `part` is a file's name (kName, kOldName) and the node is up.
   void damage(NodeId node, DamagePart part);
   // Whether the node's disk was damaged and the node has not recorded that yet.
-  bool is_struck(NodeId node) const { return member(node).damage != Member::Damage::kNone; }
+  bool is_struck(NodeId node) const {
+    return is_present(node) && machine_of(node).volume.damage != Volume::Damage::kNone;
+  }
 
   // Changes the state in a running node's memory. Without `value`, flips one bit of the key's
   // value. With `value`, applies a put that no other node applies. Returns false if the node is not
@@ -137,10 +141,28 @@ class World : private WorldImpl {
   // An operator stops the process gracefully, and starts it again after `down_for`. False: it does
   // not run, or has no frontend.
   bool terminate(NodeId id, std::optional<Duration> down_for);
-  // Empties the disk, and kills the process unless it is to keep running.
+  // Empties the volume at the path, and kills the process unless it is to keep running.
   void wipe(NodeId node, bool keeps_running = false);
 
   // --- Machines ---
+  // The machine on which the id was last used; for an id that is still unused, its first machine.
+  MachineId machine_id(NodeId node) const { return machine_of(node).id; }
+  // The machine at the address of a member. A substitute may not have started yet.
+  MachineId machine_id(const raft::Member& listed) const { return machine_at(listed).id; }
+  using WorldImpl::first_id_at;
+  // The id that the machine has now.
+  NodeId node_on(MachineId id) const { return machine(id).member; }
+  NodeId present_id(NodeId node) const { return machine_of(node).member; }
+  // False: the id's machine has taken another id, as after an automatic replacement.
+  bool is_present(NodeId node) const { return present_id(node) == node; }
+  // Starts the spare machine at the address of a new member, unless that machine has begun.
+  void start_spare(const raft::Member& listed);
+  // The peer URLs in the machine's last command; empty if it has not needed any.
+  const raft::Urls& urls_in_command(MachineId id) const { return machine(id).starts.peer_urls; }
+  // Whether a member runs of which observers learn nothing (world_members.cc).
+  bool has_hidden_member() const;
+  // An empty node at another address asks every running node to replace the member.
+  void impersonate(NodeId node, bool has_credentials);
   // Starts a copy of a running member (clone.h), in place of an earlier one.
   void clone(NodeId node, NodeId beside);
   void end_clone(NodeId node);
@@ -151,30 +173,24 @@ class World : private WorldImpl {
   // Such a machine gets its old addresses back.
   void forward_old_addresses(NodeId node);
 
-  // --- Replacements. These act on the machine that has the address of `node` now ---
-  NodeId occupant_of(NodeId node) const { return occupant(node).id; }
-  // Restarts the process on an empty volume.
+  // --- Volumes ---
+  // Restarts the process on an empty volume. If `may_return`, the old volume is only detached.
   void lose_volume(NodeId node, bool may_return);
-  // Restarts the process on a volume that it has lost. The volume that it has now is lost for good.
-  void return_volume(NodeId node);
-  // Acts on `node` itself, not on the occupant of its address. If the node has a detached volume
-  // that never joined a cluster, wipes the node, and restarts its process if one runs. Until then,
-  // no empty node can run under the id of `node` (starter.cc).
-  void discard_unjoined_volume(NodeId node);
-  // Restarts the process on the directory beside or beneath its volume. That directory is empty,
-  // unless a substitute has used it during an earlier such fault.
-  void leave_volume(NodeId node, VolumeReturn how);
-  // Ends a leave_volume with the same `how`. The other directory survives. A mount covers the
-  // directory of the running process, and leaves it to the node to notice that.
-  void regain_volume(NodeId node, VolumeReturn how);
+  // Restarts the process on the directory beside or beneath its volume. That directory has what
+  // earlier such faults have left there. Does nothing unless has_own_volume.
+  void leave_volume(NodeId node, VolumeAbsence why);
+  // Ends an absence with this cause. A mount covers the directory of the running process, and
+  // leaves it to the node to notice that. Otherwise the process restarts. An empty volume that has
+  // stood in for a lost one is then deleted.
+  void return_volume(NodeId node, VolumeAbsence why);
+  // Whether the path of the node's machine shows the machine's own volume.
+  bool has_own_volume(NodeId node) const {
+    return !machine_of(node).absent || machine_of(node).disk.is_covered();
+  }
   // Whether the node's process has not started again since a mount has covered its directory.
-  bool is_covered(NodeId node) const { return member(node).disk.is_covered(); }
-  // The first machine at the address of a member. A substitute may not have started yet.
-  using WorldImpl::origin_of;
-  // The peer URLs in the last command of the machine `origin`; empty if it has not needed any.
-  const raft::Urls& urls_in_command(NodeId origin) const { return member(origin).starts.peer_urls; }
-  // An empty node at another address asks every running node to replace the member.
-  void impersonate(NodeId node, bool has_credentials);
+  bool is_covered(NodeId node) const {
+    return is_present(node) && machine_of(node).disk.is_covered();
+  }
 
   // --- Disasters ---
   // A copy of a running node's newest snapshot. Nothing: it has none, or that is damaged.
@@ -183,13 +199,13 @@ class World : private WorldImpl {
   void restore(NodeId node, const RestoreOrder& order);
   // Kills the process. Its next start forces a new cluster. False: it has been in no cluster.
   bool force_new_cluster(NodeId node);
-  // Whether one of these two has happened. Then leader() and members() are those of the cluster id
-  // that the last one has made.
+  // Whether one of these two has happened, or a bootstrap beside all volumes (disasters.h).
+  // Several clusters may then exist, and leader() and members() are those of the newest.
   bool had_disaster() const { return disasters.count > 0; }
   std::uint64_t disaster_count() const { return disasters.count; }
   // Whether the node belongs to the cluster that leader() and members() describe. Requires: is_up.
   bool is_in_newest_cluster(NodeId node) const {
-    return WorldImpl::is_in_newest_cluster(member(node));
+    return WorldImpl::is_in_newest_cluster(machine_of(node));
   }
 
   // nullptr: none. The interceptor must outlive its use.
@@ -224,18 +240,20 @@ class World : private WorldImpl {
 
   // --- For frontends ---
   // Call it before start. The frontend must outlive the last event.
-  void attach(NodeId id, Frontend& frontend) { member(id).frontend = &frontend; }
+  void attach(NodeId id, Frontend& frontend) {
+    WorldImpl::members[id.value()].frontend = &frontend;
+  }
   // Gives the request to a running node, between its turns. Another turn follows.
   RequestId submit(NodeId to, const node::Request& request);
   RequestId new_request_id();
   void report(NodeId id, node::MemoryPressure pressure) {
-    member(id).node->on_pressure(pressure);
+    machine_of(id).node->on_pressure(pressure);
     wake(id);
   }
-  void wake(NodeId id) { plan_turn(member(id)); }
+  void wake(NodeId id) { plan_turn(machine_of(id)); }
   // Ends a graceful stop, between turns.
   void exit(NodeId id);
-  const node::Clock& clock(NodeId id) const { return member(id).clock; }
+  const node::Clock& clock(NodeId id) const { return machine_of(id).clock; }
   WorldCounts& counts() { return WorldImpl::counts; }
   // Adds to the hash of the run.
   using WorldImpl::stir;
@@ -256,19 +274,24 @@ class World : private WorldImpl {
   std::uint64_t members_version() const { return WorldImpl::members_version; }
   std::uint64_t roles_version() const { return WorldImpl::roles_version; }
   // Whether the node's process exists, even if it is paused.
-  bool is_up(NodeId node) const { return member(node).node != nullptr; }
-  bool is_paused(NodeId node) const { return member(node).is_paused; }
+  bool is_up(NodeId node) const { return process_of(node) != nullptr; }
+  bool is_paused(NodeId node) const { return is_present(node) && machine_of(node).is_paused; }
   // Whether the node stopped itself, for example after a failed sync or because it refused its data
   // directory. Its process still exists.
-  bool has_stopped(NodeId node) const { return member(node).has_stopped; }
+  bool has_stopped(NodeId node) const { return is_present(node) && machine_of(node).has_stopped; }
   // Whether a graceful stop has begun, and the process has not ended yet.
-  bool is_terminating(NodeId node) const { return member(node).terminated_life == life_of(node); }
-  // Whether the node's disk was emptied.
-  bool is_wiped(NodeId node) const { return member(node).is_wiped; }
+  bool is_terminating(NodeId node) const {
+    return is_present(node) && machine_of(node).terminated_life == life_of(node);
+  }
+  // Whether the volume that the node's machine uses lacks what this member has stored.
+  bool is_wiped(NodeId node) const {
+    const Volume& volume = machine_of(node).volume;
+    return !is_present(node) || volume.is_wiped || volume.member != node;
+  }
   // Whether the node was ever started. A spare starts after the cluster has given it its id.
-  bool has_begun(NodeId node) const { return member(node).life > 0; }
+  bool has_begun(NodeId node) const { return WorldImpl::members[node.value()].has_begun; }
   // Increases with each start and each crash.
-  std::uint32_t life_of(NodeId node) const { return member(node).life; }
+  std::uint32_t life_of(NodeId node) const { return machine_of(node).life; }
   // The latest configuration that any node has known to be committed.
   const raft::Configuration& members() const { return members_now; }
   // The values that members() has had after its first one, oldest first.
@@ -278,23 +301,28 @@ class World : private WorldImpl {
   // The current state. Requires: is_up(node).
   const node::NodeView& view(NodeId node) const;
   const node::Node& node(NodeId node) const;
-  const SimDisk& disk(NodeId node) const { return member(node).disk; }
-  Duration turn_delay_max(NodeId node) const { return member(node).turn_delay_max; }
+  const SimDisk& disk(NodeId node) const { return machine_of(node).disk; }
+  Duration turn_delay_max(NodeId node) const { return machine_of(node).turn_delay_max; }
   const Links& network() const { return links; }
   bool is_intercepting() const {
     return interceptor != nullptr && interceptor->has_disturbing_rule();
   }
   // How long the link needs, at most, for the frames in its queues.
   Duration backlog(NodeId from, NodeId to) const {
-    const auto found = member(from).uplinks.find(to);
-    return found == member(from).uplinks.end() ? Duration() : found->second.pipe.backlog();
+    const auto found = machine_of(from).uplinks.find(machine_id(to));
+    return found == machine_of(from).uplinks.end() ? Duration() : found->second.pipe.backlog();
   }
   // Whether neither direction is cut, partitioned or clogged. Checkers ask reach_between.
   bool is_connected(NodeId a, NodeId b) const;
   // The leader of the highest term among nodes that are up and not paused.
   std::optional<NodeId> leader() const {
-    const Member* const leader = leading_member();
-    return leader == nullptr ? std::nullopt : std::optional(leader->id);
+    const Machine* const leader = leading_machine();
+    return leader == nullptr ? std::nullopt : std::optional(leader->member);
+  }
+
+ private:
+  void tell_link(LinkFault::Kind kind, NodeId from, NodeId to) {
+    tell(LinkFault{kind, present_id(from), present_id(to)});
   }
 };
 

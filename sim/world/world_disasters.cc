@@ -47,7 +47,7 @@ StoreContents contents_of(const kv::Store& store) {
 // --- Backups ---
 
 std::optional<SharedBytes> World::newest_snapshot(NodeId node) const {
-  const auto file = member(node).disk.look_at(storage::snapshot_name(view(node).snapshot));
+  const auto file = machine_of(node).disk.look_at(storage::snapshot_name(view(node).snapshot));
   if (!file.ok()) return std::nullopt;
   storage::SnapshotDecoder decoder(file.value().size());
   if (!decoder.feed(file.value().view()).ok()) return std::nullopt;
@@ -72,17 +72,16 @@ void WorldImpl::follow_cluster(ClusterId cluster, raft::Configuration first_memb
 }
 
 void World::restore(NodeId node, const RestoreOrder& order) {
-  crash(occupant_of(node));
-  member(node).occupant = node;
-  while (Member* const owner = volume_owner(node)) owner->detached_volume.reset();
-  member(node).beside_volume.reset();
+  Machine& machine = this->machine(first_machine_of(node));
+  crash(machine.member);
+  if (machine.absent) bring_volume_back(machine);
+  // The directory on the volume may be a substitute's.
+  if (machine.member != node) wipe_disk(machine);
+  machine.volume = {machine.volume.id, node};
+  claim(machine, node);
   mend_disk(node);
   set_disk_room(node, std::nullopt);
   begin_disaster({ProcessFault::Kind::kRestored, node});
-  // The restore also replaces the directory of a substitute at this address, and so frees its id.
-  for (const auto& each : WorldImpl::members) {
-    if (each->origin == node && each->id != node && has_data(each->disk)) wipe_disk(*each);
-  }
 
   const node::InitialCluster initial = initial_cluster_with(order.token, config().nodes);
   const Incarnation incarnation(Random(config().seed).draw(kRestoredIncarnation, disasters.count) |
@@ -92,7 +91,6 @@ void World::restore(NodeId node, const RestoreOrder& order) {
   StoreContents promised = contents_of(backup.machine.store());
   promised.revision += gap;
 
-  Member& machine = member(node);
   machine.disk.wipe();
   node::Restoration restoration =
       node::restoration_of_member(backup, initial, node, incarnation, gap, config().node.wal);
@@ -101,30 +99,32 @@ void World::restore(NodeId node, const RestoreOrder& order) {
     std::ranges::move(ops, std::back_inserter(all));
   machine.disk.preset(std::move(all));
   const storage::Identity& identity = restoration.plan().identity;
+  machine.volume.may_bootstrap = false;
+  meet_cluster(machine, identity.cluster);
   machine.starts.caller.reset();
   machine.left_urls.clear();  // the restored cluster lists the machine's first address
-  machine.is_wiped = false;
+  machine.volume.is_wiped = false;
   machine.forces_new_cluster = false;
-  machine.damage = Member::Damage::kNone;
 
   // An earlier restore may have had the same cluster id, and this restore may have replaced the
   // last of its directories. So only the nodes that still run count for members().
   follow_cluster(identity.cluster, initial.configuration());
-  for (const auto& each : WorldImpl::members) {
+  for (const auto& each : WorldImpl::machines) {
     if (each->node && each->node->raft() != nullptr && !each->has_stopped) note_members(*each);
   }
   observers.tell<&WorldObserver::on_directory_restored>(now(), identity, promised);
 }
 
 bool World::force_new_cluster(NodeId node) {
-  Member& survivor = member(node);
+  if (!is_present(node)) return false;
+  Machine& survivor = machine_of(node);
   const auto stored = storage::read_identity(survivor.disk);
   note_misdeeds(survivor);
   if (!stored.ok() || !stored.value() || !stored.value()->formed()) return false;
   crash(node);
   begin_disaster({ProcessFault::Kind::kForced, node});
   survivor.forces_new_cluster = true;
-  disasters.forcing = {node, survivor.life + 1};
+  disasters.forcing = {survivor.id, survivor.life + 1};
   return true;
 }
 
@@ -132,16 +132,29 @@ bool World::force_new_cluster(NodeId node) {
 
 // Once the forced node has started, World::leader() and members() refer to that node's cluster,
 // which may still be the old cluster: for example, forcing changes nothing for a sole member.
-void WorldImpl::note_forced_cluster(const Member& seen) {
-  if (seen.id != disasters.forcing->node || seen.node->raft() == nullptr) return;
+void WorldImpl::note_forced_cluster(const Machine& seen) {
+  if (seen.id != disasters.forcing->machine || seen.node->raft() == nullptr) return;
   follow_cluster(seen.node->view().cluster, seen.node->raft()->configuration());
 }
 
-bool WorldImpl::is_in_newest_cluster(const Member& running) const {
+// A cluster that is bootstrapped beside missing volumes is an accident, which the world does not
+// follow. One on the machines' own volumes is meant to stay.
+void WorldImpl::enter_cluster(Machine& machine, ClusterId cluster) {
+  const bool was_empty = std::exchange(machine.volume.cluster, cluster) == ClusterId();
+  if (std::ranges::count(disasters.clusters, cluster) > 0) return;
+  disasters.clusters.push_back(cluster);
+  if (!was_empty || !machine.volume.may_bootstrap) return;
+  disasters.newest = disasters.newest.value_or(disasters.clusters.front());
+  begin_disaster({ProcessFault::Kind::kBootstrapped, machine.member});
+  if (machine.absent) return;
+  follow_cluster(cluster, raft::Configuration::of_founders(std::vector<Incarnation>(config.nodes)));
+}
+
+bool WorldImpl::is_in_newest_cluster(const Machine& running) const {
   // During a forced start, no node is in the newest cluster. If a crash has interrupted that start,
   // the previous cluster counts as the newest again.
   const auto& forcing = disasters.forcing;
-  if (forcing && member(forcing->node).life <= forcing->life) return false;
+  if (forcing && machine(forcing->machine).life <= forcing->life) return false;
   return !disasters.newest || running.node->view().cluster == *disasters.newest;
 }
 

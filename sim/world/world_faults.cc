@@ -9,56 +9,59 @@ namespace vesper::sim {
 
 namespace {
 
-std::int64_t drift_of(const WorldConfig& config, NodeId node) {
-  return own_or(config.clocks, node, ClockSpec()).drift_ppm.value().ppm;
+std::int64_t drift_of(const WorldConfig& config, MachineId machine) {
+  return own_or(config.clocks, first_id_of(machine), ClockSpec()).drift_ppm.value().ppm;
 }
 
 }  // namespace
 
-void WorldImpl::note_misdeeds(Member& member) {
-  const SimDisk::Misdeeds misdeeds = member.disk.take_misdeeds();
+void WorldImpl::note_misdeeds(Machine& machine) {
+  const SimDisk::Misdeeds misdeeds = machine.disk.take_misdeeds();
   marks.hit("disk operation took much longer", misdeeds.spikes);
   for (const Fault& damage : misdeeds.damages) {
     tell(damage);
-    note_damage(member);
+    note_damage(machine);
   }
   for (const DiskOperation operation : misdeeds.errors) {
-    observers.tell<&WorldObserver::on_disk_error>(now, member.id, operation);
+    observers.tell<&WorldObserver::on_disk_error>(now, machine.member, operation);
   }
 }
 
-void WorldImpl::note_damage(Member& member) {
-  member.damage = Member::Damage::kUnfound;
-  observers.tell<&WorldObserver::on_damage>(now, member.id);
+void WorldImpl::note_damage(Machine& machine) {
+  machine.volume.damage = Volume::Damage::kUnfound;
+  observers.tell<&WorldObserver::on_damage>(now, machine.member);
 }
 
 void World::slow_down(NodeId node, Duration delay) {
   const Duration most = std::max(delay, config().turn_delay_max);
-  if (std::exchange(member(node).turn_delay_max, most) == most) return;
-  tell(ProcessFault{ProcessFault::Kind::kSlowed, node});
+  if (std::exchange(machine_of(node).turn_delay_max, most) == most) return;
+  tell(ProcessFault{ProcessFault::Kind::kSlowed, present_id(node)});
 }
 
 // --- Disks ---
 
 void World::stall_disk(NodeId node, std::optional<storage::DiskLane> lane) {
   for (const auto each : {storage::DiskLane::kLog, storage::DiskLane::kBackground}) {
-    if (!lane || *lane == each) member(node).disk.stall(each);
+    if (!lane || *lane == each) machine_of(node).disk.stall(each);
   }
-  tell(DiskFault{DiskFault::Kind::kStalled, node});
+  tell(DiskFault{DiskFault::Kind::kStalled, present_id(node)});
 }
 
 void World::refuse(NodeId node, SimDisk::Refusal refusal) {
-  member(node).disk.refuse(refusal);
-  tell(DiskRefuses{.node = node, .operation = refusal.operation, .lasts = refusal.lasts});
+  machine_of(node).disk.refuse(refusal);
+  tell(DiskRefuses{
+      .node = present_id(node), .operation = refusal.operation, .lasts = refusal.lasts});
 }
 
 void World::mend_disk(NodeId node) {
-  if (!member(node).disk.mend()) return;
-  tell(DiskFault{DiskFault::Kind::kMended, node});
+  if (!machine_of(node).disk.mend()) return;
+  tell(DiskFault{DiskFault::Kind::kMended, present_id(node)});
 }
 
 void World::damage(NodeId node, DamagePart part) {
-  SimDisk& disk = member(node).disk;
+  if (!is_present(node)) return;
+  note_cluster(machine_of(node));
+  SimDisk& disk = machine_of(node).disk;
   if (part == DamagePart::kMisdirected || part == DamagePart::kLostWrite) {
     const bool is_lost = part == DamagePart::kLostWrite;
     is_lost ? disk.lose_next_write() : disk.misdirect_next_write();
@@ -81,33 +84,34 @@ void World::damage(NodeId node, DamagePart part) {
     }
     tell(BytesDamaged{.node = node, .at = {.file = place->file, .offset = place->offset}});
   }
-  note_damage(member(node));
+  note_damage(machine_of(node));
 }
 
 // --- Clocks ---
 
 void World::change_clock(NodeId node, const ClockChange& change) {
-  Member& member = WorldImpl::member(node);
-  const bool stood_still = member.clock.stands_still();
-  member.clock.change(change);
-  tell(ClockFault{.node = node, .change = change});
+  Machine& machine = WorldImpl::machine_of(node);
+  const bool stood_still = machine.clock.stands_still();
+  machine.clock.change(change);
+  tell(ClockFault{.node = machine.member, .change = change});
   observers.tell<&WorldObserver::on_clock_jumped>(now(), change.jump);
-  if (member.clock.stands_still() != stood_still) {
-    observers.tell<&WorldObserver::on_clock_stopped>(now(), node, !stood_still);
+  if (machine.clock.stands_still() != stood_still) {
+    observers.tell<&WorldObserver::on_clock_stopped>(now(), machine.member, !stood_still);
   }
-  if (member.node == nullptr || member.is_paused || member.has_stopped) return;
-  arm_timer(member);
+  if (machine.node == nullptr || machine.is_paused || machine.has_stopped) return;
+  arm_timer(machine);
 }
 
 void World::calm_clock(NodeId node) {
   if (is_clock_as_usual(node)) return;
-  const std::int64_t drift = drift_of(WorldImpl::config, node);
+  const std::int64_t drift = drift_of(WorldImpl::config, machine_id(node));
   change_clock(node, {.jump = {}, .drift_ppm = drift, .stands_still = false});
 }
 
 bool World::is_clock_as_usual(NodeId node) const {
-  const SimClock& clock = member(node).clock;
-  return clock.drift_ppm() == drift_of(WorldImpl::config, node) && !clock.stands_still();
+  const SimClock& clock = machine_of(node).clock;
+  return clock.drift_ppm() == drift_of(WorldImpl::config, machine_id(node)) &&
+         !clock.stands_still();
 }
 
 }  // namespace vesper::sim

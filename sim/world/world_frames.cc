@@ -17,36 +17,44 @@ constexpr std::size_t kFrameSumOffset = 12;  // core/node/api/wire.h
 constexpr std::size_t kClogged = 4096;
 
 // Identifies a frame in the run's hash.
-std::uint64_t mark_of(const Member::Frame& frame) {
+std::uint64_t mark_of(const SentFrame& frame) {
   if (frame.is_corrupt) return hash64(frame.bytes.view());
   return load_little<std::uint32_t>(frame.bytes.view().data() + kFrameSumOffset);
 }
 
 }  // namespace
 
-void WorldImpl::tell_frame_step(FrameStep step, NodeId to, const Frame& frame) {
+void WorldImpl::tell_frame_step(FrameStep step, const SentFrame& frame) {
   step.number = frame.number;
   step.from = frame.from;
-  step.to = to;
+  step.to = frame.to;
   step.bytes = frame.bytes.view();
   step.is_corrupt = frame.is_corrupt;
   observers.tell<&WorldObserver::on_frame>(now, step);
 }
 
-void WorldImpl::lose(FrameStep::Kind why, NodeId to, const Frame& frame) {
+void WorldImpl::lose(FrameStep::Kind why, const SentFrame& frame) {
   marks.hit("frame lost");
-  tell_frame(why, to, frame);
+  tell_frame(why, frame);
 }
 
-void WorldImpl::send_frame(NodeId from, NodeId to, ByteView bytes) {
-  Frame frame{.from = from, .bytes = SharedBytes::copy_of(bytes), .number = ++frames_sent};
-  tell_frame(FrameStep::Kind::kSent, to, frame);
-  if (const Member& receiver = member(to); !receiver.has_one_site()) {
-    const node::PeerClaim* const answerer = dial(member(from), receiver);
-    if (answerer != nullptr && answerer != &receiver.site) receiver.clone->receive(frame.bytes);
-    if (answerer != &receiver.site) return lose(FrameStep::Kind::kCut, to, frame);
+SentFrame WorldImpl::frame_between(NodeId from, NodeId to, SharedBytes bytes,
+                                   std::uint64_t number) const {
+  return {from, to, machine_of(from).id, machine_of(to).id, std::move(bytes), number};
+}
+
+void WorldImpl::send_frame(Machine& sender, NodeId to, ByteView bytes) {
+  const Machine& receiver = destination_of(sender, to);
+  SentFrame frame{sender.member, to, sender.id, receiver.id, SharedBytes::copy_of(bytes),
+                  ++frames_sent};
+  tell_frame(FrameStep::Kind::kSent, frame);
+  if (!has_one_site(to, receiver)) {
+    const node::PeerClaim* const answerer = dial(sender, to, receiver);
+    if (answerer != nullptr && answerer != &receiver.site)
+      members[to.value()].clone->receive(frame.bytes);
+    if (answerer != &receiver.site) return lose(FrameStep::Kind::kCut, frame);
   }
-  if (interceptor == nullptr) return transmit(to, std::move(frame), Duration());
+  if (interceptor == nullptr) return transmit(std::move(frame), Duration());
 
   node::Frame decoded;
   VESPER_CHECK(node::decode_frame(frame.bytes, decoded).ok());
@@ -54,158 +62,164 @@ void WorldImpl::send_frame(NodeId from, NodeId to, ByteView bytes) {
   const bool withholds = fate.kind == Fate::Kind::kDrop || fate.kind == Fate::Kind::kHold ||
                          fate.delay * 2 >= std::min(config.node.raft.election_timeout_min,
                                                     config.node.shorter_timeout());
-  Links::Intercepted& last = links.intercepted(from, to);
+  Links::Intercepted& last = links.intercepted(sender.id, receiver.id);
   (withholds ? last.withheld : last.passed) = now;
   if (fate.ends_turn) {
     marks.hit("death in the middle of a turn");
-    members[from.value()]->is_silenced = true;
-    members[from.value()]->disk.close();
+    sender.is_silenced = true;
+    sender.disk.close();
   }
   switch (fate.kind) {
     case Fate::Kind::kSend:
-      return transmit(to, std::move(frame), Duration());
+      return transmit(std::move(frame), Duration());
     case Fate::Kind::kDrop:
-      return lose(FrameStep::Kind::kDropped, to, frame);
+      return lose(FrameStep::Kind::kDropped, frame);
     case Fate::Kind::kHold:
       marks.hit("frame held back");
-      held.push_back({to, std::move(frame)});
+      held.push_back(std::move(frame));
       return;
     case Fate::Kind::kDuplicate:
       marks.hit("frame repeated");
-      transmit(to, Frame(frame), Duration());
-      return transmit(to, repeated(to, frame), Duration());
+      transmit(SentFrame(frame), Duration());
+      return transmit(repeated(frame), Duration());
     case Fate::Kind::kDelay:
       marks.hit("frame delayed by a rule");
       frame.is_delayed = true;
-      return transmit(to, std::move(frame), fate.delay);
+      return transmit(std::move(frame), fate.delay);
   }
   VESPER_UNREACHABLE();
 }
 
-Member::Frame WorldImpl::repeated(NodeId to, const Frame& original) {
-  Frame frame{.from = original.from, .bytes = original.bytes, .number = ++frames_sent};
-  tell_frame_step({.kind = FrameStep::Kind::kRepeated, .original = original.number}, to, frame);
+SentFrame WorldImpl::repeated(const SentFrame& original) {
+  SentFrame frame{original.from,        original.to,    original.source,
+                  original.destination, original.bytes, ++frames_sent};
+  tell_frame_step({.kind = FrameStep::Kind::kRepeated, .original = original.number}, frame);
   return frame;
 }
 
-void WorldImpl::transmit(NodeId to, Frame&& frame, Duration extra) {
-  const NodeId from = frame.from;
-  if (config.remembers_frames) old_frames.remember(from, to, {now, frame.number, frame.bytes});
+void WorldImpl::transmit(SentFrame&& frame, Duration extra) {
+  const MachineId from = frame.source;
+  const MachineId to = frame.destination;
+  const std::pair ids(frame.from, frame.to);
+  if (config.remembers_frames)
+    old_frames.remember(frame.from, frame.to, {now, frame.number, frame.bytes});
   const Links::Arrivals arrivals = links.draw(now, from, to, frame.bytes.view());
   if (arrivals.copies == 0) {
-    lose(links.passes(from, to) ? FrameStep::Kind::kDropped : FrameStep::Kind::kCut, to, frame);
+    lose(links.passes(from, to) ? FrameStep::Kind::kDropped : FrameStep::Kind::kCut, frame);
   }
   if (arrivals.is_lost_in_burst) marks.hit("frame lost in a burst");
   if (arrivals.is_retransmitted) marks.hit("frame retransmitted");
   if (arrivals.copies > 1) marks.hit("frame repeated");
   if (arrivals.copies == 1) {
-    send_copy(to, std::move(frame), arrivals.after[0], extra);
+    send_copy(std::move(frame), arrivals.after[0], extra);
   } else {
     for (std::size_t copy = 0; copy < arrivals.copies; ++copy) {
-      send_copy(to, copy == 0 ? Frame(frame) : repeated(to, frame), arrivals.after[copy], extra);
+      send_copy(copy == 0 ? SentFrame(frame) : repeated(frame), arrivals.after[copy], extra);
     }
   }
   if (happens(links.config(from, to).replay, links.replays(from, to))) {
     const Duration age = links.config(from, to).replay_age.value();
-    replay(from, to, {.type = {}, .since = now - Instant() > age ? now - age : Instant()});
+    replay(ids.first, ids.second,
+           {.type = {}, .since = now - Instant() > age ? now - age : Instant()});
   }
 }
 
-void WorldImpl::send_copy(NodeId to, Frame&& frame, Duration delay, Duration extra) {
-  const bool is_limited = links.config(frame.from, to).bandwidth.value().is_limited();
+void WorldImpl::send_copy(SentFrame&& frame, Duration delay, Duration extra) {
+  const bool is_limited =
+      links.config(frame.source, frame.destination).bandwidth.value().is_limited();
   const node::Lane lane = is_limited ? node::lane_of(frame.bytes.view()) : node::Lane();
-  if (RandomStream* const draws = links.draw_corruption(frame.from, to)) {
+  if (RandomStream* const draws = links.draw_corruption(frame.source, frame.destination)) {
     frame.bytes = tampered(frame.bytes.view(), *draws);
     frame.is_corrupt = true;
   }
   // A frame that an interceptor has held may outlive its sender's queues.
-  if (is_limited && member(frame.from).node)
-    return enqueue(to, {std::move(frame), lane, now, delay, extra});
-  deliver_in(delay + extra, to, std::move(frame));
+  if (is_limited && machine(frame.source).node)
+    return enqueue({std::move(frame), lane, now, delay, extra});
+  deliver_in(delay + extra, std::move(frame));
 }
 
 // Delivers it without a delay: the frame is old already.
 void WorldImpl::replay(NodeId from, NodeId to, const OldFrames::Wanted& which) {
-  const OldFrames::Old* const old = old_frames.choose(from, to, which, links.replays(from, to));
+  RandomStream& draws = links.replays(machine_of(from).id, machine_of(to).id);
+  const OldFrames::Old* const old = old_frames.choose(from, to, which, draws);
   if (old == nullptr) return;
   ++counts.replayed;
-  const Frame original{.from = from, .bytes = old->bytes, .number = old->number};
-  deliver_in(Duration(), to, repeated(to, original));
+  deliver_in(Duration(), repeated(frame_between(from, to, old->bytes, old->number)));
 }
 
-void WorldImpl::deliver_in(Duration after, NodeId to, Frame&& frame) {
+void WorldImpl::deliver_in(Duration after, SentFrame&& frame) {
+  const MachineId to = frame.destination;
   const std::uint32_t slot = in_flight.put(std::move(frame));
   queue.push({.at = now + after, .what = slot, .who = to.value(), .kind = EventKind::kDeliver});
 }
 
 void WorldImpl::on_deliver(const Event& event) {
-  Frame frame = in_flight.take(event.what);
-  // An empty node at the address of a substitute must notice the frames for that substitute.
-  Member& present = occupant(NodeId(event.who));
-  Member& member = present.id.value() != event.who && present.runs() && !present.node->raft()
-                       ? present
-                       : *members[event.who];
+  SentFrame frame = in_flight.take(event.what);
+  Machine& machine = *machines[event.who];
   if (frame.is_delayed) ++counts.delayed;
-  if (links.is_clogged(frame.from, member.id)) return clog_up(member.id, std::move(frame));
-  if (member.node == nullptr || member.has_stopped) {
-    return lose(FrameStep::Kind::kNotRunning, member.id, frame);
+  if (links.is_clogged(frame.source, machine.id)) return clog_up(std::move(frame));
+  // Like vesperd, a member takes only calls for its own id, and an empty node takes all.
+  if (machine.node == nullptr || machine.has_stopped ||
+      (machine.real_node().config().id != frame.to && machine.real_node().raft() != nullptr)) {
+    return lose(FrameStep::Kind::kNotRunning, frame);
   }
+  frame.to = machine.member;
   // A partition also loses the frames that were in flight when it began.
-  if (!links.passes(frame.from, member.id)) return lose(FrameStep::Kind::kCut, member.id, frame);
+  if (!links.passes(frame.source, machine.id)) return lose(FrameStep::Kind::kCut, frame);
   stir(mark_of(frame));
-  if (member.is_paused) {
-    const bool has_room = put_in_inbox(member, frame);
-    if (!has_room) return lose(FrameStep::Kind::kNoRoom, member.id, frame);
-    return tell_frame(FrameStep::Kind::kWaits, member.id, frame);
+  if (machine.is_paused) {
+    const bool has_room = put_in_inbox(machine, frame);
+    if (!has_room) return lose(FrameStep::Kind::kNoRoom, frame);
+    return tell_frame(FrameStep::Kind::kWaits, frame);
   }
   ++counts.deliveries;
-  hand_frame(member, frame);
-  after_input(member);
+  hand_frame(machine, frame);
+  after_input(machine);
 }
 
-void WorldImpl::hand_frame(Member& member, const Frame& frame) {
-  const ActingNode acting(member.id);
-  if (member.starter) return lose(FrameStep::Kind::kNotRunning, member.id, frame);
-  const Member& sender = *members[frame.from.value()];
-  if (!sender.has_one_site() && !admits(member, sender.site, sender.roster.own_record()))
-    return lose(FrameStep::Kind::kCut, member.id, frame);
-  tell_frame(FrameStep::Kind::kArrived, member.id, frame);
-  member.cpu.count_input();
-  member.cpu.count_bytes(frame.bytes.size());
+void WorldImpl::hand_frame(Machine& machine, const SentFrame& frame) {
+  const ActingNode acting(machine.member);
+  if (machine.starter) return lose(FrameStep::Kind::kNotRunning, frame);
+  const Machine& sender = this->machine(frame.source);
+  if (!has_one_site(frame.from, sender) &&
+      !admits(machine, {frame.from, sender.site.process, sender.site.url},
+              sender.roster.own_record()))
+    return lose(FrameStep::Kind::kCut, frame);
+  tell_frame(FrameStep::Kind::kArrived, frame);
+  machine.cpu.count_input();
+  machine.cpu.count_bytes(frame.bytes.size());
+  if (has_moved_ids) machine.callers[sender.site.id] = sender.id;
+  node::Node& node = machine.real_node();
   if (!frame.is_corrupt) {
-    member.node->on_message(frame.bytes);
-    if (member.node->was_called()) {
-      std::optional<NodeId>& caller = members[member.origin.value()]->starts.caller;
-      caller = caller.value_or(frame.from);
-    }
+    node.on_message(frame.bytes);
+    if (node.was_called()) machine.starts.caller = machine.starts.caller.value_or(sender.id);
     return;
   }
   ++counts.corrupted;
-  const node::NodeView before = member.node->view();
-  const Instant deadline = member.node->next_deadline();
-  member.node->on_message(frame.bytes);
-  const bool left_trace = node::decode_frame(frame.bytes).ok() ||
-                          !(member.node->view() == before) ||
-                          member.node->next_deadline() != deadline;
-  observers.tell<&WorldObserver::on_corrupted>(now, frame.from, member.id, frame.bytes.view(),
+  const node::NodeView before = node.view();
+  const Instant deadline = node.next_deadline();
+  node.on_message(frame.bytes);
+  const bool left_trace = node::decode_frame(frame.bytes).ok() || !(node.view() == before) ||
+                          node.next_deadline() != deadline;
+  observers.tell<&WorldObserver::on_corrupted>(now, frame.from, frame.to, frame.bytes.view(),
                                                left_trace);
 }
 
 // --- Clogged links ---
 
-void WorldImpl::clog_up(NodeId to, Frame frame) {
-  std::vector<Frame>& waiting = clogged[{frame.from, to}];
-  if (waiting.size() >= kClogged) return lose(FrameStep::Kind::kNoRoom, to, frame);
+void WorldImpl::clog_up(SentFrame frame) {
+  std::vector<SentFrame>& waiting = clogged[{frame.source, frame.destination}];
+  if (waiting.size() >= kClogged) return lose(FrameStep::Kind::kNoRoom, frame);
   ++counts.waited;
-  tell_frame(FrameStep::Kind::kWaits, to, frame);
+  tell_frame(FrameStep::Kind::kWaits, frame);
   waiting.push_back(std::move(frame));
 }
 
-bool WorldImpl::unclog(NodeId from, NodeId to) {
+bool WorldImpl::unclog(MachineId from, MachineId to) {
   if (!links.unclog(from, to)) return false;
-  std::vector<Frame> waiting = std::exchange(clogged[{from, to}], {});
-  std::ranges::stable_sort(waiting, {}, &Frame::number);
-  for (Frame& frame : waiting) deliver_in(Duration(), to, std::move(frame));
+  std::vector<SentFrame> waiting = std::exchange(clogged[{from, to}], {});
+  std::ranges::stable_sort(waiting, {}, &SentFrame::number);
+  for (SentFrame& frame : waiting) deliver_in(Duration(), std::move(frame));
   return true;
 }
 

@@ -3,36 +3,29 @@
 // frames between nodes. world_requests.cc: requests, answers and graceful stops. world_faults.cc:
 // faults of disks and clocks. world_disasters.cc: restores and forced new clusters.
 // world_limits.cc: the time that links, disks and processors take. world_sites.cc: copied and
-// moved machines. world_replacements.cc: lost volumes and automatic replacements.
+// moved machines. world_members.cc: which id runs on which machine. world_volumes.cc: lost, late
+// and wiped volumes.
 #pragma once
 
-#include <array>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
-#include <variant>
 #include <vector>
 
-#include "core/node/members/roster.h"
-#include "sim/world/clock.h"
-#include "sim/world/cpu.h"
 #include "sim/world/disasters.h"
-#include "sim/world/disk.h"
 #include "sim/world/event_queue.h"
-#include "sim/world/frontend.h"
 #include "sim/world/links.h"
+#include "sim/world/machine.h"
 #include "sim/world/marks.h"
-#include "sim/world/observers.h"
 #include "sim/world/old_frames.h"
-#include "sim/world/pipe.h"
 #include "sim/world/slots.h"
-#include "sim/world/starter.h"
 
 namespace vesper::sim {
+
+// From the exit of a process to its next start.
+inline constexpr Duration kSupervisorDelay = Duration::milliseconds(20);
 
 struct WorldCounts {
   std::uint64_t events = 0;      // all events of the queue
@@ -109,126 +102,6 @@ class DiskWatcher {
   virtual DiskStop on_disk_op(NodeId node, storage::DiskLane lane, const storage::DiskOp& op) = 0;
 };
 
-// How a process that runs beside its volume gets back to it.
-enum class VolumeReturn : std::uint8_t { kByMount, kByRestart };
-
-class Clone;
-class WorldImpl;
-
-// One machine of the cluster: a node's process, and everything that outlives the process. It is the
-// node's network, clients and observer, and forwards their calls to the world.
-class Member final : public node::Network,
-                     public node::Clients,
-                     public node::Observer,
-                     public DiskSchedule {
- public:
-  Member(WorldImpl& world, NodeId id);
-
-  void send(NodeId to, ByteView frame) override;
-  void meet(const node::AddressRecord& record) override;
-  void answer(RequestId request, const node::Answer& answer) override;
-  void on_ready(const node::NodeView& view, const raft::Ready& ready) override;
-  void on_send(const node::NodeView& view, const raft::Message& message) override;
-  void on_log_submitted(const node::NodeView& view, std::uint64_t ticket, WriteId last) override;
-  void on_restored(const node::NodeView& view, LogPosition last, std::uint64_t state_hash) override;
-  void on_applied(const node::NodeView& view, const raft::Entry& entry,
-                  const node::Applied& applied) override;
-  void on_configuration(const node::NodeView& view, Index index,
-                        const raft::Configuration& configuration) override;
-  void on_event(const node::NodeEvent& event) override;
-  void finish_in(storage::DiskLane lane, Duration after) override;
-  void transfer(storage::DiskLane lane, std::uint64_t bytes, Duration then) override;
-  // Of the node and its frontend. Requires: it is up.
-  Instant next_deadline() const;
-  bool runs() const { return node && !starter && !has_stopped; }
-  // Whether its process runs on an empty directory, although its member's directory survives.
-  bool is_off_volume() const { return detached_volume != nullptr; }
-  bool has_one_site() const { return !clone && left_urls.empty(); }
-
-  // Inputs that arrived while the process was paused.
-  struct Frame {
-    NodeId from;
-    SharedBytes bytes;
-    std::uint64_t number = 0;  // FrameStep::number
-    bool is_corrupt = false;
-    bool is_delayed = false;  // by a step
-  };
-  using Request = std::function<void()>;  // see World::receive
-  using Input = std::variant<Frame, Request, storage::DiskDone>;
-  // A frame in the queue of a link.
-  struct Outgoing {
-    Frame frame;
-    node::Lane lane;
-    Instant sent_at;
-    Duration delay;  // of the link
-    Duration extra;  // of an interceptor; later frames do not wait for it
-  };
-  struct Uplink {
-    Pipe<node::Lane, Outgoing> pipe;
-    std::array<std::uint64_t, 2> long_frame{};  // by lane: waiting bytes that do not count
-  };
-  // A disk batch, and what it takes after its bytes have passed.
-  struct Transfer {
-    storage::DiskLane lane;
-    Duration latency;
-  };
-  // The part of a node's state that the world reads after every turn.
-  struct Standing {
-    node::Role role = node::Role::kFollower;
-    Term term;
-    Index commit;
-    Index last;
-    Index durable;
-    Index configuration;
-  };
-  // A node finds damage when it opens its disk, and records it with the first write of its log.
-  enum class Damage : std::uint8_t { kNone, kUnfound, kFound };
-
-  const NodeId id;
-  SimClock clock;
-  SimDisk disk;
-  Pipe<storage::DiskLane, Transfer> disk_pipe;
-  std::map<NodeId, Uplink> uplinks;  // by receiver; only those that have had a bandwidth
-  SimCpu cpu;
-  RandomStream turn_delays;
-  Duration turn_delay_max;
-  std::unique_ptr<node::Node> node;  // nullptr: down
-  // Until it is done, `node` is not opened: it rejects requests, and gets no frames.
-  std::unique_ptr<Starter> starter;
-  StartHistory starts;
-  node::Roster roster;  // of its present life, or its last
-  node::PeerClaim site{id, node::ProcessId(1), name_of(id)};
-  std::set<std::string> left_urls;
-  std::shared_ptr<Clone> clone;
-  // The machine whose address and command line this one has (world_replacements.cc).
-  NodeId origin = id;
-  NodeId occupant = id;  // of an origin: the machine that has its address now
-  std::unique_ptr<SimDisk> detached_volume;
-  // Of an origin: the machine whose directory lies beside or beneath the volume, and is not in use.
-  std::optional<NodeId> beside_volume;
-  std::optional<VolumeReturn> volume_return;  // of an origin, while World::leave_volume lasts
-  bool forces_new_cluster = false;            // at its next start
-  Standing standing;                          // after its last turn
-  std::uint32_t life = 0;
-  bool is_paused = false;
-  bool has_stopped = false;
-  bool is_wiped = false;
-  Damage damage = Damage::kNone;  // the latest damage to its disk
-  bool is_turn_due = false;
-  // It is about to crash in the middle of a turn: nothing that it sends leaves any more.
-  bool is_silenced = false;
-  Instant timer_at = Instant::never();  // in the world's time
-  std::deque<Input> inbox;
-  std::size_t inbox_traffic = 0;  // frames and requests in it
-  Frontend* frontend = nullptr;
-  std::map<RequestId, OperationId> frontend_puts;  // that wait for the node
-  std::optional<std::uint32_t> terminated_life;    // the life in which the last graceful stop began
-  std::optional<Duration> down_for;  // after a graceful stop; none: until it is restarted
-
- private:
-  WorldImpl& world_;
-};
-
 // See World.
 class WorldImpl {
  public:
@@ -242,106 +115,142 @@ class WorldImpl {
   void after(Duration delay, std::function<void()> task);
   void stir(std::uint64_t word) { hash = mix64(hash, word); }
   void tell(const Fault& fault);
-  Member& member(NodeId id) const { return *members[id.value()]; }
+  Machine& machine(MachineId id) const { return *machines[id.value()]; }
+  // The machine on which the id was last used. That machine may have another id by now.
+  Machine& machine_of(NodeId id) const { return machine(members[id.value()].machine); }
+  // The machine whose process runs under the id; nullptr: none does.
+  Machine* process_of(NodeId id) const {
+    Machine& last = machine_of(id);
+    return last.node && last.member == id ? &last : nullptr;
+  }
 
   // world_nodes.cc
   void preset_disks();
-  void start_node(Member& member);
-  void make_node(Member& member, const node::NodeConfig& node_config);
-  void go_on_starting(Member& member);
-  void hand_completion(Member& member, storage::DiskDone done);
-  void crash(Member& member, CrashLoss loss,
+  void start_node(Machine& machine);
+  std::unique_ptr<node::Node> make_node(Machine& machine, const node::NodeConfig& node_config);
+  // A supervisor starts the process again in a moment, unless it has ended by then.
+  void start_again(Machine& stopped);
+  void open_hidden(Machine& machine, const node::NodeConfig& node_config);
+  void end_hidden_turn(Machine& machine);
+  void go_on_starting(Machine& machine);
+  void hand_completion(Machine& machine, storage::DiskDone done);
+  void crash(Machine& machine, CrashLoss loss,
              ProcessFault::Kind kind = ProcessFault::Kind::kCrashed);
-  void wipe_disk(Member& member);
-  void after_input(Member& member);
-  void plan_turn(Member& member);
-  void take_turn(Member& member);
-  void note_standing(Member& member);
-  void arm_timer(Member& member);
+  void after_input(Machine& machine);
+  void plan_turn(Machine& machine);
+  void take_turn(Machine& machine);
+  void note_standing(Machine& machine);
+  void arm_timer(Machine& machine);
   void on_timer(const Event& event);
   void on_turn(const Event& event);
   void on_disk_done(const Event& event);
-  bool stops_at_disk(Member& member, storage::DiskLane lane);
-  void note_stop(Member& member, const Error& reason);
+  bool stops_at_disk(Machine& machine, storage::DiskLane lane);
+  void note_stop(Machine& machine, const Error& reason);
   // Reports the faults of its disk since the last call.
-  void note_misdeeds(Member& member);
-  void note_damage(Member& member);
-  void feed(Member& member, Member::Input input);
+  void note_misdeeds(Machine& machine);
+  void note_damage(Machine& machine);
+  void feed(Machine& machine, Machine::Input input);
   // What waits for a paused process is lost if it ends.
-  void lose_inbox(Member& member);
-  bool put_in_inbox(Member& member, Member::Input input);
+  void lose_inbox(Machine& machine);
+  bool put_in_inbox(Machine& machine, Machine::Input input);
   void count_verdict(Index index, kv::Verdict verdict);
-  void note_members(const Member& seen);
-  Member* leading_member() const;
+  void note_members(const Machine& seen);
+  Machine* leading_machine() const;
   void note_roles_changed() {
     leader_now.reset();
     ++roles_version;
   }
 
   // world_frames.cc
-  using Frame = Member::Frame;
-  void send_frame(NodeId from, NodeId to, ByteView bytes);
-  void transmit(NodeId to, Frame&& frame, Duration extra);
-  void send_copy(NodeId to, Frame&& frame, Duration delay, Duration extra);
+  SentFrame frame_between(NodeId from, NodeId to, SharedBytes bytes, std::uint64_t number) const;
+  void send_frame(Machine& sender, NodeId to, ByteView bytes);
+  void transmit(SentFrame&& frame, Duration extra);
+  void send_copy(SentFrame&& frame, Duration delay, Duration extra);
   // A new frame with the same bytes.
-  Frame repeated(NodeId to, const Frame& original);
+  SentFrame repeated(const SentFrame& original);
   void replay(NodeId from, NodeId to, const OldFrames::Wanted& which);
-  void deliver_in(Duration after, NodeId to, Frame&& frame);
+  void deliver_in(Duration after, SentFrame&& frame);
   void on_deliver(const Event& event);
-  void clog_up(NodeId to, Frame frame);
-  bool unclog(NodeId from, NodeId to);
+  void clog_up(SentFrame frame);
+  bool unclog(MachineId from, MachineId to);
   // Gives the frame to the node, without a turn.
-  void hand_frame(Member& member, const Frame& frame);
-  void tell_frame(FrameStep::Kind kind, NodeId to, const Frame& frame) {
-    if (observers.is_heard<&WorldObserver::on_frame>()) tell_frame_step({kind}, to, frame);
+  void hand_frame(Machine& machine, const SentFrame& frame);
+  void tell_frame(FrameStep::Kind kind, const SentFrame& frame) {
+    if (observers.is_heard<&WorldObserver::on_frame>()) tell_frame_step({kind}, frame);
   }
   // Completes the step from the frame.
-  void tell_frame_step(FrameStep step, NodeId to, const Frame& frame);
-  void lose(FrameStep::Kind why, NodeId to, const Frame& frame);
+  void tell_frame_step(FrameStep step, const SentFrame& frame);
+  void lose(FrameStep::Kind why, const SentFrame& frame);
 
   // world_limits.cc
-  void enqueue(NodeId to, Member::Outgoing outgoing);
+  void enqueue(Machine::Outgoing outgoing);
   void on_link_pipe(const Event& event);
   void on_disk_pipe(const Event& event);
   // Tells the fault, and gives the pipes the bandwidths that `links` has now.
   void note_links_changed(const Fault& fault);
-  void charge_turn(Member& member);
+  void charge_turn(Machine& machine);
   // What a process has queued or begun ends with it.
-  void drop_backlog(Member& member);
+  void drop_backlog(Machine& machine);
 
   // world_sites.cc
   node::PeerClaim new_site(NodeId id);
   // Nullptr: nobody answers.
-  const node::PeerClaim* dial(Member& from, const Member& to);
-  bool admits(Member& receiver, const node::PeerClaim& caller, const node::AddressRecord& record);
+  const node::PeerClaim* dial(Machine& from, NodeId to, const Machine& at);
+  // Whether only the machine's first address can lead to the id.
+  bool has_one_site(NodeId id, const Machine& at) const {
+    return !members[id.value()].clone && at.left_urls.empty();
+  }
+  bool admits(Machine& receiver, const node::PeerClaim& caller, const node::AddressRecord& record);
 
   // world_requests.cc
-  void answer(Member& member, RequestId id, const node::Answer& answer);
+  void answer(Machine& machine, RequestId id, const node::Answer& answer);
   void receive(NodeId at, std::function<void()> take);
   void hand_request(NodeId to, RequestId id, const node::Request& request, OperationId operation);
   void hand_operator_request(NodeId to, const node::Request& request,
                              std::function<void(const node::Answer&)> then);
-  void crash_frontend(Member& member);
+  void crash_frontend(Machine& machine);
 
-  // world_replacements.cc
-  Member& occupant(NodeId node) const;
-  NodeId origin_of(const raft::Member& listed) const;
-  // Starts a stopped empty node again, as vesperd does. With `place`, it continues under that id.
-  void restart_bootstrap(Member& stopped, const std::optional<node::Place>& place);
-  void detach_volume(Member& machine);
-  // The machine whose volume is detached from the address of `node`; nullptr: none is.
-  Member* volume_owner(NodeId node) const;
-  // Gives the address back to the owner. Requires: no process runs at the address.
-  void attach_volume(Member& owner);
-  void uncover(Member& stopped);
+  // world_members.cc
+  // The machine at the address that the configuration has for this member.
+  Machine& machine_at(const raft::Member& listed) const;
+  // The first id of that machine. A real client may add a member that has no machine.
+  NodeId first_id_at(const raft::Member& listed) const {
+    return listed.id.value() < members.size() ? first_id_of(machine_at(listed).id) : listed.id;
+  }
+  bool is_at(const raft::Member& listed, const Machine& machine) const {
+    return first_id_at(listed) == first_id_of(machine.id);
+  }
+  Machine& destination_of(const Machine& sender, NodeId to) const;
+  // Makes `id` the machine's Machine::member. False: the id stays another machine's.
+  bool claim(Machine& machine, NodeId id);
+  void rename(Machine& machine, NodeId id);
+  NodeId unused_id_for(const Machine& machine) const;
   void ask_to_replace(NodeId peer, NodeId lost, bool has_credentials,
                       const std::function<void(const node::Answer&)>& then);
+
+  // world_volumes.cc
+  void note_cluster(Machine& machine);
+  void retire(Machine& leaving);
+  void wipe_disk(Machine& machine);
+  // The next three require that the machine's process is down.
+  IdleVolume exchange_volume(Machine& machine, IdleVolume next);
+  void take_volume_away(Machine& machine, VolumeAbsence why);
+  void bring_volume_back(Machine& machine);
+  // Starts the machine on the volume that was mounted under its last process.
+  void uncover(Machine& stopped);
+  void note_missing_volumes();
 
   // world_disasters.cc
   void begin_disaster(const ProcessFault& fault);
   void follow_cluster(ClusterId cluster, raft::Configuration first_members);
-  void note_forced_cluster(const Member& seen);
-  bool is_in_newest_cluster(const Member& running) const;
+  void note_forced_cluster(const Machine& seen);
+  // The directory on the machine's volume belongs to this cluster, unless that is 0.
+  void meet_cluster(Machine& machine, ClusterId cluster) {
+    if (cluster != machine.volume.cluster && cluster != ClusterId())
+      enter_cluster(machine, cluster);
+  }
+  void enter_cluster(Machine& machine, ClusterId cluster);
+  bool is_in_newest_cluster(const Machine& running) const;
 
   const WorldConfig config;
   Observers observers;
@@ -362,18 +271,15 @@ class WorldImpl {
   Index counted_verdicts;  // the last entry whose verdict was counted
   bool is_started = false;
   Links links;
-  std::vector<std::unique_ptr<Member>> members;
+  std::vector<std::unique_ptr<Machine>> machines;
+  std::vector<Member> members;  // by id
 
-  Slots<Frame> in_flight;
-  struct Held {
-    NodeId to;
-    Frame frame;
-  };
-  std::vector<Held> held;
+  Slots<SentFrame> in_flight;
+  std::vector<SentFrame> held;
   std::uint64_t frames_sent = 0;
   std::uint64_t sites = 1;
   // By link: the frames that wait until it is unclogged.
-  std::map<std::pair<NodeId, NodeId>, std::vector<Frame>> clogged;
+  std::map<std::pair<MachineId, MachineId>, std::vector<SentFrame>> clogged;
   OldFrames old_frames;
   Interceptor* interceptor = nullptr;
   DiskWatcher* disk_watcher = nullptr;
@@ -390,13 +296,15 @@ class WorldImpl {
   std::uint64_t next_client = 0;
 
   // The cached leader, for this roles_version.
-  mutable std::optional<Member*> leader_now;
+  mutable std::optional<Machine*> leader_now;
   // The latest configuration that any node has known to be committed.
   raft::Configuration members_now;
   std::vector<raft::Configuration> members_committed;  // see World::members_history
   Index members_known_to;
-  // For each URL at which a substitute was requested: the origin that the URL leads to.
-  std::map<std::string, NodeId> substitute_urls;
+  // For each URL at which a substitute was requested: the machine that the URL leads to.
+  std::map<std::string, MachineId> substitute_urls;
+  bool has_moved_ids = false;  // an id may be on another machine than its first
+  VolumeId next_volume{config.all_nodes()};
   Disasters disasters;
 };
 

@@ -12,18 +12,18 @@ constexpr Size kRealQueue{std::uint64_t{8} << 20};  // vesperd's send queue (net
 
 // Schedules the event for the pipe's next finished item. Outdated events of the pipe need not be
 // cancelled: they find no finished item, and do nothing.
-void await_pipe(EventQueue& queue, const Member& owner, Event event) {
+void await_pipe(EventQueue& queue, const Machine& owner, Event event) {
   event.generation = owner.life;
   event.who = owner.id.value();
   if (event.at != Instant::never()) queue.push(event);
 }
 
-void await_uplink(EventQueue& queue, const Member& from, NodeId to) {
+void await_uplink(EventQueue& queue, const Machine& from, MachineId to) {
   const Instant at = from.uplinks.at(to).pipe.next_at();
   await_pipe(queue, from, {.at = at, .what = to.value(), .kind = EventKind::kLinkPipe});
 }
 
-void await_disk(EventQueue& queue, const Member& owner) {
+void await_disk(EventQueue& queue, const Machine& owner) {
   await_pipe(queue, owner, {.at = owner.disk_pipe.next_at(), .kind = EventKind::kDiskPipe});
 }
 
@@ -33,8 +33,9 @@ void await_disk(EventQueue& queue, const Member& owner) {
 
 // As in vesperd, a send queue (lane) that overflows drops all its waiting frames, and one oversized
 // frame does not count towards the queue's limit.
-void WorldImpl::enqueue(NodeId to, Member::Outgoing outgoing) {
-  Member& from = member(outgoing.frame.from);
+void WorldImpl::enqueue(Machine::Outgoing outgoing) {
+  Machine& from = machine(outgoing.frame.source);
+  const MachineId to = outgoing.frame.destination;
   const LinkSpec& link = links.config(from.id, to);
   auto& [pipe, long_frames] = from.uplinks[to];
   const node::Lane lane = outgoing.lane;
@@ -45,8 +46,7 @@ void WorldImpl::enqueue(NodeId to, Member::Outgoing outgoing) {
   if (bytes > room / 2) long_frame = std::max(long_frame, bytes);
   if (pipe.waiting_bytes(lane) + bytes > room + long_frame) {
     ++counts.overflows;
-    pipe.drop_waiting(lane,
-                      [&](const auto& each) { lose(FrameStep::Kind::kNoRoom, to, each.frame); });
+    pipe.drop_waiting(lane, [&](const auto& each) { lose(FrameStep::Kind::kNoRoom, each.frame); });
   }
   pipe.set_bandwidth(now, link.bandwidth.value());
   pipe.push(now, lane, bytes, std::move(outgoing));
@@ -55,21 +55,21 @@ void WorldImpl::enqueue(NodeId to, Member::Outgoing outgoing) {
 }
 
 void WorldImpl::on_link_pipe(const Event& event) {
-  Member& from = *members[event.who];
+  Machine& from = *machines[event.who];
   if (from.life != event.generation) return;
-  const NodeId to(event.what);
-  std::optional<Member::Outgoing> passed = from.uplinks.at(to).pipe.pop(now);
+  const MachineId to(event.what);
+  std::optional<Machine::Outgoing> passed = from.uplinks.at(to).pipe.pop(now);
   if (!passed) return;
   await_uplink(queue, from, to);
-  tell_frame_step({.kind = FrameStep::Kind::kDeparted, .queued = now - passed->sent_at}, to,
+  tell_frame_step({.kind = FrameStep::Kind::kDeparted, .queued = now - passed->sent_at},
                   passed->frame);
   const Duration delay = links.in_order(now, from.id, to, passed->lane, passed->delay);
-  deliver_in(delay + passed->extra, to, std::move(passed->frame));
+  deliver_in(delay + passed->extra, std::move(passed->frame));
 }
 
 void WorldImpl::note_links_changed(const Fault& fault) {
   tell(fault);
-  for (const auto& from : members) {
+  for (const auto& from : machines) {
     for (auto& [to, uplink] : from->uplinks) {
       uplink.pipe.set_bandwidth(now, links.config(from->id, to).bandwidth.value());
       await_uplink(queue, *from, to);
@@ -79,7 +79,7 @@ void WorldImpl::note_links_changed(const Fault& fault) {
 
 // --- Disks ---
 
-void Member::transfer(storage::DiskLane lane, std::uint64_t bytes, Duration then) {
+void Machine::transfer(storage::DiskLane lane, std::uint64_t bytes, Duration then) {
   cpu.count_bytes(bytes);
   const Bandwidth throughput = disk.config().throughput.value();
   if (!throughput.is_limited()) return finish_in(lane, then);
@@ -89,9 +89,9 @@ void Member::transfer(storage::DiskLane lane, std::uint64_t bytes, Duration then
 }
 
 void WorldImpl::on_disk_pipe(const Event& event) {
-  Member& owner = *members[event.who];
+  Machine& owner = *machines[event.who];
   if (owner.life != event.generation) return;
-  const std::optional<Member::Transfer> passed = owner.disk_pipe.pop(now);
+  const std::optional<Machine::Transfer> passed = owner.disk_pipe.pop(now);
   if (!passed) return;
   await_disk(queue, owner);
   owner.finish_in(passed->lane, passed->latency);
@@ -99,18 +99,18 @@ void WorldImpl::on_disk_pipe(const Event& event) {
 
 // --- Processors ---
 
-void WorldImpl::charge_turn(Member& member) {
-  const Duration cost = member.cpu.end_turn(now, member.node->counts().work);
-  if (cost > Duration()) observers.tell<&WorldObserver::on_busy>(now, member.id, cost);
+void WorldImpl::charge_turn(Machine& machine) {
+  const Duration cost = machine.cpu.end_turn(now, machine.real_node().counts().work);
+  if (cost > Duration()) observers.tell<&WorldObserver::on_busy>(now, machine.member, cost);
 }
 
-void WorldImpl::drop_backlog(Member& member) {
-  for (auto& uplink : member.uplinks) {
+void WorldImpl::drop_backlog(Machine& machine) {
+  for (auto& uplink : machine.uplinks) {
     uplink.second.pipe.drop_all(
-        [&](const auto& each) { lose(FrameStep::Kind::kDropped, uplink.first, each.frame); });
+        [&](const auto& each) { lose(FrameStep::Kind::kDropped, each.frame); });
   }
-  member.disk_pipe = {};
-  member.cpu.reset();
+  machine.disk_pipe = {};
+  machine.cpu.reset();
 }
 
 }  // namespace vesper::sim

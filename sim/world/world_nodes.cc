@@ -36,74 +36,77 @@ std::vector<raft::Entry> entries_of(const Preset& preset) {
   return entries;
 }
 
-// Each life has its own seed: a node that restarts must not repeat its earlier random values.
-Random random_of(const WorldConfig& config, const Member& member) {
-  return Random(Random(config.seed).draw({Purpose::kScenario, member.id.value(), 1}, member.life));
-}
-
 }  // namespace
 
-Member::Member(WorldImpl& world, NodeId member_id)
-    : id(member_id),
-      clock(world.now, own_or(world.config.clocks, id, ClockSpec())),
-      disk({.node = id,
+Random random_of(const WorldConfig& config, const Machine& machine) {
+  return Random(
+      Random(config.seed).draw({Purpose::kScenario, machine.id.value(), 1}, machine.life));
+}
+
+Machine::Machine(WorldImpl& world, MachineId machine_id)
+    : id(machine_id),
+      clock(world.now, own_or(world.config.clocks, first_id_of(id), ClockSpec())),
+      disk({.node = first_id_of(id),
             .random = Random(world.config.seed),
-            .config = own_or(world.config.disks, id, world.config.disk)},
+            .config = own_or(world.config.disks, first_id_of(id), world.config.disk)},
            *this),
-      cpu(own_or(world.config.cpus, id, world.config.cpu)),
+      cpu(own_or(world.config.cpus, first_id_of(id), world.config.cpu)),
       turn_delays(Random(world.config.seed), {Purpose::kTurnDelay, id.value()}),
       turn_delay_max(world.config.turn_delay_max),
       world_(world) {}
 
 // --- Calls of a node, forwarded to the world ---
 
-void Member::send(NodeId to, ByteView frame) {
+void Machine::send(NodeId to, ByteView frame) {
   // A real client may add a member that has no machine.
-  if (is_silenced || to.value() >= world_.members.size()) return;
+  if (is_silenced || to.value() >= world_.machines.size()) return;
   cpu.count_bytes(frame.size());
-  world_.send_frame(id, to, frame);
+  world_.send_frame(*this, to, frame);
 }
-void Member::answer(RequestId request, const node::Answer& answer) {
+void Machine::answer(RequestId request, const node::Answer& answer) {
   if (is_silenced) return;
-  world_.observers.tell<&WorldObserver::on_request_answered>(world_.now, id, request, answer);
+  world_.observers.tell<&WorldObserver::on_request_answered>(world_.now, member, request, answer);
   world_.answer(*this, request, answer);
 }
-void Member::on_ready(const node::NodeView& seen, const raft::Ready& ready) {
+void Machine::on_ready(const node::NodeView& seen, const raft::Ready& ready) {
   world_.observers.tell<&WorldObserver::on_ready>(world_.now, seen, ready);
 }
-void Member::on_send(const node::NodeView& seen, const raft::Message& message) {
+void Machine::on_send(const node::NodeView& seen, const raft::Message& message) {
   if (is_silenced) return;
   world_.observers.tell<&WorldObserver::on_send>(world_.now, seen, message);
 }
-void Member::on_log_submitted(const node::NodeView& seen, std::uint64_t ticket, WriteId last) {
+void Machine::on_log_submitted(const node::NodeView& seen, std::uint64_t ticket, WriteId last) {
   if (is_silenced) return;
   world_.observers.tell<&WorldObserver::on_log_submitted>(world_.now, seen, ticket, last);
 }
-void Member::on_restored(const node::NodeView& seen, LogPosition last, std::uint64_t state_hash) {
+void Machine::on_restored(const node::NodeView& seen, LogPosition last, std::uint64_t state_hash) {
   world_.observers.tell<&WorldObserver::on_restored>(world_.now, seen, last, state_hash);
 }
 
-void Member::on_applied(const node::NodeView& seen, const raft::Entry& entry,
-                        const node::Applied& applied) {
+void Machine::on_applied(const node::NodeView& seen, const raft::Entry& entry,
+                         const node::Applied& applied) {
   world_.stir(applied.state_hash.value_or(0) ^ entry.index().value());
   world_.count_verdict(entry.index(), applied.verdict);
   world_.observers.tell<&WorldObserver::on_applied>(world_.now, seen, entry, applied);
 }
-void Member::on_configuration(const node::NodeView& seen, Index index,
-                              const raft::Configuration& configuration) {
+void Machine::on_configuration(const node::NodeView& seen, Index index,
+                               const raft::Configuration& configuration) {
   ++world_.members_version;
+  world_.meet_cluster(*this, seen.cluster);
   world_.observers.tell<&WorldObserver::on_configuration>(world_.now, seen, index, configuration);
 }
-void Member::on_event(const node::NodeEvent& event) {
+void Machine::on_event(const node::NodeEvent& event) {
   if (std::holds_alternative<node::InDoubt>(event.body)) ++world_.counts.doubts;
   if (std::holds_alternative<node::DoubtOver>(event.body)) ++world_.counts.repairs;
+  world_.meet_cluster(*this, event.view.cluster);
   // A substitute or a new member that loses its volume before it has joined keeps its id.
-  if (std::holds_alternative<node::Formed>(event.body) && world_.config.node.auto_replaces &&
-      id.value() >= world_.config.nodes)
-    is_wiped = false;
+  const bool keeps_id = world_.config.node.auto_replaces && member.value() >= world_.config.nodes;
+  if (std::holds_alternative<node::Formed>(event.body) &&
+      (keeps_id || event.view.cluster == world_.disasters.newest))
+    volume.is_wiped = false;
   world_.observers.tell<&WorldObserver::on_node_event>(world_.now, event);
 }
-void Member::finish_in(storage::DiskLane lane, Duration after) {
+void Machine::finish_in(storage::DiskLane lane, Duration after) {
   world_.queue.push({.at = world_.now + after,
                      .what = static_cast<std::uint32_t>(lane),
                      .generation = life,
@@ -111,9 +114,15 @@ void Member::finish_in(storage::DiskLane lane, Duration after) {
                      .kind = EventKind::kDiskDone});
 }
 
-Instant Member::next_deadline() const {
+Instant Machine::next_deadline() const {
   if (starter) return starter->next_deadline();
-  return std::min(node->next_deadline(), frontend ? frontend->next_deadline() : Instant::never());
+  if (hidden) return hidden->next_deadline();
+  const Frontend* const service = frontend();
+  return std::min(node->next_deadline(), service ? service->next_deadline() : Instant::never());
+}
+
+Frontend* Machine::frontend() const {
+  return world_.members[member.value()].frontend;
 }
 
 // --- Lives ---
@@ -126,11 +135,11 @@ void WorldImpl::preset_disks() {
   for (std::uint32_t id = 0; id < config.nodes; ++id) {
     identity.founders.emplace_back(random.draw({Purpose::kIdentity, id}, 0) | 1);
   }
-  for (const auto& each : members) {
+  for (const auto& each : machines) {
     if (each->id.value() >= config.nodes) break;  // a spare starts with an empty disk
-    identity.node = each->id;
+    identity.node = each->member;
     identity.incarnation = identity.founders[each->id.value()];
-    const auto preset = config.presets.find(each->id);
+    const auto preset = config.presets.find(each->member);
     each->disk.preset(preset == config.presets.end()
                           ? storage::Wal::format(identity, config.node.wal)
                           : storage::Wal::format(identity, config.node.wal,
@@ -138,286 +147,305 @@ void WorldImpl::preset_disks() {
                                                  entries_of(preset->second)));
     each->disk.preset(storage::write_identity(identity));
     if (!config.named) continue;
-    const auto digest = identity_of({each->id, config.nodes}).initial_cluster.digest();
+    const auto digest = identity_of({each->member, config.nodes}).initial_cluster.digest();
     each->disk.preset(
         storage::replace_file(node::kFoundingFile, as_bytes(node::founding_line(digest))));
   }
 }
 
-void WorldImpl::start_node(Member& member) {
+void WorldImpl::start_node(Machine& machine) {
+  if (!claim(machine, machine.volume.member) && !machine.has_begun())
+    rename(machine, unused_id_for(machine));
+  members[machine.member.value()].has_begun = true;
   note_roles_changed();
-  ++member.life;
-  member.is_turn_due = false;
-  member.timer_at = Instant::never();
+  ++machine.life;
+  machine.callers.clear();
+  note_cluster(machine);
+  machine.volume.may_bootstrap = false;
+  if (machine.volume.cluster == ClusterId()) note_missing_volumes();
+  machine.is_turn_due = false;
+  machine.timer_at = Instant::never();
 
   node::AddressList list;
-  for (const auto& each : members) list[each->id] = {name_of(each->id)};
+  for (NodeId id; id.value() < members.size(); id = id.next()) list[id] = {name_of(id)};
   // An empty node asks a member for the addresses.
   for (const raft::Member& each : members_now.members()) {
     if (!each.address.empty()) list[each.id] = {each.address};
   }
-  member.roster = node::Roster(std::move(list));
+  machine.roster = node::Roster(std::move(list));
 
   node::NodeConfig node_config = config.node;
-  node_config.id = member.id;
-  node_config.form = config.node.form && member.id == NodeId(0) && member.life == 1;
+  node_config.id = machine.member;
+  node_config.form = config.node.form && machine.id == MachineId(0) && machine.life == 1;
   if (config.node.store.memory_limit != 0)
     node_config.store.memory_limit +=
-        config.memory_step * member.id.value() + config.extra_memory(member.life);
-  if (member.id.value() < config.nodes) {
-    node_config.cluster_size = config.nodes;
-    if (member.id.value() < config.old_nodes && now < config.upgrade_at)
+        config.memory_step * machine.id.value() + config.extra_memory(machine.life);
+  if (machine.member.value() < config.nodes) node_config.cluster_size = config.nodes;
+  if (machine.id.value() < config.nodes) {
+    if (machine.id.value() < config.old_nodes && now < config.upgrade_at && !disasters.newest)
       node_config.highest_version = highest_of_old_node(config);
     // A run begins when the founders have listened for an older cluster, and heard none.
-    if (member.life == 1) node_config.listen_intervals = 0;
+    if (machine.life == 1) node_config.listen_intervals = 0;
   }
-  make_node(member, node_config);
-  note_standing(member);
-  observers.tell<&WorldObserver::on_start>(now, member.id, member.life);
-  member.starter = std::make_unique<Starter>(*this, member, node_config, random_of(config, member));
-  go_on_starting(member);
+  machine.node = make_node(machine, node_config);
+  note_standing(machine);
+  observers.tell<&WorldObserver::on_start>(now, machine.member, machine.life);
+  machine.starter =
+      std::make_unique<Starter>(*this, machine, node_config, random_of(config, machine));
+  go_on_starting(machine);
 }
 
-void WorldImpl::make_node(Member& member, const node::NodeConfig& node_config) {
-  member.node = std::make_unique<node::Node>(
-      node_config, node::Environment{member.clock, member, member.disk, member, member,
-                                     random_of(config, member)});
+std::unique_ptr<node::Node> WorldImpl::make_node(Machine& machine,
+                                                 const node::NodeConfig& node_config) {
+  return std::make_unique<node::Node>(
+      node_config, node::Environment{machine.clock, machine, machine.disk, machine, machine,
+                                     random_of(config, machine)});
 }
 
-void WorldImpl::go_on_starting(Member& member) {
-  const ActingNode acting(member.id);
-  const std::optional<Result<node::NodeConfig>> started = member.starter->run_turn();
-  note_misdeeds(member);
-  if (!started) return arm_timer(member);
-  if (const auto& place = member.starter->other_place()) restart_bootstrap(member, place);
-  member.starter.reset();
-  if (!started->ok()) return note_stop(member, started->error());
-  make_node(member, started->value());
+void WorldImpl::go_on_starting(Machine& machine) {
+  const ActingNode acting(machine.member);
+  const std::optional<Result<node::NodeConfig>> started = machine.starter->run_turn();
+  note_misdeeds(machine);
+  if (!started) return arm_timer(machine);
+  machine.starter.reset();
+  if (!started->ok()) return note_stop(machine, started->error());
+  const NodeId id = started->value().id;
+  machine.site.id = id;
+  // A node refuses a directory that has another id, so that directory keeps its member.
+  if (!has_data(machine.disk)) machine.volume.member = id;
+  if (id != machine.volume.member || !claim(machine, id))
+    return open_hidden(machine, started->value());
+  machine.node = make_node(machine, started->value());
   ++members_version;
-  const Status opened = member.node->open();
-  note_misdeeds(member);
-  note_standing(member);
+  const Status opened = machine.node->open();
+  note_misdeeds(machine);
+  note_standing(machine);
   note_roles_changed();  // a call during open may have cached the old standing
-  if (!opened.ok()) return note_stop(member, opened.error());
-  if (member.damage != Member::Damage::kNone) {
-    const bool is_found = member.node->view().doubt.has_value();
-    member.damage = is_found ? Member::Damage::kFound : Member::Damage::kNone;
+  if (!opened.ok()) return note_stop(machine, opened.error());
+  if (machine.volume.damage != Volume::Damage::kNone) {
+    const bool is_found = machine.node->view().doubt.has_value();
+    machine.volume.damage = is_found ? Volume::Damage::kFound : Volume::Damage::kNone;
   }
-  if (member.is_off_volume()) {
-    observers.tell<&WorldObserver::on_opened_off_volume>(now, *member.node);
-  } else {
-    observers.tell<&WorldObserver::on_opened>(now, *member.node);
-  }
-  if (member.frontend != nullptr) member.frontend->on_start();
+  meet_cluster(machine, machine.node->view().cluster);
+  observers.tell<&WorldObserver::on_opened>(now, *machine.node);
+  if (machine.frontend() != nullptr) machine.frontend()->on_start();
   // Replaying the log is an event of its own, so a scenario also sees the state that was loaded.
-  const raft::Raft* const raft = member.node->raft();
-  if (raft == nullptr || !raft->has_more_committed()) return take_turn(member);
-  note_members(member);
+  const raft::Raft* const raft = machine.node->raft();
+  if (raft == nullptr || !raft->has_more_committed()) return take_turn(machine);
+  note_members(machine);
   // An input may come before that event, so for checkers the loading counts as the first turn.
-  if (!member.is_off_volume())
-    observers.tell<&WorldObserver::on_turn_end>(now, *member.node, member.disk);
-  arm_timer(member);
+  observers.tell<&WorldObserver::on_turn_end>(now, *machine.node, machine.disk);
+  arm_timer(machine);
 }
 
-void WorldImpl::note_stop(Member& member, const Error& reason) {
+void WorldImpl::start_again(Machine& stopped) {
+  after(kSupervisorDelay, [this, &stopped, life = stopped.life] {
+    if (stopped.life != life) return;
+    const bool is_covered = stopped.disk.is_covered();
+    const node::Node& node = stopped.real_node();
+    if (node.stopped() && node.stop_reason().code == ErrorCode::kCovered) retire(stopped);
+    crash(stopped, CrashLoss::kKeep, ProcessFault::Kind::kExited);
+    if (is_covered) return;  // the crash has planned a start on the volume
+    tell(ProcessFault{ProcessFault::Kind::kRestarted, stopped.member});
+    start_node(stopped);
+  });
+}
+
+void WorldImpl::note_stop(Machine& machine, const Error& reason) {
   note_roles_changed();
-  member.has_stopped = true;
-  const bool is_called = member.node->config().auto_replaces && member.node->was_called();
-  if (is_called || (member.disk.is_covered() && !member.node->is_stranded()))
-    restart_bootstrap(member, std::nullopt);
+  machine.has_stopped = true;
+  const node::Node& node = machine.real_node();
+  const bool is_called = node.config().auto_replaces && node.was_called();
+  if (is_called || (machine.disk.is_covered() && !node.is_stranded())) start_again(machine);
   stir(static_cast<std::uint64_t>(reason.code));
-  if (member.frontend != nullptr && !member.is_silenced) member.frontend->on_stop();
-  if (direct_clients != nullptr) direct_clients->on_disconnect(member.id);
-  observers.tell<&WorldObserver::on_stopped>(now, member.id, reason);
+  if (machine.frontend() != nullptr && !machine.is_silenced) machine.frontend()->on_stop();
+  if (direct_clients != nullptr) direct_clients->on_disconnect(machine.member);
+  observers.tell<&WorldObserver::on_stopped>(now, machine.member, reason);
 }
 
-void WorldImpl::crash(Member& member, CrashLoss loss, ProcessFault::Kind kind) {
-  const ActingNode acting(member.id);
-  tell(ProcessFault{kind, member.id});
-  crash_frontend(member);
-  for (const std::uint64_t ticket : member.disk.crash(loss)) {
-    observers.tell<&WorldObserver::on_log_durable>(now, member.id, ticket);
+void WorldImpl::crash(Machine& machine, CrashLoss loss, ProcessFault::Kind kind) {
+  const ActingNode acting(machine.member);
+  tell(ProcessFault{kind, machine.member});
+  crash_frontend(machine);
+  for (const std::uint64_t ticket : machine.disk.crash(loss)) {
+    if (!machine.hidden)
+      observers.tell<&WorldObserver::on_log_durable>(now, machine.member, ticket);
   }
-  note_misdeeds(member);
+  note_misdeeds(machine);
   note_roles_changed();
-  member.starter.reset();
-  member.node.reset();
-  member.is_silenced = false;
-  ++member.life;  // events for the old life are ignored
-  member.is_paused = false;
-  member.has_stopped = false;
-  lose_inbox(member);
-  drop_backlog(member);
+  machine.starter.reset();
+  machine.hidden.reset();
+  machine.node.reset();
+  machine.is_silenced = false;
+  ++machine.life;  // events for the old life are ignored
+  machine.is_paused = false;
+  machine.has_stopped = false;
+  lose_inbox(machine);
+  drop_backlog(machine);
   ++members_version;
-  if (direct_clients != nullptr) direct_clients->on_disconnect(member.id);
-  observers.tell<&WorldObserver::on_crash>(now, member.id);
-  if (member.disk.is_unlinked()) wipe_disk(member);
-  if (member.disk.is_covered()) uncover(member);
-}
-
-void WorldImpl::wipe_disk(Member& member) {
-  member.disk.wipe();
-  member.is_wiped = true;
-  member.detached_volume.reset();
-  if (this->member(member.origin).beside_volume == member.id)
-    this->member(member.origin).beside_volume.reset();
-  tell(ProcessFault{ProcessFault::Kind::kWiped, member.id});
-  observers.tell<&WorldObserver::on_wipe>(now, member.id);
+  if (direct_clients != nullptr) direct_clients->on_disconnect(machine.member);
+  observers.tell<&WorldObserver::on_crash>(now, machine.member);
+  if (machine.disk.is_unlinked()) wipe_disk(machine);
+  if (std::exchange(machine.has_retired, false))
+    observers.tell<&WorldObserver::on_wipe>(now, machine.member);
+  if (machine.disk.is_covered()) uncover(machine);
 }
 
 void World::pause(NodeId node) {
-  Member& member = WorldImpl::member(node);
-  if (member.node == nullptr || member.is_paused) return;
+  Machine& machine = WorldImpl::machine_of(node);
+  if (!is_up(node) || machine.is_paused) return;
   note_roles_changed();
-  member.is_paused = true;
-  tell(ProcessFault{ProcessFault::Kind::kPaused, member.id});
-  observers.tell<&WorldObserver::on_pause>(now(), member.id);
+  machine.is_paused = true;
+  tell(ProcessFault{ProcessFault::Kind::kPaused, machine.member});
+  observers.tell<&WorldObserver::on_pause>(now(), machine.member);
 }
 
 void World::resume(NodeId node) {
-  Member& member = WorldImpl::member(node);
-  if (member.node == nullptr || !member.is_paused) return;
+  Machine& machine = WorldImpl::machine_of(node);
+  if (!is_paused(node)) return;
   note_roles_changed();
-  member.is_paused = false;
-  tell(ProcessFault{ProcessFault::Kind::kResumed, member.id});
-  member.inbox_traffic = 0;
-  for (Member::Input& input : std::exchange(member.inbox, {})) feed(member, std::move(input));
-  if (member.frontend != nullptr) member.frontend->on_resume();
-  if (!member.has_stopped) take_turn(member);
+  machine.is_paused = false;
+  tell(ProcessFault{ProcessFault::Kind::kResumed, machine.member});
+  machine.inbox_traffic = 0;
+  for (Machine::Input& input : std::exchange(machine.inbox, {})) feed(machine, std::move(input));
+  if (machine.frontend() != nullptr) machine.frontend()->on_resume();
+  if (!machine.has_stopped) take_turn(machine);
 }
 
-bool WorldImpl::put_in_inbox(Member& member, Member::Input input) {
-  if (member.inbox_traffic >= kInboxTraffic) return false;
-  ++member.inbox_traffic;
-  member.inbox.push_back(std::move(input));
+bool WorldImpl::put_in_inbox(Machine& machine, Machine::Input input) {
+  if (machine.inbox_traffic >= kInboxTraffic) return false;
+  ++machine.inbox_traffic;
+  machine.inbox.push_back(std::move(input));
   return true;
 }
 
-void WorldImpl::lose_inbox(Member& member) {
-  member.inbox_traffic = 0;
-  for (const Member::Input& input : std::exchange(member.inbox, {})) {
-    const auto* frame = std::get_if<Member::Frame>(&input);
-    if (frame != nullptr) lose(FrameStep::Kind::kNotRunning, member.id, *frame);
+void WorldImpl::lose_inbox(Machine& machine) {
+  machine.inbox_traffic = 0;
+  for (const Machine::Input& input : std::exchange(machine.inbox, {})) {
+    const auto* frame = std::get_if<SentFrame>(&input);
+    if (frame != nullptr) lose(FrameStep::Kind::kNotRunning, *frame);
   }
 }
 
 // Gives the node one input, without a turn.
-void WorldImpl::feed(Member& member, Member::Input input) {
-  const ActingNode acting(member.id);
-  if (member.has_stopped) return;
-  if (auto* frame = std::get_if<Member::Frame>(&input)) {
-    hand_frame(member, *frame);
+void WorldImpl::feed(Machine& machine, Machine::Input input) {
+  const ActingNode acting(machine.member);
+  if (machine.has_stopped) return;
+  if (auto* frame = std::get_if<SentFrame>(&input)) {
+    hand_frame(machine, *frame);
   } else if (auto* done = std::get_if<storage::DiskDone>(&input)) {
-    hand_completion(member, std::move(*done));
+    hand_completion(machine, std::move(*done));
   } else {
-    std::get<Member::Request>(input)();
+    std::get<Machine::Request>(input)();
   }
 }
 
 // --- Turns ---
 
-void WorldImpl::after_input(Member& member) {
-  member.turn_delay_max == Duration() ? take_turn(member) : plan_turn(member);
+void WorldImpl::after_input(Machine& machine) {
+  machine.turn_delay_max == Duration() ? take_turn(machine) : plan_turn(machine);
 }
 
-void WorldImpl::plan_turn(Member& member) {
-  if (std::exchange(member.is_turn_due, true)) return;
-  const Instant at = now + member.turn_delays.between(Duration(), member.turn_delay_max);
-  if (at < member.cpu.free_at()) ++counts.late_turns;
-  queue.push({.at = std::max(at, member.cpu.free_at()),
-              .generation = member.life,
-              .who = member.id.value(),
+void WorldImpl::plan_turn(Machine& machine) {
+  if (std::exchange(machine.is_turn_due, true)) return;
+  const Instant at = now + machine.turn_delays.between(Duration(), machine.turn_delay_max);
+  if (at < machine.cpu.free_at()) ++counts.late_turns;
+  queue.push({.at = std::max(at, machine.cpu.free_at()),
+              .generation = machine.life,
+              .who = machine.id.value(),
               .kind = EventKind::kTurn});
 }
 
-void WorldImpl::note_standing(Member& member) {
-  const Member::Standing before = std::exchange(member.standing, {});
-  if (const raft::Raft* raft = member.node->raft()) {
-    member.standing = {.role = node::role_of(*raft),
-                       .term = raft->term(),
-                       .commit = raft->commit(),
-                       .last = raft->log().last_index(),
-                       .durable = raft->durable(),
-                       .configuration = raft->configurations().latest_index()};
+void WorldImpl::note_standing(Machine& machine) {
+  const Machine::Standing before = std::exchange(machine.standing, {});
+  if (const raft::Raft* raft = machine.node->raft()) {
+    machine.standing = {.role = node::role_of(*raft),
+                        .term = raft->term(),
+                        .commit = raft->commit(),
+                        .last = raft->log().last_index(),
+                        .durable = raft->durable(),
+                        .configuration = raft->configurations().latest_index()};
   }
-  if (member.standing.role != before.role || member.standing.term != before.term) {
+  if (machine.standing.role != before.role || machine.standing.term != before.term) {
     note_roles_changed();
   }
 }
 
-void WorldImpl::take_turn(Member& member) {
-  const ActingNode acting(member.id);
-  if (now < member.cpu.free_at()) return plan_turn(member);
-  member.node->run_turn();
-  if (member.starter) return go_on_starting(member);
-  note_standing(member);
-  const Member::Standing& standing = member.standing;
+void WorldImpl::take_turn(Machine& machine) {
+  const ActingNode acting(machine.member);
+  if (now < machine.cpu.free_at()) return plan_turn(machine);
+  machine.node->run_turn();
+  if (machine.starter) return go_on_starting(machine);
+  if (machine.hidden) return end_hidden_turn(machine);
+  note_standing(machine);
+  const Machine::Standing& standing = machine.standing;
   stir(standing.term.value() << 32 ^ standing.commit.value());
   stir(standing.last.value() << 32 ^ standing.durable.value());
-  note_members(member);
-  if (member.node->stopped()) {
-    note_misdeeds(member);  // a node that has just formed its cluster reads its log in a turn
-    if (!member.has_stopped) note_stop(member, member.node->stop_reason());
+  note_members(machine);
+  if (machine.node->stopped()) {
+    note_misdeeds(machine);  // a node that has just formed its cluster reads its log in a turn
+    if (!machine.has_stopped) note_stop(machine, machine.node->stop_reason());
     return;
   }
-  if (!member.is_silenced && !member.is_off_volume())
-    observers.tell<&WorldObserver::on_turn_end>(now, *member.node, member.disk);
-  if (member.cpu.is_limited()) charge_turn(member);
-  if (member.frontend != nullptr && !member.is_silenced) member.frontend->after_turn();
-  arm_timer(member);
+  if (!machine.is_silenced)
+    observers.tell<&WorldObserver::on_turn_end>(now, *machine.node, machine.disk);
+  if (machine.cpu.is_limited()) charge_turn(machine);
+  if (machine.frontend() != nullptr && !machine.is_silenced) machine.frontend()->after_turn();
+  arm_timer(machine);
 }
 
 // One timer per node. If a deadline moves to a later time, the old timer fires first and is set
 // again. So heartbeats do not fill the queue.
-void WorldImpl::arm_timer(Member& member) {
-  const Instant local = member.next_deadline();
-  const Instant at = std::max(now, member.clock.world_at(local));
-  if (at >= member.timer_at) return;
-  member.timer_at = at;
+void WorldImpl::arm_timer(Machine& machine) {
+  const Instant local = machine.next_deadline();
+  const Instant at = std::max(now, machine.clock.world_at(local));
+  if (at >= machine.timer_at) return;
+  machine.timer_at = at;
   queue.push(
-      {.at = at, .generation = member.life, .who = member.id.value(), .kind = EventKind::kTimer});
+      {.at = at, .generation = machine.life, .who = machine.id.value(), .kind = EventKind::kTimer});
 }
 
 void WorldImpl::on_timer(const Event& event) {
-  Member& member = *members[event.who];
-  if (member.life != event.generation || member.timer_at != event.at || member.has_stopped) return;
+  Machine& machine = *machines[event.who];
+  if (machine.life != event.generation || machine.timer_at != event.at || machine.has_stopped)
+    return;
   ++counts.timers;
-  member.timer_at = Instant::never();
-  if (member.is_paused) return;
-  if (member.next_deadline() > member.clock.now()) return arm_timer(member);
-  take_turn(member);
+  machine.timer_at = Instant::never();
+  if (machine.is_paused) return;
+  if (machine.next_deadline() > machine.clock.now()) return arm_timer(machine);
+  take_turn(machine);
 }
 
 void WorldImpl::on_turn(const Event& event) {
-  Member& member = *members[event.who];
-  if (member.life != event.generation) return;
+  Machine& machine = *machines[event.who];
+  if (machine.life != event.generation) return;
   ++counts.turns;
-  member.is_turn_due = false;
-  if (!member.is_paused && !member.has_stopped) take_turn(member);
+  machine.is_turn_due = false;
+  if (!machine.is_paused && !machine.has_stopped) take_turn(machine);
 }
 
 // If true, the batch stays interrupted until the crash that follows.
-bool WorldImpl::stops_at_disk(Member& member, storage::DiskLane lane) {
+bool WorldImpl::stops_at_disk(Machine& machine, storage::DiskLane lane) {
   if (disk_watcher == nullptr) return false;
-  const std::vector<storage::DiskOp>& ops = member.disk.under_way(lane).ops;
+  const std::vector<storage::DiskOp>& ops = machine.disk.under_way(lane).ops;
   for (std::size_t i = 0; i < ops.size(); ++i) {
-    const DiskStop stop = disk_watcher->on_disk_op(member.id, lane, ops[i]);
+    const DiskStop stop = disk_watcher->on_disk_op(machine.member, lane, ops[i]);
     if (stop == DiskStop::kNone) continue;
     marks.hit("death at a disk's operation");
-    member.disk.stop_at(lane, stop == DiskStop::kAfter ? i + 1 : i);
+    machine.disk.stop_at(lane, stop == DiskStop::kAfter ? i + 1 : i);
     return true;
   }
   return false;
 }
 
 void WorldImpl::on_disk_done(const Event& event) {
-  Member& member = *members[event.who];
-  if (member.life != event.generation) return;
-  if (member.disk.has_to_wait(static_cast<storage::DiskLane>(event.what))) return;
-  if (stops_at_disk(member, static_cast<storage::DiskLane>(event.what))) return;
+  Machine& machine = *machines[event.who];
+  if (machine.life != event.generation) return;
+  if (machine.disk.has_to_wait(static_cast<storage::DiskLane>(event.what))) return;
+  if (stops_at_disk(machine, static_cast<storage::DiskLane>(event.what))) return;
   ++counts.completions;
-  storage::DiskDone done = member.disk.finish(static_cast<storage::DiskLane>(event.what));
-  note_misdeeds(member);
+  storage::DiskDone done = machine.disk.finish(static_cast<storage::DiskLane>(event.what));
+  note_misdeeds(machine);
   const std::uint64_t ticket = done.batch.ticket;
   for (const storage::DiskOp& op : done.batch.ops) {
     const auto* const read = std::get_if<storage::ReadFile>(&op);
@@ -426,24 +454,26 @@ void WorldImpl::on_disk_done(const Event& event) {
       marks.hit("store reloaded from a snapshot");
   }
   // The bootstrap has tickets of its own.
-  if (done.status.ok() && done.batch.lane == storage::DiskLane::kLog && !member.starter) {
-    if (member.damage == Member::Damage::kFound) member.damage = Member::Damage::kNone;
-    observers.tell<&WorldObserver::on_log_durable>(now, member.id, ticket);
+  if (done.status.ok() && done.batch.lane == storage::DiskLane::kLog && !machine.starter &&
+      !machine.hidden) {
+    if (machine.volume.damage == Volume::Damage::kFound)
+      machine.volume.damage = Volume::Damage::kNone;
+    observers.tell<&WorldObserver::on_log_durable>(now, machine.member, ticket);
   }
-  if (member.has_stopped) return;
-  if (member.is_paused) {
-    member.inbox.emplace_back(std::move(done));
+  if (machine.has_stopped) return;
+  if (machine.is_paused) {
+    machine.inbox.emplace_back(std::move(done));
     return;
   }
-  hand_completion(member, std::move(done));
-  after_input(member);
+  hand_completion(machine, std::move(done));
+  after_input(machine);
 }
 
-void WorldImpl::hand_completion(Member& member, storage::DiskDone done) {
-  const ActingNode acting(member.id);
-  if (member.starter) return member.starter->on_disk_done(done.status);
-  member.cpu.count_input();
-  member.node->on_disk_done(std::move(done));
+void WorldImpl::hand_completion(Machine& machine, storage::DiskDone done) {
+  const ActingNode acting(machine.member);
+  if (machine.starter) return machine.starter->on_disk_done(done.status);
+  machine.cpu.count_input();
+  machine.real_node().on_disk_done(std::move(done));
 }
 
 // --- What the world knows of the cluster ---
@@ -457,13 +487,13 @@ void WorldImpl::count_verdict(Index index, kv::Verdict verdict) {
 }
 
 // Updates the committed members if this node knows of newer ones.
-void WorldImpl::note_members(const Member& seen) {
-  const Member::Standing& standing = seen.standing;
+void WorldImpl::note_members(const Machine& seen) {
+  const Machine::Standing& standing = seen.standing;
   if (disasters.forcing) note_forced_cluster(seen);
   if (standing.commit <= members_known_to || !is_in_newest_cluster(seen)) return;
   const Index known = std::exchange(members_known_to, standing.commit);
   // A configuration is no longer in force once another entry is committed in its place.
-  for (const auto& each : members) {
+  for (const auto& each : machines) {
     const Index own = each->standing.configuration;
     if (known < own && own <= members_known_to) ++members_version;
   }
@@ -475,10 +505,10 @@ void WorldImpl::note_members(const Member& seen) {
 }
 
 // Cached, because callers ask after every event and the leader seldom changes.
-Member* WorldImpl::leading_member() const {
+Machine* WorldImpl::leading_machine() const {
   if (leader_now) return *leader_now;
-  Member* leader = nullptr;
-  for (const auto& each : members) {
+  Machine* leader = nullptr;
+  for (const auto& each : machines) {
     if (each->node == nullptr || each->is_paused || each->has_stopped) continue;
     if (each->standing.role != node::Role::kLeader || !is_in_newest_cluster(*each)) continue;
     if (leader == nullptr || each->standing.term > leader->standing.term) leader = each.get();

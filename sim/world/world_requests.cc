@@ -16,7 +16,7 @@ constexpr std::uint64_t kOfFrontend = std::uint64_t{1} << 62;
 
 void WorldImpl::receive(NodeId at, std::function<void()> take) {
   const ActingNode acting(at);
-  Member& asked = member(at);
+  Machine& asked = machine_of(at);
   if (asked.is_paused) return void(put_in_inbox(asked, std::move(take)));
   take();
   after_input(asked);
@@ -27,8 +27,8 @@ void WorldImpl::hand_request(NodeId to, RequestId id, const node::Request& reque
   const ActingNode acting(to);
   observers.tell<&WorldObserver::on_request_taken>(now, to, id);
   observers.tell<&WorldObserver::on_submitted>(now, to, id, request, operation);
-  member(to).cpu.count_input();
-  member(to).node->on_request(id, request);
+  machine_of(to).cpu.count_input();
+  machine_of(to).node->on_request(id, request);
 }
 
 void WorldImpl::hand_operator_request(NodeId to, const node::Request& request,
@@ -41,7 +41,7 @@ void WorldImpl::hand_operator_request(NodeId to, const node::Request& request,
 void World::ask(NodeId to, const node::Request& request,
                 std::function<void(const node::Answer&)> then) {
   hand_operator_request(to, request, std::move(then));
-  after_input(member(to));
+  after_input(machine_of(to));
 }
 
 RequestId World::new_request_id() {
@@ -54,7 +54,7 @@ RequestId World::submit(NodeId to, const node::Request& request) {
   if (const auto* write = std::get_if<node::Put>(&request)) {
     const Operation told{new_operation(), new_client(), to,         OperationKind::kPut,
                          write->key,      write->value, write->once};
-    member(to).frontend_puts.emplace(id, told.id);
+    WorldImpl::members[to.value()].frontend_puts.emplace(id, told.id);
     observers.tell<&WorldObserver::on_invoke>(now(), told);
   } else if (std::holds_alternative<node::Register>(request)) {
     observers.tell<&WorldObserver::on_register>(now(), new_client(), to);
@@ -63,46 +63,47 @@ RequestId World::submit(NodeId to, const node::Request& request) {
   return id;
 }
 
-void WorldImpl::answer(Member& member, RequestId id, const node::Answer& answer) {
+void WorldImpl::answer(Machine& machine, RequestId id, const node::Answer& answer) {
   if ((id.value() & kOfOperator) != 0) {
     stir(number_of(answer));
     if (const auto then = awaited.extract(id)) then.mapped()(answer);
     return;
   }
   if ((id.value() & kOfFrontend) == 0) return direct_clients->on_answer(id, answer);
-  if (const auto put = member.frontend_puts.extract(id)) {
+  if (const auto put = members[machine.member.value()].frontend_puts.extract(id)) {
     observers.tell<&WorldObserver::on_answer>(now, put.mapped(), answer);
     observers.tell<&WorldObserver::on_try_end>(now, put.mapped());
   }
-  member.frontend->on_answer(id, answer);
+  machine.frontend()->on_answer(id, answer);
 }
 
-void WorldImpl::crash_frontend(Member& member) {
-  for (const auto& [request, put] : std::exchange(member.frontend_puts, {})) {
+void WorldImpl::crash_frontend(Machine& machine) {
+  for (const auto& [request, put] :
+       std::exchange(members[machine.member.value()].frontend_puts, {})) {
     observers.tell<&WorldObserver::on_give_up>(now, put);
     observers.tell<&WorldObserver::on_try_end>(now, put);
   }
-  if (member.frontend != nullptr) member.frontend->on_crash();
+  if (machine.frontend() != nullptr) machine.frontend()->on_crash();
 }
 
 // --- Graceful stops ---
 
 bool World::terminate(NodeId id, std::optional<Duration> down_for) {
-  Member& asked = member(id);
-  if (!asked.node || asked.starter || asked.has_stopped || !asked.frontend) return false;
+  Machine& asked = machine_of(id);
+  if (!is_up(id) || !asked.runs() || asked.hidden || !asked.frontend()) return false;
   tell(ProcessFault{ProcessFault::Kind::kTerminated, id});
   asked.down_for = down_for;
   asked.terminated_life = asked.life;
-  asked.frontend->on_terminate();
+  asked.frontend()->on_terminate();
   return true;
 }
 
 void World::exit(NodeId id) {
-  Member& leaving = member(id);
+  Machine& leaving = machine_of(id);
   WorldImpl::crash(leaving, CrashLoss::kKeep, ProcessFault::Kind::kExited);
   if (!leaving.down_for) return;
   after(*leaving.down_for, [this, id, life = leaving.life] {
-    if (member(id).life == life && !is_wiped(id)) restart(id);
+    if (machine_of(id).life == life && !is_wiped(id)) restart(id);
   });
 }
 

@@ -19,59 +19,63 @@ node::PeerClaim WorldImpl::new_site(NodeId id) {
 
 // Fills in missing addresses, because in vesperd the first membership change records the addresses
 // of all members.
-void Member::meet(const node::AddressRecord& record) {
+void Machine::meet(const node::AddressRecord& record) {
   std::vector<std::string> addresses;
-  for (const auto& each : world_.members) addresses.push_back(name_of(each->id));
+  for (const auto& each : world_.machines) addresses.push_back(name_of(first_id_of(each->id)));
   node::AddressRecord whole = record;
   whole.members.fill_addresses(addresses);
   roster.meet(std::move(whole));
 }
 
 // Like vesperd, connects to the first of the peer's addresses at which a process answers.
-const node::PeerClaim* WorldImpl::dial(Member& from, const Member& to) {
-  for (const std::string& url : from.roster.urls_of(to.id)) {
-    const bool is_of_clone = to.clone && url == to.clone->claim().url;
-    const bool answers =
-        is_of_clone ? to.clone->reaches(from.id)
-                    : !to.left_urls.contains(url) && to.runs() && links.passes(from.id, to.id);
+const node::PeerClaim* WorldImpl::dial(Machine& from, NodeId to, const Machine& at) {
+  const Clone* const clone = members[to.value()].clone.get();
+  for (const std::string& url : from.roster.urls_of(to)) {
+    const bool is_of_clone = clone != nullptr && url == clone->claim().url;
+    const bool answers = is_of_clone ? clone->reaches(from.id)
+                                     : !at.left_urls.contains(url) && at.runs() &&
+                                           (at.site.id == to || !at.real_node().raft()) &&
+                                           links.passes(from.id, at.id);
     if (!answers) continue;
-    const node::PeerClaim& answerer = is_of_clone ? to.clone->claim() : to.site;
-    from.roster.on_answer(to.id, url, answerer.process);
+    const node::PeerClaim& answerer = is_of_clone ? clone->claim() : at.site;
+    from.roster.on_answer(to, url, answerer.process);
     return &answerer;
   }
   return nullptr;
 }
 
-bool WorldImpl::admits(Member& receiver, const node::PeerClaim& caller,
+bool WorldImpl::admits(Machine& receiver, const node::PeerClaim& caller,
                        const node::AddressRecord& record) {
   receiver.roster.on_call(caller);
   receiver.roster.learn(record);
-  dial(receiver, member(caller.id));
+  dial(receiver, caller.id, destination_of(receiver, caller.id));
   const bool is_admitted = receiver.roster.admits(caller, now);
   receiver.roster.verify();
   return is_admitted;
 }
 
 void World::clone(NodeId node, NodeId beside) {
-  Member& original = member(node);
-  if (!original.runs() || original.node->raft() == nullptr) return;
+  Machine& original = machine_of(node);
+  if (!is_up(node) || !original.runs() || original.node->raft() == nullptr) return;
   WorldImpl& world = *this;
-  original.clone = std::make_shared<Clone>(world, original, beside);
-  if (!original.clone->start()) return original.clone.reset();
+  std::shared_ptr<Clone>& copy = world.members[node.value()].clone;
+  copy = std::make_shared<Clone>(world, original, machine_id(beside));
+  if (!copy->start()) return copy.reset();
   tell(ProcessFault{ProcessFault::Kind::kCloned, node});
 }
 
 void World::end_clone(NodeId node) {
-  if (std::exchange(member(node).clone, nullptr))
+  if (std::exchange(WorldImpl::members[node.value()].clone, nullptr))
     tell(ProcessFault{ProcessFault::Kind::kCloneEnded, node});
 }
 
 std::string World::move(NodeId node) {
-  Member& machine = member(node);
+  Machine& machine = machine_of(node);
+  if (!is_present(node)) return machine.site.url;
   crash(node);
   machine.left_urls.insert(machine.site.url);
   for (const std::string& url : founder_urls(node)) machine.left_urls.insert(url);
-  for (const auto& each : WorldImpl::members) {
+  for (const auto& each : WorldImpl::machines) {
     for (const std::string& url : each->roster.urls_of(node)) machine.left_urls.insert(url);
   }
   machine.site = new_site(node);
@@ -81,15 +85,15 @@ std::string World::move(NodeId node) {
 }
 
 bool World::is_misplaced(NodeId node) const {
-  const std::set<std::string>& left = member(node).left_urls;
-  if (left.empty()) return false;
+  const std::set<std::string>& left = machine_of(node).left_urls;
+  if (left.empty() || !is_present(node)) return false;
   const raft::Member* const recorded = members().find(node);
   return recorded == nullptr || recorded->address.empty() || left.contains(recorded->address);
 }
 
 void World::forward_old_addresses(NodeId node) {
   if (!is_misplaced(node)) return;
-  member(node).left_urls.clear();
+  machine_of(node).left_urls.clear();
   tell(NetworkFault{NetworkFault::Kind::kHealed});
 }
 

@@ -89,8 +89,18 @@ class Verdicts(unittest.TestCase):
 
     def test_only_time_that_the_checkers_cannot_follow_is_unchecked(self):
         scenarios = pathlib.Path(__file__).resolve().parents[2] / "scenarios"
-        text, _ = self.hunt(scenarios / "restore_one_by_one.toml", scenarios / "old_volume_returns_after_restore.toml")
+        text, _ = self.hunt(scenarios / "restore_one_by_one.toml", scenarios / "late_volumes_at_two_boots.toml")
         self.assertIn("3 of 6 seeds had a history that the safety checkers could not follow", text)
+
+    def test_a_second_cluster_is_allowed_only_while_all_volumes_are_missing(self):
+        cluster = 'version = 1\nname = "a"\nduration = "30s"\n[cluster]\nnodes = 3\nspares = 1\npreformed = true\n'
+        steps = ('at = "3s"\ndo = "late-mount"\nnode = "all"\nfor = "10ms"',
+                 'at = "8s"\ndo = "members"\nnode = ["n0", "n1", "n2", "n3"]',
+                 'at = "15s"\ndo = "partition"\ngroups = [["n3"], ["rest"]]',
+                 'at = "15s"\ndo = "wipe"\nnode = ["n0", "n1", "n2"]',
+                 'at = "15s"\ndo = "restart"\nnode = ["n0", "n1", "n2"]')
+        files = self.files(cluster + "".join(f"[[step]]\n{each}\n" for each in steps))
+        self.assertIn("violation=one-cluster", self.sim("run", *files, status=1))
 
     def test_a_passing_hunt_fits_one_screen(self):
         idle = HEAD + '[[step]]\nat = "1s"\ndo = "heal"\n' * 30

@@ -100,7 +100,8 @@ TEST_CASE("bursts lose about as many frames as configured, and in runs") {
   constexpr std::uint64_t kFrames = 400'000;
   for (std::uint64_t i = 0; i < kFrames; ++i) {
     const bool is_lost =
-        links.draw(Instant() + ms(static_cast<std::int64_t>(i)), NodeId(0), NodeId(1)).copies == 0;
+        links.draw(Instant() + ms(static_cast<std::int64_t>(i)), MachineId(0), MachineId(1))
+            .copies == 0;
     lost += is_lost ? 1U : 0U;
     runs += is_lost && !was_lost ? 1U : 0U;
     was_lost = is_lost;
@@ -118,10 +119,10 @@ TEST_CASE("frames are lost by their number in one direction; those that a cut lo
   Links links(config);
   std::string arrived;
   for (int i = 0; i < 20; ++i) {
-    if (i == 6) links.cut(NodeId(0), NodeId(1));
-    if (i == 7) links.mend(NodeId(0), NodeId(1));
-    arrived += links.draw(Instant(), NodeId(0), NodeId(1)).copies == 1 ? '1' : '0';
-    CHECK(links.draw(Instant(), NodeId(1), NodeId(0)).copies == 1);
+    if (i == 6) links.cut(MachineId(0), MachineId(1));
+    if (i == 7) links.mend(MachineId(0), MachineId(1));
+    arrived += links.draw(Instant(), MachineId(0), MachineId(1)).copies == 1 ? '1' : '0';
+    CHECK(links.draw(Instant(), MachineId(1), MachineId(0)).copies == 1);
   }
   CHECK(arrived == "10100101000000000000");
 }
@@ -132,9 +133,9 @@ TEST_CASE("a link is silent while it loses frame after frame by their numbers") 
   Links links(config);
   std::string silent;
   for (int i = 0; i < 25; ++i) {
-    silent += links.is_silent(NodeId(0), NodeId(1)) ? '1' : '0';
-    CHECK_FALSE(links.is_silent(NodeId(1), NodeId(0)));
-    links.draw(Instant(), NodeId(0), NodeId(1));
+    silent += links.is_silent(MachineId(0), MachineId(1)) ? '1' : '0';
+    CHECK_FALSE(links.is_silent(MachineId(1), MachineId(0)));
+    links.draw(Instant(), MachineId(0), MachineId(1));
   }
   CHECK(silent == "0001111111111111111100111");
 }
@@ -146,7 +147,7 @@ TEST_CASE("burst losses do not change a link's other random draws") {
     Links links(config);
     std::vector<Duration> delays;
     for (int i = 0; i < 50; ++i) {
-      delays.push_back(links.draw(Instant(), NodeId(0), NodeId(1)).after[0]);
+      delays.push_back(links.draw(Instant(), MachineId(0), MachineId(1)).after[0]);
     }
     return delays;
   };

@@ -113,7 +113,7 @@ TEST_CASE("retransmission turns random losses into delay, but a dead link stays 
     if (retransmits) links.retransmit_losses();
     int late = 0;
     for (int i = 0; i < 1000; ++i) {
-      const Links::Arrivals frame = links.draw(Instant(), NodeId(0), NodeId(1));
+      const Links::Arrivals frame = links.draw(Instant(), MachineId(0), MachineId(1));
       if (frame.copies == 1 && frame.after[0] >= delay * 3) ++late;
     }
     return late;

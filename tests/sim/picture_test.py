@@ -158,7 +158,7 @@ class Pictures(unittest.TestCase):
         self.open(self.draw_text('version = 1\nname = "calm"\nduration = "2s"\n[final]\nlinearizable = false\n'))
         self.assertIn("Checked: Election Safety, Leader Append-Only, Log Matching, State Machine Safety, durability and "
                       "convergence. Not tested: Leader Completeness and linearizability.", self.tab.text("#moments"))
-        self.open(self.draw("old_volume_returns_after_restore"))
+        self.open(self.draw("late_volumes_at_two_boots"))
         self.assertIn("Safety was not checked for", self.tab.text("#moments"))
 
     def test_shows_the_words_of_a_scenario_as_text(self):

@@ -218,7 +218,8 @@ std::string reach_after(const std::string& steps, const std::string& nodes = "5"
   std::string text;
   for (const NodeId from : all_machines(world.config())) {
     for (const NodeId to : all_machines(world.config())) {
-      if (from != to && world.network().passes(from, to)) text += std::to_string(to.value());
+      if (from != to && world.network().passes(world.machine_id(from), world.machine_id(to)))
+        text += std::to_string(to.value());
     }
     text += '|';
   }

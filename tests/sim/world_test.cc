@@ -191,11 +191,11 @@ TEST_CASE("the random draws of a link do not depend on other links") {
       const int others = *rc::gen::inRange(0, 4);
       for (int other = 0; other < others; ++other) {
         const auto from = *rc::gen::inRange<std::uint32_t>(0, 3);
-        const NodeId to((from + 1) % 3);
-        if (NodeId(from) != NodeId(0)) busy.draw(Instant(), NodeId(from), to);
+        const MachineId to((from + 1) % 3);
+        if (MachineId(from) != MachineId(0)) busy.draw(Instant(), MachineId(from), to);
       }
-      const Links::Arrivals expected = quiet.draw(Instant(), NodeId(0), NodeId(1));
-      const Links::Arrivals drawn = busy.draw(Instant(), NodeId(0), NodeId(1));
+      const Links::Arrivals expected = quiet.draw(Instant(), MachineId(0), MachineId(1));
+      const Links::Arrivals drawn = busy.draw(Instant(), MachineId(0), MachineId(1));
       RC_ASSERT(drawn.copies == expected.copies);
       RC_ASSERT(drawn.after == expected.after);
     }

@@ -16,7 +16,8 @@ using Ends = std::pair<NodeId, NodeId>;  // from, to
 // What the link's own settings do to messages.
 std::string settings_of(const Scene& scene, Ends ends) {
   const WorldConfig& config = scene.world.config();
-  const LinkSpec& link = scene.world.network().config(ends.first, ends.second);
+  const LinkSpec& link = scene.world.network().config(scene.world.machine_id(ends.first),
+                                                      scene.world.machine_id(ends.second));
   const LinkSpec usual = own_or(config.links, ends, config.network);
   Clauses effects;
   const auto add_share = [&](const Range<Parts>& share, std::string_view what) {
@@ -43,17 +44,20 @@ Clauses state_of(const Scene& scene, Ends ends) {
   const World& world = scene.world;
   const Links& network = world.network();
   const auto [from, to] = ends;
+  const MachineId source = world.machine_id(from);
+  const MachineId destination = world.machine_id(to);
   const Chronicle::Link& times = scene.chronicle.link(from, to);
-  if (!network.passes(from, to)) {
+  if (!network.passes(source, destination)) {
     const std::optional<Instant> cut = times.cut && times.partitioned
                                            ? std::min(times.cut, times.partitioned)
                                        : times.cut ? times.cut
                                                    : times.partitioned;
-    return {(network.passes(to, from) ? "cut one way" : "cut") + since(cut)};
+    return {(network.passes(destination, source) ? "cut one way" : "cut") + since(cut)};
   }
-  if (network.is_clogged(from, to)) return {"clogged" + since(times.clogged)};
+  if (network.is_clogged(source, destination)) return {"clogged" + since(times.clogged)};
   Clauses state{settings_of(scene, ends)};
-  if (network.is_silent(from, to)) state.emplace_back("message after message lost, by `lose`");
+  if (network.is_silent(source, destination))
+    state.emplace_back("message after message lost, by `lose`");
   if (is_withheld(world, from, to))
     state.emplace_back("a step has dropped, held or delayed messages");
   if (const Duration queue = world.backlog(from, to); queue >= scene.chronicle.patience())
@@ -135,7 +139,8 @@ class LinkNames {
 
 Clauses links(const Scene& scene) {
   std::vector<NodeId> begun = all_machines(scene.world.config());
-  std::erase_if(begun, [&](NodeId id) { return !scene.world.has_begun(id); });
+  std::erase_if(
+      begun, [&](NodeId id) { return !scene.world.has_begun(id) || !scene.world.is_present(id); });
   Alike<Ends> said;
   for (const NodeId from : begun) {
     for (const NodeId to : begun) {

@@ -21,7 +21,8 @@ struct Absence {
 std::optional<Absence> reason_of(const World& world, const FaultLedger& faults, NodeId node) {
   const FaultLedger::Node& of = faults.node(node);
   if (!world.has_begun(node)) return Absence{"it has not been started yet", true};
-  if (world.is_wiped(node)) return Absence{"its disk was wiped at " + time_text(*of.wiped), true};
+  if (world.is_wiped(node))
+    return Absence{"its disk was wiped at " + time_text(of.wiped.value_or(of.changed_at)), true};
   if (!world.is_up(node)) {
     return Absence{"it has been down since " + time_text(of.changed_at), true};
   }

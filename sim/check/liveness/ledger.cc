@@ -1,6 +1,5 @@
 #include "sim/check/liveness/ledger.h"
 
-#include "sim/world/starter.h"
 #include "sim/world/world.h"
 
 namespace vesper::sim {
@@ -35,6 +34,17 @@ void FaultLedger::on_start(Instant at, NodeId node, std::uint64_t life) {
   of.error.reset();
   of.was_covered = false;
   of.was_full = of.full.has_value();
+}
+
+// The machine's faults go on under the new id, and the data of the former id is out of reach.
+void FaultLedger::on_renamed(Instant at, NodeId former, NodeId node) {
+  Node& before = nodes_[former.value()];
+  Node& now = nodes_[node.value()];
+  now.stalled = before.stalled;
+  now.full = before.full;
+  now.was_covered = before.was_covered;
+  now.changed_at = at;
+  before.wiped = before.wiped.value_or(at);
 }
 
 void FaultLedger::on_stopped(Instant at, NodeId node, const Error& reason) {

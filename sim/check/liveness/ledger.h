@@ -42,6 +42,7 @@ class FaultLedger final : public WorldObserver {
   // When a fault last changed which links work.
   Instant links_changed_at() const { return links_changed_at_; }
 
+  void on_renamed(Instant at, NodeId former, NodeId node) override;
   void on_start(Instant at, NodeId node, std::uint64_t life) override;
   void on_crash(Instant at, NodeId node) override { nodes_[node.value()].changed_at = at; }
   void on_stopped(Instant at, NodeId node, const Error& reason) override;

@@ -50,6 +50,9 @@ class ProgressChecker final : public Checker {
   void on_stopped(Instant /*at*/, NodeId node, const Error& /*reason*/) override { forget(node); }
   void on_pause(Instant /*at*/, NodeId node) override { forget(node); }
   void on_busy(Instant at, NodeId node, Duration lasts) override;
+  void on_renamed(Instant at, NodeId former, NodeId node) override {
+    on_clock_stopped(at, node, waiting_[former.value()].has_no_time);
+  }
   void on_clock_stopped(Instant at, NodeId node, bool stands_still) override;
   void on_request_taken(Instant at, NodeId node, RequestId request) override;
   void on_request_answered(Instant at, NodeId node, RequestId request,

@@ -34,7 +34,7 @@ Duration shortest_timeout(const World& world) {
 class OneWay {
  public:
   OneWay(const World& world, NodeId from, NodeId to)
-      : world_(world), from_(from), to_(to), link_(world.network().config(from, to)) {}
+      : world_(world), from_(from), to_(to), link_(world.network().config(source_, destination_)) {}
 
   std::uint64_t arriving_on_average() const {
     const auto bad = static_cast<std::uint64_t>(link_.burst.mean_bad.value().nanoseconds()) / 1000;
@@ -56,17 +56,20 @@ class OneWay {
         link_.bandwidth == configured().bandwidth ? Duration() : world_.backlog(from_, to_);
     return queue + mean_of(link_.delay) + link_.bandwidth.value().time_for(kExchangeBytes);
   }
-  bool is_withheld() const { return is_recent(world_.network().intercepted(from_, to_).withheld); }
+  bool is_withheld() const {
+    return is_recent(world_.network().intercepted(source_, destination_).withheld);
+  }
   bool is_partial() const {
     return link_.drop_above.value() != Size() || link_.drop_bulk.value() != Parts();
   }
   bool is_filtered() const {
-    return is_withheld() && is_recent(world_.network().intercepted(from_, to_).passed);
+    return is_withheld() && is_recent(world_.network().intercepted(source_, destination_).passed);
   }
 
   // Rates this direction alone. A round trip cannot have a better rating.
   Reach reach() const {
-    if (world_.network().is_silent(from_, to_) || arriving_on_average() <= kHardlyAnyArrive)
+    if (world_.network().is_silent(source_, destination_) ||
+        arriving_on_average() <= kHardlyAnyArrive)
       return Reach::kDead;
     if (is_withheld() || is_partial()) return Reach::kPoor;
     if (is_worse_than_configured() || world_.is_intercepting() || world_.held() > 0 ||
@@ -90,7 +93,8 @@ class OneWay {
   // Describes the losses in this direction; empty if there are none.
   std::string losses() const {
     const std::string ends = fmt::format("from {} to {}", name_of(from_), name_of(to_));
-    if (world_.network().is_silent(from_, to_)) return "frame after frame is lost " + ends;
+    if (world_.network().is_silent(source_, destination_))
+      return "frame after frame is lost " + ends;
     if (is_withheld()) return "a step drops, holds or delays messages " + ends;
     if (is_partial()) return "long messages or entries are lost " + ends;
     if (arriving_at_worst() == kAllArrive) return {};
@@ -119,6 +123,8 @@ class OneWay {
   const World& world_;
   NodeId from_;
   NodeId to_;
+  MachineId source_ = world_.machine_id(from_);
+  MachineId destination_ = world_.machine_id(to_);
   const LinkSpec& link_;
 };
 

@@ -11,21 +11,23 @@ namespace {
 // An empty node finds its member by its own URL, unless it has --join. An operator may have entered
 // a URL for the member that the node does not have.
 bool has_wrong_url(const World& world, const raft::Member& member) {
-  const NodeId origin = world.origin_of(member);
+  const MachineId machine = world.machine_id(member);
   if (member.address.empty() ||
-      std::ranges::count(world.urls_in_command(origin), member.address) > 0)
+      std::ranges::count(world.urls_in_command(machine), member.address) > 0)
     return false;
-  if (origin.value() >= world.config().nodes) return world.config().named;
-  return member.address != name_of(origin) && member.address != founder_urls(origin).front();
+  if (machine.value() >= world.config().nodes) return world.config().named;
+  const NodeId first = first_id_of(machine);
+  return member.address != name_of(first) && member.address != founder_urls(first).front();
 }
 
 // Whether an old volume has returned to this address after a substitute has become a voter there.
 // The volume's own member is then removed, so only an operator can bring the machine back.
-bool is_voter_displaced(const World& world, NodeId origin) {
-  const NodeId present = world.occupant_of(origin);
+bool is_voter_displaced(const World& world, MachineId machine) {
+  const NodeId present = world.node_on(machine);
+  const NodeId first = first_id_of(machine);
   for (const raft::Configuration& members : world.configurations_in_force()) {
     for (const raft::Member& each : members.members()) {
-      if (members.is_voter(each.id) && each.id != origin && world.origin_of(each) == origin &&
+      if (members.is_voter(each.id) && each.id != first && world.first_id_at(each) == first &&
           (present < each.id || world.is_covered(each.id)))
         return true;
     }
@@ -52,7 +54,9 @@ bool is_replacement_due(const World& world) {
   bool is_needed = running.has_value();
   for (const raft::Member& each : members.members()) {
     if (each.id.value() >= config.all_nodes()) return false;
-    const NodeId node = world.occupant_of(world.origin_of(each));
+    const NodeId node = world.node_on(world.machine_id(each));
+    // A directory of another cluster keeps its node from asking.
+    if (world.is_wiped(node) && has_data(world.disk(node))) return false;
     const bool needs_id = world.is_wiped(node) || members.find(node) == nullptr;
     if (!needs_id && !(running && running->substitute == each.id)) continue;
     if (!world.is_up(node) || world.is_paused(node) || reach_of(world, node) < Reach::kFair ||
@@ -88,25 +92,27 @@ std::vector<NodeId> sound_quorum(const World& world) {
     return world.is_wiped(node) && !world.is_covered(node);
   };
   for (const raft::Member& each : world.members().members()) {
-    const NodeId origin = world.origin_of(each);
-    const NodeId node = world.occupant_of(origin);
+    if (each.id.value() >= world.config().all_nodes()) continue;
+    const NodeId first = world.first_id_at(each);
+    const NodeId node = world.node_on(world.machine_id(each));
     // The voter's volume may have been mounted over its substitute.
     if (!world.members().is_voter(each.id) || (lacks_data(each.id) && !world.is_covered(node)))
       continue;
     if (!world.is_up(node) || world.is_paused(node) || lacks_data(node) || world.is_struck(node) ||
         world.view(node).doubt || has_broken_disk(world, node) || why_too_slow(world, node) ||
-        raft::has(sound, origin))
+        raft::has(sound, first))
       continue;
     const auto is_linked = [&](NodeId other) {
-      return world.is_connected(node, world.occupant_of(other)) &&
-             obstacles_between(world, node, world.occupant_of(other)).empty();
+      return world.is_connected(node, world.node_on(first_machine_of(other))) &&
+             obstacles_between(world, node, world.node_on(first_machine_of(other))).empty();
     };
-    if (std::ranges::all_of(sound, is_linked)) sound.push_back(origin);
+    if (std::ranges::all_of(sound, is_linked)) sound.push_back(first);
   }
-  std::erase_if(sound, [&](NodeId origin) { return is_voter_displaced(world, origin); });
+  std::erase_if(sound,
+                [&](NodeId first) { return is_voter_displaced(world, first_machine_of(first)); });
   for (const raft::Configuration& members : world.configurations_in_force()) {
     const auto is_present = [&](std::size_t i) {
-      return raft::has(sound, world.origin_of(members.members()[i]));
+      return raft::has(sound, world.first_id_at(members.members()[i]));
     };
     if (!raft::has_quorum(members, is_present)) return {};
   }

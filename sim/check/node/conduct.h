@@ -16,7 +16,6 @@ class Conduct final : public WorldObserver {
   ~Conduct() override;
 
   void on_opened(Instant at, const node::Node& node) override;
-  void on_opened_off_volume(Instant at, const node::Node& node) override { on_opened(at, node); }
   void on_crash(Instant at, NodeId node) override;
   void on_frame(Instant at, const FrameStep& step) override;
   void on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,

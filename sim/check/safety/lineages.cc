@@ -8,6 +8,10 @@
 
 namespace vesper::sim {
 
+LineageChecker::LineageChecker(std::size_t nodes) : new_clusters_(nodes, violations_) {
+  for (std::uint32_t id = 0; id < nodes; ++id) machines_.push_back({.volume = VolumeId(id)});
+}
+
 // --- Directories ---
 
 const LineageChecker::Directory* LineageChecker::find(NodeId node, ClusterId cluster,
@@ -28,29 +32,28 @@ LineageChecker::Directory& LineageChecker::directory_in(const node::NodeView& vi
   Directory*& own = machines_[view.id.value()].directory;
   if (own != nullptr && own->cluster == view.cluster && own->incarnation == view.incarnation)
     return *own;
-  Directory next{view.id, view.cluster, view.incarnation};
+  Directory next{view.id, view.cluster, view.incarnation, machines_[view.id.value()].volume};
   if (own != nullptr && own->incarnation == view.incarnation) {
     marks_.hit("new cluster forced");
     next.is_damaged = own->is_damaged;
     next.durable_revision = own->durable_revision;
-  } else {
-    const auto known = std::ranges::find_if(directories_, [&](const Directory& each) {
-      return each.node == next.node && each.cluster == next.cluster &&
-             each.incarnation == next.incarnation && !each.is_wiped;
-    });
-    if (known != directories_.end()) return *(own = &*known);  // an old volume has returned
   }
   own = &directories_.emplace_back(std::move(next));
   return *own;
 }
 
-void LineageChecker::on_directory_restored(Instant /*at*/, const storage::Identity& identity,
+void LineageChecker::on_directory_restored(Instant at, const storage::Identity& identity,
                                            const StoreContents& promised) {
+  on_wipe(at, identity.node);
   std::uint32_t restore = 1;
   for (const Directory& each : directories_) {
     if (each.cluster != identity.cluster) continue;
     restore = std::max(restore, each.restore + (each.node == identity.node ? 1 : 0));
   }
+  const auto is_of_round = [&](const Directory& each) {
+    return each.cluster == identity.cluster && each.restore == restore;
+  };
+  if (std::ranges::none_of(directories_, is_of_round)) unseen_.erase(identity.cluster);
   new_clusters_.on_restored(identity);
   marks_.hit("directory restored");
   if (restore > 1) marks_.hit("restored again, with the same token");
@@ -58,6 +61,7 @@ void LineageChecker::on_directory_restored(Instant /*at*/, const storage::Identi
       &directories_.emplace_back(Directory{.node = identity.node,
                                            .cluster = identity.cluster,
                                            .incarnation = identity.incarnation,
+                                           .volume = machines_[identity.node.value()].volume,
                                            .restore = restore,
                                            .promised = promised});
 }
@@ -71,21 +75,40 @@ void LineageChecker::on_fault(Instant /*at*/, const Fault& fault) {
   using enum ProcessFault::Kind;
   const auto* const struck = std::get_if<ProcessFault>(&fault);
   if (struck == nullptr) return;
+  Machine& machine = machines_[struck->node.value()];
+  if (struck->kind == kExited && machine.is_leaving && machine.directory != nullptr)
+    machine.directory->is_left = true;
+  if (struck->kind == kExited || struck->kind == kCrashed) machine.is_leaving = false;
   if (struck->kind == kForced) new_clusters_.on_forced(struck->node);
-  const node::Node* const process = machines_[struck->node.value()].process;
-  if (process != nullptr && (struck->kind == kCrashed || struck->kind == kExited))
-    new_clusters_.on_ending(*process);
+  if (machine.process != nullptr && (struck->kind == kCrashed || struck->kind == kExited))
+    new_clusters_.on_ending(*machine.process);
 }
 
 void LineageChecker::on_wipe(Instant /*at*/, NodeId node) {
-  machines_[node.value()] = {};
-  for (Directory& each : directories_) each.is_wiped = each.is_wiped || each.node == node;
+  const VolumeId volume = machines_[node.value()].volume;
+  machines_[node.value()] = {.volume = volume};
+  for (Directory& each : directories_) each.is_wiped |= each.volume == volume;
+}
+
+void LineageChecker::on_volume(Instant /*at*/, NodeId node, VolumeId volume) {
+  Machine& machine = machines_[node.value()] = {.volume = volume};
+  for (Directory& each : directories_) {
+    if (each.volume == volume && each.node == node && !each.is_wiped) machine.directory = &each;
+  }
+}
+
+void LineageChecker::on_stopped(Instant /*at*/, NodeId node, const Error& reason) {
+  machines_[node.value()].is_leaving = reason.code == ErrorCode::kCovered;
 }
 
 void LineageChecker::on_opened(Instant at, const node::Node& node) {
   machines_[node.view().id.value()].process = &node;
   violations_.set_now(at);
   new_clusters_.on_opened(node);
+  if (node.raft() != nullptr && directory_in(node.view()).is_left) {
+    violations_.blame({node.view().id}, "retired-directory",
+                      " runs as a member on the directory that it has left for its volume");
+  }
   if (node.machine() != nullptr)
     on_recovered(at, node.view(), contents_of(node.machine()->store()));
 }
@@ -187,7 +210,7 @@ void LineageChecker::on_reply_of(Directory& sender, const raft::Message& reply) 
   const auto* append = std::get_if<raft::AppendReply>(&reply.body);
   if (!(vote != nullptr && vote->granted) && !(append != nullptr && append->accepted)) return;
   Directory* const asker = addressee(sender, reply);
-  if (asker == nullptr) return;
+  if (asker == nullptr || unseen_.contains(sender.cluster)) return;
   meet(sender, *asker, append != nullptr);
   if (append != nullptr && asker->lineage) sender.lineage = asker->lineage;
 }

@@ -8,6 +8,7 @@
 //   restored-state        a restored directory begins with the backup's contents, and a forced
 //                         cluster with at least the revision that its node had on its disk;
 //                         new_clusters.h has the other rules of this name
+//   retired-directory     a directory that a node has left for a late volume never runs again
 // All other invariants are checked for each history by itself (sim/run/histories/histories.h).
 #pragma once
 
@@ -31,6 +32,7 @@ class LineageChecker final : public Checker {
     NodeId node;
     ClusterId cluster;
     Incarnation incarnation;
+    VolumeId volume;
     // The round of restores that made this directory, counted from 1 for each cluster id; 0 if the
     // directory was not restored. A new round begins when a node of the current round is restored
     // again.
@@ -39,6 +41,7 @@ class LineageChecker final : public Checker {
     bool has_applied = false;
     bool is_damaged = false;
     bool is_wiped = false;
+    bool is_left = false;  // its node has started again by itself, on a volume that covers it
     std::optional<StoreContents> promised;  // expected after a restore; cleared at the first start
     kv::Revision durable_revision = 0;
     std::set<Term> campaigns;
@@ -46,8 +49,7 @@ class LineageChecker final : public Checker {
     std::map<NodeId, Directory*> partners;
   };
 
-  explicit LineageChecker(std::size_t nodes)
-      : machines_(nodes), new_clusters_(nodes, violations_) {}
+  explicit LineageChecker(std::size_t nodes);
 
   // The node's current directory, or nullptr if the node is in no cluster.
   const Directory* directory_of(NodeId node) const { return machines_[node.value()].directory; }
@@ -66,9 +68,13 @@ class LineageChecker final : public Checker {
     new_clusters_.on_start(node);
   }
   void on_opened(Instant at, const node::Node& node) override;
-  // A restored cluster assigns ids again. So a node may join it under the node id that is stored on
-  // its detached volume, and this checker then needs the node's process.
-  void on_opened_off_volume(Instant at, const node::Node& node) override { on_opened(at, node); }
+  void on_volume(Instant at, NodeId node, VolumeId volume) override;
+  void on_hidden_member(Instant /*at*/, ClusterId cluster) override { unseen_.insert(cluster); }
+  // The disk may have refused the retirement.
+  void on_disk_error(Instant /*at*/, NodeId node, DiskOperation /*operation*/) override {
+    machines_[node.value()].is_leaving = false;
+  }
+  void on_stopped(Instant at, NodeId node, const Error& reason) override;
   void on_crash(Instant /*at*/, NodeId node) override { machines_[node.value()].process = nullptr; }
   void on_wipe(Instant at, NodeId node) override;
   void on_damage(Instant at, NodeId node) override;
@@ -83,7 +89,9 @@ class LineageChecker final : public Checker {
 
  private:
   struct Machine {
+    VolumeId volume;
     Directory* directory = nullptr;
+    bool is_leaving = false;  // the process has stopped because its directory is covered
     const node::Node* process = nullptr;
     // Replaced directories of other nodes, whose delayed frames have arrived since this node's last
     // turn.
@@ -98,6 +106,7 @@ class LineageChecker final : public Checker {
 
   std::deque<Directory> directories_;
   std::vector<Machine> machines_;
+  std::set<ClusterId> unseen_;  // clusters with a member of which this checker learns nothing
   LineageId next_lineage_;
   NewClusters new_clusters_;
   Marks marks_;

@@ -19,6 +19,7 @@ ShadowLog::Cell ShadowLog::next_cell(const raft::Entry& entry) const {
 void LogChecker::begin_with(LogPosition last, const raft::Configuration& members) {
   committed_.begin_at(last.index, {.term = last.term});
   cells_ = committed_;
+  sought_in_leader_ = last.index;
   memberships_.add(last, members);
 }
 

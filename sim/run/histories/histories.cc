@@ -15,26 +15,28 @@ bool hears_any(const Observers& observers) {
 }  // namespace
 
 Histories::Histories(const HistoryChecks::Setup& setup, bool may_branch)
-    : setup_(setup), may_branch_(may_branch), machines_(setup.config.all_nodes()) {
+    : setup_(setup), may_branch_(may_branch) {
   History& first = add_history({}, {});
   first.has_first_state = true;
-  for (Machine& each : machines_) each.history = &first;
+  newest_ = &first;
+  for (std::uint32_t id = 0; id < setup.config.all_nodes(); ++id)
+    nodes_.push_back({.volume = VolumeId(id), .history = &first});
   only_running_ = &first.checks;
   using Of = WorldObserver;
   const bool misses_calls =
       hears_any<&Of::on_world, &Of::on_directory_restored, &Of::on_pause, &Of::on_request_taken,
                 &Of::on_disk_error, &Of::on_clock_stopped, &Of::on_client_turn, &Of::on_call_step,
                 &Of::on_client_step, &Of::on_reply, &Of::on_store_change, &Of::on_note,
-                &Of::on_event_end>(first.observers);
+                &Of::on_event_end, &Of::on_renamed, &Of::on_volume, &Of::on_hidden_member>(
+          first.observers);
   VESPER_CHECK(!misses_calls);
 }
 
 bool Histories::has_twin(const History& history) const {
-  const auto is_of_twin = [&](const Directory& each) {
-    return each.cluster == history.cluster && each.history != &history;
-  };
-  return std::ranges::any_of(machines_, [&](const Machine& each) {
-    return std::ranges::any_of(each.directories, is_of_twin);
+  return std::ranges::any_of(directories_, [&](const auto& each) {
+    const Directory& directory = each.second;
+    return directory.history != nullptr && directory.history != &history &&
+           directory.cluster == history.cluster;
   });
 }
 
@@ -45,7 +47,7 @@ Histories::History& Histories::add_history(Instant at, ClusterId cluster) {
   added.cluster = cluster;
   if (on_new_) on_new_(added);
   operations_.add(at, added.observers);
-  for (const Machine& each : machines_) {
+  for (const Node& each : nodes_) {
     if (each.filled) added.observers.tell<&WorldObserver::on_fault>(at, Fault(*each.filled));
   }
   return added;
@@ -62,8 +64,8 @@ void Histories::survey() {
   bool are_several = false;
   is_checked_ = true;
   some_member_.reset();
-  for (NodeId node; node.value() < machines_.size(); node = node.next()) {
-    const Machine& each = machines_[node.value()];
+  for (NodeId node; node.value() < nodes_.size(); node = node.next()) {
+    const Node& each = nodes_[node.value()];
     if (!each.is_member) continue;
     some_member_ = node;
     are_several |= only != nullptr && only != each.history;
@@ -77,14 +79,20 @@ void Histories::survey() {
 // Two members work together only if their frames have the same cluster id. For restored members,
 // that id is a hash of the directories that they know (core/node/members/lineage.h).
 void Histories::note_frame_cluster(NodeId node) {
-  const Machine& machine = machines_[node.value()];
-  if (!machine.is_member || machine.process == nullptr || machine.process->raft() == nullptr)
+  const Node& running = nodes_[node.value()];
+  if (!running.is_member || running.process == nullptr || running.process->raft() == nullptr)
     return;
   const auto known =
-      by_frame_cluster_.try_emplace(machine.process->frame_cluster(), machine.history);
-  if (known.first->second == machine.history) return;
+      by_frame_cluster_.try_emplace(running.process->frame_cluster(), running.history);
+  if (known.first->second == running.history) return;
   give_up(*known.first->second);
-  give_up(*machine.history);
+  give_up(*running.history);
+}
+
+void Histories::on_hidden_member(Instant /*at*/, ClusterId cluster) {
+  for (History& each : all_) {
+    if (each.is_checked && each.cluster == cluster) give_up(each);
+  }
 }
 
 // --- Directories ---
@@ -95,114 +103,132 @@ void Histories::on_directory_restored(Instant at, const storage::Identity& ident
   const auto latest =
       std::ranges::find(all_.rbegin(), all_.rend(), identity.cluster, &History::cluster);
   const bool joins = latest != all_.rend() && !raft::has(latest->restored, identity.node);
-  History& history = joins ? *latest : add_history(at, identity.cluster);
+  History& history = joins ? *latest : *(newest_ = &add_history(at, identity.cluster));
   history.restored.push_back(identity.node);
-  Machine& machine = machines_[identity.node.value()];
-  machine.history = &history;
-  machine.directories = {{identity.cluster, identity.incarnation, &history}};
+  nodes_[identity.node.value()].history = &history;
+  directory_of(identity.node) = {&history, identity.node, identity.cluster, identity.incarnation};
 }
 
 Histories::History& Histories::history_for(Instant at, const node::NodeView& view) {
-  Machine& machine = machines_[view.id.value()];
-  const auto known =
-      std::ranges::find(machine.directories, view.incarnation, &Directory::incarnation);
-  if (known != machine.directories.end()) {
-    if (known->cluster == view.cluster) return *known->history;
+  Directory& directory = directory_of(view.id);
+  const bool is_known = directory.history != nullptr && directory.incarnation == view.incarnation;
+  if (is_known && directory.cluster == view.cluster) return *directory.history;
+  History* joined = nullptr;
+  if (is_known) {
     // A forced directory keeps its incarnation, and is lost to its old cluster.
-    History& old = *known->history;
-    *known = {view.cluster, view.incarnation, &add_history(at, view.cluster)};
-    old.observers.tell<&WorldObserver::on_wipe>(at, view.id);
-    return *known->history;
+    directory.history->observers.tell<&WorldObserver::on_wipe>(at, view.id);
+    joined = newest_ = &add_history(at, view.cluster);
   }
-  // A cluster that empty nodes have bootstrapped stays in their history, whose invariant
-  // `one-cluster` decides whether they were allowed to.
-  History* joined = machine.history;
   for (History& each : all_) {
     if (each.cluster == view.cluster) joined = &each;
   }
+  if (joined == nullptr && std::exchange(allows_bootstrap_, false)) {
+    joined = &add_history(at, view.cluster);
+    joined->has_first_state = true;
+    if (nodes_[view.id.value()].volume.value() < nodes_.size()) newest_ = joined;
+  }
+  // Any other cluster that empty nodes have bootstrapped stays in their history, whose invariant
+  // `one-cluster` decides whether they were allowed to.
+  if (joined == nullptr) joined = nodes_[view.id.value()].history;
   if (joined->cluster == ClusterId()) joined->cluster = view.cluster;
-  machine.directories.push_back({view.cluster, view.incarnation, joined});
+  directory = {joined, view.id, view.cluster, view.incarnation, directory.is_damaged};
   return *joined;
+}
+
+bool Histories::has_other_directory(const History& history, NodeId node) const {
+  return std::ranges::any_of(directories_, [&](const auto& each) {
+    return each.second.history == &history && each.second.node == node &&
+           each.first != nodes_[node.value()].volume;
+  });
 }
 
 // For the checkers, a process that moves ends in one history and starts in the other.
 void Histories::place(Instant at, const node::NodeView& view) {
-  Machine& machine = machines_[view.id.value()];
-  History& from = *machine.history;
-  machine.history = &history_for(at, view);
-  machine.is_member = true;
-  if (machine.history != &from) {
-    from.observers.tell<&WorldObserver::on_crash>(at, view.id);
-    if (machine.is_damaged) of(view.id).tell<&WorldObserver::on_damage>(at, view.id);
-    of(view.id).tell<&WorldObserver::on_start>(at, view.id, machine.life.value());
-    machine.has_moved = machine.process != nullptr;
-    if (machine.has_moved) tell_opened(at, machine);
+  Node& node = nodes_[view.id.value()];
+  Observers& before = of(view.id);
+  node.history = &history_for(at, view);
+  node.is_member = true;
+  node.is_aside = false;
+  if (Observers& now = of(view.id); &now != &before) {
+    before.tell<&WorldObserver::on_crash>(at, view.id);
+    // The checkers report a second directory as such, and not as a log that has lost entries.
+    if (has_other_directory(*node.history, view.id)) now.tell<&WorldObserver::on_wipe>(at, view.id);
+    if (directory_of(view.id).is_damaged) now.tell<&WorldObserver::on_damage>(at, view.id);
+    now.tell<&WorldObserver::on_start>(at, view.id, node.life.value());
+    node.has_moved = node.process != nullptr;
+    if (node.has_moved) now.tell<&WorldObserver::on_opened>(at, *node.process);
   }
   survey();
 }
 
-template <auto kCall>
-void Histories::tell_owners(Instant at, NodeId node) {
-  const Machine& machine = machines_[node.value()];
-  for (const History& each : all_) {
-    if (&each == machine.history ||
-        std::ranges::count(machine.directories, &each, &Directory::history) > 0)
-      each.observers.tell<kCall>(at, node);
-  }
+Observers& Histories::owners_of(NodeId node) {
+  if (History* const owner = directory_of(node).history) return owner->observers;
+  History& present = *nodes_[node.value()].history;
+  return has_other_directory(present, node) ? nobody_ : present.observers;
+}
+
+// The checkers forget an empty directory that leaves the path, because the id is still free.
+void Histories::on_volume(Instant at, NodeId node, VolumeId volume) {
+  if (std::exchange(nodes_[node.value()].was_seen_empty, false) && !directory_of(node).history)
+    owners_of(node).tell<&WorldObserver::on_wipe>(at, node);
+  nodes_[node.value()].volume = volume;
 }
 
 void Histories::on_wipe(Instant at, NodeId node) {
-  tell_owners<&WorldObserver::on_wipe>(at, node);
-  machines_[node.value()].directories.clear();
-  machines_[node.value()].is_damaged = false;
+  owners_of(node).tell<&WorldObserver::on_wipe>(at, node);
+  directory_of(node) = {};
 }
 
 void Histories::on_damage(Instant at, NodeId node) {
-  tell_owners<&WorldObserver::on_damage>(at, node);
-  machines_[node.value()].is_damaged = true;
+  owners_of(node).tell<&WorldObserver::on_damage>(at, node);
+  directory_of(node).is_damaged = true;
 }
 
 // --- Processes ---
 
-void Histories::on_start(Instant at, NodeId node, std::uint64_t life) {
-  Machine& machine = machines_[node.value()];
-  if (machine.directories.empty()) machine.history = &all_.back();
-  machine.life = life;
-  of(node).tell<&WorldObserver::on_start>(at, node, life);
-}
-
-void Histories::open(Instant at, const node::Node& node, bool is_off_volume) {
-  Machine& machine = machines_[node.config().id.value()];
-  of(at, node.view());
-  machine.process = &node;
-  machine.is_off_volume = is_off_volume;
-  machine.is_damaged = false;
-  if (machine.is_member && !std::exchange(machine.history->has_first_state, true)) {
-    if (node.view().applied == Index()) return give_up(*machine.history);
-    machine.history->checks.begin_with(at, node);
+void Histories::on_renamed(Instant at, NodeId former, NodeId node) {
+  if (std::optional<DiskFilled> filled = nodes_[former.value()].filled) {
+    filled->node = node;
+    on_fault(at, *filled);
   }
-  tell_opened(at, machine);
 }
 
-void Histories::tell_opened(Instant at, const Machine& machine) {
-  const Observers& observers = machine.history->observers;
-  if (machine.is_off_volume)
-    return observers.tell<&WorldObserver::on_opened_off_volume>(at, *machine.process);
-  observers.tell<&WorldObserver::on_opened>(at, *machine.process);
+void Histories::on_start(Instant at, NodeId id, std::uint64_t life) {
+  Node& node = nodes_[id.value()];
+  const Directory& directory = directory_of(id);
+  node.history = directory.history != nullptr ? directory.history : newest_;
+  node.is_aside =
+      directory.history != nullptr ? directory.node != id : has_other_directory(*node.history, id);
+  node.life = life;
+  of(id).tell<&WorldObserver::on_start>(at, id, life);
+}
+
+void Histories::on_opened(Instant at, const node::Node& process) {
+  const NodeId id = process.config().id;
+  Node& node = nodes_[id.value()];
+  of(at, process.view());
+  node.process = &process;
+  node.was_seen_empty = !node.is_member && !node.is_aside;
+  directory_of(id).is_damaged = false;
+  if (node.is_member && !std::exchange(node.history->has_first_state, true)) {
+    if (process.view().applied == Index()) return give_up(*node.history);
+    node.history->checks.begin_with(at, process);
+  }
+  of(id).tell<&WorldObserver::on_opened>(at, process);
 }
 
 void Histories::on_stopped(Instant at, NodeId node, const Error& reason) {
   of(node).tell<&WorldObserver::on_stopped>(at, node, reason);
-  machines_[node.value()].is_member = false;
+  nodes_[node.value()].is_member = false;
   survey();
 }
 
 void Histories::on_crash(Instant at, NodeId node) {
   of(node).tell<&WorldObserver::on_crash>(at, node);
-  Machine& machine = machines_[node.value()];
-  machine.life.reset();
-  machine.process = nullptr;
-  machine.is_member = machine.has_moved = false;
+  Node& running = nodes_[node.value()];
+  running.life.reset();
+  running.process = nullptr;
+  running.is_member = running.has_moved = false;
   survey();
 }
 
@@ -210,7 +236,9 @@ void Histories::on_crash(Instant at, NodeId node) {
 
 void Histories::on_fault(Instant at, const Fault& fault) {
   if (const auto* filled = std::get_if<DiskFilled>(&fault))
-    machines_[filled->node.value()].filled = *filled;
+    nodes_[filled->node.value()].filled = *filled;
+  if (const auto* process = std::get_if<ProcessFault>(&fault))
+    allows_bootstrap_ |= process->kind == ProcessFault::Kind::kBootstrapped;
   for (const History& each : all_) each.observers.tell<&WorldObserver::on_fault>(at, fault);
 }
 

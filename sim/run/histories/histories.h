@@ -2,13 +2,17 @@
 // history of the data directory on which the event's process runs.
 //
 // Directories that are restored with one cluster id share a history, until a node is restored with
-// that id a second time, which begins the next history. A forced node begins a history of its own.
-// An empty directory counts for the newest history, and moves if it joins another one.
+// that id a second time, which begins the next history. A forced node begins a history of its own,
+// and so do empty nodes that bootstrap a cluster after all data has been missing. An empty
+// directory counts for the newest history, and moves if it joins another one. Within a history an
+// id names one directory. So if the id has a directory there already, on another volume, the
+// checkers learn nothing of the empty one until it joins.
 //
-// A history is unchecked in two cases, and is_checked() says so while one of its nodes runs:
+// A history is unchecked in three cases, and is_checked() says so while one of its nodes runs:
 // - it has forked: one of its members has joined another restore with the same cluster id. The
 //   member's node then has two directories in that cluster, which Raft does not allow for;
-// - the first of its members to start has lost its snapshot through damage.
+// - the first of its members to start has lost its snapshot through damage;
+// - one of its members has run hidden, because a newer cluster has given its id to another machine.
 #pragma once
 
 #include <deque>
@@ -34,7 +38,7 @@ class Histories final : public WorldObserver {
     bool is_checked = true;
   };
 
-  // If `may_branch` is false, the run must have no restore and no forced cluster. The checkers then
+  // If `may_branch` is false, each id must keep one volume and one history. The checkers then
   // observe the world directly, which is faster.
   Histories(const HistoryChecks::Setup& setup, bool may_branch);
 
@@ -46,10 +50,10 @@ class Histories final : public WorldObserver {
   // Calls `then` for each history that begins from now on, before that history gets an event.
   void on_each_new(std::function<void(History&)> then) { on_new_ = std::move(then); }
 
-  const History& history_of(NodeId node) const { return *machines_[node.value()].history; }
+  const History& history_of(NodeId node) const { return *nodes_[node.value()].history; }
   // Whether the process has moved to its history while it ran, so that the history has missed the
   // beginning of the calls that are open there.
-  bool has_moved(NodeId node) const { return machines_[node.value()].has_moved; }
+  bool has_moved(NodeId node) const { return nodes_[node.value()].has_moved; }
   // Whether a directory of another history has the same cluster id.
   bool has_twin(const History& history) const;
   // The checked history to which all running members belong, if World::leader() and members()
@@ -68,8 +72,10 @@ class Histories final : public WorldObserver {
 
   // --- Processes and their directories ---
   void on_start(Instant at, NodeId node, std::uint64_t life) override;
-  void on_opened(Instant at, const node::Node& node) override { open(at, node, false); }
-  void on_opened_off_volume(Instant at, const node::Node& node) override { open(at, node, true); }
+  void on_opened(Instant at, const node::Node& node) override;
+  void on_renamed(Instant at, NodeId former, NodeId node) override;
+  void on_volume(Instant at, NodeId node, VolumeId volume) override;
+  void on_hidden_member(Instant at, ClusterId cluster) override;
   void on_crash(Instant at, NodeId node) override;
   void on_stopped(Instant at, NodeId node, const Error& reason) override;
   void on_wipe(Instant at, NodeId node) override;
@@ -123,19 +129,19 @@ class Histories final : public WorldObserver {
   }
   void on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
                     OperationId operation) override {
-    operations_.on_reached(operation, of(node));
+    operations_.on_reached(operation, clients_of(node));
     of(node).tell<&WorldObserver::on_submitted>(at, node, id, request, operation);
   }
   void on_request_answered(Instant at, NodeId node, RequestId id,
                            const node::Answer& answer) override {
-    operations_.on_node_answer(answer, of(node));
+    operations_.on_node_answer(answer, clients_of(node));
     of(node).tell<&WorldObserver::on_request_answered>(at, node, id, answer);
   }
 
   // --- Clients ---
   void on_invoke(Instant at, const Operation& operation) override {
     operations_.on_invoke(at, operation);
-    operations_.on_reached(operation.id, of(operation.node));
+    operations_.on_reached(operation.id, clients_of(operation.node));
   }
   void on_retry(Instant at, OperationId id, NodeId node) override {
     operations_.on_retry(at, id, node);
@@ -150,37 +156,41 @@ class Histories final : public WorldObserver {
   void on_try_end(Instant at, OperationId id) override { operations_.on_try_end(at, id); }
 
  private:
+  // What a volume holds.
   struct Directory {
+    History* history = nullptr;  // nullptr: the directory has joined no cluster
+    NodeId node;
     ClusterId cluster;
     Incarnation incarnation;
-    History* history = nullptr;
+    bool is_damaged = false;  // since a process last opened the directory
   };
-  struct Machine {
-    History* history = nullptr;           // that gets the machine's events
-    std::vector<Directory> directories;   // that still exist; one may be on a detached volume
+  // What runs under an id.
+  struct Node {
+    VolumeId volume;
+    History* history = nullptr;           // that gets the events of the process
     std::optional<std::uint64_t> life;    // of the process; none: it is down
     const node::Node* process = nullptr;  // once it has opened its directory
     bool is_member = false;               // the process runs on a directory of `history`
-    bool is_off_volume = false;
+    bool is_aside = false;                // `history` has another directory with this id
     bool has_moved = false;
-    bool is_damaged = false;  // since a process last opened the directory
+    bool was_seen_empty = false;  // by the checkers, when a process last opened the volume
     std::optional<DiskFilled> filled;
   };
 
-  Observers& of(NodeId node) { return machines_[node.value()].history->observers; }
+  Directory& directory_of(NodeId node) { return directories_[nodes_[node.value()].volume]; }
+  Observers& clients_of(NodeId node) { return nodes_[node.value()].history->observers; }
+  Observers& of(NodeId node) { return nodes_[node.value()].is_aside ? nobody_ : clients_of(node); }
   // The observers of the directory that `view` shows. Moves the process to that history if needed.
   Observers& of(Instant at, const node::NodeView& view) {
-    if (!machines_[view.id.value()].is_member && view.cluster != ClusterId()) place(at, view);
+    if (!nodes_[view.id.value()].is_member && view.cluster != ClusterId()) place(at, view);
     return of(view.id);
   }
-  void open(Instant at, const node::Node& node, bool is_off_volume);
-  void tell_opened(Instant at, const Machine& machine);
+  bool has_other_directory(const History& history, NodeId node) const;
   void place(Instant at, const node::NodeView& view);
   History& history_for(Instant at, const node::NodeView& view);
   History& add_history(Instant at, ClusterId cluster);
-  // Tells each history that has a directory on the machine, and the machine's present history.
-  template <auto kCall>
-  void tell_owners(Instant at, NodeId node);
+  // The observers of the directory on the node's volume, whether or not a process runs.
+  Observers& owners_of(NodeId node);
   void note_frame_cluster(NodeId node);
   void give_up(History& history);
   void survey();
@@ -188,7 +198,11 @@ class Histories final : public WorldObserver {
   const HistoryChecks::Setup setup_;
   const bool may_branch_;
   std::deque<History> all_;
-  std::vector<Machine> machines_;
+  History* newest_ = nullptr;  // but not one that was bootstrapped beside missing volumes
+  std::vector<Node> nodes_;
+  std::map<VolumeId, Directory> directories_;
+  Observers nobody_;
+  bool allows_bootstrap_ = false;  // of the next new cluster
   OperationRouter operations_;
   std::map<ClusterId, History*> by_frame_cluster_;
   std::function<void(History&)> on_new_;

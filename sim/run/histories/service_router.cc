@@ -34,11 +34,7 @@ class ServiceRouter final : public ServiceObserver {
   }
   ServiceObserver& of(NodeId member) { return of(history_of(member)); }
 
-  void on_open(const Attempt& attempt) override {
-    if (attempt.call->as<service::OpenWatchStream>())
-      streams_[attempt.call->id] = history_of(attempt.member);
-    of(attempt.member).on_open(attempt);
-  }
+  void on_open(const Attempt& attempt) override { of(attempt.member).on_open(attempt); }
   void on_watched(const kv::Interest& interest, kv::Revision after,
                   const std::vector<kv::Event>& events, std::uint64_t call,
                   node::WatchId watcher) override {
@@ -83,6 +79,8 @@ class ServiceRouter final : public ServiceObserver {
     of(attempt.member).on_account(attempt, bytes);
   }
   void on_reply(const Attempt& attempt, const service::Reply& reply) override {
+    if (attempt.call->as<service::OpenWatchStream>())
+      streams_[attempt.call->id] = history_of(attempt.member);
     of(attempt.member).on_reply(attempt, reply);
   }
   void on_end(const Attempt& attempt, const service::Ending& ending) override {
@@ -92,7 +90,7 @@ class ServiceRouter final : public ServiceObserver {
 
   const Histories& histories_;
   std::map<const History*, std::unique_ptr<ServiceObserver>> checkers_;
-  // The history that has served the latest attempt of each watch stream, by the call's id. The
+  // The history that has sent the latest reply of each watch stream, by the call's id. The
   // member may be in another history by the time that the last events reach the client.
   std::map<std::uint64_t, const History*> streams_;
   ServiceObserver nobody_;

@@ -62,7 +62,7 @@ void draw_stories(StepChain& chain, Duration ready) {
       upgrade);
   // With fewer than three members, a lost volume leaves no quorum that could replace its member.
   add(chain.nodes >= 3 && chain.percent(12), replace_lost_members);
-  add(chain.nodes >= 3 && chain.percent(2), mount_volumes_late);
+  add(chain.nodes >= 3 && chain.percent(4), mount_volumes_late);
   add(chain.percent(4), add_learners);
   // Only with small slices does listing the keys for a backup take long.
   const bool lists_slowly = chain.scenario.cluster.store.slice_keys != StoreSpec().slice_keys;

@@ -147,6 +147,14 @@ void replace_lost_members(StepChain& chain, Duration from) {
 void mount_volumes_late(StepChain& chain, Duration from) {
   chain.begin(from);
   chain.when<actions::Note>("leader exists");
+  if (chain.percent(50)) {
+    // The empty nodes may bootstrap a cluster, whose directories the next boot finds again.
+    const Duration late = chain.percent_of(chain.election, 50, 600);
+    chain.on<actions::LateMount>(everybody());
+    chain.lasts(late);
+    chain.then<actions::Note>(late + chain.election * 2);
+    chain.when<actions::Note>("leader exists");
+  }
   boot_with_late_volumes(chain, chain.nodes);
 }
 

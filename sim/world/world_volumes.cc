@@ -1,0 +1,145 @@
+// The part of World that wipes volumes, takes them away and brings them back. Only the faults
+// `wipe`, `lose-volume` and `restore` delete files.
+#include "core/storage/identity.h"
+#include "core/storage/retirement.h"
+#include "sim/world/world.h"
+
+namespace vesper::sim {
+
+ClusterId cluster_on(const SimDisk& disk) {
+  const auto file = disk.look_at(storage::kIdentityFile);
+  if (!file.ok()) return {};
+  const auto identity = storage::decode_identity(file.value().view());
+  return identity.ok() ? identity.value().cluster : ClusterId();
+}
+
+void WorldImpl::note_cluster(Machine& machine) {
+  meet_cluster(machine, cluster_on(machine.disk));
+}
+
+void WorldImpl::retire(Machine& leaving) {
+  auto plan = storage::plan_retirement(leaving.disk);
+  if (plan.ok() && plan.value().ops.empty()) return;
+  if (plan.ok()) static_cast<void>(leaving.disk.run_beneath_cover(std::move(plan.value().ops)));
+  note_misdeeds(leaving);
+  if (leaving.disk.has_file(storage::kIdentityFile)) return;
+  marks.hit("directory retired");
+  leaving.volume.cluster = {};
+  leaving.has_retired = true;
+}
+
+void WorldImpl::wipe_disk(Machine& machine) {
+  machine.disk.wipe();
+  machine.volume.cluster = {};
+  machine.volume.is_wiped = true;
+  tell(ProcessFault{ProcessFault::Kind::kWiped, machine.member});
+  observers.tell<&WorldObserver::on_wipe>(now, machine.member);
+  note_missing_volumes();
+}
+
+IdleVolume WorldImpl::exchange_volume(Machine& machine, IdleVolume next) {
+  VESPER_CHECK(machine.node == nullptr);
+  note_cluster(machine);
+  const ClusterId cluster = machine.volume.cluster;
+  IdleVolume former{std::exchange(machine.volume, next.volume),
+                    machine.disk.exchange_files(std::move(next.files))};
+  // A directory that has joined no cluster lacks whatever the member has stored meanwhile.
+  if (next.volume.cluster == ClusterId()) {
+    machine.volume.member = machine.member;
+    machine.volume.is_wiped = former.volume.is_wiped || cluster != ClusterId();
+    if (cluster != ClusterId()) tell(ProcessFault{ProcessFault::Kind::kDetached, machine.member});
+  }
+  observers.tell<&WorldObserver::on_volume>(now, machine.member, machine.volume.id);
+  claim(machine, machine.volume.member);
+  return former;
+}
+
+void WorldImpl::take_volume_away(Machine& machine, VolumeAbsence why) {
+  std::optional<IdleVolume> other;
+  if (why != VolumeAbsence::kLost) other = std::exchange(machine.spare_directory, std::nullopt);
+  if (!other) other = IdleVolume{{std::exchange(next_volume, next_volume.next()), machine.member}};
+  machine.absent = {exchange_volume(machine, std::move(*other)), why};
+  note_missing_volumes();
+}
+
+void WorldImpl::bring_volume_back(Machine& machine) {
+  auto [own, why] = *std::exchange(machine.absent, std::nullopt);
+  if (why == VolumeAbsence::kLost) wipe_disk(machine);
+  IdleVolume other = exchange_volume(machine, std::move(own));
+  if (why != VolumeAbsence::kLost) machine.spare_directory = std::move(other);
+  marks.hit("old volume returned");
+  note_missing_volumes();
+}
+
+void WorldImpl::uncover(Machine& stopped) {
+  stopped.disk.set_covered(false);
+  bring_volume_back(stopped);
+  after(kSupervisorDelay, [this, &stopped, life = stopped.life] {
+    if (stopped.life != life) return;
+    tell(ProcessFault{ProcessFault::Kind::kReattached, stopped.member});
+    start_node(stopped);
+  });
+}
+
+// If no machine runs on a cluster's data, nothing can keep the empty nodes from a bootstrap.
+void WorldImpl::note_missing_volumes() {
+  bool is_any_missing = false;
+  for (const auto& each : machines) {
+    note_cluster(*each);
+    if (each->volume.cluster != ClusterId()) return;
+    is_any_missing |=
+        (each->spare_directory && each->spare_directory->volume.cluster != ClusterId()) ||
+        (each->absent && each->absent->own.volume.cluster != ClusterId());
+  }
+  if (!is_any_missing) return;
+  marks.hit("all volumes missing");
+  for (const auto& each : machines) each->volume.may_bootstrap = true;
+}
+
+// --- Faults ---
+
+void World::wipe(NodeId node, bool keeps_running) {
+  if (!is_present(node)) return;
+  Machine& machine = machine_of(node);
+  if (!keeps_running) crash(node, CrashLoss::kLoseAll);
+  if (machine.node == nullptr) return wipe_disk(machine);
+  machine.disk.unlink_all();
+  tell(ProcessFault{ProcessFault::Kind::kUnlinked, node});
+}
+
+void World::lose_volume(NodeId node, bool may_return) {
+  Machine& machine = machine_of(node);
+  if (!machine.has_begun()) return;
+  crash(machine.member);
+  if (may_return && !machine.absent && !machine.volume.is_wiped) {
+    take_volume_away(machine, VolumeAbsence::kLost);
+  } else {
+    wipe_disk(machine);
+  }
+  restart(machine.member);
+}
+
+void World::leave_volume(NodeId node, VolumeAbsence why) {
+  Machine& machine = machine_of(node);
+  if (!machine.has_begun() || !has_own_volume(node)) return;
+  crash(machine.member);
+  take_volume_away(machine, why);
+  restart(machine.member);
+}
+
+void World::return_volume(NodeId node, VolumeAbsence why) {
+  Machine& machine = machine_of(node);
+  if (!machine.absent || machine.absent->why != why || machine.disk.is_covered()) return;
+  if (why != VolumeAbsence::kLateMount) {
+    crash(machine.member);
+    bring_volume_back(machine);
+    return restart(machine.member, ProcessFault::Kind::kReattached);
+  }
+  tell(ProcessFault{ProcessFault::Kind::kMounted, machine.member});
+  machine.disk.set_covered(true);
+  if (machine.node == nullptr) return uncover(machine);
+  // A supervisor restarts a process that has exited, and a stranded node does not exit.
+  if (machine.has_stopped && !machine.real_node().is_stranded()) start_again(machine);
+}
+
+}  // namespace vesper::sim
