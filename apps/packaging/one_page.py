@@ -18,22 +18,38 @@ PARTS = {"start": "Start", "concepts": "Concepts", "simulate": "Simulate", "oper
 STYLE = """
 :root { color-scheme: light dark; }
 body { margin: 0; font: 16px/1.5 system-ui, sans-serif; }
-nav, main { box-sizing: border-box; padding: 1rem 1.5rem; }
+nav, main { box-sizing: border-box; padding: .6rem 1rem; }
 nav { font-size: 90%; }
+#contents > summary { font-weight: bold; cursor: pointer; }
 nav h2 { margin: 1em 0 .2em; font-size: 100%; }
 nav ul { margin: 0; }
 nav a { text-decoration: none; }
-main { max-width: 56rem; }
+main { max-width: 56rem; overflow-wrap: break-word; }
 section + section { margin-top: 4rem; border-top: 2px solid #8886; }
 code { font-size: 90%; }
-pre { padding: .7em; background: #8882; overflow-x: auto; }
+pre { padding: .7em; background: #8882; white-space: pre-wrap; }
 table { display: block; border-collapse: collapse; overflow-x: auto; }
 th, td { padding: .3em .6em; border: 1px solid #8886; text-align: left; vertical-align: top; }
 img { max-width: 100%; }
-@media screen and (min-width: 60rem) {
-  nav { position: fixed; width: 21rem; height: 100vh; overflow-y: auto; border-right: 1px solid #8886; }
-  main { margin-left: 21rem; }
+@media screen {
+  html { scroll-padding-top: 3rem; }
+  nav { position: fixed; top: 0; width: 100%; max-height: 100%; overflow-y: auto; }
+  nav { background: Canvas; box-shadow: 0 0 0 1px #8886; }
+  main { margin-top: 2rem; }
 }
+@media screen and (min-width: 60rem) {
+  html { scroll-padding-top: 0; }
+  nav { width: 21rem; height: 100%; }
+  main { margin: 0 0 0 21.5rem; }
+}
+"""
+# On a narrow screen, the open table of contents covers the text. So it starts folded, and folds after a choice.
+SCRIPT = """
+const contents = document.getElementById("contents"), wide = matchMedia("(min-width: 60rem)");
+const fit = () => { contents.open = wide.matches; };
+wide.addEventListener("change", fit);
+contents.addEventListener("click", event => { if (event.target.closest("a")) fit(); });
+fit();
 """
 
 
@@ -91,10 +107,12 @@ def main() -> None:
     pages = [page for part in parts.values() for page in part]
     texts = {page: convert(arguments.converter, page, pages) for page in pages}
     lines = ['<!doctype html>\n<html lang="en">\n<meta charset="utf-8">', "<title>The manual of vesper</title>",
-             '<meta name="viewport" content="width=device-width, initial-scale=1">', f"<style>{STYLE}</style>", "<nav>"]
+             '<meta name="viewport" content="width=device-width, initial-scale=1">', f"<style>{STYLE}</style>",
+             '<nav><details id="contents"><summary>Contents</summary>']
     for title, part in parts.items():
         lines += [f"<h2>{title}</h2>", *(contents_of(page, texts[page]) for page in part)]
-    lines += ["</nav>\n<main>", *(f'<section id="{id_of(page)}">\n{texts[page]}</section>' for page in pages)]
+    lines += [f"</details></nav>\n<script>{SCRIPT}</script>\n<main>"]
+    lines += [f'<section id="{id_of(page)}">\n{texts[page]}</section>' for page in pages]
     arguments.output.write_text("\n".join([*lines, "</main>\n</html>\n"]), encoding="utf-8")
     if arguments.depfile:
         sources = (str(ROOT / page).replace(" ", "\\ ") for page in pages)

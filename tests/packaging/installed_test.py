@@ -103,6 +103,22 @@ class Installed(unittest.TestCase):
         self.assertIn("<table>", text)
         self.assertNotIn("retry: vesperctl", text)  # from the comments for tests
 
+    @unittest.skipUnless(shutil.which("cmark-gfm") and browser.PROGRAM, "apps/install-packages build browser")
+    def test_the_one_page_fits_a_phone_and_a_desktop(self):
+        too_wide = ("[document.documentElement, ...document.querySelectorAll('pre')]"
+                    ".filter(each => each.scrollWidth > each.clientWidth).map(each => each.innerText.slice(0, 80))")
+        with browser.Browser() as tab:
+            tab.call("Page.navigate", url=(self.scenarios.parent / "manual.html").as_uri())
+            browser.wait_until(lambda: tab.value("document.title && document.readyState") == "complete")
+            for width, is_open in ((1400, True), (360, False)):
+                tab.resize(width, 800)
+                browser.wait_until(lambda wanted=is_open: tab.value("contents.open") == wanted)
+                self.assertEqual(tab.value(too_wide), [], width)
+            tab.click("#contents > summary")
+            self.assertTrue(tab.value("contents.open"))
+            tab.click("nav a[href='#start/install']")
+            self.assertEqual(tab.value("[location.hash, contents.open]"), ["#start/install", False])
+
     def test_list_has_one_line_for_each(self):
         self.assertEqual([name for name, _ in self.listed()], NAMES)
         self.assertEqual(list(dict(self.listed("INCIDENT_"))), [name for name in NAMES if "incident_" in name])
