@@ -2,6 +2,7 @@
 """Checks the header of every planted bug's patch, and that invalid headers are refused with a clear error."""
 
 import pathlib
+import re
 import sys
 import tempfile
 
@@ -88,6 +89,18 @@ def check_invariants() -> None:
     assert not planted_invariants.demanded_in_python('self.assertNotIn("violation=a-b", text)')
 
 
+def check_safety_page(patches):
+    """Each row of the page's table agrees with the header of its bug."""
+    page = (HERE.parents[1] / "apps/manual/concepts/safety.md").read_text()
+    rows = re.findall(r"\| `([\w-]+)` \| `vesper-sim (.+?)` \| `(\w+)`", page)
+    assert len(rows) == 5, rows
+    by_name = {planted.name: planted for planted in patches}
+    for invariant, command, name in rows:
+        planted = by_name[name]
+        recorded = f"run {planted.scenario}" if planted.scenario else f"hunt --seeds 1..{planted.seeds}"
+        assert (invariant, command) == (planted.invariant, recorded), f"safety.md disagrees with {name}.bug"
+
+
 def main():
     check_invariants()
     here = pathlib.Path("some.patch")
@@ -106,6 +119,7 @@ def main():
             raise AssertionError(f"{new!r} in place of {old!r} is not refused")
     patches = planted_patches.all_planted(HERE)
     assert len(patches) >= 73
+    check_safety_page(patches)
     assert len({planted.name for _, planted in planted_incidents.gallery(patches)}) >= 12
     assert planted_in(good, "  if (a && b) f();") == "  if (a) f();"
     assert "0 times" in planted_in(good, "if (b)") and "2 times" in planted_in(good, "if (a && b) if (a && b)")
