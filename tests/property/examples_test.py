@@ -1,5 +1,5 @@
-"""An example property must fail with a small case, and pass with its fix. For the README's example `lock`, this test
-also installs the library for property tests, and builds the example against it, outside the checkout."""
+"""An example property must fail with a small case, and pass with its fix. For the tutorial's example `lock`, this
+test also installs the library for property tests, and builds the example against it, outside the checkout."""
 
 import argparse
 import os
@@ -63,8 +63,6 @@ def follow_tutorial(arguments):
     assert source == (ROOT / "tests/property/examples/lock.cc").read_text(), "copy lock.cc into the tutorial"
     pathlib.Path("lock.cc").write_text(source)
     block = block.removeprefix("apps/build property\n")
-    for command in re.findall(r"^(\./lock.*?) +#", (ROOT / "README.md").read_text(), re.MULTILINE):
-        assert command + "\n" in block, f"the tutorial does not run the README's {command}"
     if any(word.startswith(("-fsanitize", "--coverage")) for word in arguments.compiler):
         block = block.replace("\nc++ ", f"\n{shlex.join(arguments.compiler)} ")
     pathlib.Path("build-quickstart").symlink_to(arguments.build)

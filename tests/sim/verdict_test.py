@@ -247,7 +247,7 @@ class Verdicts(unittest.TestCase):
         self.assertEqual(json.loads(self.sim("hunt", "--seeds", "1..2", "--strict", "--json"))["remarks"], [])
 
     def test_the_examples_of_the_manual_are_strict(self):
-        for page in "README.md", "apps/manual/start/scenario.md", "apps/manual/simulate/scenarios.md":
+        for page in "apps/manual/start/scenario.md", "apps/manual/simulate/scenarios.md":
             examples = re.findall(r"^```toml\n(version = 1\n.*?)^```", (ROOT / page).read_text(),
                                   re.MULTILINE | re.DOTALL)
             self.assertTrue(examples, page)
