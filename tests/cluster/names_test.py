@@ -13,7 +13,7 @@ from support.harness import check, check_equal, main
 from support.help_texts import help_as_etcd, help_texts, listed_flags
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-OTHER_PROGRAMS = ("chown ctr curl docker etcdctl etcdutl gdb git kubectl meson pkg-config "
+OTHER_PROGRAMS = ("chown cmake ctr curl docker etcdctl etcdutl gdb git kubectl meson pkg-config "
                   "sha256sum systemctl tar").split()
 # Flags of other programs that appear apart from the program's name.
 OTHER_FLAGS = {"etcdctl": "--endpoints --learner --no-password --peer-urls", "meson": "--libdir",

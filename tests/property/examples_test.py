@@ -6,9 +6,11 @@ import os
 import pathlib
 import re
 import shlex
+import shutil
 import subprocess
 import tempfile
 
+from support.console_blocks import files_of
 from support.property_cases import PASSING_CASES, PASSING_PARAMS
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -72,6 +74,17 @@ def follow_tutorial(arguments):
     check_pass(output)
 
 
+def build_with_cmake(arguments):
+    """Builds the tutorial's CMake project in the folder that follow_tutorial has prepared."""
+    if not shutil.which("cmake"):
+        print("SKIPPED the tutorial's CMake project: run apps/install-packages cmake")
+        return
+    pathlib.Path("CMakeLists.txt").write_text(dict(files_of("apps/manual/start/property.md"))["CMakeLists.txt"])
+    run("cmake -B build-lock && cmake --build build-lock", CXX=shlex.join(arguments.compiler),
+        PKG_CONFIG_PATH=f"{arguments.build}/meson-uninstalled")
+    assert "violation=always" in line_of(run(["build-lock/lock"], 1, RC_PARAMS="seed=1"), "FAIL")
+
+
 def check_example(program, fix, violation, seeds=(1,)):
     for seed in seeds:
         output = run([program], 1, RC_PARAMS=f"seed={seed}")
@@ -120,6 +133,7 @@ def check_replay():
 
 def check_lock(arguments):
     follow_tutorial(arguments)
+    build_with_cmake(arguments)
     build_lock(arguments)
     check_example("./lock", "--fenced", "always", seeds=(2, 3))
     check_planned_failure()

@@ -99,7 +99,7 @@ def only_builds(_runner, _stage):
 SHORT = Stage("short", "", "house rules, most unit tests, all scenarios, a hunt, and one example of each use",
               short_tests, suites=("short",))
 TESTS = Stage("tests", "--ci", "every test program, and a hunt of 1,000 seeds", all_tests,
-              packages=("engines", "browser"))
+              packages=("engines", "browser", "cmake"))
 LINT = Stage("lint", "--ci", "the linters", linters, packages=("lint",))
 # In the order in which they run. The tests that mostly wait come first, so that the background builds get CPU time.
 STAGES = (
