@@ -15,8 +15,8 @@ etcd_flags = static_library('etcd_flags', 'vesperd/etcd/adapter.cc', 'vesperd/et
   dependencies: [net, openssl, yaml], override_options: cold)
 
 # vesperd and vesperctl doctor share these checks.
-directory_check = static_library('directory_check', 'vesperd/directory_check.cc', 'vesperd/etcd_restore.cc',
-  'vesperd/etcd_wal.cc', 'vesperd/foreign_directory.cc', 'vesperd/member_folder.cc',
+directory_check = static_library('directory_check', 'vesperd/directory_facts.cc', 'vesperd/etcd_restore.cc',
+  'vesperd/etcd_wal.cc', 'vesperd/foreign_directory.cc',
   dependencies: [net, openssl, rapidjson], override_options: cold)
 
 # jemalloc is faster than glibc's allocator, and returns freed memory to the system without stopping a node.
@@ -95,9 +95,9 @@ vesperd_start = static_library('vesperd_start',
   'vesperd/config_file.cc', 'vesperd/loop_watchdog.cc', 'vesperd/main.cc',
   'vesperd/cgroup.cc',
   'vesperd/memory_limit.cc', 'vesperd/options.cc', 'vesperd/port.cc', 'vesperd/secret.cc', 'vesperd/settings.cc',
-  'vesperd/start.cc', 'vesperd/stop.cc', 'vesperd/notify.cc', 'vesperd/peer_answers.cc', 'vesperd/removal.cc',
+  'vesperd/host.cc', 'vesperd/stop.cc', 'vesperd/notify.cc', 'vesperd/peer_answers.cc',
   'vesperd/watched_path.cc',
-  'vesperd/wal_directory.cc', 'vesperd/working_directory.cc',
+  'vesperd/working_directory.cc',
   dependencies: [net, cli11, httplib, openssl, rapidjson], override_options: cold)
 vesperd = executable('vesperd',
   link_whole: [core_lib, service_lib, net_lib, vesperd_start],

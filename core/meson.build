@@ -21,7 +21,8 @@ core_sources = files(
   'store/table.cc', 'store/table_image.cc', 'store/users.cc', 'store/verifier.cc', 'store/version_1.cc',
   'store/verify_state.cc', 'store/verify_table.cc',
   # A node: its identity, members and cluster version.
-  'bootstrap/bootstrap.cc', 'bootstrap/directory.cc', 'bootstrap/place.cc', 'node/forming.cc',
+  'start/census.cc', 'start/decide.cc', 'start/directory.cc', 'start/facts.cc', 'start/place.cc', 'start/process.cc',
+  'start/search.cc', 'node/forming.cc',
   'node/members/initial_cluster.cc', 'node/members/lineage.cc', 'node/members/membership.cc',
   'node/members/publisher.cc', 'node/members/replacements.cc', 'node/members/roster.cc', 'node/log/stored_state.cc', 'node/members/upgrade.cc',
   # A node: the health of its disk, state and leader.
@@ -37,7 +38,7 @@ core_sources = files(
   'node/flow/admission.cc', 'node/api/events.cc', 'node/node.cc', 'node/log/outbox.cc', 'node/log/pacing.cc',
   'node/api/ports.cc', 'node/replication.cc', 'node/running.cc', 'node/api/wire.cc',
   # What a node and its start believe.
-  'bootstrap/verify.cc', 'node/verify.cc',
+  'node/verify.cc',
   # Recordings, and tools for a stopped node.
   'offline/flat_state.cc', 'offline/restoration.cc', 'offline/survivor.cc',
   'record/format.cc', 'record/reader.cc', 'record/recorder.cc', 'record/values.cc', 'record/writer.cc',

@@ -128,7 +128,7 @@ std::optional<Error> Runtime::wait_for_end() {
   std::uint64_t count = 0;
   while (::read(ended_.get(), &count, sizeof count) < 0 && errno == EINTR) {
   }
-  return node_->stopped() ? std::optional(node_->stop_reason()) : failure_;
+  return node_->stopped() ? std::optional(node_->stop_reason()) : std::nullopt;
 }
 
 // --- The loop's thread ---
@@ -240,12 +240,6 @@ void Runtime::take_turn() {
     recorder_->seen(node_->view(), deadline_);
     watch_recording();
   }
-}
-
-void Runtime::fail(Error why) {
-  if (has_ended_) return;
-  failure_ = std::move(why);
-  end();
 }
 
 // Reports the end first, because ending a recording may wait for a hanging disk.

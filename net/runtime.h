@@ -88,13 +88,12 @@ class Runtime final : public service::Replica,
   const node::Clock& clock() const { return clock_; }
   EventLoop& loop() { return loop_; }
   const node::NodeConfig& config() const { return options_.node; }
-  // Ends the node, although the node has not stopped itself.
-  void fail(Error why);
   // See Options::on_formed.
   void release() { is_held_ = false; }
   std::int64_t substitute_since() const { return options_.substitute_since; }
-  // Requires: start() has succeeded.
+  // These two require that start() has succeeded.
   PosixDisk& disk() { return *disk_; }
+  const node::Node& own_node() const { return *node_; }
   const Histogram& log_syncs() const { return disk_->syncs(storage::DiskLane::kLog); }
   const Histogram& file_syncs() const { return disk_->syncs(storage::DiskLane::kBackground); }
   const Histogram& snapshot_saves() const { return disk_->snapshot_saves(); }
@@ -200,7 +199,6 @@ class Runtime final : public service::Replica,
   // The node gets no frames and no completions of its disk, so no entry can commit here.
   bool is_held_ = false;
   bool has_ended_ = false;
-  std::optional<Error> failure_;  // the argument of fail()
   std::string caller_;
   std::optional<std::string> known_as_;  // its address in the cluster; none before the start
   Instant deadline_ = Instant::never();  // of the next turn

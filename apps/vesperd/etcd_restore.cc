@@ -120,8 +120,7 @@ Status EtcdRestore::remove() {
   return {};
 }
 
-void EtcdRestore::delete_converted(const std::filesystem::path& directory,
-                                   node::BootstrapLog& log) {
+void EtcdRestore::delete_converted(const std::filesystem::path& directory, node::StartLog& log) {
   const std::filesystem::path folder = directory / kConvertedFolder;
   std::error_code error;
   std::filesystem::remove_all(folder, error);

@@ -1,5 +1,5 @@
 // Lets a node start from the output of `etcdutl snapshot restore`: reads the folder `member` in the
-// data directory, for Bootstrap to convert. The folder is accepted only if etcd has never run on
+// data directory, for the start to convert. The folder is accepted only if etcd has never run on
 // it. After etcd has run, the members' databases may differ, and may lack writes that are only in
 // their WALs.
 #pragma once
@@ -7,7 +7,7 @@
 #include <filesystem>
 
 #include "apps/vesperd/etcd_wal.h"
-#include "core/bootstrap/environment.h"
+#include "core/start/host.h"
 #include "net/disk/posix_disk.h"
 
 namespace vesper {
@@ -20,11 +20,11 @@ class EtcdRestore final : public node::ForeignRestore {
   static Result<std::optional<RestoredWal>> find(const std::filesystem::path& directory,
                                                  const std::filesystem::path& wal_directory);
   // Deletes what an interrupted remove() has left. Requires: the directory is locked.
-  static void delete_converted(const std::filesystem::path& directory, node::BootstrapLog& log);
+  static void delete_converted(const std::filesystem::path& directory, node::StartLog& log);
 
   // `disk` gives access to `directory`. `disk` and `log` must outlive this object.
   EtcdRestore(std::filesystem::path directory, RestoredWal wal, net::PosixDisk& disk,
-              node::BootstrapLog& log)
+              node::StartLog& log)
       : directory_(std::move(directory)), wal_(std::move(wal)), disk_(disk), log_(log) {}
 
   Result<Contents> read() override;
@@ -36,7 +36,7 @@ class EtcdRestore final : public node::ForeignRestore {
   const std::filesystem::path directory_;
   const RestoredWal wal_;
   net::PosixDisk& disk_;
-  node::BootstrapLog& log_;
+  node::StartLog& log_;
   net::FileDescriptor database_;  // locked, so that etcd cannot start on it
 };
 

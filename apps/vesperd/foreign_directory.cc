@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "core/base/shell_word.h"
+#include "core/start/facts.h"
 #include "core/storage/retirement.h"
 
 namespace vesper {
@@ -97,10 +98,7 @@ std::string describe_data(const fs::path& path, int level, NodeId node) {
 bool has_files_of_a_node(const std::string& directory) {
   std::error_code error;
   for (fs::directory_iterator at(directory, error), end; at != end; at.increment(error)) {
-    const std::string name = at->path().filename();
-    if (name == "identity" || name.starts_with("restoring") || storage::is_retiring_file(name) ||
-        (name.starts_with("segment-") && name.ends_with(".log")))
-      return true;
+    if (node::is_node_file(at->path().filename().string())) return true;
   }
   return false;
 }

@@ -1,33 +1,27 @@
 // vesperd <id> <ip-list-file>, vesperd <id> --join ADDRESS,..., or etcd's flags: runs one node
 // until SIGTERM or SIGINT.
 #include <fcntl.h>
-#include <poll.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
-#include <sys/stat.h>
 
-#include <array>
 #include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <cstring>
+#include <filesystem>
 #include <optional>
-#include <variant>
 
 #include "apps/source_id.h"
 #include "apps/vesperd/foreign_directory.h"
+#include "apps/vesperd/host.h"
 #include "apps/vesperd/loop_watchdog.h"
-#include "apps/vesperd/member_folder.h"
 #include "apps/vesperd/notify.h"
 #include "apps/vesperd/options.h"
+#include "apps/vesperd/peer_answers.h"
 #include "apps/vesperd/port.h"
-#include "apps/vesperd/removal.h"
-#include "apps/vesperd/start.h"
 #include "apps/vesperd/stop.h"
-#include "apps/vesperd/wal_directory.h"
 #include "core/base/version.h"
 #include "core/storage/notes.h"
-#include "core/storage/retirement.h"
 #include "net/api/router.h"
 #include "net/io/threads.h"
 #include "net/loop/thread_pool.h"
@@ -38,6 +32,7 @@
 namespace {
 
 using vesper::net::LogLevel;
+using Phase = vesper::node::Process::Phase;
 
 // The parent process may have closed these. Then the first opened files would get their numbers,
 // and log lines would be written to these files.
@@ -107,14 +102,6 @@ vesper::net::HttpLimits within(std::size_t descriptors, const vesper::VesperdOpt
   return limits;
 }
 
-// False: the node ended by itself.
-bool wait_for_stop(int requested, int ended) {
-  std::array<pollfd, 2> wait{{{requested, POLLIN, 0}, {ended, POLLIN, 0}}};
-  while (::poll(wait.data(), wait.size(), -1) < 0 && errno == EINTR) {
-  }
-  return wait[0].revents != 0;
-}
-
 struct PeerSecret {
   vesper::net::Secret secret;
   std::string why_alone = {};  // not empty: the secret is random, so it admits no peer
@@ -147,17 +134,6 @@ vesper::Status check_company(const PeerSecret& secret, const vesper::raft::Raft*
                            "the cluster has several members, but " + secret.why_alone};
   }
   return {};
-}
-
-// An initial cluster may be out of date, but cannot list more members than the cluster ever had.
-void warn_of_old_directory(const vesper::VesperdOptions& options, const vesper::raft::Raft* raft,
-                           vesper::net::Logger& logger) {
-  const auto& own = options.identity;
-  if (!own || own->state != vesper::node::ClusterState::kNew || raft == nullptr) return;
-  const vesper::raft::Configuration& members = raft->configuration();
-  const std::size_t listed = own->initial_cluster.members().size();
-  if (members.is_voter(raft->id()) && members.next_id().value() < listed)
-    logger.line(LogLevel::kWarning, vesper::net::old_directory_warning(own->profile.name, listed));
 }
 
 // Nullptr: plain text.
@@ -213,14 +189,9 @@ vesper::Result<vesper::net::Secret> secret_for_replacement(vesper::VesperdOption
   return secret.error();
 }
 
-// 3 tells a supervisor that restarting the node is useless.
-int exit_status_of(const vesper::Error& error) {
-  return error.code == vesper::ErrorCode::kRemoved ? 3 : 1;
-}
-
 int cannot_start(const vesper::Error& error, vesper::net::Logger& logger) {
   logger.line(LogLevel::kError, "cannot start: " + error.message);
-  return exit_status_of(error);
+  return vesper::node::Process::Ending::kFailed;
 }
 
 void log_start(const vesper::VesperdOptions& options, vesper::net::Logger& logger) {
@@ -265,117 +236,63 @@ void hand_over(std::vector<vesper::Port>& ports, const Certificates& tls,
   }
 }
 
-// Only a node with etcd's flags has markers (member_folder.h, wal_directory.h).
+// Only a node with etcd's flags has markers (core/start/facts.h).
 bool lacks_markers(const vesper::VesperdOptions& options) {
-  return options.identity && (!vesper::is_member_folder_marked(options.data_directory) ||
-                              (!options.wal_directory.empty() && !vesper::has_wal_marker(options)));
+  return options.identity &&
+         !vesper::has_all_markers({options.data_directory, options.wal_directory});
 }
 
 void create_markers(const vesper::VesperdOptions& options, vesper::net::Logger& logger) {
-  vesper::mark_wal_directory(options, logger);
-  if (const auto marked = vesper::mark_member_folder(options.data_directory); !marked.ok())
+  if (const auto marked = vesper::mark_wal_directory(options.wal_directory); !marked.ok())
+    logger.line(LogLevel::kWarning, "--wal-dir: " + marked.error().message);
+  if (const auto marked = vesper::mark_data_directory(options.data_directory); !marked.ok())
     logger.line(LogLevel::kWarning, marked.error().message);
 }
 
 // With etcd's flags, scripts and systemd take readiness to mean that a write would work.
 void tell_ready(const vesper::VesperdOptions& options, vesper::net::Logger& logger) {
-  vesper::forget_removal(options.data_directory);
+  // The note is outdated, because the node serves in a cluster after all.
+  std::error_code ignored;
+  std::filesystem::remove(options.data_directory + '/' + vesper::storage::kRemovedFile, ignored);
   if (!options.identity) return;
   logger.line(LogLevel::kInfo, "ready to serve client requests");
   vesper::notify_supervisor("READY=1");
 }
 
-std::int64_t substitute_since(const std::string& directory) {
-  struct stat note {};
-  const std::string path = directory + '/' + vesper::storage::kSubstituteFile;
-  return ::stat(path.c_str(), &note) == 0 ? note.st_mtime : 0;
-}
-
-// Requires: the node has ended, and has been a member.
-vesper::RemovedMember as_removed(const vesper::net::Runtime& runtime) {
-  vesper::RemovedMember member{runtime.view().cluster, runtime.own_address().line, {}};
-  for (const vesper::raft::Member& each : runtime.raft()->configuration().members()) {
-    const std::string line = runtime.addresses().line_of(each.id);
-    if (each.id != runtime.view().id && !line.empty()) member.peers.push_back(line);
-  }
-  return member;
-}
-
-// The process starts its node again, because a cluster has called the empty node from the peer URL
-// `caller`, or because another data directory has appeared.
-struct NewStart {
-  std::string caller = {};
-};
-using Ending = std::variant<int, NewStart>;  // int: the exit status
-
-NewStart start_on_new_directory(const vesper::Error& why, vesper::net::Logger& logger) {
-  logger.line(LogLevel::kWarning, "starts again: " + why.message);
-  return {};
-}
-
-// A directory beneath a mount would come back at the next boot with a late volume.
-void retire_if_covered(vesper::net::PosixDisk& disk, vesper::net::Logger& logger) {
-  if (!disk.is_covered()) return;
-  disk.stop();
-  auto plan = vesper::storage::plan_retirement(disk);
-  if (plan.ok() && plan.value().ops.empty()) return;
-  const vesper::Status done = plan.ok() ? disk.run(std::move(plan.value().ops)) : plan.error();
-  logger.line(LogLevel::kWarning,
-              done.ok()
-                  ? "has moved its files beneath the mount into the folder " + plan.value().folder
-                  : "cannot retire the directory beneath the mount: " + done.error().message);
-}
-
-// Waits until the node ends, and stops the loop.
-Ending await_end(vesper::net::Runtime& runtime, vesper::net::Router& router,
-                 const vesper::VesperdOptions& options, vesper::StopWatcher& stop) {
-  vesper::net::Logger& logger = runtime.logger();
-  vesper::net::EventLoop& loop = runtime.loop();
-  if (wait_for_stop(stop.requested(), runtime.ended_descriptor())) {
-    vesper::notify_supervisor("STOPPING=1");
-    loop.post([&] { router.drain(); });
+// Waits until the process is done with its node, and stops the loop. False: a signal has come.
+bool await_end(vesper::RealHost& host, vesper::net::Runtime& runtime, vesper::net::Router& router,
+               vesper::StopWatcher& stop) {
+  const bool goes_on = host.watch(runtime);
+  const vesper::node::Process& process = host.process();
+  if (process.phase() != Phase::kAgain) vesper::notify_supervisor("STOPPING=1");
+  if (process.phase() == Phase::kEnded)
+    stop.end_with(process.ending().status, process.ending().why.code);
+  if (!goes_on && !host.has_node_ended()) {
+    runtime.loop().post([&] { router.drain(); });
     runtime.wait_for_end();
-    loop.stop();
-    logger.line(LogLevel::kInfo, "ended by a signal");
-    return 0;
   }
-  const vesper::Error failure = runtime.wait_for_end().value();
-  const bool starts_again =
-      !runtime.caller().empty() || failure.code == vesper::ErrorCode::kCovered;
-  const bool is_removed = failure.code == vesper::ErrorCode::kRemoved && runtime.raft() != nullptr;
-  if (!starts_again) {
-    vesper::notify_supervisor("STOPPING=1");
-    stop.end_with(exit_status_of(failure), failure.code);
-  }
-  loop.stop();
-  if (!runtime.caller().empty()) return NewStart{runtime.caller()};
-  if (starts_again) {
-    retire_if_covered(runtime.disk(), logger);
-    return start_on_new_directory(failure, logger);
-  }
-  logger.line(LogLevel::kError, "ended: " + failure.message);
-  if (is_removed) vesper::explain_removal(as_removed(runtime), options, logger);
-  return exit_status_of(failure);
+  runtime.loop().stop();
+  return goes_on;
 }
 
-Ending run_node(vesper::VesperdOptions options, const vesper::ClusterContact& contact,
-                std::size_t descriptors, vesper::StopWatcher& stop, vesper::net::Logger& logger) {
-  const auto place = vesper::bootstrap(options, contact, logger);
-  if (!place.ok() && place.error().code == vesper::ErrorCode::kCovered)
-    return start_on_new_directory(place.error(), logger);
-  if (!place.ok()) return cannot_start(place.error(), logger);
+// Runs a node at the place that the process has found. False: a signal has come. Errors: why the
+// node cannot start.
+vesper::Result<bool> run_node(vesper::RealHost& host, std::size_t descriptors,
+                              vesper::StopWatcher& stop, vesper::net::Logger& logger) {
+  auto placed = host.placed_options();
+  if (!placed.ok()) return placed.error();
+  vesper::VesperdOptions& options = placed.value();
+  const bool is_member = host.process().place().is_member;
   log_start(options, logger);
-  if (options.identity && place.value().is_member) drop_outdated_url(options, logger);
+  if (options.identity && is_member) drop_outdated_url(options, logger);
   Certificates tls;
-  const std::string& host = options.addresses.at(options.node.id).host;
-  if (const auto loaded = tls.load(options, host, place.value().is_member, logger); !loaded.ok())
-    return cannot_start(loaded.error(), logger);
+  VESPER_TRY(tls.load(options, options.addresses.at(options.node.id).host, is_member, logger));
   // The ports come first: a process that cannot use them must not write an identity or vote.
   auto ports = vesper::bind_ports(options, logger);
-  if (!ports.ok()) return cannot_start(ports.error(), logger);
+  if (!ports.ok()) return ports.error();
   log_listeners(options, logger);
   const auto secret = secret_for(ports.value(), options, logger);
-  if (!secret.ok()) return cannot_start(secret.error(), logger);
+  if (!secret.ok()) return secret.error();
   vesper::net::EventLoop loop;
   vesper::net::ThreadPool markers(1);  // their volume may hang
   const vesper::LoopWatchdog watchdog(loop, logger);
@@ -399,7 +316,7 @@ Ending run_node(vesper::VesperdOptions options, const vesper::ClusterContact& co
        .client_tls = tls.clients.get(),
        .on_ready = [&] { markers.post([&] { tell_ready(options, logger); }); },
        .on_formed = lacks_markers(options) ? mark : std::function<void(vesper::net::Runtime&)>(),
-       .substitute_since = substitute_since(options.data_directory),
+       .substitute_since = vesper::substitute_since(options.data_directory),
        .why_alone = secret.value().why_alone},
       loop, logger);
   options.service.data_directory = options.data_directory;
@@ -409,17 +326,32 @@ Ending run_node(vesper::VesperdOptions options, const vesper::ClusterContact& co
   router.set_server(server);
   router.set_io_threads(io_threads);
   hand_over(ports.value(), tls, server);
-  vesper::Status started = router.open_audit_log();
-  if (started.ok()) started = runtime.start();
-  if (started.ok()) started = check_company(secret.value(), runtime.raft());
-  if (started.ok()) warn_of_old_directory(options, runtime.raft(), logger);
-  if (started.ok()) started = server.serve();
-  if (started.ok()) started = io_threads.start();
-  if (started.ok()) started = loop.start("vesper-loop");
-  if (!started.ok()) return cannot_start(started.error(), logger);
+  VESPER_TRY(router.open_audit_log());
+  VESPER_TRY(runtime.start());
+  VESPER_TRY(check_company(secret.value(), runtime.raft()));
+  VESPER_TRY(server.serve());
+  VESPER_TRY(io_threads.start());
+  VESPER_TRY(loop.start("vesper-loop"));
   // Not when there is a leader: the first node of a cluster would wait for the others.
   if (!options.identity) vesper::notify_supervisor("READY=1");
-  return await_end(runtime, router, options, stop);
+  return await_end(host, runtime, router, stop);
+}
+
+int run_process(vesper::RealHost& host, std::size_t descriptors, vesper::StopWatcher& stop,
+                vesper::net::Logger& logger) {
+  vesper::node::Process& process = host.process();
+  while (process.phase() != Phase::kEnded) {
+    const vesper::Result<bool> goes_on = process.phase() == Phase::kAgain
+                                             ? host.search()
+                                             : run_node(host, descriptors, stop, logger);
+    if (!goes_on.ok()) {
+      process.on_start_failed(goes_on.error());
+    } else if (!goes_on.value()) {
+      logger.line(LogLevel::kInfo, "ended by a signal");
+      return 0;
+    }
+  }
+  return process.ending().status;
 }
 
 int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
@@ -443,10 +375,19 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
     if (const auto secret = secret_at({}); !secret.ok())
       return cannot_start(secret.error(), logger);
   }
-  Ending ending = NewStart();
-  while (const auto* start = std::get_if<NewStart>(&ending))
-    ending = run_node(options, {start->caller, secret_at}, descriptors, stop, logger);
-  return std::get<int>(ending);
+  // A node that may have to ask its peers reports an unusable certificate at once.
+  if (options.addresses.empty() || options.node.auto_replaces) {
+    if (const auto tls = vesper::calling_context(options); !tls.ok())
+      return cannot_start(tls.error(), logger);
+  }
+  if (!options.wal_directory.empty()) {
+    logger.line(LogLevel::kWarning, "--wal-dir: the WAL stays in " + options.data_directory +
+                                        ", so keep that on a fast and durable disk");
+  }
+  const auto random = vesper::net::seeded_by_the_system();
+  if (!random.ok()) return cannot_start(random.error(), logger);
+  vesper::RealHost host(options, secret_at, random.value(), stop.requested(), logger);
+  return run_process(host, descriptors, stop, logger);
 }
 
 }  // namespace

@@ -115,6 +115,15 @@ void add_cluster_options(CLI::App& app, RawOptions& raw, VesperdOptions& options
       "empty data directory. Dangerous: if a node of the list was part of a cluster "
       "before and lost its disk, acknowledged writes may be lost. If two nodes use this "
       "option, there are two clusters");
+  app.add_option_function<std::string>(
+         "--initial-cluster-state",
+         [&options](const std::string& state) {
+           options.is_cluster_existing = state == "existing";
+         },
+         "With existing, a node whose data directory is empty never bootstraps a cluster. Set it "
+         "once the cluster runs, so that missing volumes cannot lead to an empty cluster")
+      ->check(CLI::IsMember({"new", "existing"}))
+      ->default_str("new");
 }
 
 void add_tls_options(CLI::App& app, net::NodeTls::Options& tls) {
@@ -312,7 +321,8 @@ void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) 
 
 void group_options(CLI::App& command) {
   app::group(command, "Cluster",
-             {"--join", "--join-timeout", "--form", "--auto-replace", "--bind", "--host-name"});
+             {"--join", "--join-timeout", "--form", "--initial-cluster-state", "--auto-replace",
+              "--bind", "--host-name"});
   app::group(command, "Storage",
              {"--data-dir", "--segment-size", "--snapshot-size", "--snapshot-entries",
               "--trailing-entries", "--snapshot-form", "--no-fsync"});
@@ -357,6 +367,8 @@ Status place(const RawOptions& raw, const Settings& settings, VesperdOptions& op
   if (options.node.auto_replaces && options.node.form)
     return settings.error("auto-replace",
                           "excludes --form, which could bootstrap a second cluster");
+  if (options.is_cluster_existing && options.node.form)
+    return settings.error("form", "excludes --initial-cluster-state existing; remove one");
   if (!options.join.empty()) {
     if (options.node.form) return settings.error("form", "--form and --join cannot be combined");
     if (!raw.ip_list.empty()) return settings.error("join", "excludes an ip-list-file; remove one");
@@ -563,9 +575,18 @@ etcd_start::Invocation invocation_of(const CLI::App& app, int argc, const char* 
         option->get_expected_min() == 0 ? etcd_start::Type::kBool : etcd_start::Type::kText;
   }
   // etcd's flags say where the node is, how it is reached, and how its cluster begins.
-  invocation.excluded_options = {
-      "id",        "ip-list-file", "join", "form", "config",           "bind",
-      "host-name", "cacert",       "cert", "key",  "anonymous-clients"};
+  invocation.excluded_options = {"id",
+                                 "ip-list-file",
+                                 "join",
+                                 "form",
+                                 "config",
+                                 "bind",
+                                 "host-name",
+                                 "cacert",
+                                 "cert",
+                                 "key",
+                                 "anonymous-clients",
+                                 "initial-cluster-state"};
   for (const std::string& name : invocation.excluded_options) invocation.own_options.erase(name);
   return invocation;
 }

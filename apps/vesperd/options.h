@@ -28,9 +28,10 @@ struct VesperdOptions {
   net::Addresses addresses;  // from the ip list; empty: the node joins through `join`
   std::vector<std::string> join;
   std::chrono::milliseconds join_timeout{0};
+  bool is_cluster_existing = false;  // node::ByLine::is_existing
   node::NodeConfig node;
   std::string data_directory;
-  std::string wal_directory;  // see wal_directory.h; empty: none
+  std::string wal_directory;  // see core/start/facts.h; empty: none
   std::string bind_host;      // empty: the host of this node's address
   net::RouterOptions service;
   SecretOptions secret;

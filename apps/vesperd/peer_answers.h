@@ -4,7 +4,7 @@
 #include <string>
 
 #include "apps/vesperd/options.h"
-#include "core/bootstrap/place.h"
+#include "core/start/place.h"
 #include "net/peers/client.h"
 
 namespace vesper {

@@ -50,7 +50,7 @@ Status StopWatcher::start() {
 }
 
 void StopWatcher::end_with(int exit_status, ErrorCode why) {
-  if (why == ErrorCode::kDiverged || why == ErrorCode::kRemoved) patience_ms_ = kPatienceForNoteMs;
+  if (why == ErrorCode::kDiverged) patience_ms_ = kPatienceForNoteMs;
   exit_status_ = exit_status;
   ::eventfd_write(failed_.get(), 1);
 }

@@ -31,7 +31,7 @@ class StopWatcher {
   // Becomes readable at the signal. The program then has kPatienceMs to end normally.
   int requested() const { return requested_.get(); }
   // The program has failed and is ending with this status. It has kPatienceMs, or longer if it must
-  // still record on disk that this node may not start again, or ask its peers about its removal.
+  // still record on disk that this node may not start again.
   void end_with(int exit_status, ErrorCode why);
 
  private:

@@ -3,10 +3,11 @@
 #include <filesystem>
 
 #include "core/base/hash.h"
+#include "core/offline/restoration.h"
 
 namespace vesper {
 
-std::uint64_t WatchedPath::changes() {
+std::uint64_t WatchedPath::changes() const {
   const std::uint64_t now = look();
   return now == first_ ? 0 : now | 1;
 }

@@ -1,20 +1,20 @@
 // Tells a waiting node that files have appeared at the path of its data directory.
 #pragma once
 
+#include <cstdint>
 #include <string>
-
-#include "core/bootstrap/environment.h"
 
 namespace vesper {
 
 // Opens the path anew for each look, and takes no lock. So it sees a volume that was mounted over
 // the directory, and does not hinder a restore into the directory.
-class WatchedPath final : public node::DataPath {
+class WatchedPath {
  public:
   // Takes the first look. Create this object before anything else reads the directory.
   explicit WatchedPath(std::string path) : path_(std::move(path)), first_(look()) {}
 
-  std::uint64_t changes() override;
+  // As node::Host::path_changes.
+  std::uint64_t changes() const;
 
  private:
   std::uint64_t look() const;

@@ -6,7 +6,7 @@
 // founder listens first, and neither forms a cluster nor agrees to one while it is called, even
 // under the id of a member that has taken over its address.
 // A lone founder that is started by name may be such a member under another id, so it takes calls
-// for any id, and then stops to look for its own (core/bootstrap/bootstrap.h). With --auto-replace,
+// for any id, and then stops to look for its own (core/start/process.h). With --auto-replace,
 // every empty node does so, and also when the cluster refuses its id.
 #pragma once
 

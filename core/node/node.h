@@ -68,7 +68,7 @@ struct NodeConfig {
   // What it announces as the highest version that it reads. With a lower one, it bootstraps and
   // answers a raise as an older release does.
   ClusterVersion highest_version = kNewestVersion;
-  // vesperd --auto-replace: an empty node that the cluster refuses goes back to Bootstrap.
+  // vesperd --auto-replace: an empty node that the cluster refuses looks for its id again.
   bool auto_replaces = false;
 
   // The time within which a node answers depends on the kind of the request.
@@ -131,7 +131,7 @@ class Node final : public FrameSink, public Reporter {
   // A node that has nothing to save stops with kCovered instead, and its owner starts again.
   bool is_stranded() const;
   // Whether an empty node has stopped because a cluster has called it. Its owner starts again, and
-  // gives the caller's address to Bootstrap.
+  // asks the caller (core/start/process.h).
   bool was_called() const { return !running_ && forming_.was_called(); }
   // For checkers, right after open: the log with all its entries in memory. Blocking.
   // Requires: raft(). Errors: as WalReader::scan.

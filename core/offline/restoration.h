@@ -16,9 +16,9 @@
 //
 // A restoration may replace the files of an older cluster, and survives a crash at any point:
 //   1. The new snapshot is written as `restoring.snap`. The old files still count.
-//   2. The plan is written as `restoring`. From now on Bootstrap completes the restoration.
+//   2. The plan is written as `restoring`. From now on a start completes the restoration.
 //   3. The old files go. The snapshot gets its name, and the log and the identity are written.
-//   4. The plan is renamed to `restored`. Bootstrap removes that before the node first runs.
+//   4. The plan is renamed to `restored`. A start removes that before the node first runs.
 #pragma once
 
 #include <cstdint>

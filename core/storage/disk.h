@@ -91,7 +91,8 @@ struct DiskBatch {
 //
 // Within a second after somebody else has deleted, renamed or replaced the files, all batches fail
 // with kVanished: a restart would not find what they write. The error is kCovered instead if the
-// path now leads to another directory, and that one has a member's data or the old one had none.
+// path now leads to another directory, and that one has a member's data or is mounted over the old
+// one, or the old one had no data.
 struct DiskDone {
   DiskBatch batch;
   Status status;

@@ -16,12 +16,13 @@ inline constexpr const char* kFoundingFile = "initial-cluster";
 // A start with --force-new-cluster creates this file, and a start without the flag removes it. The
 // flag is ignored while the file exists, so repeated starts with the flag force only one cluster.
 inline constexpr const char* kForcedFile = "forced";
-// The directory began as an automatic replacement. The file's modification time says when.
+// The directory began as an automatic replacement. The file says when, in seconds since 1970.
+// Up to release 0.6.0 it had only a 1, and its modification time said when.
 inline constexpr const char* kSubstituteFile = "substitute";
 // The node has learnt that the cluster has removed the directory's member.
 inline constexpr const char* kRemovedFile = "removed";
 
-// The two markers of a node with etcd's flags (apps/vesperd/member_folder.h).
+// The two markers of a node with etcd's flags (core/start/facts.h).
 inline constexpr const char* kOuterMarker = "has-member-folder";
 inline constexpr const char* kInnerMarker = "member/vesper-data-is-in-the-parent-directory";
 

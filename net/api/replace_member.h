@@ -8,7 +8,7 @@
 // next unused member id, so an eavesdropper cannot use the proof for a second replacement.
 #pragma once
 
-#include "core/bootstrap/place.h"
+#include "core/start/place.h"
 #include "net/api/replies.h"
 #include "net/peers/handshake.h"
 #include "net/tls/node_tls.h"

@@ -5,11 +5,9 @@
 
 #include "net/api/backup_schedule.h"
 #include "net/api/client_api.h"
-#include "net/api/initial_cluster_check.h"
 #include "net/api/own_names.h"
 #include "net/api/peer_access.h"
 #include "net/api/relay.h"
-#include "net/api/removal_check.h"
 #include "net/api/request_log.h"
 #include "net/api/router_options.h"
 #include "net/api/survey.h"
@@ -89,8 +87,6 @@ class Router : public ClientApi, private service::WallClock, private CallObserve
   const bool has_http_beside_grpc_;
   PeerClient peer_client_;
   api::PeerAccess peer_access_{runtime_, peer_client_};
-  InitialClusterCheck initial_cluster_check_{runtime_, peer_client_};
-  RemovalCheck removal_check_{runtime_, peer_client_};
   const std::optional<std::size_t> body_bytes_max_;
   HttpServer* server_ = nullptr;
   const io::Threads* io_threads_ = nullptr;

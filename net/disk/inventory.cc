@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include <cerrno>
+#include <filesystem>
 
 #include "core/storage/identity.h"
 #include "core/storage/snapshot_format.h"
@@ -94,11 +95,24 @@ std::optional<LastWrites> Inventory::lost_writes() {
   return change_.ok() ? std::nullopt : std::optional(writes_);
 }
 
+// The kernel names an open directory by the path that led to it, also if a mount hides it now. A
+// directory that was renamed, deleted or unmounted has another name.
+bool Inventory::is_covered() const {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  const fs::path opened = "/proc/self/fd/" + std::to_string(directory_);
+  const fs::path name = fs::read_symlink(opened, error);
+  return !error && name == fs::weakly_canonical(path_, error) &&
+         !fs::equivalent(opened, path_, error);
+}
+
 // The path leads to another directory than the open one.
 Error Inventory::describe_other_directory() const {
   const storage::Identity other = identity_in(path_);
   if (cluster_ == ClusterId())
     return {ErrorCode::kCovered, "the data directory was replaced before it had any data"};
+  if (!other.formed() && is_covered())
+    return {ErrorCode::kCovered, "the data directory was replaced by a volume without data"};
   if (!other.formed() || other.incarnation == writes_.incarnation)
     return vanished("the data directory was replaced, or its volume was unmounted");
   const bool is_foreign = other.cluster != cluster_;

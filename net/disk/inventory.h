@@ -33,6 +33,8 @@ class Inventory {
   // Compares the directory with the list, unless the last comparison is less than `age_max` old.
   // Errors: kVanished, kCovered (storage::DiskDone); after an error, every later call fails too.
   Status check(std::chrono::milliseconds age_max);
+  // Whether a mount hides the open directory, which the path would show again without that mount.
+  bool is_covered() const;
   // The sizes and checksums of the vanished files. Nullopt: check() has not failed.
   std::optional<LastWrites> lost_writes();
 

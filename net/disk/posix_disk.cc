@@ -352,17 +352,6 @@ void PosixDisk::stop() {
     returned_.before_exit(*inventory_.lost_writes());
 }
 
-// The kernel names an open directory by the path that led to it, also if a mount hides it now. A
-// directory that was renamed, deleted or unmounted has another name.
-bool PosixDisk::is_covered() const {
-  namespace fs = std::filesystem;
-  std::error_code error;
-  const fs::path opened = "/proc/self/fd/" + std::to_string(directory_.get());
-  const fs::path name = fs::read_symlink(opened, error);
-  return !error && name == fs::weakly_canonical(options_.directory, error) &&
-         !fs::equivalent(opened, options_.directory, error);
-}
-
 void PosixDisk::start(OnDone on_done, OnReturn on_return) {
   VESPER_CHECK(on_done_ == nullptr);
   on_done_ = std::move(on_done);

@@ -50,8 +50,7 @@ class PosixDisk : public storage::Disk {
   void start(OnDone on_done, OnReturn on_return = {});
   // Waits until all submitted batches are finished, and ends the lanes.
   void stop();
-  // Whether a mount hides the open directory, which the path would show again without that mount.
-  bool is_covered() const;
+  bool is_covered() const { return inventory_.is_covered(); }
   // Without start, or after stop: runs the operations now.
   Status run(std::vector<storage::DiskOp> ops);
 

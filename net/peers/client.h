@@ -47,8 +47,8 @@ class PeerClient {
   EventLoop& loop_;
   NodeTls* const tls_;
   // The pool has enough threads that no request waits for another. Two Survey objects each have up
-  // to kNodes requests in progress. Four other users of this class each have up to one.
-  ThreadPool threads_{2 * limits::kNodes + 4};
+  // to kNodes requests in progress. Two other users of this class each have up to one.
+  ThreadPool threads_{2 * limits::kNodes + 2};
 };
 
 }  // namespace vesper::net

@@ -166,14 +166,22 @@ struct Wipe : OnNodes {
   static constexpr auto kTraits = ActionTraits::fault(Endangers::kTargets, InNemesis::kNever,
                                                       Sends::kLater, EndedBy("restart"));
   bool keeps_running = false;
+  bool keeps_folders = false;
 
   void keys(auto& visitor) {
     OnNodes::keys(visitor);
     visitor.may(KeyWord{"keeps_running", "deletes the files under the running process"},
                 keeps_running);
+    visitor.may(
+        KeyWord{
+            "keeps_folders",
+            "spares the folder `member` of a named node that is down, as `rm` without `-r` does"},
+        keeps_folders);
   }
   bool operator==(const Wipe&) const = default;
-  void strike(Stage& stage, NodeId node) const { stage.world.wipe(node, keeps_running); }
+  void strike(Stage& stage, NodeId node) const {
+    stage.world.wipe(node, keeps_running, keeps_folders);
+  }
   void undo(Stage& stage, NodeId node) const { stage.world.restart(node); }
   // Calm::run restarts the process last, when its machine is healthy again.
   static void calm(Stage& /*stage*/, NodeId /*node*/) {}

@@ -306,6 +306,12 @@ Status SimDisk::run_beneath_cover(std::vector<storage::DiskOp> ops) {
   return status;
 }
 
+void SimDisk::put_marker(const std::string& name) {
+  if (has_file(name)) return;
+  files_[next_file_] = {};
+  names_[name] = durable_names_[name] = next_file_++;
+}
+
 void SimDisk::copy_files(const SimDisk& other) {
   for (const auto& [name, size] : other.files()) {
     const SharedBytes bytes = other.look_at(name).value();

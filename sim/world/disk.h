@@ -129,6 +129,8 @@ class SimDisk final : public storage::Disk {
   bool is_covered() const { return is_covered_; }
   // Carries out the operations at once, as a process can that still has the directory open.
   Status run_beneath_cover(std::vector<storage::DiskOp> ops);
+  // Durably creates an empty file, unless it exists. Injected faults do not apply.
+  void put_marker(const std::string& name);
   // Makes the sector at this offset unreadable until it is written again.
   void lose_sector(const std::string& name, std::uint64_t offset);
 

@@ -19,7 +19,7 @@
 #include "sim/world/frontend.h"
 #include "sim/world/observers.h"
 #include "sim/world/pipe.h"
-#include "sim/world/starter.h"
+#include "sim/world/process_host.h"
 #include "sim/world/volume.h"
 
 namespace vesper::sim {
@@ -71,7 +71,7 @@ class Machine final : public node::Network,
   void transfer(storage::DiskLane lane, std::uint64_t bytes, Duration then) override;
   // Of the node and its frontend. Requires: it is up.
   Instant next_deadline() const;
-  bool runs() const { return node && !starter && !has_stopped; }
+  bool runs() const { return node && !is_starting && !has_stopped; }
   bool has_begun() const { return life > 0; }
   // The node that core has started, whether or not observers see it. Requires: the process is up.
   node::Node& real_node() const { return hidden ? *hidden : *node; }
@@ -133,8 +133,10 @@ class Machine final : public node::Network,
   // The id by which the world knows the process. No two machines that have begun have the same.
   NodeId member = first_id_of(id);
   std::unique_ptr<node::Node> node;  // nullptr: down
-  // Until it is done, `node` is not opened: it rejects requests, and gets no frames.
-  std::unique_ptr<Starter> starter;
+  // It outlasts a life if the process starts again by itself.
+  std::unique_ptr<ProcessHost> host;
+  // Meanwhile `node` is not opened: it rejects requests, and gets no frames.
+  bool is_starting = false;
   // A node that runs under an id which is another machine's `member` (world_members.cc). It uses
   // the disk and the links as any node does, while `node` stays unopened.
   std::unique_ptr<node::Node> hidden;
@@ -147,6 +149,7 @@ class Machine final : public node::Network,
   bool is_paused = false;
   bool has_stopped = false;
   bool has_retired = false;  // its directory, which is empty once the process has ended
+  bool is_followed = false;  // a task will give the process of the stopped node its next turn
   bool is_turn_due = false;
   // It is about to crash in the middle of a turn: nothing that it sends leaves any more.
   bool is_silenced = false;

@@ -224,6 +224,7 @@ inline constexpr MarkRow kMarkRows[] = {
     {"cluster bootstrapped beside missing volumes", mark_use::kFault},
     {"two processes with one id"},
     {"directory retired"},
+    {"start refused for a marker"},
 };
 inline constexpr std::size_t kMarks = std::size(kMarkRows);
 

@@ -3,7 +3,7 @@
 // with that member's name and options.
 #pragma once
 
-#include "core/bootstrap/place.h"
+#include "core/start/place.h"
 
 namespace vesper::sim {
 

@@ -6,8 +6,8 @@
 // keyed by seed, purpose, place and count.
 //
 // The nodes run the production code (core/node). SimClock, SimDisk and Machine (machine.h) replace
-// their environment. A start runs the production Bootstrap, and Starter (starter.h) stands in for
-// the operator's command and the peers' answers.
+// their environment. Each start runs the production Process (core/start), for which ProcessHost
+// (process_host.h) supplies the operator's command and the peers' answers.
 //
 // The functions take the ids of members. Those for a disk, a clock, a volume or a link act on the
 // machine on which the id was last used, also if that machine has another id by now. Those for a
@@ -142,7 +142,7 @@ class World : private WorldImpl {
   // not run, or has no frontend.
   bool terminate(NodeId id, std::optional<Duration> down_for);
   // Empties the volume at the path, and kills the process unless it is to keep running.
-  void wipe(NodeId node, bool keeps_running = false);
+  void wipe(NodeId node, bool keeps_running = false, bool keeps_folders = false);
 
   // --- Machines ---
   // The machine on which the id was last used; for an id that is still unused, its first machine.
@@ -279,6 +279,8 @@ class World : private WorldImpl {
   // Whether the node stopped itself, for example after a failed sync or because it refused its data
   // directory. Its process still exists.
   bool has_stopped(NodeId node) const { return is_present(node) && machine_of(node).has_stopped; }
+  // The status with which the process of a node that has stopped has ended; none: it goes on.
+  std::optional<int> exit_status(NodeId node) const;
   // Whether a graceful stop has begun, and the process has not ended yet.
   bool is_terminating(NodeId node) const {
     return is_present(node) && machine_of(node).terminated_life == life_of(node);

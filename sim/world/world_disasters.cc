@@ -101,7 +101,7 @@ void World::restore(NodeId node, const RestoreOrder& order) {
   const storage::Identity& identity = restoration.plan().identity;
   machine.volume.may_bootstrap = false;
   meet_cluster(machine, identity.cluster);
-  machine.starts.caller.reset();
+  machine.host.reset();
   machine.left_urls.clear();  // the restored cluster lists the machine's first address
   machine.volume.is_wiped = false;
   machine.forces_new_cluster = false;
@@ -123,6 +123,7 @@ bool World::force_new_cluster(NodeId node) {
   if (!stored.ok() || !stored.value() || !stored.value()->formed()) return false;
   crash(node);
   begin_disaster({ProcessFault::Kind::kForced, node});
+  survivor.host.reset();
   survivor.forces_new_cluster = true;
   disasters.forcing = {survivor.id, survivor.life + 1};
   return true;

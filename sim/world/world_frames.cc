@@ -179,7 +179,7 @@ void WorldImpl::on_deliver(const Event& event) {
 
 void WorldImpl::hand_frame(Machine& machine, const SentFrame& frame) {
   const ActingNode acting(machine.member);
-  if (machine.starter) return lose(FrameStep::Kind::kNotRunning, frame);
+  if (machine.is_starting) return lose(FrameStep::Kind::kNotRunning, frame);
   const Machine& sender = this->machine(frame.source);
   if (!has_one_site(frame.from, sender) &&
       !admits(machine, {frame.from, sender.site.process, sender.site.url},
@@ -192,7 +192,7 @@ void WorldImpl::hand_frame(Machine& machine, const SentFrame& frame) {
   node::Node& node = machine.real_node();
   if (!frame.is_corrupt) {
     node.on_message(frame.bytes);
-    if (node.was_called()) machine.starts.caller = machine.starts.caller.value_or(sender.id);
+    if (node.was_called()) machine.host->on_called(sender.id);
     return;
   }
   ++counts.corrupted;

@@ -1,5 +1,6 @@
 // The parts of World and how they work together. Only World uses it. world.cc: the event loop and
-// World's own functions. world_nodes.cc: starts, turns and crashes of nodes. world_frames.cc:
+// World's own functions. world_starts.cc: starts and stops. world_nodes.cc: turns and crashes.
+// world_frames.cc:
 // frames between nodes. world_requests.cc: requests, answers and graceful stops. world_faults.cc:
 // faults of disks and clocks. world_disasters.cc: restores and forced new clusters.
 // world_limits.cc: the time that links, disks and processors take. world_sites.cc: copied and
@@ -126,13 +127,6 @@ class WorldImpl {
 
   // world_nodes.cc
   void preset_disks();
-  void start_node(Machine& machine);
-  std::unique_ptr<node::Node> make_node(Machine& machine, const node::NodeConfig& node_config);
-  // A supervisor starts the process again in a moment, unless it has ended by then.
-  void start_again(Machine& stopped);
-  void open_hidden(Machine& machine, const node::NodeConfig& node_config);
-  void end_hidden_turn(Machine& machine);
-  void go_on_starting(Machine& machine);
   void hand_completion(Machine& machine, storage::DiskDone done);
   void crash(Machine& machine, CrashLoss loss,
              ProcessFault::Kind kind = ProcessFault::Kind::kCrashed);
@@ -145,7 +139,6 @@ class WorldImpl {
   void on_turn(const Event& event);
   void on_disk_done(const Event& event);
   bool stops_at_disk(Machine& machine, storage::DiskLane lane);
-  void note_stop(Machine& machine, const Error& reason);
   // Reports the faults of its disk since the last call.
   void note_misdeeds(Machine& machine);
   void note_damage(Machine& machine);
@@ -160,6 +153,20 @@ class WorldImpl {
     leader_now.reset();
     ++roles_version;
   }
+
+  // world_starts.cc
+  enum class NewStart : std::uint8_t { kByProcess, kBySupervisor };
+  void start_node(Machine& machine);
+  std::unique_ptr<node::Node> make_node(Machine& machine, const node::NodeConfig& node_config);
+  void go_on_starting(Machine& machine);
+  Status open_node(Machine& machine, const node::NodeConfig& node_config);
+  void create_markers(Machine& machine) const;
+  bool has_process_stopped_node(Machine& machine);
+  void note_stop(Machine& machine, const Error& reason);
+  void follow_process(Machine& stopped);
+  void follow_exit(Machine& stopped);
+  // Begins a new life in a moment, unless the present one has ended by then.
+  void start_again(Machine& stopped, NewStart how);
 
   // world_frames.cc
   SentFrame frame_between(NodeId from, NodeId to, SharedBytes bytes, std::uint64_t number) const;
@@ -225,12 +232,13 @@ class WorldImpl {
   bool claim(Machine& machine, NodeId id);
   void rename(Machine& machine, NodeId id);
   NodeId unused_id_for(const Machine& machine) const;
+  Status open_hidden(Machine& machine, const node::NodeConfig& node_config);
+  void end_hidden_turn(Machine& machine);
   void ask_to_replace(NodeId peer, NodeId lost, bool has_credentials,
                       const std::function<void(const node::Answer&)>& then);
 
   // world_volumes.cc
   void note_cluster(Machine& machine);
-  void retire(Machine& leaving);
   void wipe_disk(Machine& machine);
   // The next three require that the machine's process is down.
   IdleVolume exchange_volume(Machine& machine, IdleVolume next);

@@ -102,7 +102,7 @@ void WorldImpl::rename(Machine& machine, NodeId id) {
 
 // --- Hidden processes ---
 
-void WorldImpl::open_hidden(Machine& machine, const node::NodeConfig& node_config) {
+Status WorldImpl::open_hidden(Machine& machine, const node::NodeConfig& node_config) {
   static node::Observer nobody;
   has_moved_ids = true;
   machine.hidden = std::make_unique<node::Node>(
@@ -110,16 +110,18 @@ void WorldImpl::open_hidden(Machine& machine, const node::NodeConfig& node_confi
                                      random_of(config, machine)});
   const Status opened = machine.hidden->open();
   note_misdeeds(machine);
-  if (!opened.ok()) return note_stop(machine, opened.error());
+  VESPER_TRY(opened);
+  machine.host->process().on_node_started();
   marks.hit("two processes with one id");
   take_turn(machine);
-  if (config.node.auto_replaces || has_data(machine.disk)) return;
+  if (config.node.auto_replaces || has_data(machine.disk)) return {};
   // The operator sees that the new member does not join, and uses the command that was printed.
   after(config.node.raft.election_timeout_max, [this, &machine, life = machine.life] {
     if (machine.life != life) return;
     machine.starts.has_printed_command = true;
-    start_again(machine);
+    start_again(machine, NewStart::kBySupervisor);
   });
+  return {};
 }
 
 void WorldImpl::end_hidden_turn(Machine& machine) {

@@ -1,4 +1,4 @@
-// The lives of nodes: how they start, take turns, pause, stop and crash.
+// The lives of nodes: how they take turns, pause and crash.
 #include <fmt/format.h>
 
 #include <utility>
@@ -16,11 +16,6 @@ namespace {
 constexpr DrawKey kClusterIdentity{Purpose::kIdentity, limits::kNodes};
 // The frames and requests that can wait for a paused process, as in socket buffers. More are lost.
 constexpr std::size_t kInboxTraffic = 4096;
-
-ClusterVersion highest_of_old_node(const WorldConfig& config) {
-  const auto ahead = static_cast<std::uint32_t>(config.old_nodes_ahead);
-  return std::min(ClusterVersion(config.version.value() + ahead), kNewestVersion);
-}
 
 std::vector<raft::Entry> entries_of(const Preset& preset) {
   std::vector<raft::Entry> entries;
@@ -99,6 +94,7 @@ void Machine::on_event(const node::NodeEvent& event) {
   if (std::holds_alternative<node::InDoubt>(event.body)) ++world_.counts.doubts;
   if (std::holds_alternative<node::DoubtOver>(event.body)) ++world_.counts.repairs;
   world_.meet_cluster(*this, event.view.cluster);
+  if (std::holds_alternative<node::Formed>(event.body)) world_.create_markers(*this);
   // A substitute or a new member that loses its volume before it has joined keeps its id.
   const bool keeps_id = world_.config.node.auto_replaces && member.value() >= world_.config.nodes;
   if (std::holds_alternative<node::Formed>(event.body) &&
@@ -115,7 +111,7 @@ void Machine::finish_in(storage::DiskLane lane, Duration after) {
 }
 
 Instant Machine::next_deadline() const {
-  if (starter) return starter->next_deadline();
+  if (is_starting) return host->next_deadline();
   if (hidden) return hidden->next_deadline();
   const Frontend* const service = frontend();
   return std::min(node->next_deadline(), service ? service->next_deadline() : Instant::never());
@@ -153,116 +149,6 @@ void WorldImpl::preset_disks() {
   }
 }
 
-void WorldImpl::start_node(Machine& machine) {
-  if (!claim(machine, machine.volume.member) && !machine.has_begun())
-    rename(machine, unused_id_for(machine));
-  members[machine.member.value()].has_begun = true;
-  note_roles_changed();
-  ++machine.life;
-  machine.callers.clear();
-  note_cluster(machine);
-  machine.volume.may_bootstrap = false;
-  if (machine.volume.cluster == ClusterId()) note_missing_volumes();
-  machine.is_turn_due = false;
-  machine.timer_at = Instant::never();
-
-  node::AddressList list;
-  for (NodeId id; id.value() < members.size(); id = id.next()) list[id] = {name_of(id)};
-  // An empty node asks a member for the addresses.
-  for (const raft::Member& each : members_now.members()) {
-    if (!each.address.empty()) list[each.id] = {each.address};
-  }
-  machine.roster = node::Roster(std::move(list));
-
-  node::NodeConfig node_config = config.node;
-  node_config.id = machine.member;
-  node_config.form = config.node.form && machine.id == MachineId(0) && machine.life == 1;
-  if (config.node.store.memory_limit != 0)
-    node_config.store.memory_limit +=
-        config.memory_step * machine.id.value() + config.extra_memory(machine.life);
-  if (machine.member.value() < config.nodes) node_config.cluster_size = config.nodes;
-  if (machine.id.value() < config.nodes) {
-    if (machine.id.value() < config.old_nodes && now < config.upgrade_at && !disasters.newest)
-      node_config.highest_version = highest_of_old_node(config);
-    // A run begins when the founders have listened for an older cluster, and heard none.
-    if (machine.life == 1) node_config.listen_intervals = 0;
-  }
-  machine.node = make_node(machine, node_config);
-  note_standing(machine);
-  observers.tell<&WorldObserver::on_start>(now, machine.member, machine.life);
-  machine.starter =
-      std::make_unique<Starter>(*this, machine, node_config, random_of(config, machine));
-  go_on_starting(machine);
-}
-
-std::unique_ptr<node::Node> WorldImpl::make_node(Machine& machine,
-                                                 const node::NodeConfig& node_config) {
-  return std::make_unique<node::Node>(
-      node_config, node::Environment{machine.clock, machine, machine.disk, machine, machine,
-                                     random_of(config, machine)});
-}
-
-void WorldImpl::go_on_starting(Machine& machine) {
-  const ActingNode acting(machine.member);
-  const std::optional<Result<node::NodeConfig>> started = machine.starter->run_turn();
-  note_misdeeds(machine);
-  if (!started) return arm_timer(machine);
-  machine.starter.reset();
-  if (!started->ok()) return note_stop(machine, started->error());
-  const NodeId id = started->value().id;
-  machine.site.id = id;
-  // A node refuses a directory that has another id, so that directory keeps its member.
-  if (!has_data(machine.disk)) machine.volume.member = id;
-  if (id != machine.volume.member || !claim(machine, id))
-    return open_hidden(machine, started->value());
-  machine.node = make_node(machine, started->value());
-  ++members_version;
-  const Status opened = machine.node->open();
-  note_misdeeds(machine);
-  note_standing(machine);
-  note_roles_changed();  // a call during open may have cached the old standing
-  if (!opened.ok()) return note_stop(machine, opened.error());
-  if (machine.volume.damage != Volume::Damage::kNone) {
-    const bool is_found = machine.node->view().doubt.has_value();
-    machine.volume.damage = is_found ? Volume::Damage::kFound : Volume::Damage::kNone;
-  }
-  meet_cluster(machine, machine.node->view().cluster);
-  observers.tell<&WorldObserver::on_opened>(now, *machine.node);
-  if (machine.frontend() != nullptr) machine.frontend()->on_start();
-  // Replaying the log is an event of its own, so a scenario also sees the state that was loaded.
-  const raft::Raft* const raft = machine.node->raft();
-  if (raft == nullptr || !raft->has_more_committed()) return take_turn(machine);
-  note_members(machine);
-  // An input may come before that event, so for checkers the loading counts as the first turn.
-  observers.tell<&WorldObserver::on_turn_end>(now, *machine.node, machine.disk);
-  arm_timer(machine);
-}
-
-void WorldImpl::start_again(Machine& stopped) {
-  after(kSupervisorDelay, [this, &stopped, life = stopped.life] {
-    if (stopped.life != life) return;
-    const bool is_covered = stopped.disk.is_covered();
-    const node::Node& node = stopped.real_node();
-    if (node.stopped() && node.stop_reason().code == ErrorCode::kCovered) retire(stopped);
-    crash(stopped, CrashLoss::kKeep, ProcessFault::Kind::kExited);
-    if (is_covered) return;  // the crash has planned a start on the volume
-    tell(ProcessFault{ProcessFault::Kind::kRestarted, stopped.member});
-    start_node(stopped);
-  });
-}
-
-void WorldImpl::note_stop(Machine& machine, const Error& reason) {
-  note_roles_changed();
-  machine.has_stopped = true;
-  const node::Node& node = machine.real_node();
-  const bool is_called = node.config().auto_replaces && node.was_called();
-  if (is_called || (machine.disk.is_covered() && !node.is_stranded())) start_again(machine);
-  stir(static_cast<std::uint64_t>(reason.code));
-  if (machine.frontend() != nullptr && !machine.is_silenced) machine.frontend()->on_stop();
-  if (direct_clients != nullptr) direct_clients->on_disconnect(machine.member);
-  observers.tell<&WorldObserver::on_stopped>(now, machine.member, reason);
-}
-
 void WorldImpl::crash(Machine& machine, CrashLoss loss, ProcessFault::Kind kind) {
   const ActingNode acting(machine.member);
   tell(ProcessFault{kind, machine.member});
@@ -273,7 +159,8 @@ void WorldImpl::crash(Machine& machine, CrashLoss loss, ProcessFault::Kind kind)
   }
   note_misdeeds(machine);
   note_roles_changed();
-  machine.starter.reset();
+  machine.host.reset();
+  machine.is_starting = machine.is_followed = false;
   machine.hidden.reset();
   machine.node.reset();
   machine.is_silenced = false;
@@ -286,8 +173,11 @@ void WorldImpl::crash(Machine& machine, CrashLoss loss, ProcessFault::Kind kind)
   if (direct_clients != nullptr) direct_clients->on_disconnect(machine.member);
   observers.tell<&WorldObserver::on_crash>(now, machine.member);
   if (machine.disk.is_unlinked()) wipe_disk(machine);
-  if (std::exchange(machine.has_retired, false))
+  if (std::exchange(machine.has_retired, false)) {
+    machine.volume.cluster = {};
+    machine.volume.is_wiped = true;
     observers.tell<&WorldObserver::on_wipe>(now, machine.member);
+  }
   if (machine.disk.is_covered()) uncover(machine);
 }
 
@@ -375,7 +265,7 @@ void WorldImpl::take_turn(Machine& machine) {
   const ActingNode acting(machine.member);
   if (now < machine.cpu.free_at()) return plan_turn(machine);
   machine.node->run_turn();
-  if (machine.starter) return go_on_starting(machine);
+  if (machine.is_starting) return go_on_starting(machine);
   if (machine.hidden) return end_hidden_turn(machine);
   note_standing(machine);
   const Machine::Standing& standing = machine.standing;
@@ -391,7 +281,7 @@ void WorldImpl::take_turn(Machine& machine) {
     observers.tell<&WorldObserver::on_turn_end>(now, *machine.node, machine.disk);
   if (machine.cpu.is_limited()) charge_turn(machine);
   if (machine.frontend() != nullptr && !machine.is_silenced) machine.frontend()->after_turn();
-  arm_timer(machine);
+  if (machine.node && !has_process_stopped_node(machine)) arm_timer(machine);
 }
 
 // One timer per node. If a deadline moves to a later time, the old timer fires first and is set
@@ -453,8 +343,8 @@ void WorldImpl::on_disk_done(const Event& event) {
     if (read != nullptr && ticket >= node::kIntakeTickets && read->offset == 0)
       marks.hit("store reloaded from a snapshot");
   }
-  // The bootstrap has tickets of its own.
-  if (done.status.ok() && done.batch.lane == storage::DiskLane::kLog && !machine.starter &&
+  // A start has tickets of its own.
+  if (done.status.ok() && done.batch.lane == storage::DiskLane::kLog && !machine.is_starting &&
       !machine.hidden) {
     if (machine.volume.damage == Volume::Damage::kFound)
       machine.volume.damage = Volume::Damage::kNone;
@@ -471,7 +361,7 @@ void WorldImpl::on_disk_done(const Event& event) {
 
 void WorldImpl::hand_completion(Machine& machine, storage::DiskDone done) {
   const ActingNode acting(machine.member);
-  if (machine.starter) return machine.starter->on_disk_done(done.status);
+  if (machine.is_starting) return machine.host->process().on_disk_done(done.status);
   machine.cpu.count_input();
   machine.real_node().on_disk_done(std::move(done));
 }

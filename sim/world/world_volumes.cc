@@ -1,7 +1,7 @@
 // The part of World that wipes volumes, takes them away and brings them back. Only the faults
 // `wipe`, `lose-volume` and `restore` delete files.
 #include "core/storage/identity.h"
-#include "core/storage/retirement.h"
+#include "core/storage/notes.h"
 #include "sim/world/world.h"
 
 namespace vesper::sim {
@@ -15,17 +15,6 @@ ClusterId cluster_on(const SimDisk& disk) {
 
 void WorldImpl::note_cluster(Machine& machine) {
   meet_cluster(machine, cluster_on(machine.disk));
-}
-
-void WorldImpl::retire(Machine& leaving) {
-  auto plan = storage::plan_retirement(leaving.disk);
-  if (plan.ok() && plan.value().ops.empty()) return;
-  if (plan.ok()) static_cast<void>(leaving.disk.run_beneath_cover(std::move(plan.value().ops)));
-  note_misdeeds(leaving);
-  if (leaving.disk.has_file(storage::kIdentityFile)) return;
-  marks.hit("directory retired");
-  leaving.volume.cluster = {};
-  leaving.has_retired = true;
 }
 
 void WorldImpl::wipe_disk(Machine& machine) {
@@ -98,11 +87,16 @@ void WorldImpl::note_missing_volumes() {
 
 // --- Faults ---
 
-void World::wipe(NodeId node, bool keeps_running) {
+void World::wipe(NodeId node, bool keeps_running, bool keeps_folders) {
   if (!is_present(node)) return;
   Machine& machine = machine_of(node);
   if (!keeps_running) crash(node, CrashLoss::kLoseAll);
-  if (machine.node == nullptr) return wipe_disk(machine);
+  if (machine.node == nullptr) {
+    const bool keeps_marker = keeps_folders && machine.disk.has_file(storage::kInnerMarker);
+    wipe_disk(machine);
+    if (keeps_marker) machine.disk.put_marker(storage::kInnerMarker);
+    return;
+  }
   machine.disk.unlink_all();
   tell(ProcessFault{ProcessFault::Kind::kUnlinked, node});
 }
@@ -138,8 +132,7 @@ void World::return_volume(NodeId node, VolumeAbsence why) {
   tell(ProcessFault{ProcessFault::Kind::kMounted, machine.member});
   machine.disk.set_covered(true);
   if (machine.node == nullptr) return uncover(machine);
-  // A supervisor restarts a process that has exited, and a stranded node does not exit.
-  if (machine.has_stopped && !machine.real_node().is_stranded()) start_again(machine);
+  if (machine.has_stopped) follow_process(machine);
 }
 
 }  // namespace vesper::sim

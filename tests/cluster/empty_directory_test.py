@@ -5,6 +5,7 @@ link, and a test mounts a volume by pointing that link at another directory."""
 import os
 import pathlib
 import shutil
+import time
 
 from named_members_test import Pods
 from support.certificates import must
@@ -105,13 +106,14 @@ def no_advice_hides_the_newer_data_of_a_wrong_directory(programs):
 
         cluster.kill(0)
         volume = cluster.mount(0, "volume")
-        check_equal(cluster.start(0, REPLACE).wait(PATIENCE), 3, "the status on the old volume")
-        check("n3 has replaced n0" in cluster.log(0) and "delete all" in cluster.log(0), "the advice with a leader")
+        check_equal(cluster.start(0).wait(PATIENCE), 3, "the status on the old volume, without the flag")
+        advice = cluster.log(0).splitlines()[-1]
+        check("n3 has replaced n0" in advice and REPLACE in advice and "delete" not in advice, advice)
         check("has removed n0" in str(examine(cluster, volume)), "the doctor of the old volume")
 
         cluster.kill(1)
         cluster.mount(1, "volume")
-        check_equal(cluster.start(1, REPLACE).wait(PATIENCE), 3, "the status without a quorum")
+        check_equal(cluster.start(1, REPLACE).wait(PATIENCE), 1, "the status without a quorum")
         advice = cluster.log(1).splitlines()[-1]
         check("mount point" in advice and "delete" not in advice, advice)
         cluster.kill(2)
@@ -205,6 +207,31 @@ def a_refused_start_does_not_block_a_restore(programs):
         check("addresses" not in os.listdir(cluster.data_dir(2)), "a file of the refused start is left")
 
 
+def an_existing_cluster_is_never_bootstrapped_again(programs):
+    existing = "--initial-cluster-state", "existing"
+    with Mounted(programs, 1) as cluster:
+        cluster.start_on_volumes()
+        cluster.boot_unmounted([0], *existing)
+        cluster.await_log(0, "bootstraps no cluster")
+        # Without the option, the node would bootstrap after 0.7 s.
+        time.sleep(2)
+        check_equal(cluster.files(0, ".log"), [], "the WAL segments of a second cluster")
+        cluster.mount(0, "volume")
+        check_equal(cluster.get_until_answered("kept").json["payload"]["value"], 1, "the key")
+
+
+def a_copy_keeps_the_time_of_its_replacement(programs):
+    with Mounted(programs, 3) as cluster:
+        cluster.start_on_volumes()
+        cluster.boot_unmounted([2], REPLACE)
+        cluster.await_vote(2, 3)
+        cluster.kill(2)
+        os.utime(f"{cluster.data_dir(2)}/substitute", (1000, 1000))
+        cluster.start(2)
+        cluster.await_vote(2, 3)
+        check(cluster.status(2)["substitute_age"] < 3600, "the age comes from the file's content")
+
+
 def a_replaced_first_member_bootstraps_no_second_cluster_without_the_flag(programs):
     with Mounted(programs, 1, spare=2) as cluster:
         cluster.start_on_volumes()
@@ -224,7 +251,7 @@ def a_replaced_first_member_bootstraps_no_second_cluster_without_the_flag(progra
         # second, and four reports take longer than the wait before a bootstrap.
         wait_until(lambda: cluster.processes[0].poll() is not None or cluster.log(0).count("calls n3 at this") >= 4,
                    "the node exits, or keeps waiting")
-        check(cluster.processes[0].poll() in (None, 3), "the status under the removed id")
+        check(cluster.processes[0].poll() in (None, 1), "the status under the removed id")
         check_equal(cluster.files(0, ".log"), [], "the WAL segments of a second cluster")
 
 
@@ -236,4 +263,6 @@ main([waiting_nodes_leave_no_files_and_start_when_their_volumes_appear,
       the_doctor_sees_both_sides_of_a_split,
       a_recovery_names_the_newer_snapshot_of_an_unusable_directory,
       a_refused_start_does_not_block_a_restore,
+      an_existing_cluster_is_never_bootstrapped_again,
+      a_copy_keeps_the_time_of_its_replacement,
       a_replaced_first_member_bootstraps_no_second_cluster_without_the_flag])

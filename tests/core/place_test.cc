@@ -1,6 +1,6 @@
 // Tests how a node that is started with etcd's flags finds its member id, and how the members'
 // names and URLs are stored.
-#include "core/bootstrap/place.h"
+#include "core/start/place.h"
 
 #include <doctest/doctest.h>
 

@@ -10,7 +10,7 @@ COLUMNS_MAX = 100
 FUNCTION_LINES_MAX = 70
 
 # From the bottom to the top.
-CORE_LAYERS = ("base", "raft", "store", "storage", "snapshot", "node", "offline", "bootstrap", "record", "service")
+CORE_LAYERS = ("base", "raft", "store", "storage", "snapshot", "node", "offline", "start", "record", "service")
 NODE_LAYERS = ("api", "log", "flow", "members", "health", "driver")  # the files of core/node itself are on top
 SIM_LAYERS = ("world", "service", "check", "clients", "faults", "scenario", "run", "picture", "replay", "shrink",
               "explore", "planner", "remarks", "serve", "property")
@@ -28,7 +28,7 @@ ARROWS = {
                               *(f"core/node/{lower}/" for lower in NODE_LAYERS[:height + 1]))
        for height, layer in enumerate(NODE_LAYERS)},
     **{f"core/{layer}": tuple(f"core/{lower}/" for lower in CORE_LAYERS[:CORE_LAYERS.index(layer) + 1])
-       for layer in ("snapshot", "node", "offline", "bootstrap", "record", "service")},
+       for layer in ("snapshot", "node", "offline", "start", "record", "service")},
     **{f"sim/{layer}": ("core/", *(f"sim/{lower}/" for lower in SIM_LAYERS[:height + 1]))
        for height, layer in enumerate(SIM_LAYERS)},
     **{f"net/{layer[:-1]}": ("core/", *(f"net/{lower}" for lower in NET_LAYERS[:height + 1]))

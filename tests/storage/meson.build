@@ -7,7 +7,7 @@ storage_testing = declare_dependency(
 
 names = ['data_directory', 'fixture', 'identity', 'restoration', 'snapshot_format', 'snapshots', 'versions', 'wal',
          'wal_cut', 'wal_flip', 'wal_forged', 'wal_layout', 'wal_random', 'wal_removed', 'wal_repair', 'wal_salvage',
-         'wal_reader', 'wal_space', 'wal_visitor', 'upgrade', 'bootstrap', 'lineage', 'retirement']
+         'wal_reader', 'wal_space', 'wal_visitor', 'upgrade', 'start', 'decide', 'lineage', 'retirement']
 # These tests flip only some bits if VESPER_FLIP_STEP is set.
 sampled = ['data_directory', 'wal_flip', 'wal_removed', 'wal_salvage']
 sources = []

@@ -8,12 +8,13 @@
 
 #include "apps/vesperctl/doctor/doctor.h"
 #include "apps/vesperctl/doctor/dry_start.h"
+#include "apps/vesperd/directory_facts.h"
 #include "apps/vesperd/foreign_directory.h"
 #include "core/base/shell_word.h"
-#include "core/bootstrap/directory.h"
 #include "core/node/api/advice.h"
 #include "core/node/log/divergence_note.h"
 #include "core/node/log/stored_state.h"
+#include "core/start/directory.h"
 #include "core/storage/notes.h"
 #include "net/api/status.h"
 #include "net/disk/last_writes.h"
@@ -249,10 +250,18 @@ Diagnosis examine_directory(const std::string& path, const std::string& wal_dire
   const auto identity = storage::read_identity(*disk.value());
   if (!identity.ok()) return {found.subject, {unusable(path, identity.error(), "ID")}};
   if (!identity.value()) {
-    return {found.subject,
-            {without_data("It has no data of a node. Only a node that has never run, or one with "
-                          "--auto-replace, can start here.",
-                          "ID")}};
+    found.findings = {without_data(
+        "It has no data of a node. Only a node that has never run, or one with --auto-replace, can "
+        "start here.",
+        "ID")};
+    if (const std::string folder = look_at_directory({path}).facts.retired_folder;
+        !folder.empty()) {
+      found.notes.push_back(
+          "A node has left this directory, and has moved its files aside. To see "
+          "whose they are: vesperctl doctor " +
+          shell_word(path + '/' + folder));
+    }
+    return found;
   }
   check_access(path, found.findings);
   found.subject += " of " + name_of(identity.value()->node);

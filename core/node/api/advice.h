@@ -13,7 +13,7 @@ inline constexpr const char* kRepairOfLostDisk =
 // A node that has started beside its volume has left its data where nobody expects any.
 inline constexpr const char* kWhereDirectoriesHide =
     "A node logs its data directory at each start: look at every such path, and beneath its mount "
-    "point (mount --bind / /mnt shows what a mount hides). vesperctl doctor DIR says whose "
-    "directory DIR is";
+    "point (mount --bind / /mnt shows what a mount hides). A folder retired-... there is a data "
+    "directory too. vesperctl doctor DIR says whose directory DIR is";
 
 }  // namespace vesper::node

@@ -1,5 +1,5 @@
 // The cluster's side of `vesperd --auto-replace`: replaces a member that has lost its data
-// directory. The empty node's side is in core/bootstrap/bootstrap.h. Membership owns this class.
+// directory. The empty node's side is in core/start/process.h. Membership owns this class.
 //
 //   1. The empty node asks the leader to replace the lost member.
 //   2. The leader adds a substitute: a learner with a new id, at the lost member's address.

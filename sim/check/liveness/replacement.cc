@@ -35,6 +35,17 @@ bool is_voter_displaced(const World& world, MachineId machine) {
   return false;
 }
 
+// A fault may have stopped the node. But a node with a wiped and undamaged disk has no reason to
+// stop, and one whose directory is covered or outdated must repair itself.
+bool is_stopped_for_good(const World& world, NodeId node) {
+  if (world.is_struck(node)) return true;
+  if (world.is_wiped(node)) return false;
+  if (world.had_disaster()) return true;
+  const std::optional<int> status = world.exit_status(node);
+  if (status) return *status != node::Process::Ending::kRemoved;
+  return world.node(node).is_stranded() && !world.is_covered(node);
+}
+
 }  // namespace
 
 bool is_replacement_due(const World& world) {
@@ -57,15 +68,15 @@ bool is_replacement_due(const World& world) {
     const NodeId node = world.node_on(world.machine_id(each));
     // A directory of another cluster keeps its node from asking.
     if (world.is_wiped(node) && has_data(world.disk(node))) return false;
-    const bool needs_id = world.is_wiped(node) || members.find(node) == nullptr;
+    const bool needs_id = world.is_wiped(node) || members.find(node) == nullptr ||
+                          (world.is_covered(node) && world.has_stopped(node));
     if (!needs_id && !(running && running->substitute == each.id)) continue;
     if (!world.is_up(node) || world.is_paused(node) || reach_of(world, node) < Reach::kFair ||
         reach_between(world, node, *leader) < Reach::kFair)
       return false;
-    // A stopped node excuses the replacement, because a fault may have stopped the node. The
-    // exception is a node with a wiped and undamaged disk, which has no reason to stop.
-    if (world.has_stopped(node) && (!world.is_wiped(node) || world.is_struck(node))) return false;
-    if (world.is_covered(node) || (needs_id && has_wrong_url(world, each))) return false;
+    if (world.has_stopped(node) ? is_stopped_for_good(world, node) : world.is_covered(node))
+      return false;
+    if (needs_id && has_wrong_url(world, each)) return false;
     if (needs_id && members.next_id().value() >= config.all_nodes()) return false;
     is_needed = true;
   }

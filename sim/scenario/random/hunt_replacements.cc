@@ -8,6 +8,10 @@ namespace vesper::sim::hunt {
 namespace {
 
 void lose_volume(StepChain& chain, const Selector& who) {
+  if (chain.scenario.cluster.named && chain.percent(15)) {
+    chain.on<actions::Wipe>(who).keeps_folders = true;
+    return chain.lasts(chain.election / 10);
+  }
   chain.on<actions::LoseVolume>(who);
   if (chain.percent(35)) chain.lasts(chain.percent_of(chain.election, 50, 400));
 }
@@ -87,6 +91,17 @@ Selector await_replacement_step(StepChain& chain) {
   return chain.percent(50) ? who : chain.pin(follower(chain.nodes - 2));
 }
 
+// While an empty node is cut off, an operator replaces all members that the node has heard of.
+void move_away_from_waiting_node(StepChain& chain) {
+  chain.on<actions::LoseVolume>(node_number(2));
+  chain.then<actions::Note>(chain.election / 2);
+  chain.on_link<actions::Cut>(node_number(2), the_rest()).both = true;
+  for (const std::uint64_t spare : {3U, 4U})
+    chain.on_link<actions::Cut>(node_number(2), node_number(spare)).both = true;
+  chain.then<actions::Members>({}).nodes = {node_number(2), node_number(3), node_number(4)};
+  chain.expect_to_wait(chain.election * 8);
+}
+
 void turn_on_replacement(StepChain& chain) {
   ClusterSpec& cluster = chain.scenario.cluster;
   cluster.auto_replace = true;
@@ -127,6 +142,7 @@ void replace_lost_members(StepChain& chain, Duration from) {
       boot_with_late_volumes(chain, machines);
       continue;
     }
+    if (machines == 3 && chain.percent(6)) return move_away_from_waiting_node(chain);
     chain.one_of<decltype(&crash)>({impersonate, lose_volume, lose_volume, leave_volume})(chain,
                                                                                           victim);
     if (chain.percent(25)) {

@@ -1,6 +1,6 @@
 // Tests how a starting node chooses its cluster and member id from its data directory and its
 // peers' answers. Some tests crash the node during a restore or a start.
-#include "core/bootstrap/bootstrap.h"
+#include "core/start/process.h"
 
 #include <doctest/doctest.h>
 
@@ -8,11 +8,12 @@
 #include <map>
 
 #include "core/offline/survivor.h"
+#include "core/storage/retirement.h"
 #include "core/storage/small_file.h"
 #include "core/store/command.h"
 #include "tests/storage/log_history.h"
 
-namespace vesper::node::bootstrap_test {
+namespace vesper::node::start_test {
 namespace {
 
 using storage::DiskLane;
@@ -22,55 +23,71 @@ InitialCluster three(const char* token = "t") {
   return InitialCluster::make({{"a", {"u0"}}, {"b", {"u1"}}, {"c", {"u2"}}}, token).value();
 }
 
-BootstrapOptions as_b(const InitialCluster& cluster = three()) {
-  return {.named = MemberIdentity{{"b", {"client"}}, {"u1"}, cluster},
+Intent as_b(const InitialCluster& cluster = three()) {
+  return {.who = MemberIdentity{{"b", {"client"}}, {"u1"}, cluster},
           .timeout = Duration::seconds(1),
           .wal = testing::small_segments()};
 }
 
-class Start final : Clock, BootstrapPeers, BootstrapLog, DataPath {
+// A host without a node: each search ends at its place.
+class Start final : Clock, Host {
  public:
-  explicit Start(MemoryDisk directory = {}) : disk(std::move(directory)) {}
+  explicit Start(MemoryDisk directory = {}) : files(std::move(directory)) {}
 
-  // Runs the bootstrap. Returns nullopt, to simulate a crash, if the bootstrap needs more disk
-  // operations than `operations`.
-  std::optional<Result<Place>> run(const BootstrapOptions& options, int operations = INT32_MAX) {
-    Bootstrap bootstrap(options, {*this, disk, *this, *this, *this, Random(++lives_)});
-    for (bootstrap.start(); bootstrap.result() == nullptr;) {
-      if (disk.has_work(DiskLane::kLog)) {
+  // Runs a search. Returns nullopt, to simulate a crash, if the search needs more disk operations
+  // than `operations`.
+  std::optional<Result<Place>> run(const Intent& intent, int operations = INT32_MAX) {
+    Search search(intent, *this, {.caller = caller});
+    for (search.start(); search.result() == nullptr; search.verify()) {
+      if (files.has_work(DiskLane::kLog)) {
         if (operations-- == 0) return std::nullopt;
-        if (const auto done = disk.step(DiskLane::kLog)) bootstrap.on_disk_done(done->status);
+        if (const auto done = files.step(DiskLane::kLog)) search.on_disk_done(done->status);
       } else if (!asked_.empty()) {
-        bootstrap.on_answer(read_record(std::exchange(asked_, {})));
+        search.on_answer(read_record(std::exchange(asked_, {})));
       } else if (const auto answer = std::exchange(replacement_, std::nullopt)) {
-        bootstrap.on_replacement_answer(*answer);
+        search.on_replacement_answer(*answer);
       } else {
         on_pause();
-        now_ = bootstrap.next_deadline();
-        bootstrap.on_time();
+        now_ = search.next_deadline();
+        search.on_time();
       }
     }
-    return *bootstrap.result();
+    return *search.result();
   }
-  Result<Place> finish(const BootstrapOptions& options) {
+  Result<Place> finish(const Intent& options) {
     return run(options).value_or(Error{ErrorCode::kIo, "crashed"});
   }
   Survivor state() {
-    auto read = read_survivor(disk, IfDamaged::kRefuse);
+    auto read = read_survivor(files, IfDamaged::kRefuse);
     REQUIRE_MESSAGE(read.ok(), read.error().message);
     return std::move(read.value());
   }
 
-  MemoryDisk disk;
+  MemoryDisk files;
+  DirectoryFacts facts;
+  std::string caller;
   std::map<std::string, PeerAnswer, std::less<>> answers;  // by URL
   std::string warnings;
-  std::uint64_t path_changes = 0;
+  std::uint64_t changes = 0;
   std::function<Status(NodeId lost)> on_replace;
   std::function<void()> on_pause = [] {};
 
  private:
   Instant now() const override { return now_; }
-  std::uint64_t changes() override { return path_changes; }
+  const Clock& clock() const override { return *this; }
+  Random random() override { return Random(++lives_); }
+  std::int64_t wall_time() const override { return 1234; }
+  DirectoryFacts look() override { return facts; }
+  Status open_directory() override { return {}; }
+  storage::Disk& disk() override { return files; }
+  ForeignRestore* foreign_restore() override { return nullptr; }
+  std::uint64_t path_changes() override { return changes; }
+  std::optional<ClusterId> covering_cluster() override { VESPER_UNREACHABLE(); }
+  Status run_in_own_directory(std::vector<storage::DiskOp> /*ops*/) override {
+    VESPER_UNREACHABLE();
+  }
+  NodeStatus node_status() override { VESPER_UNREACHABLE(); }
+  void stop_node(const Error& /*why*/) override { VESPER_UNREACHABLE(); }
   void ask(const std::string& url) override { asked_ = url; }
   void ask_to_replace(const std::string& /*url*/, const PeerAnswer& /*members*/,
                       NodeId lost) override {
@@ -83,8 +100,9 @@ class Start final : Clock, BootstrapPeers, BootstrapLog, DataPath {
     answer.record = record;
     return answer;
   }
-  void inform(const std::string& /*text*/) override {}
-  void warn(const std::string& text) override { warnings += text; }
+  void log(Level level, const std::string& text) override {
+    if (level != Level::kInfo) warnings += text;
+  }
 
   Instant now_;
   std::string asked_;
@@ -157,14 +175,14 @@ TEST_CASE("after a crash in a restore, the start is refused or has the whole bac
 }
 
 TEST_CASE("a forced cluster keeps the data and the id, whenever a crash interrupts it") {
-  BootstrapOptions forcing = as_b();
+  Intent forcing = as_b();
   forcing.forces_new_cluster = true;
   const ClusterId old = Start(finished(restoring())).state().identity.cluster;
   bool is_done = false;
   for (int operations = 0; !is_done; ++operations) {
     Start first(finished(restoring()));
     is_done = first.run(forcing, operations).has_value();
-    for (const MemoryDisk& left : after_crashes(first.disk)) {
+    for (const MemoryDisk& left : after_crashes(first.files)) {
       Start plain(left);
       REQUIRE(plain.finish(as_b()).ok());
       CHECK(plain.state().machine.store().size() == 1);
@@ -180,11 +198,29 @@ TEST_CASE("a forced cluster keeps the data and the id, whenever a crash interrup
   }
 }
 
+TEST_CASE("after a crash in a retirement, a start finds the whole member or an empty directory") {
+  MemoryDisk disk = finished(restoring());
+  disk.submit({DiskLane::kLog, 1, storage::plan_retirement(disk).value().ops});
+  int members = 0;
+  int empty = 0;
+  for (; disk.has_work(DiskLane::kLog); disk.step(DiskLane::kLog)) {
+    for (MemoryDisk& left : after_crashes(disk)) {
+      Start start(std::move(left));
+      const Place place = start.finish(as_b()).value();
+      ++(place.is_member ? members : empty);
+      CHECK((place.is_member ? start.state().machine.store().size() == 1
+                             : !storage::read_identity(start.files).value()));
+    }
+  }
+  CHECK(members > 0);
+  CHECK(empty > 0);
+}
+
 TEST_CASE("the flag forces nothing if the last start had it too") {
-  BootstrapOptions forcing = as_b();
+  Intent forcing = as_b();
   forcing.forces_new_cluster = true;
   Start start(finished(restoring()));
-  start.disk.put("forced", {});
+  start.files.put("forced", {});
 
   REQUIRE(start.finish(forcing).ok());
   CHECK(start.state().configuration.members().size() == 3);
@@ -233,15 +269,15 @@ TEST_CASE("an empty founder is refused by its cluster, unless it has a new token
 }
 
 TEST_CASE("a lone founder that was once called founds no cluster, and joins when it is added") {
-  BootstrapOptions lone = as_b(InitialCluster::make({{"b", {"u1"}}}, "t").value());
+  Intent lone = as_b(InitialCluster::make({{"b", {"u1"}}}, "t").value());
   const raft::Configuration without =
       three().configuration().with_change({.remove = {NodeId(1)}}).value().settled();
   Start start;
   start.answers["u0"] = leader_of(without);
-  lone.caller = "u0";
+  start.caller = "u0";
   CHECK(start.finish(lone).error().code == ErrorCode::kMismatch);
 
-  lone.caller.clear();
+  start.caller.clear();
   CHECK(start.finish(lone).error().code == ErrorCode::kMismatch);
   start.answers["u2"] = leader_of(without.with_learner("u1").value());
   start.answers["u0"].is_of_leader = false;
@@ -249,14 +285,14 @@ TEST_CASE("a lone founder that was once called founds no cluster, and joins when
 }
 
 TEST_CASE("a node with --join waits to be added, and then starts without an answer") {
-  BootstrapOptions joining{.id = NodeId(3), .join = {"u0"}, .timeout = Duration::seconds(1)};
+  Intent joining{.who = ByJoin{NodeId(3), {"u0"}}, .timeout = Duration::seconds(1)};
   Start start;
   CHECK(start.finish(joining).error().message.starts_with("could not get a list"));
 
   start.answers["u0"] = leader_of(three().configuration().with_learner("u3").value());
   CHECK(start.finish(joining).value().join_by.size() == 3);
 
-  joining.join = {"gone"};
+  joining.who = ByJoin{NodeId(3), {"gone"}};
   CHECK(start.finish(joining).value().is_member);
 }
 
@@ -268,17 +304,17 @@ raft::Configuration three_at_urls() {
 
 TEST_CASE(
     "with --auto-replace, an empty node waits beyond its timeout, and joins as the substitute") {
-  BootstrapOptions options = as_b();
+  Intent options = as_b();
   SUBCASE("by name") {}
   SUBCASE("with an ip list") {
-    options = {.id = NodeId(1), .ip_list = {"u0", "u1", "u2"}};
+    options = {.who = ByLine{NodeId(1), {"u0", "u1", "u2"}}};
   }
   options.auto_replaces = true;
   Start start;
   start.answers["u0"] = leader_of(three_at_urls());
   int requests = 0;
   start.on_replace = [&](NodeId lost) -> Status {
-    CHECK(!storage::read_identity(start.disk).value());
+    CHECK(!storage::read_identity(start.files).value());
     if (++requests < 200) return Error{ErrorCode::kUnavailable, "no quorum"};
     start.answers["u0"] = leader_of(three_at_urls().with_substitute(lost, "u1").value());
     return Error{ErrorCode::kUnavailable, "the answer is lost"};
@@ -297,14 +333,14 @@ TEST_CASE("with --auto-replace, a node that a cluster has called never takes its
     if (++pauses == 5)
       start.answers["u9"] = leader_of(three_at_urls().with_substitute(NodeId(1), "u1").value());
   };
-  BootstrapOptions options{.id = NodeId(1), .ip_list = {"u0", "u1", "u2"}, .auto_replaces = true};
+  Intent options{.who = ByLine{NodeId(1), {"u0", "u1", "u2"}}, .auto_replaces = true};
   CHECK(start.finish(options).value().id == NodeId(1));
-  options.caller = "u9";
+  start.caller = "u9";
   CHECK(start.finish(options).value().id == NodeId(3));
 }
 
-BootstrapOptions replacing_b() {
-  BootstrapOptions options = as_b();
+Intent replacing_b() {
+  Intent options = as_b();
   options.auto_replaces = true;
   return options;
 }
@@ -319,19 +355,19 @@ TEST_CASE("a waiting node writes nothing, and starts again once a copy into its 
   };
   int pauses = 0;
   start.on_pause = [&] {
-    if (++pauses >= 3 && pauses <= 6) ++start.path_changes;
+    if (++pauses >= 3 && pauses <= 6) ++start.changes;
   };
   CHECK(start.finish(replacing_b()).error().code == ErrorCode::kCovered);
   CHECK(pauses == 7);
   CHECK(requests == 3);
-  CHECK(start.disk.list().value().empty());
+  CHECK(start.files.list().value().empty());
 }
 
 TEST_CASE("the marker in --wal-dir is named as the reason not to bootstrap") {
-  BootstrapOptions options = replacing_b();
-  options.had_data = true;
+  Intent options = replacing_b();
   Start start;
-  start.on_pause = [&] { start.path_changes = 1; };
+  start.facts.wal_trace = std::optional(WalTrace{"marker"});
+  start.on_pause = [&] { start.changes = 1; };
   CHECK(!start.finish(options).ok());
   CHECK(start.warnings.find("empty --wal-dir too") != std::string::npos);
 }
@@ -345,9 +381,9 @@ TEST_CASE("with --join and --auto-replace, an empty node succeeds the learner wi
     start.answers["u0"] = leader_of(members.with_substitute(lost, "u3").value());
     return {};
   };
-  CHECK(start.finish({.id = NodeId(3), .join = {"u0"}, .auto_replaces = true}).value().id ==
+  CHECK(start.finish({.who = ByJoin{NodeId(3), {"u0"}}, .auto_replaces = true}).value().id ==
         NodeId(4));
-  CHECK(storage::read_if_there(start.disk, storage::kSubstituteFile).value());
+  CHECK(start.files.read(storage::kSubstituteFile).value().text() == "1234\n");
 }
 
 TEST_CASE("a node with --join takes its directory's id only if the given id is not elsewhere") {
@@ -384,4 +420,4 @@ TEST_CASE("a substitute that loses its data is succeeded at the address of the s
 }
 
 }  // namespace
-}  // namespace vesper::node::bootstrap_test
+}  // namespace vesper::node::start_test

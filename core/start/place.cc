@@ -1,6 +1,8 @@
-#include "core/bootstrap/place.h"
+#include "core/start/place.h"
 
 #include <fmt/format.h>
+
+#include <array>
 
 #include "core/base/shell_word.h"
 #include "core/base/text.h"
@@ -12,13 +14,21 @@ namespace vesper::node {
 namespace {
 
 constexpr std::int64_t kLoneListenIntervals = 10;
+constexpr std::int64_t kListensForEver = INT64_MAX / 2;
+
+std::string_view host_and_port(std::string_view url) {
+  const std::size_t end = url.find("://");
+  return end == std::string_view::npos ? url : url.substr(end + 3);
+}
+
+bool is_local_host(std::string_view url) {
+  const std::string host = ascii_lower_case(std::string(host_and_port(url)));
+  return std::ranges::any_of(std::array{"0.0.0.0:", "localhost:", "127.", "[::]:", "[::1]:"},
+                             [&](const char* start) { return host.starts_with(start); });
+}
 
 bool share_a_url(const raft::Urls& some, const raft::Urls& others) {
-  const auto is_same = [](const std::string& a, const std::string& b) {
-    return ascii_lower_case(a) == ascii_lower_case(b);
-  };
-  return std::find_first_of(some.begin(), some.end(), others.begin(), others.end(), is_same) !=
-         some.end();
+  return std::ranges::find_first_of(some, others, is_same_address) != some.end();
 }
 
 Result<NodeId> initial_id(const MemberIdentity& own) {
@@ -84,6 +94,11 @@ Result<Place> place_among(const PeerAnswer& answer, const MemberIdentity& own,
 }
 
 }  // namespace
+
+bool is_same_address(std::string_view one, std::string_view other) {
+  return ascii_lower_case(std::string(host_and_port(one))) ==
+         ascii_lower_case(std::string(host_and_port(other)));
+}
 
 const raft::Member* PeerAnswer::find(NodeId id) const {
   const auto found = std::ranges::find(members, id, &raft::Member::id);
@@ -171,23 +186,34 @@ Result<Place> choose_place(const MemberIdentity& own,
   return Place{id.value(), true};
 }
 
-void take_place(const MemberIdentity& own, const Place& place, NodeConfig& config) {
+void take_place(const Intent& intent, const Place& place, NodeConfig& config) {
   config.id = place.id;
-  config.profile = own.profile;
   config.join_by = place.join_by;
   config.other_cluster = place.other_cluster;
-  config.initial_cluster = place.is_in_initial_cluster ? own.initial_cluster : InitialCluster();
   config.addresses.clear();
-  for (const InitialMember& each : config.initial_cluster.members())
-    config.addresses.push_back(each.peer_urls.front());
+  if (const ByName* const named = intent.by_name()) {
+    config.profile = named->profile;
+    config.initial_cluster =
+        place.is_in_initial_cluster ? named->initial_cluster : InitialCluster();
+    for (const InitialMember& each : config.initial_cluster.members())
+      config.addresses.push_back(each.peer_urls.front());
+  } else if (const ByLine* const given = intent.by_line();
+             given != nullptr && given->line == place.id && place.join_by.empty()) {
+    config.addresses = given->ip_list;
+  }
   config.cluster_size = config.addresses.size();
-  if (!config.is_lone_founder() || config.listen_intervals == 0) return;
-  // The only member of an initial cluster has no peer to ask whether its cluster already exists. It
-  // finds out only if a member contacts it, as a leader does with each heartbeat. So the node
-  // listens for about two heartbeat intervals or more before it bootstraps a cluster.
-  const std::int64_t heartbeats = 2 * config.raft.heartbeat_interval.nanoseconds() /
-                                  std::max<std::int64_t>(config.hello_interval.nanoseconds(), 1);
-  config.listen_intervals = std::max({config.listen_intervals, kLoneListenIntervals, heartbeats});
+  if (config.listen_intervals == 0) return;
+  // An empty node learns of an existing cluster only if a member calls. A member's connection to a
+  // machine that was down may take up to an election timeout to come back. The only member of an
+  // initial cluster has no peer whose consent it needs, so it listens for longer.
+  const auto intervals_in = [&](Duration time) {
+    return time.nanoseconds() / std::max<std::int64_t>(config.hello_interval.nanoseconds(), 1);
+  };
+  config.listen_intervals =
+      std::max({config.listen_intervals, config.is_lone_founder() ? kLoneListenIntervals : 0,
+                intervals_in(config.raft.election_timeout_min),
+                intervals_in(config.raft.heartbeat_interval * 2)});
+  if (!place.may_bootstrap) config.listen_intervals = kListensForEver;
 }
 
 Result<Place> place_at_line(NodeId line, const std::string& url,
@@ -204,12 +230,17 @@ Result<Place> place_at_line(NodeId line, const std::string& url,
   return is_initial ? Place{.id = line} : joining_as(member->id, answer);
 }
 
-void take_place_at_line(const Place& place, NodeConfig& config) {
-  if (place.id == config.id && place.join_by.empty()) return;
-  config.id = place.id;
-  config.join_by = place.join_by;
-  config.cluster_size = 0;
-  config.addresses.clear();
+raft::Urls find_own_line(const ByLine& given, PeerAnswer& answer) {
+  // A member that reports its own such line is not at this node's address.
+  for (raft::Member& each : answer.members) {
+    const bool has_other_line = each.id != given.line && each.id.value() < given.ip_list.size();
+    if (has_other_line && is_same_address(each.address, given.url()))
+      each.address = given.ip_list[each.id.value()];
+  }
+  const raft::Member* const listed = answer.find(given.line);
+  const bool has_other_address =
+      is_local_host(given.url()) && listed != nullptr && !is_local_host(listed->address);
+  return has_other_address ? listed->peer_urls() : raft::Urls{given.url()};
 }
 
 NodeId id_of_directory(NodeId given, const storage::Identity& stored, const PeerAnswer& list) {

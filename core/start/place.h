@@ -1,7 +1,7 @@
 // Finds a starting node's id and its peers. A node that is given a name instead of an id looks in
 // its data directory, then among the members of a running cluster, and then in the initial cluster.
 // So the same command bootstraps a cluster, restarts a member, or starts a member that was removed
-// and added again. These functions do no I/O: Bootstrap reads the directory and asks the peers.
+// and added again. These functions do no I/O, and decide() chooses among them (decide.h).
 // Choosing a wrong id is safe, because the id belongs to a directory only after the cluster has
 // agreed (forming.h, membership.h).
 #pragma once
@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-#include "core/node/members/initial_cluster.h"
+#include "core/start/intent.h"
 
 namespace vesper::node {
 
@@ -36,8 +36,11 @@ struct Place {
   std::vector<raft::Member> members = {};  // their addresses are used until the log has newer ones
   ClusterId other_cluster = {};            // see NodeConfig::other_cluster
   bool is_member = false;                  // the data directory already belongs to the cluster
+  bool may_bootstrap = true;
 };
 
+// Whether two URLs have the same host and port. A stored URL may be from before a switch to TLS.
+bool is_same_address(std::string_view one, std::string_view other);
 // The peer URLs of the other members in an answer.
 raft::Urls peers_in(const PeerAnswer& answer, const raft::Urls& own_urls);
 // Returns the member for which the cluster has recorded the `stored` directory. Such a member
@@ -49,6 +52,9 @@ const raft::Member* own_member(const PeerAnswer& answer, const raft::Urls& own_u
 // directory other than the `stored` one.
 std::optional<NodeId> lost_member(const PeerAnswer& answer, const raft::Urls& own_urls,
                                   const std::optional<storage::Identity>& stored);
+
+// Sets the fields of `config` that identify the node and its initial peers.
+void take_place(const Intent& intent, const Place& place, NodeConfig& config);
 
 // --- For a node that is started with a name ---
 
@@ -64,9 +70,6 @@ Result<Place> choose_place(const MemberIdentity& own,
                            const std::optional<storage::Identity>& stored,
                            const std::optional<PeerAnswer>& answer);
 
-// Sets the fields of `config` that identify the node and its initial peers.
-void take_place(const MemberIdentity& own, const Place& place, NodeConfig& config);
-
 // --- For a node that is started with an ip list ---
 
 // Finds the place of a node whose directory belongs to no cluster yet. `line` is the position of
@@ -75,9 +78,9 @@ void take_place(const MemberIdentity& own, const Place& place, NodeConfig& confi
 Result<Place> place_at_line(NodeId line, const std::string& url,
                             const std::optional<storage::Identity>& stored,
                             const PeerAnswer& answer);
-// Updates `config`, which was derived from the ip list, if `place` gives the node another id or
-// makes it join a running cluster.
-void take_place_at_line(const Place& place, NodeConfig& config);
+// Corrects an answer for a node whose own line names no other machine, such as 0.0.0.0 or localhost.
+// Returns the URLs under which the answer lists the node.
+raft::Urls find_own_line(const ByLine& given, PeerAnswer& answer);
 
 // --- For a node that is started with its id and the addresses of some members ---
 

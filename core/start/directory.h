@@ -7,21 +7,28 @@
 //   - A forced new cluster is made from the directory's own state.
 //   - A restored directory that has never run takes its id from the initial cluster.
 //
-// Bootstrap owns this class.
+// Search owns this class.
 #pragma once
 
 #include <memory>
 #include <optional>
 
-#include "core/bootstrap/environment.h"
+#include "core/start/host.h"
+#include "core/storage/disk_plan.h"
 
 namespace vesper::node {
 
 class DirectoryPreparer {
  public:
-  // Both arguments must outlive this object.
-  DirectoryPreparer(const BootstrapOptions& options, BootstrapEnvironment& environment)
-      : options_(options), environment_(environment) {}
+  struct Environment {
+    storage::Disk& disk;
+    StartLog& log;
+    Random random;                      // the source of new cluster ids and data directory ids
+    ForeignRestore* foreign = nullptr;  // null if etcdutl has restored nothing here
+  };
+  // `intent` must outlive this object.
+  DirectoryPreparer(const Intent& intent, Environment environment)
+      : intent_(intent), environment_(environment) {}
 
   // Returns the next disk operations, or none if the directory is ready. Blocks on the disk.
   // Requires: the previous batch is done.
@@ -37,8 +44,10 @@ class DirectoryPreparer {
   Batch begin(Restoration restoration);
   std::uint64_t draw();
 
-  const BootstrapOptions& options_;
-  BootstrapEnvironment& environment_;
+  const Intent& intent_;
+  Environment environment_;
+  const storage::WalOptions wal_ =
+      storage::DiskPlan(environment_.disk.measure()).fitted(intent_.wal);
   std::vector<storage::FileInfo> files_;
   std::unique_ptr<Backup> backup_;  // the state that `restoration_` writes
   std::optional<Restoration> restoration_;

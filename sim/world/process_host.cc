@@ -1,8 +1,9 @@
-#include "sim/world/starter.h"
+#include "sim/world/process_host.h"
 
 #include <algorithm>
 #include <charconv>
 
+#include "core/storage/notes.h"
 #include "sim/world/named.h"
 #include "sim/world/world_impl.h"
 
@@ -19,174 +20,200 @@ bool is_initial_member(const WorldImpl& world, MachineId machine) {
 
 }  // namespace
 
-Starter::Starter(WorldImpl& world, Machine& machine, node::NodeConfig config, Random random)
-    : world_(world),
-      machine_(machine),
-      history_(machine.starts),
-      config_(std::move(config)),
-      random_(random),
-      draws_(random, {Purpose::kPeerAnswer}),
-      options_{.id = first_id_of(machine.id),
-               .forces_new_cluster = std::exchange(machine.forces_new_cluster, false),
-               .wal = config_.wal,
-               .sessions = config_.sessions,
-               .waits = config_.raft.waits,
-               .auto_replaces = config_.auto_replaces} {
-  history_.peer_urls = urls_of(machine.id);
-  if (const auto caller = std::exchange(history_.caller, std::nullopt))
-    options_.caller = urls_of(*caller).front();
-  if (world.config.named) {
-    options_.named = identity_of(
-        {first_id_of(machine.id), world.config.nodes, machine.life, history_.peer_urls});
+// --- The command ---
+
+ProcessHost::ProcessHost(WorldImpl& world, Machine& machine)
+    : world_(world), machine_(machine), history_(machine.starts), process_(make_intent(), *this) {}
+
+node::Intent ProcessHost::make_intent() {
+  const WorldConfig& config = world_.config;
+  const NodeId first = first_id_of(machine_.id);
+  const bool is_spare = !is_initial_member(world_, machine_.id);
+  node::Intent intent{.forces_new_cluster = std::exchange(machine_.forces_new_cluster, false),
+                      .auto_replaces = config.node.auto_replaces,
+                      .wal = config.node.wal,
+                      .sessions = config.node.sessions,
+                      .waits = config.node.raft.waits};
+  history_.peer_urls = urls_of(machine_.id);
+  if (config.named) {
+    const node::ByName named =
+        identity_of({first, config.nodes, machine_.life, history_.peer_urls});
     // A spare that takes over an initial member's URLs may reuse that member's command line. But
     // that command line lists only initial members as peers, so one of them must still be a member.
-    const bool has_initial_member =
-        world.members_now.members().front().id.value() < world.config.nodes;
     const bool is_old = !std::exchange(history_.has_printed_command, false) &&
-                        options_.named->state == node::ClusterState::kNew && has_initial_member;
-    if (!is_initial_member(world, machine.id) && !is_old) use_printed_command();
-  } else if (!is_initial_member(world, machine.id)) {
+                        named.state == node::ClusterState::kNew &&
+                        world_.members_now.members().front().id.value() < config.nodes;
+    intent.who = is_spare && !is_old ? printed_command(named) : named;
+  } else if (is_spare) {
+    node::ByJoin join{first, {}};
     // The operator puts a substitute's id into the command once the replaced member is gone.
-    bool needs_id = !has_data(machine.disk);
-    for (const raft::Member& each : world.members_now.members()) {
-      if (!world.is_at(each, machine)) {
-        options_.join.push_back(name_of(world.first_id_at(each)));
+    bool needs_id = !has_data(machine_.disk);
+    for (const raft::Member& each : world_.members_now.members()) {
+      if (!world_.is_at(each, machine_)) {
+        join.members.push_back(name_of(world_.first_id_at(each)));
       } else if (std::exchange(needs_id, false)) {
-        options_.id = each.id;
+        join.id = each.id;
       }
     }
-    if (options_.join.empty()) options_.join = {name_of(NodeId(0))};
+    if (join.members.empty()) join.members = {name_of(NodeId(0))};
     // A recovery names the node by the id of its directory, which may be a substitute's.
-    if (world.disasters.count > 0 && has_data(machine.disk)) options_.id = machine.volume.member;
-  } else if (options_.auto_replaces) {
-    for (NodeId id; id.value() < world.config.nodes; id = id.next())
-      options_.ip_list.push_back(name_of(id));
+    if (world_.disasters.count > 0 && has_data(machine_.disk)) join.id = machine_.volume.member;
+    intent.who = std::move(join);
+  } else {
+    node::ByLine line{first, {}};
+    for (NodeId id; id.value() < config.nodes; id = id.next()) line.ip_list.push_back(name_of(id));
+    intent.who = std::move(line);
   }
-  // In some starts, the first questions to peers get no answer. This is the harder case: the node
-  // may then choose a wrong id, and the cluster must refuse the node.
-  if (draws_.chance_ppm(300'000))
-    unanswered_ = options_.finds_id_by_url() ? 2 * world.config.nodes : 1;
-  begin();
+  return intent;
 }
 
-void Starter::begin() {
-  node::BootstrapPeers& peers = *this;
-  node::BootstrapLog& log = *this;
-  node::DataPath& path = *this;
-  bootstrap_ = std::make_unique<node::Bootstrap>(
-      options_,
-      node::BootstrapEnvironment{machine_.clock, machine_.disk, peers, log, path, random_});
-  bootstrap_->start();
-}
-
-// Switches to the flags that `etcdctl member add` prints: the initial cluster lists the current
-// members, and the cluster state is "existing".
-void Starter::use_printed_command() {
-  if (!options_.named) return;
+// The flags that `etcdctl member add` prints: the initial cluster lists the current members, and
+// the cluster state is "existing".
+node::ByName ProcessHost::printed_command(node::ByName old) const {
   std::vector<node::InitialMember> listed;
   for (const raft::Member& each : world_.members_now.members())
     listed.push_back({name_of(each.id), urls_of(each)});
-  options_.named->state = node::ClusterState::kExisting;
+  old.state = node::ClusterState::kExisting;
   if (auto cluster = node::InitialCluster::make(listed, "token"); cluster.ok())
-    options_.named->initial_cluster = std::move(cluster.value());
+    old.initial_cluster = std::move(cluster.value());
+  return old;
 }
 
-// Follows the advice of an empty --join node that finds its id removed: the operator puts the id of
-// the later member at the node's address into the command. False: there is no such member.
-bool Starter::use_later_id() {
-  // A process that has asked for the substitute must find that id by itself.
-  if (options_.join.empty() || has_data(machine_.disk) || has_asked_to_replace_) return false;
-  for (const raft::Member& each : world_.members_now.members()) {
-    if (each.id <= options_.id || !world_.is_at(each, machine_)) continue;
-    options_.id = each.id;
-    return true;
-  }
-  return false;
+bool ProcessHost::has_outdated_id() const {
+  const node::ByJoin* const given = process_.intent().by_join();
+  return given != nullptr && !has_data(machine_.disk) &&
+         std::ranges::any_of(world_.members_now.members(), [&](const raft::Member& each) {
+           return each.id > given->id && world_.is_at(each, machine_);
+         });
 }
 
-Instant Starter::next_deadline() const {
-  return bootstrap_->result() != nullptr ? machine_.clock.now()
-                                         : std::min(answer_at_, bootstrap_->next_deadline());
+// --- Turns ---
+
+void ProcessHost::start(node::NodeConfig config, Random random) {
+  config_ = std::move(config);
+  random_ = random;
+  draws_ = RandomStream(random, {Purpose::kPeerAnswer});
+  has_heard_ = false;
+  answer_.reset();
+  answer_at_ = Instant::never();
+  caller_.reset();
+  stop_.reset();
+  // In some starts, the first questions to peers get no answer. This is the harder case: the node
+  // may then choose a wrong id, and the cluster must refuse the node.
+  unanswered_ = 0;
+  if (draws_.chance_ppm(300'000))
+    unanswered_ = process_.intent().by_join() != nullptr ? 1 : 2 * world_.config.nodes;
+  process_.start();
 }
 
-void Starter::pass_on_answers() {
+void ProcessHost::run_turn() {
   if (replacement_answer_ && (*replacement_answer_ || machine_.clock.now() >= answer_at_)) {
     const Status answer = std::exchange(replacement_answer_, nullptr)
                               ->value_or(Error{ErrorCode::kUnavailable, "no answer"});
     answer_at_ = Instant::never();
-    bootstrap_->on_replacement_answer(answer);
+    process_.on_replacement_answer(answer);
   }
   if (answer_ && machine_.clock.now() >= answer_at_) {
     Result<node::PeerAnswer> answer = std::move(*answer_);
     answer_.reset();
     answer_at_ = Instant::never();
     has_heard_ = has_heard_ || answer.ok();
-    bootstrap_->on_answer(std::move(answer));
+    process_.on_answer(std::move(answer));
   }
+  process_.on_time();
+  process_.verify();
 }
 
-std::optional<Result<node::NodeConfig>> Starter::run_turn() {
-  pass_on_answers();
-  bootstrap_->on_time();
-  bootstrap_->verify();
-  const Result<node::Place>* const place = bootstrap_->result();
-  if (place == nullptr) return std::nullopt;
-  if (!place->ok() && place->error().code == ErrorCode::kRemoved && use_later_id()) {
-    begin();
-    return std::nullopt;
-  }
-  return outcome(*place);
-}
+// --- The node ---
 
-// A wrong id is safe, because the cluster must agree to it. But Bootstrap must not choose one if
-// it could know better. No fault explains the error, so the run fails.
-Status Starter::check_choice(const node::Place& place) const {
+// No fault explains these errors, so the run fails. A wrong id is safe, because the cluster must
+// agree to it. But a start must not choose one if it could know better.
+Status ProcessHost::check_choice(const node::Place& place) const {
+  const node::Intent& intent = process_.intent();
+  if (machine_.disk.has_file(storage::kInnerMarker) &&
+      !machine_.disk.has_file(storage::kIdentityFile))
+    return invalid("starts empty, although the folder `member` shows that it had data");
   if (has_data(machine_.disk)) {
     // A node keeps its command's id, and is then refused, if its directory's member was removed.
     const bool is_member = std::as_const(world_.members_now).find(machine_.volume.member);
-    if (options_.auto_replaces && is_member && place.id != machine_.volume.member)
+    if (intent.auto_replaces && is_member && place.id != machine_.volume.member)
       return invalid("gives up its data directory for another id");
-  } else if (options_.named && !is_initial_member(world_, machine_.id) && has_heard_ &&
+  } else if (intent.by_name() && !is_initial_member(world_, machine_.id) && has_heard_ &&
              place.members.empty() && place.other_cluster == ClusterId()) {
     return invalid("takes an initial member's id, although a member has answered");
   }
   return {};
 }
 
-Result<node::NodeConfig> Starter::outcome(const Result<node::Place>& found) const {
-  const bool is_spare = !is_initial_member(world_, machine_.id);
-  if (!found.ok()) {
-    // A spare is late if its member was removed, or got another URL, before the spare joined.
-    const bool is_late =
-        found.error().code == ErrorCode::kMismatch && !machine_.volume.is_wiped && is_spare;
-    return is_late ? Error{ErrorCode::kUnavailable, found.error().message} : found.error();
-  }
-  const node::Place& place = found.value();
+Result<node::NodeConfig> ProcessHost::node_config() const {
+  const node::Place& place = process_.place();
   VESPER_TRY(check_choice(place));
   // The id may belong to a member on another machine, on whose address vesperd would try to listen.
   // If two machines have one URL, the spare has taken that URL over.
   for (const raft::Member& each : place.members) {
     if (each.id != place.id || world_.is_at(each, machine_)) continue;
     if (urls_of(each) == history_.peer_urls && each.id < first_id_of(machine_.id)) continue;
-    return Error{
-        has_data(machine_.disk) || is_spare ? ErrorCode::kUnavailable : ErrorCode::kMismatch,
-        "cannot listen on the address of another machine"};
+    const bool is_lost = !has_data(machine_.disk) && is_initial_member(world_, machine_.id);
+    return Error{is_lost ? ErrorCode::kMismatch : ErrorCode::kUnavailable,
+                 "cannot listen on the address of another machine"};
   }
   node::NodeConfig config = config_;
-  config.id = is_spare ? place.id : options_.id;
-  config.cluster_size = is_spare ? 0 : world_.config.nodes;
-  config.join_by = place.join_by;
-  if (options_.named) {
-    node::take_place(*options_.named, place, config);
-  } else if (!is_spare) {
-    node::take_place_at_line(place, config);
-  }
+  node::take_place(process_.intent(), place, config);
   return config;
+}
+
+node::NodeStatus ProcessHost::node_status() {
+  const node::Node& node = machine_.real_node();
+  node::NodeStatus status = node::status_of(node, [&](NodeId id) {
+    if (id.value() >= world_.members.size()) return std::string();
+    const bool is_own = id == node.config().id;
+    return urls_of(is_own ? machine_.id : world_.destination_of(machine_, id).id).front();
+  });
+  if (caller_) status.caller = urls_of(*caller_).front();
+  return status;
+}
+
+// --- The data directory ---
+
+node::DirectoryFacts ProcessHost::look() {
+  const SimDisk& disk = machine_.disk;
+  const std::vector<storage::FileInfo> files = disk.files();
+  return {
+      .path = "DIR",
+      .has_node_files = std::ranges::any_of(files, node::is_node_file, &storage::FileInfo::name),
+      .has_inner_marker = disk.has_file(storage::kInnerMarker),
+      .has_outer_marker = disk.has_file(storage::kOuterMarker)};
+}
+
+storage::Disk& ProcessHost::disk() {
+  return machine_.disk;
+}
+
+std::uint64_t ProcessHost::path_changes() {
+  return machine_.disk.is_covered() ? 1 : 0;
+}
+
+std::optional<ClusterId> ProcessHost::covering_cluster() {
+  if (!machine_.disk.is_covered()) return std::nullopt;
+  return machine_.absent->own.volume.cluster;
+}
+
+Status ProcessHost::run_in_own_directory(std::vector<storage::DiskOp> ops) {
+  Status status = machine_.disk.run_beneath_cover(std::move(ops));
+  if (machine_.volume.cluster != ClusterId() && !machine_.disk.has_file(storage::kIdentityFile)) {
+    world_.marks.hit("directory retired");
+    machine_.has_retired = true;
+  }
+  return status;
+}
+
+const node::Clock& ProcessHost::clock() const {
+  return machine_.clock;
 }
 
 // --- The peers ---
 
-raft::Urls Starter::urls_of(MachineId machine) const {
+raft::Urls ProcessHost::urls_of(MachineId machine) const {
   const NodeId first = first_id_of(machine);
   if (world_.config.named && is_initial_member(world_, machine)) return founder_urls(first);
   const raft::Member* const listed = std::as_const(world_.members_now).find(first);
@@ -196,12 +223,12 @@ raft::Urls Starter::urls_of(MachineId machine) const {
   return known.empty() ? raft::Urls{name_of(first)} : known;
 }
 
-raft::Urls Starter::urls_of(const raft::Member& listed) const {
+raft::Urls ProcessHost::urls_of(const raft::Member& listed) const {
   if (listed.id.value() >= world_.members.size()) return listed.peer_urls();
   return urls_of(world_.machine_at(listed).id);
 }
 
-Result<node::PeerAnswer> Starter::answer_of(const Machine& peer) {
+Result<node::PeerAnswer> ProcessHost::answer_of(const Machine& peer) {
   const raft::Raft& raft = *peer.real_node().raft();
   std::vector<node::PeerAnswer>& answers = history_.answers;
   node::PeerAnswer answer{.members = raft.configuration().members(),
@@ -222,7 +249,7 @@ Result<node::PeerAnswer> Starter::answer_of(const Machine& peer) {
   return answers.emplace_back(std::move(answer));
 }
 
-const Machine* Starter::peer_at(const std::string& url) const {
+const Machine* ProcessHost::peer_at(const std::string& url) const {
   const Machine* peer = nullptr;
   for (const auto& each : world_.machines) {
     const bool runs = each->node && each->real_node().raft() != nullptr && !each->has_stopped;
@@ -231,14 +258,13 @@ const Machine* Starter::peer_at(const std::string& url) const {
   return peer;
 }
 
-bool Starter::reaches(const Machine& peer) const {
+bool ProcessHost::reaches(const Machine& peer) const {
   return world_.links.passes(machine_.id, peer.id) && world_.links.passes(peer.id, machine_.id);
 }
 
 // The request may arrive late, even after this process has ended, and the answer may be lost.
-void Starter::ask_to_replace(const std::string& url, const node::PeerAnswer& /*machines*/,
-                             NodeId lost) {
-  has_asked_to_replace_ = true;
+void ProcessHost::ask_to_replace(const std::string& url, const node::PeerAnswer& /*machines*/,
+                                 NodeId lost) {
   replacement_answer_ = std::make_shared<std::optional<Status>>();
   answer_at_ = machine_.clock.now() + kLatestAnswer;
   const Machine* const peer = peer_at(url);
@@ -260,7 +286,7 @@ void Starter::ask_to_replace(const std::string& url, const node::PeerAnswer& /*m
   });
 }
 
-void Starter::ask(const std::string& url) {
+void ProcessHost::ask(const std::string& url) {
   const Machine* const peer = peer_at(url);
   const bool is_reached = peer != nullptr && !peer->is_paused && reaches(*peer);
   const bool is_lost = unanswered_-- > 0;
@@ -270,7 +296,7 @@ void Starter::ask(const std::string& url) {
   answer_at_ = machine_.clock.now() + draws_.between({}, is_slow ? kLatestAnswer : kQuickAnswer);
 }
 
-Result<node::PeerAnswer> Starter::read_record(std::string_view record) const {
+Result<node::PeerAnswer> ProcessHost::read_record(std::string_view record) const {
   const std::vector<node::PeerAnswer>& answers = history_.answers;
   std::size_t position = answers.size();
   std::from_chars(record.data(), record.data() + record.size(), position);
@@ -278,11 +304,7 @@ Result<node::PeerAnswer> Starter::read_record(std::string_view record) const {
   return Error{ErrorCode::kCorruption, "the file is damaged"};
 }
 
-std::uint64_t Starter::changes() {
-  return machine_.disk.is_covered() ? 1 : 0;
-}
-
-void Starter::inform(const std::string& text) {
+void ProcessHost::log(Level /*level*/, const std::string& text) {
   world_.observers.tell<&WorldObserver::on_note>(world_.now, machine_.member, text);
 }
 

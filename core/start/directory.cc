@@ -1,4 +1,4 @@
-#include "core/bootstrap/directory.h"
+#include "core/start/directory.h"
 
 #include <fmt/format.h>
 
@@ -25,14 +25,14 @@ bool is_part_of_restore(const storage::FileInfo& file) {
 
 // Returns a configuration with the survivor as its only member. The survivor keeps its id, and the
 // ids of the other members are never used again.
-raft::Configuration alone_in(const Survivor& survivor, const BootstrapOptions& options) {
+raft::Configuration alone_in(const Survivor& survivor, const Intent& intent) {
   const raft::Configuration& before = survivor.configuration;
   const NodeId id = survivor.identity.node;
   raft::Member own = before.find(id) != nullptr ? *before.find(id) : raft::Member{.id = id};
   own.standing = raft::Standing::kVoter;
   own.becomes_voter = false;
   own.incarnation = survivor.identity.incarnation;
-  if (own.address.empty() && options.named) own.set_peer_urls(options.named->peer_urls);
+  if (own.address.empty() && intent.by_name() != nullptr) own.set_peer_urls(intent.own_urls());
   return raft::Configuration::of_one(std::move(own), std::max(before.next_id(), id.next()));
 }
 
@@ -69,7 +69,7 @@ DirectoryPreparer::Batch DirectoryPreparer::next_batch() {
   if (has(kRestoringPlan)) {
     const auto plan = RestorationPlan::read(environment_.disk, kRestoringPlan);
     if (!plan.ok()) return plan.error();
-    if (const auto& found = plan.value()) return found->carry_out(files_, options_.wal);
+    if (const auto& found = plan.value()) return found->carry_out(files_, wal_);
   }
   if (has(storage::kIdentityFile) && has(kRestoringSnapshot))
     return storage::remove_file(kRestoringSnapshot);
@@ -84,7 +84,7 @@ DirectoryPreparer::Batch DirectoryPreparer::next_batch() {
                  "restore again, or empty the directory to start without the backup"};
   }
   if (has(kRestoredPlan)) return adopt();
-  if (options_.forces_new_cluster) return force();
+  if (intent_.forces_new_cluster) return force();
   return has(kForcedFile) ? storage::remove_file(kForcedFile) : DiskOps();
 }
 
@@ -106,8 +106,7 @@ DirectoryPreparer::Batch DirectoryPreparer::convert() {
   environment_.log.inform(fmt::format("converts the restored directory of etcd: {} keys",
                                       backup.machine.store().size()));
   backup_ = std::make_unique<Backup>(std::move(backup));
-  return begin(
-      restoration_of_member(*backup_, cluster, id, Incarnation(draw()), 0, options_.wal, files_));
+  return begin(restoration_of_member(*backup_, cluster, id, Incarnation(draw()), 0, wal_, files_));
 }
 
 // Prepares a restored directory for its first run. The directories that `restore --nodes N` creates
@@ -117,9 +116,9 @@ DirectoryPreparer::Batch DirectoryPreparer::adopt() {
   const auto read = RestorationPlan::read(environment_.disk, kRestoredPlan);
   if (!read.ok()) return read.error();
   RestorationPlan plan = read.value().value_or(RestorationPlan());
-  const std::optional<MemberIdentity>& own = options_.named;
+  const ByName* const own = intent_.by_name();
   const std::size_t initial_size = plan.identity.founders.size();
-  if (!own || plan.kind != RestorationPlan::Kind::kNumbered || initial_size == 1 ||
+  if (own == nullptr || plan.kind != RestorationPlan::Kind::kNumbered || initial_size == 1 ||
       plan.founding == own->initial_cluster.digest())
     return storage::remove_file(kRestoredPlan);
   if (own->initial_cluster.members().size() != initial_size) {
@@ -153,7 +152,7 @@ DirectoryPreparer::Batch DirectoryPreparer::force() {
   const auto used = [] { return storage::replace_file(kForcedFile, as_bytes("1\n")); };
   if (!is_first || !identity.value().value_or(storage::Identity()).formed()) return used();
 
-  auto read = read_survivor(environment_.disk, IfDamaged::kRefuse, options_.sessions);
+  auto read = read_survivor(environment_.disk, IfDamaged::kRefuse, intent_.sessions);
   if (!read.ok() && read.error().code == ErrorCode::kCorruption) {
     return Error{ErrorCode::kCorruption,
                  read.error().message +
@@ -162,7 +161,7 @@ DirectoryPreparer::Batch DirectoryPreparer::force() {
   }
   if (!read.ok()) return read.error();
   Survivor& survivor = read.value();
-  const raft::Configuration members = alone_in(survivor, options_);
+  const raft::Configuration members = alone_in(survivor, intent_);
   const std::vector<raft::Member>& before = survivor.configuration.members();
   if (before.size() == 1 && before.front().id == survivor.identity.node) return used();
   if (survivor.last == LogPosition())
@@ -187,7 +186,7 @@ DirectoryPreparer::Batch DirectoryPreparer::force() {
   }
   backup_ = std::make_unique<Backup>(Backup{std::move(survivor.machine), survivor.end()});
   const auto end = restore_state(backup_->header, backup_->machine, plan.identity, 0);
-  return begin({backup_->machine, end, {plan, members, options_.wal, files_}});
+  return begin({backup_->machine, end, {plan, members, wal_, files_}});
 }
 
 }  // namespace vesper::node

@@ -1,0 +1,121 @@
+#!/usr/bin/python3
+"""Volumes that are really mounted over the data directories of running nodes, in a mount namespace of this test."""
+
+import contextlib
+import os
+import pathlib
+import subprocess
+import sys
+
+from named_members_test import Pods
+from support.certificates import must
+from support.doctor_steps import RecordingCluster, examine
+from support.harness import ask, check, check_equal, main, wait_until
+
+REPLACE = "--auto-replace"
+SKIPPED = 77
+
+
+@contextlib.contextmanager
+def volumes_of(cluster):
+    """Yields a function that mounts a node's volume, and one that unmounts it."""
+    def mount(node):
+        volume = pathlib.Path(cluster.dir, f"volume{node}")
+        for each in volume, pathlib.Path(cluster.data_dir(node)):
+            each.mkdir(exist_ok=True)
+        must(["mount", "--bind", str(volume), cluster.data_dir(node)])
+
+    def unmount(node):
+        subprocess.run(["umount", "--lazy", cluster.data_dir(node)], stderr=subprocess.DEVNULL, check=False)
+    try:
+        yield mount, unmount
+    finally:
+        for node in range(len(cluster.addresses)):
+            unmount(node)
+
+
+def retired_in(directory):
+    return sorted(pathlib.Path(directory).glob("retired-*"))
+
+
+def status_of(cluster, node):
+    with contextlib.suppress(OSError):
+        return ask(cluster.addresses[node], "GET", "/status").json or {}
+    return {}
+
+
+def a_late_volume_costs_no_member(programs):
+    with RecordingCluster(programs, 3) as cluster, volumes_of(cluster) as (mount, unmount):
+        def votes_as(new_id):
+            status = status_of(cluster, 2)
+            return status.get("id") == new_id and status["voter"] and not status["replacements"]
+        for node in range(3):
+            mount(node)
+        cluster.start_all(REPLACE)
+        cluster.put_until_done("kept", 1)
+        cluster.kill(2)
+        unmount(2)
+        cluster.start(2, REPLACE)
+        wait_until(lambda: votes_as(3), "the substitute votes")
+
+        mount(2)
+        wait_until(lambda: votes_as(4), "the node votes on its volume")
+
+        outdated, = retired_in(cluster.data_dir(2))
+        check(" of n2" in str(examine(cluster, str(outdated))), "the outdated files are a data directory")
+        cluster.kill(2)
+        unmount(2)
+        check_equal(len(retired_in(cluster.data_dir(2))), 1, "the retired folders beneath the mount")
+        check("moved its files aside" in str(examine(cluster, cluster.data_dir(2))), "the doctor of that directory")
+
+
+def a_second_cluster_with_writes_is_retired_but_keeps_its_data(programs):
+    with RecordingCluster(programs, 1) as cluster, volumes_of(cluster) as (mount, unmount):
+        mount(0)
+        cluster.start_all()
+        cluster.put_until_done("kept", 1)
+        cluster.kill(0)
+        unmount(0)
+        cluster.start(0)
+        cluster.put_until_done("elsewhere", 2)
+
+        mount(0)
+        wait_until(lambda: "has moved its files" in cluster.log(0), "the node retires its directory")
+
+        check(status_of(cluster, 0)["lost_files"], "the node has stopped serving")
+        cluster.kill(0)
+        unmount(0)
+        folder, = retired_in(cluster.data_dir(0))
+        folder.rename(f"{cluster.dir}/kept")
+        os.rename(cluster.data_dir(0), f"{cluster.dir}/empty")
+        os.rename(f"{cluster.dir}/kept", cluster.data_dir(0))
+        cluster.start(0)
+        check_equal(cluster.get_until_answered("elsewhere").json["payload"]["value"], 2, "the key of that cluster")
+
+
+def a_node_without_keys_moves_to_a_new_volume_and_leaves_room_for_a_restore(programs):
+    with Pods(programs, 1) as pods, volumes_of(pods) as (mount, unmount):
+        pods.start(0)
+        wait_until(pathlib.Path(pods.data_dir(0), "has-member-folder").exists, "the node has its markers")
+
+        mount(0)
+        wait_until(pathlib.Path(pods.data_dir(0), "has-member-folder").exists, "the node runs on the volume")
+
+        must([programs.vesperctl, "backup", pods.addresses[0], "backup"], cwd=pods.dir)
+        pods.kill(0)
+        unmount(0)
+        must([programs.vesperctl, "restore", "backup", *pods.identity(0, None)], cwd=pods.dir)
+        check_equal(len(retired_in(pods.data_dir(0))), 1, "the retired folders after the restore")
+
+
+if "VESPER_TEST_HAS_MOUNTS" not in os.environ:
+    UNSHARE = ["unshare", "--mount", *([] if os.geteuid() == 0 else ["--map-root-user"])]
+    if subprocess.run([*UNSHARE, "true"], check=False).returncode != 0:
+        print("skipped: this user cannot create a mount namespace")
+        sys.exit(SKIPPED)
+    os.environ["VESPER_TEST_HAS_MOUNTS"] = "1"
+    os.execvp(UNSHARE[0], [*UNSHARE, sys.executable, *sys.argv])
+
+main([a_late_volume_costs_no_member,
+      a_second_cluster_with_writes_is_retired_but_keeps_its_data,
+      a_node_without_keys_moves_to_a_new_volume_and_leaves_room_for_a_restore])
