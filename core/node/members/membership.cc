@@ -158,13 +158,15 @@ void Membership::begin_confirmed_change(Instant now) {
     return raft.is_confirmed_by(next.is_joint() ? next.settled() : next, since, held);
   };
   if (planned.ok() && !is_confirmed(planned.value())) {
-    if (now - began < in_.request_timeout / 2) return;
+    // Slow links may need all of this time. The request's answer then says that the outcome is
+    // unknown, but the change completes.
+    if (now - began < in_.request_timeout) return;
     planned = Error{ErrorCode::kUnavailable,
                     "the cluster would stop: no majority of the new members has answered in time "
-                    "and takes entries"};
+                    "and takes entries. If the links are slow, raise --request-timeout"};
   }
-  const auto begun = planned.ok() ? raft.change_members(now, change, in_.addresses)
-                                  : Result<LogPosition>(planned.error());
+  const auto begun =
+      planned.ok() ? begin_change(now, change) : Result<LogPosition>(planned.error());
   if (request) await_change(*request, begun, {}, began);
   unconfirmed_.reset();
 }
@@ -512,9 +514,10 @@ void Membership::speak(Instant now) {
   if (now >= next_call_) call_members(now);
 }
 
-// An unconfirmed change has the leader's heartbeats.
 Instant Membership::next_deadline() const {
-  return std::min(next_call_, next_announcement_);
+  const Instant refusal =
+      unconfirmed_ ? unconfirmed_->began + in_.request_timeout : Instant::never();
+  return std::min({next_call_, next_announcement_, refusal});
 }
 
 bool Membership::is_founder(NodeId id) const {

@@ -212,8 +212,8 @@ bool MemberChanges::is_automatic(const MemberModel& before, const MemberModel& a
   }
   if (!running) return false;
 
-  // The leader decides first, and then waits up to half a request's timeout for a quorum's consent.
-  const Instant decided = contacts_.last_turn() - config_.request_timeout / 2;
+  // The leader decides first, and then waits up to a request's timeout for a quorum's consent.
+  const Instant decided = contacts_.last_turn() - config_.request_timeout;
   const auto [lost, substitute] = *running;
   raft::Configuration::Change completion{.remove = {lost}};
   if (before.find(substitute)->standing == raft::Standing::kLearner)
