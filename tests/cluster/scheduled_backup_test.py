@@ -92,6 +92,23 @@ def keep_removes_only_its_own_oldest_files_even_if_the_clock_went_back(programs)
         check_equal({file.name.split("-")[2] for file in set(folder.iterdir()) - others}, {"000005", "000006"}, "kept")
 
 
+def the_job_warns_of_a_store_that_came_up_empty(programs):
+    with one_node(programs) as cluster:
+        def back_up():
+            done = run(backup_command(cluster, f"{cluster.dir}/backups", "--keep", 1, "--json"))
+            check_equal(done.returncode, 0, done.stderr)
+            return json.loads(done.stdout)["file"], done.stderr
+
+        real, said = back_up()
+        check_equal(said, "", "the first run")
+        cluster.kill(0)
+        cluster.start(0, data_dir=f"{cluster.dir}/empty")
+        cluster.wait_leader()
+        _, said = back_up()
+        check(f"warning: the previous backup, {real}, belongs to another cluster" in said, said)
+        check_equal((back_up()[1], os.path.exists(real)), ("", True), "the next run, and the real backup")
+
+
 def rotation_keeps_later_writes_after_a_repeated_restore(programs):
     with one_node(programs) as cluster:
         def restore(name):
@@ -301,7 +318,7 @@ if __name__ == "__main__":
     main([the_backups_of_the_timer_and_the_cronjob_restore,
           keep_removes_only_its_own_oldest_files_even_if_the_clock_went_back, bad_options_are_refused,
           rotation_keeps_later_writes_after_a_repeated_restore, a_job_at_boot_waits_for_a_quorum_of_any_members,
-          a_job_goes_on_at_another_member_if_its_own_dies_in_the_transfer,
+          a_job_goes_on_at_another_member_if_its_own_dies_in_the_transfer, the_job_warns_of_a_store_that_came_up_empty,
           a_backup_restores_through_a_pipe, a_failure_at_either_end_of_a_pipe_is_noticed,
           the_doctor_notices_stopped_backups_also_after_a_restart, only_root_sets_the_schedule,
           the_commands_for_files_print_json,

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <ctime>
 #include <filesystem>
+#include <tuple>
 
 #include "core/base/text.h"
 #include "core/storage/snapshot_format.h"
@@ -72,23 +73,30 @@ Result<std::string> BackupSeries::begin_next(std::uint64_t cluster) {
   namespace fs = std::filesystem;
   const std::string prefix = fmt::format("vesper-{:016x}-", cluster);
   older_.clear();
+  // Numbers order only the backups of one cluster. So this takes the time in the name, which
+  // survives a copy, and within one second the file's time.
+  std::tuple<std::string, fs::file_time_type, std::string> newest;
   std::error_code error;
   for (fs::directory_iterator at(directory_, error), end; at != end; at.increment(error)) {
     const std::string name = at->path().filename();
     const std::size_t dash = name.find('-', prefix.size());
-    if (!name.starts_with(prefix) || dash == std::string::npos) continue;
+    if (!name.starts_with("vesper-") || dash == std::string::npos) continue;
     const auto number =
         parse_integer<std::uint32_t>(name.substr(prefix.size(), dash - prefix.size()));
     std::error_code ignored;
     if (!number || !fs::is_regular_file(at->symlink_status(ignored))) continue;
     const char* const rest = name.c_str() + dash + 1;
-    if (::fnmatch("????????T??????Z.backup", rest, 0) == 0)
-      older_.emplace_back(*number, at->path());
+    const bool is_backup = ::fnmatch("????????T??????Z.backup", rest, 0) == 0;
+    if (is_backup) newest = std::max(newest, {rest, at->last_write_time(ignored), name});
+    if (!name.starts_with(prefix)) continue;
+    if (is_backup) older_.emplace_back(*number, at->path());
     if (::fnmatch("????????T??????Z.backup.part-??????", rest, 0) == 0)
       fs::remove(at->path(), ignored);
   }
   if (error) return net::io_error("list", directory_, error.value());
   std::ranges::sort(older_);
+  const std::string& name = std::get<2>(newest);
+  newest_foreign_ = name.empty() || name.starts_with(prefix) ? "" : directory_ + '/' + name;
   return fmt::format("{}/{}{:06}-{:%Y%m%dT%H%M%S}Z.backup", directory_, prefix,
                      older_.empty() ? 1 : older_.back().first + 1, fmt::gmtime(std::time(nullptr)));
 }
@@ -96,6 +104,13 @@ Result<std::string> BackupSeries::begin_next(std::uint64_t cluster) {
 Result<Rotation> BackupSeries::rotate(std::size_t keep, LogPosition newest) const {
   VESPER_CHECK(keep > 0);
   Rotation rotation;
+  if (!newest_foreign_.empty()) {
+    rotation.warnings.push_back(fmt::format(
+        "the previous backup, {}, belongs to another cluster. That is expected after a restore. "
+        "Otherwise the nodes may have bootstrapped a new cluster on empty directories: check "
+        "--data-dir and the mounts on all nodes. The other cluster's backups are kept",
+        newest_foreign_));
+  }
   std::vector<std::string> rotating;
   // In one history, neither the index nor the term ever decreases. Each backup is compared with all
   // that follow it, because the first run after a restore may have failed before it wrote markers.

@@ -1,6 +1,7 @@
 // The backups of one cluster in the directory of `vesperctl backup --keep`. A backup is named
 // vesper-CLUSTER-NUMBER-TIME.backup. The number orders the backups, because the clock may go back.
-// Files with other names, including the backups of other clusters, are never touched.
+// Files with other names, including the backups of other clusters, are never touched. But a
+// run warns if the newest backup is of another cluster, because the store may have come up empty.
 //
 // A store can go back, for example if a restore is repeated. An older backup then has writes that
 // the store has lost. Such a backup gets a marker, an empty file BACKUP.protected, and no longer
@@ -40,6 +41,7 @@ class BackupSeries {
   std::string directory_;
   net::FileDescriptor lock_;
   std::vector<std::pair<std::uint64_t, std::string>> older_;  // numbers and paths, oldest first
+  std::string newest_foreign_;  // the path of the newest backup, if that is of another cluster
 };
 
 }  // namespace vesper::ctl
