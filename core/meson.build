@@ -24,7 +24,7 @@ core_sources = files(
   'start/census.cc', 'start/decide.cc', 'start/directory.cc', 'start/facts.cc', 'start/place.cc', 'start/process.cc',
   'start/search.cc', 'node/forming.cc',
   'node/members/initial_cluster.cc', 'node/members/lineage.cc', 'node/members/membership.cc',
-  'node/members/publisher.cc', 'node/members/replacements.cc', 'node/members/roster.cc', 'node/log/stored_state.cc', 'node/members/upgrade.cc',
+  'node/members/own_line.cc', 'node/members/publisher.cc', 'node/members/replacements.cc', 'node/members/roster.cc', 'node/log/stored_state.cc', 'node/members/upgrade.cc',
   # A node: the health of its disk, state and leader.
   'node/log/consistency.cc', 'node/flow/disk_budget.cc', 'node/flow/disk_health.cc', 'node/flow/disk_limits.cc',
   'node/log/divergence_note.cc', 'node/health/health.cc', 'node/health/commit_latency.cc', 'node/health/succession.cc',

@@ -42,7 +42,8 @@ const char* record_name(RecordKind kind) {
                                            "the end of a turn",
                                            "the end of the process",
                                            "a report of memory pressure",
-                                           "the size of the volume"};
+                                           "the size of the volume",
+                                           "the addresses that peers dial"};
   const auto place = static_cast<std::size_t>(kind);
   return place < std::size(kNames) ? kNames[place] : "an unknown record";
 }

@@ -56,6 +56,7 @@ enum class RecordKind : std::uint8_t {
   kEnd = 17,       // the run ended by itself or on request
   kPressure = 18,  // a number for each field of MemoryPressure
   kVolume = 19,    // a number for each field of Volume
+  kDials = 20,     // number count, each: number node id, bytes address
 };
 // A readable name: "a request", "a reading of the clock".
 const char* record_name(RecordKind kind);

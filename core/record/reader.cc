@@ -118,7 +118,7 @@ RecordKind RecordingReader::next() {
     return kind;
   }
   ++number_;
-  if (kind == RecordKind::kNone || kind > RecordKind::kVolume) {
+  if (kind == RecordKind::kNone || kind > RecordKind::kDials) {
     refuse();
     return RecordKind::kNone;
   }

@@ -147,6 +147,17 @@ void Recorder::meet(const AddressRecord& record) {
   to_.network.meet(record);
 }
 
+Dials Recorder::dials() {
+  Dials dials = to_.network.dials();
+  out_.varint(dials.size());
+  for (const auto& [peer, address] : dials) {
+    out_.varint(peer.value());
+    out_.sized(as_bytes(address));
+  }
+  write(RecordKind::kDials);
+  return dials;
+}
+
 void Recorder::submit(storage::DiskBatch batch) {
   if (is_recording()) output(RecordKind::kSubmitted, hash_of_batch(batch));
   to_.disk.submit(std::move(batch));

@@ -48,6 +48,7 @@ class Recorder final : private Clock,
   Instant now() const override;
   void send(NodeId to, ByteView frame) override;
   void meet(const AddressRecord& record) override;
+  Dials dials() override;
   Result<std::vector<storage::FileInfo>> list() override;
   Result<SharedBytes> read(const std::string& name) override;
   Result<SharedBytes> read_range(const std::string& name, storage::FileRange range) override;

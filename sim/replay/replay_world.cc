@@ -319,6 +319,19 @@ void ReplayWorld::meet(const node::AddressRecord& record) {
   output(RecordKind::kMet, node::hash_of_members(members), [&] { return text_of(members); });
 }
 
+node::Dials ReplayWorld::dials() {
+  if (!expect(RecordKind::kDials, "asks which addresses its peers dial")) return {};
+  ByteReader& in = reader_.fields();
+  node::Dials dials;
+  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+    const NodeId peer(static_cast<std::uint32_t>(in.varint()));
+    dials[peer] = as_text(in.sized());
+  }
+  if (!in.ok()) refuse();
+  if (options_.trace != nullptr) line("<", fmt::format("{} peers have dialled", dials.size()));
+  return dials;
+}
+
 void ReplayWorld::submit(storage::DiskBatch batch) {
   output(RecordKind::kSubmitted, node::hash_of_batch(batch), [&] { return text_of(batch); });
   submitted_[static_cast<std::size_t>(batch.lane)].push_back(std::move(batch));

@@ -44,6 +44,7 @@ class ReplayWorld final : public node::Network,
 
   void send(NodeId to, ByteView frame) override;
   void meet(const node::AddressRecord& record) override;
+  node::Dials dials() override;
   Result<std::vector<storage::FileInfo>> list() override;
   Result<SharedBytes> read(const std::string& name) override;
   // A range is recorded like a file.

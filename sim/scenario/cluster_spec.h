@@ -77,6 +77,7 @@ struct ClusterSpec {
   bool named = false;
   bool auto_replace = false;
   bool form = false;
+  bool own_lines_differ = false;
   Range<std::uint64_t> listen_intervals = 7;
   Range<std::uint64_t> log_cache_bytes = limits::kLogCacheBytes;
   // One value for each entry of all_knobs(). 0 keeps the production size or wait.
@@ -215,6 +216,8 @@ WorldConfig visit_cluster_keys(auto& cluster, auto visit) {
          "`vesperd --auto-replace` at the initial members; each new id takes a spare"},
         cluster.auto_replace, world.node.auto_replaces);
   visit({"form", "`vesperd --form` at the first start of n0"}, cluster.form, world.node.form);
+  visit({"own_lines_differ", "each node's own line of the ip list says 0.0.0.0; not with `named`"},
+        cluster.own_lines_differ, world.own_lines_differ);
   visit({"listen_intervals",
          "an empty node listens for so many greetings' time before a bootstrap, except at its "
          "first start",

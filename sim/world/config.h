@@ -303,6 +303,8 @@ struct WorldConfig {
   bool old_nodes_bootstrap = false;  // otherwise an old `version` implies `preformed`
   // Nodes are started by name, and find their ids (sim/world/named.h).
   bool named = false;
+  // In each node's ip list, the node's own line says 0.0.0.0.
+  bool own_lines_differ = false;
 };
 
 }  // namespace vesper::sim

@@ -26,6 +26,15 @@ Instant second(std::int64_t count) {
   return Instant() + Duration::seconds(count);
 }
 
+TEST_CASE(
+    "a recorded address that leads every machine to itself does not displace the listed one") {
+  for (const char* recorded : {"http://0.0.0.0:1", "http://localhost:1"}) {
+    Roster roster = started({"http://a:1", "http://b:1"}, record_of({}));
+    roster.meet(record_of({"http://a:1", recorded}, 2));
+    CHECK(roster.urls_of(kPeer) == Urls{"http://b:1", recorded});
+  }
+}
+
 TEST_CASE("only the process that answers at a member's address counts, and another is reported") {
   Roster roster = started({"a", "b"}, record_of({"a", "b"}));
   const PeerClaim member{kPeer, ProcessId(1), "b"};

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -36,6 +37,9 @@ struct AddressRecord {
   Version version = {};
 };
 
+// For each peer that has connected to a node, the address that the peer has last dialled.
+using Dials = std::map<NodeId, std::string>;
+
 class Network {
  public:
   virtual ~Network() = default;
@@ -44,6 +48,8 @@ class Network {
   virtual void send(NodeId to, ByteView frame) = 0;
   // Called at the start and after each change. Frames may also be sent to other nodes.
   virtual void meet(const AddressRecord& record) = 0;
+  // The addresses at which peers reach this node. The node may also ask while it takes a request.
+  virtual Dials dials() { return {}; }
 };
 
 class Clients {

@@ -1,6 +1,7 @@
 #include "core/node/members/membership.h"
 
 #include "core/node/api/advice.h"
+#include "core/node/members/own_line.h"
 
 namespace vesper::node {
 
@@ -78,20 +79,45 @@ bool Membership::prepare_change(RequestId id, std::string_view address) {
   return false;
 }
 
+// The addresses, by node id, that a change records for the members that have none yet. `leaving`:
+// the members that the change removes, moves or replaces.
+Result<std::vector<std::string>> Membership::addresses_to_record(
+    const std::vector<NodeId>& leaving) {
+  std::vector<std::string> addresses = in_.addresses;
+  const raft::Configuration& members = in_.raft.configuration();
+  const raft::Member* const own = members.find(in_.raft.id());
+  // Named members have compared their initial clusters at the bootstrap.
+  if (publisher_.is_named() || own == nullptr || !own->address.empty() ||
+      own->id.value() >= addresses.size())
+    return addresses;
+  std::string& line = addresses[own->id.value()];
+  const auto dialled = address_to_record(line, in_.network.dials(), members, leaving);
+  if (!dialled.ok()) return dialled.error();
+  line = dialled.value();
+  return addresses;
+}
+
 void Membership::take(RequestId id, const AddMember& request) {
   if (!prepare_change(id, request.address)) return;
+  const auto addresses = addresses_to_record({});
+  if (!addresses.ok()) return await_change(id, addresses.error(), {});
   raft::Raft& raft = in_.raft;
   const NodeId next = raft.configuration().next_id();
   await_change(
-      id, raft.add_learner(in_.clock.now(), request.address, in_.addresses, request.becomes_voter),
+      id,
+      raft.add_learner(in_.clock.now(), request.address, addresses.value(), request.becomes_voter),
       next);
 }
 
 void Membership::take(RequestId id, const MoveMember& request) {
   if (!prepare_change(id, request.address)) return;
   raft::Raft& raft = in_.raft;
-  await_change(id, raft.move_member(in_.clock.now(), request.id, request.address, in_.addresses),
-               {});
+  // If the leader itself moves, the request gives the address to record.
+  const auto addresses =
+      request.id == raft.id() ? in_.addresses : addresses_to_record({request.id});
+  if (!addresses.ok()) return await_change(id, addresses.error(), {});
+  await_change(
+      id, raft.move_member(in_.clock.now(), request.id, request.address, addresses.value()), {});
 }
 
 void Membership::take(RequestId id, const ChangeMembers& request) {
@@ -130,7 +156,16 @@ Result<LogPosition> Membership::add_substitute(const ReplaceMember& request) {
                        committed_members());  // an earlier input of this turn may have changed them
   if (const raft::Member* const lost = raft.configuration().find(request.lost))
     VESPER_TRY(replacements_.check_backoff(now, *lost));
-  return raft.add_substitute(now, request.lost, request.url, in_.addresses);
+  const auto addresses = addresses_to_record({request.lost});
+  if (!addresses.ok()) return addresses.error();
+  return raft.add_substitute(now, request.lost, request.url, addresses.value());
+}
+
+Result<LogPosition> Membership::begin_change(Instant now,
+                                             const raft::Configuration::Change& change) {
+  const auto addresses = addresses_to_record(change.remove);
+  if (!addresses.ok()) return addresses.error();
+  return in_.raft.change_members(now, change, addresses.value());
 }
 
 void Membership::confirm(raft::Configuration::Change change, std::optional<RequestId> request) {

@@ -101,6 +101,8 @@ class Membership {
 
  private:
   bool prepare_change(RequestId id, std::string_view address);
+  Result<std::vector<std::string>> addresses_to_record(const std::vector<NodeId>& leaving);
+  Result<LogPosition> begin_change(Instant now, const raft::Configuration::Change& change);
   Result<LogPosition> add_substitute(const ReplaceMember& request);
   void await_change(RequestId id, const Result<LogPosition>& begun, std::optional<NodeId> added,
                     std::optional<Instant> arrived = std::nullopt);

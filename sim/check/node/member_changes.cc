@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/node/api/policy.h"
+#include "core/node/members/own_line.h"
 
 namespace vesper::sim {
 
@@ -81,6 +82,8 @@ bool MemberChanges::is_owed(const Asked& asked) const {
   MemberModel before = MemberModel::of(node_.raft()->configuration());
   if (before.members.front().address.empty() && config_.profile.is_named())
     return false;  // the leader first records the URLs of the initial members
+  if (before.members.size() == 1 && std::ranges::any_of(config_.addresses, node::is_wildcard_url))
+    return false;  // no peer can tell the leader its address
   for (raft::Member& each : before.members) {
     if (each.address.empty() && each.id.value() < config_.addresses.size())
       each.address = config_.addresses[each.id.value()];
@@ -153,6 +156,8 @@ void MemberChanges::judge_entry(const raft::Entry& entry) {
     violations_.blame({config_.id, entry.index()}, "membership", " appends entry {}, {}: {}",
                       entry.index().value(), otherwise, difference(before, after));
   };
+  require(std::ranges::none_of(after.members, node::is_wildcard_url, &raft::Member::address),
+          "which records an address that no peer dials");
   if (before != before.settled())
     return require(after == before.settled(), "which does not just end the joint configuration");
 
@@ -191,8 +196,10 @@ MemberModel MemberChanges::with_news(MemberModel before, const MemberModel& afte
       if (!each.profile.is_named() && next->profile.is_named())
         each.profile.name = initial[id].name;
     }
-    if (each.address.empty() && id < config_.addresses.size() && !next->address.empty())
-      each.address = config_.addresses[id];
+    if (each.address.empty() && id < config_.addresses.size() && !next->address.empty()) {
+      const std::string& line = config_.addresses[id];
+      each.address = node::is_wildcard_url(line) ? next->address : line;
+    }
 
     const auto announced = announced_.find({each.id, next->incarnation});
     if (announced == announced_.end()) continue;

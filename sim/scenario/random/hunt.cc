@@ -44,6 +44,13 @@ bool may_form_alone(const Scenario& scenario) {
          std::ranges::none_of(scenario.steps, replaces_directory);
 }
 
+// A leader that has no peer cannot learn its address, and refuses to record 0.0.0.0. A forced
+// cluster begins with such a leader.
+bool may_own_lines_differ(const Scenario& scenario) {
+  return !scenario.cluster.named && scenario.cluster.nodes.value() > 1 &&
+         !has_step<actions::ForceNewCluster>(scenario);
+}
+
 // The long sequences of steps. Each is drawn independently. They come in random order, and either
 // overlap or follow each other, so that each also meets the state that another has left.
 void draw_stories(StepChain& chain, Duration ready) {
@@ -229,6 +236,7 @@ Scenario draw_scenario(std::uint64_t seed, std::uint64_t attempt) {
   draw_chaos(chain, ready);
   draw_ending(chain);
   scenario.cluster.form = may_form_alone(scenario) && chain.percent(25);
+  scenario.cluster.own_lines_differ = may_own_lines_differ(scenario) && chain.percent(20);
   // An idle substitute notices a mount when it measures its volume, which needs a size.
   if (scenario.cluster.auto_replace && has_step<actions::LateMount>(scenario) &&
       scenario.disk.size.value() == Size())
