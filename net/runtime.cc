@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "core/base/version.h"
+#include "core/node/members/own_line.h"
 #include "core/service/service.h"
 #include "net/peers/address_formats.h"
 
@@ -280,6 +281,8 @@ void Runtime::date_addresses() {
 void Runtime::warn_if_misplaced() {
   const std::string own = book_.line_of(options_.node.id);
   if (std::exchange(known_as_, own) == own || own == book_.caller_line()) return;
+  // Such a line is a mistake and not a move. PeerLinks::on_dialled warns of it.
+  if (node::is_local_alias(own_address().line, own)) return;
   logger_.line(LogLevel::kWarning, "the cluster knows this node as " + own + ", but it runs at " +
                                        own_address().line +
                                        ": start it there, or run `etcdctl member update`");

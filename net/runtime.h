@@ -168,6 +168,7 @@ class Runtime final : public service::Replica,
 
   void send(NodeId to, ByteView frame) override;
   void meet(const node::AddressRecord& record) override;
+  node::Dials dials() override { return book_.dials(); }
   void answer(RequestId request, const node::Answer& answer) override;
   void on_event(const node::NodeEvent& event) override;
   void on_send(const node::NodeView&, const raft::Message& message) override {

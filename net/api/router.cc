@@ -314,13 +314,15 @@ HttpReply Router::on_peer(const HttpRequest& request) {
   const auto deliver = [this, caller](const SharedBytes& frame) {
     if (runtime_.links().admits(caller)) runtime_.deliver(frame, caller.url);
   };
-  return answer_call(runtime_.own(), request,
-                     {.meet = [this](const PeerCall& by) { runtime_.links().on_call(by.claim()); },
-                      .deliver = deliver,
-                      .learn =
-                          [this, caller](node::AddressRecord told) {
-                            runtime_.links().learn(caller, std::move(told));
-                          }});
+  const auto meet = [this, host = request.upgrade_host](const PeerCall& by) {
+    runtime_.links().on_dialled(by.from, host);
+    runtime_.links().on_call(by.claim());
+  };
+  return answer_call(
+      runtime_.own(), request,
+      {.meet = meet, .deliver = deliver, .learn = [this, caller](node::AddressRecord told) {
+         runtime_.links().learn(caller, std::move(told));
+       }});
 }
 
 }  // namespace vesper::net

@@ -150,6 +150,10 @@ HttpReply status_reply(const StatusFacts& facts) {
   for (const node::PeerClaim& each : facts.runtime.links().ignored_callers())
     json.object().add("id", each.id).add("address", each.url).end();
   json.end();
+  json.add("own_line", facts.runtime.own_address().line).array("differing_dials");
+  for (const auto& [peer, dialled] : book.differing_dials())
+    json.object().add("id", peer).add("address", dialled).end();
+  json.end();
   json.array("foreign_callers");
   for (const NodeId each : facts.runtime.foreign_callers()) json.element(each.value());
   json.end();

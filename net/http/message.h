@@ -37,7 +37,8 @@ struct HttpRequest {
   std::string target;  // path and query, not decoded
   std::string body;
   std::optional<std::string> idempotency_key;  // the header, if there was one
-  std::string upgrade;  // the protocol that the client wants to switch to; empty: none
+  std::string upgrade;       // the protocol that the client wants to switch to; empty: none
+  std::string upgrade_host;  // the header Host, only if `upgrade` is set
   Credentials credentials;
   bool needs_leader = false;     // as GrpcCall::needs_leader
   const TlsPeer* tls = nullptr;  // of its connection; valid until HttpHandler::handle returns

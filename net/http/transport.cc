@@ -28,6 +28,7 @@ HttpRequest Transport::request_of(const HttpHead& head) const {
           .target = std::string(head.target),
           .idempotency_key = std::optional<std::string>(head.idempotency_key),
           .upgrade = std::string(head.upgrade),
+          .upgrade_host = head.upgrade.empty() ? std::string() : std::string(head.host),
           .credentials = credentials(head.authorization),
           .needs_leader = head.needs_leader,
           .tls = channel_.tls_peer(),

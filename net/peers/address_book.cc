@@ -1,7 +1,11 @@
 #include "net/peers/address_book.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
+#include "core/base/text.h"
+#include "core/node/members/own_line.h"
 #include "net/address/urls.h"
 
 namespace vesper::net {
@@ -63,7 +67,13 @@ std::vector<NodeAddress> AddressBook::addresses_of(NodeId id) const {
 
 std::string AddressBook::line_of(NodeId id) const {
   const raft::Urls urls = roster_.urls_of(id);
-  return urls.empty() ? std::string() : spelt(urls.front());
+  if (urls.empty()) return {};
+  // Clients and new members cannot use an own line that says 0.0.0.0 or localhost.
+  if (id == own_) {
+    for (const auto& [peer, dialled] : dials_)
+      if (node::is_local_alias(urls.front(), dialled)) return dialled;
+  }
+  return spelt(urls.front());
 }
 
 std::string AddressBook::line_of(const std::optional<NodeId>& id) const {
@@ -74,6 +84,37 @@ std::string AddressBook::line_of(const std::optional<NodeId>& id) const {
 std::string AddressBook::caller_line() const {
   const NodeAddress& listed = list_.at(*own_);
   return profile_.is_named() && listed.host == "localhost" ? line_of(*own_) : listed.line;
+}
+
+bool AddressBook::note_dial(NodeId peer, std::string_view host) {
+  if (!own_ || profile_.is_named()) return false;
+  const NodeAddress& own = list_.at(*own_);
+  auto dialled = parse_address(spelt("://") + std::string(host));
+  // Before release 0.7.0, the header has no port, and no brackets around an IPv6 address. Assume
+  // this node's port, unless the own line may be right and the peer dials a relay.
+  if (!dialled.ok() && (host == own.host || node::is_local_url(own.line))) {
+    const bool is_ipv6 = host.find(':') != std::string_view::npos;
+    dialled = parse_address(fmt::format("{}{}{}{}:{}", spelt("://"), is_ipv6 ? "[" : "", host,
+                                        is_ipv6 ? "]" : "", own.port));
+  }
+  if (!dialled.ok() || dialled.value().line.size() > limits::kAddressBytes) {
+    dials_.erase(peer);
+    return false;
+  }
+  const bool differs = ascii_lower_case(dialled.value().line) != ascii_lower_case(own.line);
+  const std::string& line = differs ? dialled.value().line : own.line;
+  // Ids are not used again, so the lowest id is the most likely to have left the cluster.
+  if (dials_.size() == limits::kNodes && !dials_.contains(peer)) dials_.erase(dials_.begin());
+  return std::exchange(dials_[peer], line) != line && differs;
+}
+
+node::Dials AddressBook::differing_dials() const {
+  node::Dials differing = dials_;
+  std::erase_if(differing, [this](const auto& each) {
+    const bool has_left = each.first < members().next_id() && members().find(each.first) == nullptr;
+    return has_left || each.second == list_.at(*own_).line;
+  });
+  return differing;
 }
 
 std::string AddressBook::client_line_of(const std::optional<NodeId>& id) const {

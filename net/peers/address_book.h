@@ -39,6 +39,13 @@ class AddressBook {
   // What this node tells the peers that it calls. Requires: `own` is in the list.
   std::string caller_line() const;
 
+  // Notes which address a peer has dialled to reach this node, given the header Host of the peer's
+  // call. Returns whether that address is news, and differs from this node's own line.
+  bool note_dial(NodeId peer, std::string_view host);
+  const node::Dials& dials() const { return dials_; }
+  // The dials of the members whose ip lists differ from this node's own line.
+  node::Dials differing_dials() const;
+
   // Where clients reach the node; empty if unknown.
   std::string client_line_of(const std::optional<NodeId>& id) const;
   // The known ones of the members, or of the list until there is a configuration. Sorted by id.
@@ -52,6 +59,7 @@ class AddressBook {
   const std::optional<NodeId> own_;
   const raft::Profile profile_;
   node::Roster roster_;
+  node::Dials dials_;  // empty if the node is started by name
 };
 
 }  // namespace vesper::net

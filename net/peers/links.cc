@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/node/members/own_line.h"
 #include "net/peers/address_formats.h"
 
 namespace vesper::net {
@@ -40,6 +41,16 @@ void PeerLinks::on_call(const node::PeerClaim& caller) {
   book_.roster().on_call(caller);
   follow_roster();
   if (admits(caller)) probe(caller.id);  // otherwise that has probed
+}
+
+void PeerLinks::on_dialled(NodeId peer, std::string_view host) {
+  if (!book_.note_dial(peer, host) || !list_warnings_.admit(loop_.now())) return;
+  const std::string line = book_.caller_line();
+  logger_.line(
+      LogLevel::kWarning,
+      fmt::format("the ip lists differ: this node's own line says {}, but {} dials it at "
+                  "{}. Give all nodes the same list. {}",
+                  line, name_of(peer), book_.dials().at(peer), node::advice_on_bind(line)));
 }
 
 bool PeerLinks::admits(const node::PeerClaim& caller) {

@@ -36,6 +36,8 @@ class PeerLinks : public EventLoop::User {
   void learn(const node::PeerClaim& caller, node::AddressRecord record);
   void on_call(const node::PeerClaim& caller);
   bool admits(const node::PeerClaim& caller);
+  // A peer has called with this header Host. Warns if the peer's ip list differs from this node's.
+  void on_dialled(NodeId peer, std::string_view host);
   // After any other change of the Roster.
   void follow_roster();
   std::vector<node::PeerClaim> ignored_callers() const {
@@ -78,6 +80,7 @@ class PeerLinks : public EventLoop::User {
   std::vector<NodeId> members_;
   SharedBytes record_;  // of this node, encoded
   RateLimit warnings_{1, std::chrono::minutes(1)};
+  RateLimit list_warnings_{limits::kNodes, std::chrono::minutes(1)};
   Peers peers_;
   std::uint64_t left_ = 0;
   std::vector<std::unique_ptr<PeerLanes>> ended_;  // in this round

@@ -29,6 +29,25 @@ raft::Configuration with_learner(const std::string& learner) {
 
 TEST_SUITE_BEGIN("address_book");
 
+TEST_CASE("a node learns from the header Host which address a peer dials") {
+  const NodeId own(0);
+  const NodeId peer(1);
+  net::AddressBook wildcard({{own, address("http://0.0.0.0:1")}}, false, own);
+  CHECK(wildcard.note_dial(peer, "a:2"));
+  CHECK_FALSE(wildcard.note_dial(peer, "a:2"));
+  CHECK(wildcard.line_of(own) == "http://a:2");
+  CHECK(wildcard.note_dial(peer, "fd00::1"));  // as release 0.6.0 writes it
+  CHECK(wildcard.differing_dials() == node::Dials{{peer, "http://[fd00::1]:1"}});
+
+  net::AddressBook book({{own, address("http://a:1")}}, false, own);
+  CHECK_FALSE(book.note_dial(peer, "A:1"));
+  CHECK(book.differing_dials().empty());
+  CHECK(book.note_dial(peer, "relay:2"));
+  CHECK(book.line_of(own) == "http://a:1");
+  CHECK_FALSE(book.note_dial(peer, "relay"));  // the relay's port is unknown
+  CHECK(book.dials().empty());
+}
+
 TEST_CASE("clients of a named member get its client URL, and none before it has started") {
   net::AddressBook book(net::by_id({address("http://a:1"), address("http://b:1")}), false,
                         NodeId(0), {"a", {"https://a:2"}});
