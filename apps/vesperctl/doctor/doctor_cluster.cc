@@ -119,6 +119,13 @@ Diagnosis Examination::run() {
         "NEW_ADDRESS is the address at which the members will reach the new node: with etcd's "
         "flags, its peer URL. "
         "Start that node with an empty --data-dir and your usual options.");
+  const auto may_lack_volume = [](const Patient& each) {
+    return !each.now.is_reachable || each.now.phase == "forming";
+  };
+  if (mentions("mount") || (!leader_ && !has_hidden_leader() && count(may_lack_volume) > 0))
+    notes_.emplace_back(
+        "If a node runs in a container, restart the node after you mount its volume: a container "
+        "may not see a later mount.");
   if (address_.starts_with("https:") && mentions("ctl "))
     notes_.emplace_back(
         "A command that contacts the cluster also needs your --cacert, --cert and --key, before "
