@@ -154,8 +154,53 @@ def a_member_has_moved(programs):
         restart(cluster, 0)
 
 
+def start_with_wildcard(cluster, node, address):
+    """Starts the node on loopback at the port of `address`, with 0.0.0.0 in its own line. Returns that line."""
+    line, path = address.replace("127.0.0.1", "0.0.0.0"), pathlib.Path(cluster.dir, f"list{node}")
+    path.write_text(pathlib.Path(cluster.ip_list).read_text().replace(cluster.addresses[node], line))
+    cluster.start(node, "--bind", "127.0.0.1", ip_list=path)
+    return line
+
+
+def own_lines_say_all_addresses(programs):
+    with RecordingCluster(programs, 3, spare=1) as cluster:
+        lines = [start_with_wildcard(cluster, node, cluster.addresses[node]) for node in range(3)]
+        cluster.put_until_done("key", 1)
+        for node, line in enumerate(lines):
+            advises(cluster, f"the own line of n{node} says {line}", "--bind 0.0.0.0", without="member update")
+            wait_until(lambda: f"own line says {line}" in cluster.log(node), "the log names the line")
+        members.promote(cluster, members.add(cluster))
+        # A node that has joined has no list, so it shows the addresses that the cluster has recorded.
+        check_equal([each["address"] for each in members.members(cluster)["members"]], cluster.addresses, "members")
+        for node in range(3):
+            cluster.terminate(node)
+            cluster.start(node)
+        is_healthy(cluster)
+
+
+def a_member_has_moved_and_its_own_line_says_all_addresses(programs):
+    with patient(programs) as (cluster, node):
+        cluster.terminate(node)
+        line = start_with_wildcard(cluster, node, cluster.spare[0])
+        advises(cluster, f"A second process calls as n{node}", "--bind 0.0.0.0", cluster.addresses[0],
+                without=f"--peer-urls {line}")
+        cluster.terminate(node)
+        cluster.start(node)
+
+
+def without_a_leader_the_doctor_says_to_restart_a_container(programs):
+    with RecordingCluster(programs, 2) as cluster:
+        cluster.start_all()
+        cluster.kill(1)
+        advises(cluster, "There is no majority")
+        said = run([programs.vesperctl, "doctor", cluster.addresses[0]]).stdout
+        check_equal(said.count("in a container, restart the node"), 1, said)
+
+
 if __name__ == "__main__":
     main([a_healthy_cluster_under_load_and_its_directory_have_no_problem, a_machine_is_lost,
           a_member_was_added_and_forgotten, two_voters_are_too_few, a_learner_was_not_promoted,
           a_node_of_another_cluster_has_a_members_address, a_record_of_the_log_is_damaged, a_state_differs,
-          a_copy_of_a_machine_runs, a_member_has_moved])
+          a_copy_of_a_machine_runs, a_member_has_moved, own_lines_say_all_addresses,
+          a_member_has_moved_and_its_own_line_says_all_addresses,
+          without_a_leader_the_doctor_says_to_restart_a_container])

@@ -161,6 +161,9 @@ NodeStatus node_status_in(const rapidjson::Value& value, const std::string& addr
   if (value.HasMember("time_ms")) status.machine = machine_in(json, asked_at);
   for (const JsonFields each : json.list("ignored_callers"))
     status.ignored_callers.emplace_back(each.whole("id"), each.text("address"));
+  status.own_line = json.text("own_line");
+  for (const JsonFields each : json.list("differing_dials"))
+    status.differing_dials[each.whole("id")] = each.text("address");
   for (const rapidjson::Value& each : json.list("foreign_callers")) {
     if (each.IsUint64()) status.foreign_callers.push_back(each.GetUint64());
   }

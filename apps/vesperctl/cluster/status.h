@@ -42,6 +42,8 @@ struct NodeStatus {
   bool is_learner = false;
   std::vector<std::string> nodes;  // addresses of the members, as it knows them
   std::vector<std::pair<std::uint64_t, std::string>> ignored_callers;  // their ids and addresses
+  std::string own_line;                                  // its address in its own ip list
+  std::map<std::uint64_t, std::string> differing_dials;  // other addresses that peers dial, by peer
   std::vector<std::uint64_t> foreign_callers;  // ids of the nodes of another cluster that call it
   std::map<std::uint64_t, std::string> waiting_replacements;  // the reasons, by lost member
   std::uint64_t completed_replacements = 0;

@@ -7,6 +7,7 @@
 
 #include "apps/vesperctl/doctor/examination.h"
 #include "core/node/api/advice.h"
+#include "core/node/members/own_line.h"
 #include "net/disk/inventory.h"
 
 namespace vesper::ctl {
@@ -168,21 +169,56 @@ void Examination::check_files(const Patient& node) {
                   next));
 }
 
+// Behind relays, the lists may differ on purpose. So only a line that no other machine can use is a
+// finding.
+void Examination::check_own_line(const Patient& node) {
+  const NodeStatus& now = node.now;
+  if (now.differing_dials.empty()) return;
+  std::vector<std::string> dials;
+  bool is_unusable = false;
+  for (const auto& [peer, dialled] : now.differing_dials) {
+    dials.push_back(fmt::format("n{} dials it at {}", peer, dialled));
+    is_unusable |= node::is_local_alias(now.own_line, dialled);
+  }
+  const std::string problem =
+      fmt::format("The ip lists differ: the own line of {} says {}, but {}.", node.name(),
+                  now.own_line, fmt::join(dials, ", and "));
+  if (!is_unusable) return notes_.push_back(problem);
+  add(problem, fmt::format("In each such line, write the address that the other nodes dial, and "
+                           "restart one node at a time. {}.",
+                           node::advice_on_bind(now.own_line)));
+}
+
 void Examination::check_callers() {
   std::set<std::pair<std::uint64_t, std::string>> callers;
   for (const Patient& each : patients_)
     callers.insert(each.now.ignored_callers.begin(), each.now.ignored_callers.end());
   for (const auto& [id, url] : callers) {
+    // A caller reports its own line of the ip list, which other machines may be unable to dial.
+    const auto is_known_elsewhere = [caller = url](const Patient& each) {
+      return node::is_local_alias(caller, each.member.address);
+    };
+    const bool is_unusable =
+        node::is_wildcard_url(url) || std::ranges::any_of(patients_, is_known_elsewhere);
+    const std::string own_line =
+        is_unusable ? fmt::format(
+                          "Its own line of the ip list says {}, which other machines "
+                          "cannot dial: write its address there. {}. ",
+                          url, node::advice_on_bind(url))
+                    : "";
     add(fmt::format("A second process calls as n{} from {}. It is ignored, because it does not "
                     "answer at that member's address.",
                     id, url),
-        fmt::format("If it is a copy of the machine, stop it. If two machines have each other's "
-                    "volume, swap them back. If the member has moved: etcdctl --endpoints {} "
-                    "member update {:x} --peer-urls {}, and change its line in each ip list. If "
-                    "the cluster has no leader, give every member the line with its id's number in "
-                    "each ip list, and start it with that id, as in `vesperd {} LIST`. If that is "
-                    "its address, check that the others can reach it there.",
-                    leader_ ? leader_->now.address : "ITS_NEW_CLIENT_URL", id + 1, url, id));
+        own_line +
+            fmt::format(
+                "If it is a copy of the machine, stop it. If two machines have each other's "
+                "volume, swap them back. If the member has moved: etcdctl --endpoints {} "
+                "member update {:x} --peer-urls {}, and change its line in each ip list. If "
+                "the cluster has no leader, give every member the line with its id's number in "
+                "each ip list, and start it with that id, as in `vesperd {} LIST`. If that is "
+                "its address, check that the others can reach it there.",
+                leader_ ? leader_->now.address : "ITS_NEW_CLIENT_URL", id + 1,
+                is_unusable ? "ITS_NEW_PEER_URL" : url, id));
   }
 }
 

@@ -84,6 +84,7 @@ Diagnosis Examination::run() {
   for (const Patient& each : patients_) check_files(each);  // first: a restart would lose data
   check_majority();
   check_commits();
+  for (const Patient& each : patients_) check_own_line(each);
   check_callers();
   check_foreign_callers();
   for (const Patient& each : patients_) {

@@ -90,6 +90,7 @@ class Examination {
   void report_missing_data(const Patient& node);
   void report_no_spare_voter(std::size_t able, std::size_t needed);
   void check_files(const Patient& node);
+  void check_own_line(const Patient& node);
   void check_callers();
   void check_foreign_callers();
   void check_majority();
