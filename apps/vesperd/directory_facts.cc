@@ -57,7 +57,6 @@ DirectoryLook look_at_directory(const DataPaths& paths, NodeId node) {
                                .nesting = refuse_nested_directory(path),
                                .last_writes = net::check_last_writes_note(path),
                                .wal_trace = trace_in(paths.wal_directory),
-                               .neighbour = neighbour_with_data(path),
                                .retired_folder = retired_folder_in(path)}};
   // A folder `member` that cannot be read says nothing about the markers.
   std::error_code error;

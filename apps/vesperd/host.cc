@@ -90,11 +90,11 @@ Status StartDisk::open(Access access) {
 }
 
 RealHost::RealHost(const VesperdOptions& options, SecretAt secret_at, Random random,
-                   int stop_requested, net::Logger& logger)
+                   StopWatcher& stop, net::Logger& logger)
     : options_(options),
       secret_at_(std::move(secret_at)),
       random_(random),
-      stop_requested_(stop_requested),
+      stop_(stop),
       logger_(logger),
       process_(intent_of(options), *this),
       start_disk_({.directory = options.data_directory,
@@ -105,6 +105,7 @@ RealHost::RealHost(const VesperdOptions& options, SecretAt secret_at, Random ran
 // --- Driving the process ---
 
 bool RealHost::search() {
+  stop_.go_on();
   // The last node may have left a request, whose answer the new start must not get.
   if (eventfd_t count = 0; std::exchange(reply_, {}).valid())
     ::eventfd_read(replied_.get(), &count);
@@ -148,7 +149,7 @@ bool RealHost::watch(net::Runtime& runtime) {
 bool RealHost::await_input(int node_ended) {
   constexpr std::int64_t kLongestWaitMs = 60'000;
   std::array<pollfd, 3> wait{
-      {{stop_requested_, POLLIN, 0}, {node_ended, POLLIN, 0}, {replied_.get(), POLLIN, 0}}};
+      {{stop_.requested(), POLLIN, 0}, {node_ended, POLLIN, 0}, {replied_.get(), POLLIN, 0}}};
   const Instant deadline = process_.next_deadline();
   const std::int64_t left = deadline == Instant::never()
                                 ? kLongestWaitMs
@@ -200,6 +201,9 @@ node::DirectoryFacts RealHost::look() {
   foreign_.reset();
   path_.emplace(options_.data_directory);
   look_ = look_at_directory({options_.data_directory, options_.wal_directory}, options_.node.id);
+  // Other nodes leave the siblings alone, because one of those may be a mount that hangs.
+  if (options_.identity && options_.identity->initial_cluster.members().size() <= 1)
+    look_.facts.neighbour = neighbour_with_data(options_.data_directory);
   return look_.facts;
 }
 
@@ -291,7 +295,8 @@ node::NodeStatus RealHost::node_status() {
   return status.get();
 }
 
-void RealHost::stop_node(const Error& /*why*/) {
+void RealHost::stop_node(const Error& why) {
+  if (why.code == ErrorCode::kRemoved) stop_.limit_removal(node::Process::Ending::kRemoved);
   runtime_->loop().stop();
   has_node_ended_ = has_loop_stopped_ = true;
 }

@@ -10,6 +10,7 @@
 #include "apps/vesperd/directory_facts.h"
 #include "apps/vesperd/etcd_restore.h"
 #include "apps/vesperd/options.h"
+#include "apps/vesperd/stop.h"
 #include "apps/vesperd/watched_path.h"
 #include "core/start/process.h"
 #include "net/loop/thread_pool.h"
@@ -54,8 +55,8 @@ class RealHost final : public node::Host {
   // With --auto-replace: returns the peer secret, or why the node could not run at this address.
   using SecretAt = std::function<Result<net::Secret>(const std::string& address)>;
 
-  // `stop_requested` becomes readable at a signal. The references must outlive this object.
-  RealHost(const VesperdOptions& options, SecretAt secret_at, Random random, int stop_requested,
+  // The references must outlive this object.
+  RealHost(const VesperdOptions& options, SecretAt secret_at, Random random, StopWatcher& stop,
            net::Logger& logger);
 
   node::Process& process() { return process_; }
@@ -98,7 +99,7 @@ class RealHost final : public node::Host {
   const VesperdOptions& options_;
   const SecretAt secret_at_;
   const Random random_;
-  const int stop_requested_;
+  StopWatcher& stop_;
   net::Logger& logger_;
   net::RealClock clock_;
   node::Process process_;

@@ -386,7 +386,7 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
   }
   const auto random = vesper::net::seeded_by_the_system();
   if (!random.ok()) return cannot_start(random.error(), logger);
-  vesper::RealHost host(options, secret_at, random.value(), stop.requested(), logger);
+  vesper::RealHost host(options, secret_at, random.value(), stop, logger);
   return run_process(host, descriptors, stop, logger);
 }
 

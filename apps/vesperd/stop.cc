@@ -5,7 +5,6 @@
 #include <sys/time.h>
 
 #include <array>
-#include <cerrno>
 #include <csignal>
 
 namespace vesper {
@@ -14,6 +13,7 @@ namespace {
 
 constexpr int kPatienceMs = 800;
 constexpr int kPatienceForNoteMs = 10'000;
+constexpr int kPatienceForRemovalMs = 30'000;
 
 }  // namespace
 
@@ -33,8 +33,7 @@ StopWatcher::StopWatcher(int signals, net::Logger& logger)
       logger_(logger),
       requested_(::eventfd(0, EFD_CLOEXEC)),
       failed_(::eventfd(0, EFD_CLOEXEC)),
-      over_(::eventfd(0, EFD_CLOEXEC)),
-      patience_ms_(kPatienceMs) {}
+      over_(::eventfd(0, EFD_CLOEXEC)) {}
 
 StopWatcher::~StopWatcher() {
   ::eventfd_write(over_.get(), 1);
@@ -49,21 +48,39 @@ Status StopWatcher::start() {
   return {};
 }
 
-void StopWatcher::end_with(int exit_status, ErrorCode why) {
-  if (why == ErrorCode::kDiverged) patience_ms_ = kPatienceForNoteMs;
-  exit_status_ = exit_status;
+void StopWatcher::set_patience(int milliseconds) {
+  patience_ms_ = milliseconds;
   ::eventfd_write(failed_.get(), 1);
+}
+
+void StopWatcher::end_with(int exit_status, ErrorCode why) {
+  exit_status_ = exit_status;
+  set_patience(why == ErrorCode::kDiverged ? kPatienceForNoteMs : kPatienceMs);
+}
+
+void StopWatcher::limit_removal(int exit_status) {
+  exit_status_ = exit_status;
+  set_patience(kPatienceForRemovalMs);
+}
+
+void StopWatcher::go_on() {
+  exit_status_ = 0;
+  set_patience(-1);
 }
 
 void StopWatcher::watch() {
   std::array<pollfd, 3> wait{
       {{over_.get(), POLLIN, 0}, {signals_, POLLIN, 0}, {failed_.get(), POLLIN, 0}}};
-  while (::poll(wait.data(), wait.size(), -1) < 0 && errno == EINTR) {
+  while (::poll(wait.data(), wait.size(), patience_ms_) != 0 && wait[1].revents == 0) {
+    if (wait[0].revents != 0) return;
+    if (eventfd_t count = 0; wait[2].revents != 0) ::eventfd_read(failed_.get(), &count);
   }
-  if (wait[0].revents != 0) return;
   const bool by_signal = wait[1].revents != 0;
-  if (by_signal) ::eventfd_write(requested_.get(), 1);
-  if (::poll(wait.data(), 1, patience_ms_) != 0) return;
+  if (by_signal) {
+    ::eventfd_write(requested_.get(), 1);
+    const int patience = patience_ms_ == kPatienceForNoteMs ? kPatienceForNoteMs : kPatienceMs;
+    if (::poll(wait.data(), 1, patience) != 0) return;
+  }
   // As safe as a crash: nothing was acknowledged that is not on disk, and the next start completes
   // any repair.
   exit_at_once(exit_status_, logger_, net::LogLevel::kWarning,

@@ -7,11 +7,14 @@ namespace vesper::service {
 // A node counts as starting for at most the time to form a cluster, plus this many election
 // timeouts.
 constexpr int kStartElections = 3;
+// A node that must not bootstrap listens for ever, but its start ends.
+constexpr std::int64_t kStartIntervalsMax = 100;
 constexpr FixedWait kShedInterval{WaitKind::kPressure, Duration::milliseconds(10)};
 
 Service::Service(const Config& config, const node::NodeConfig& node_config,
                  const Environment& environment)
-    : start_time_(node_config.hello_interval * (node_config.listen_intervals + 1) +
+    : start_time_(node_config.hello_interval *
+                      std::min(node_config.listen_intervals + 1, kStartIntervalsMax) +
                   node_config.raft.election_timeout_max * kStartElections),
       plan_(node_config.store.memory_limit),
       results_(environment.clock, plan_, node_config.raft.waits),

@@ -37,7 +37,9 @@ bool Census::has_quorum() const {
   for (const raft::Member& each : list_->members) {
     if (each.standing == raft::Standing::kLearner) continue;
     ++voters;
-    answering += led_.count(each.address);
+    // A substitute answers at the address of the voter that it replaces, and may not vote yet.
+    if (std::ranges::count(list_->members, each.address, &raft::Member::address) == 1)
+      answering += led_.count(each.address);
   }
   return 2 * answering > voters;
 }
@@ -54,7 +56,10 @@ RemovalVerdict judge_removal(const Intent& intent, const std::string& path, cons
   // The directory on a volume that is not mounted yet may belong to the member at this address.
   if (census.own().cluster == ClusterId())
     return {other == nullptr && census.has_quorum() ? kFinal : kNotFinal, {}};
-  if (other != nullptr && other->id < census.own().id) {
+  const std::optional<PeerAnswer>& list = census.list();
+  const bool is_confirmed = list && list->is_committed && census.own().id < list->next_id &&
+                            list->find(census.own().id) == nullptr;
+  if (is_confirmed && other != nullptr && other->id < census.own().id) {
     return {kRetire, fmt::format("{} was a substitute for {}, which is still the member at this "
                                  "address. Check --data-dir, and that its volume is mounted",
                                  own, name_of(other->id))};
@@ -67,7 +72,8 @@ RemovalVerdict judge_removal(const Intent& intent, const std::string& path, cons
                 "than {}. ",
                 name_of(other->id), own, path);
   if (!census.has_quorum()) {
-    return {intent.auto_replaces ? kNotFinal : kFinal,
+    const bool may_repair = intent.auto_replaces && (other != nullptr || !is_confirmed);
+    return {may_repair ? kNotFinal : kFinal,
             fmt::format("{}No quorum with a leader answers, so keep {}. The cluster may need the "
                         "newer data of a later member that has run on this machine: start the node "
                         "on that member's directory. {}",

@@ -81,7 +81,7 @@ Evidence evidence_for(const Intent& intent, const DirectoryFacts& facts, const H
     found.add(peers_in(*kept, heard.own_urls), "the file `members` lists it",
               ", empty the data directory");
   }
-  if (!heard.caller.empty()) found.add({heard.caller}, "a member has called", "");
+  if (!heard.caller.empty()) found.add({heard.caller}, "a member has called or answered", "");
   return found;
 }
 
@@ -210,7 +210,8 @@ Decision decide(const Intent& intent, const DirectoryFacts& facts, const Heard& 
   const std::optional<PeerAnswer>& answer = heard.answer;
   if (intent.auto_replaces && !own.has_data() && answer && !has_other_token(intent, own, *answer)) {
     const std::optional<NodeId> lost = lost_member(*answer, heard.own_urls, own.identity);
-    if (lost && heard.silent_rounds >= kSilentRoundsMax) return listen_for_calls(*lost, *answer);
+    if (lost && heard.silent_rounds >= kSilentRoundsMax && heard.may_listen)
+      return listen_for_calls(*lost, *answer);
     if (heard.answered_by.empty()) return {Decision::Wait{heard.why}};
     if (lost) return {Decision::Replace{*lost}};
   }
@@ -218,7 +219,9 @@ Decision decide(const Intent& intent, const DirectoryFacts& facts, const Heard& 
   if (intent.by_name() != nullptr) return choose_by_name(intent, own, heard);
   if (line == nullptr) return choose_by_id(intent, own, heard);
   if (!answer) return begin_by_line(*line);
-  return from(place_at_line(line->line, heard.own_urls.front(), own.identity, *answer), true);
+  Result<Place> place = place_at_line(line->line, heard.own_urls.front(), own.identity, *answer);
+  if (place.ok()) place.value().may_bootstrap = !line->is_existing;
+  return from(std::move(place), true);
 }
 
 }  // namespace vesper::node

@@ -14,7 +14,7 @@ namespace vesper::node {
 namespace {
 
 constexpr std::int64_t kLoneListenIntervals = 10;
-constexpr std::int64_t kListensForEver = INT64_MAX / 2;
+constexpr std::int64_t kListensForEver = INT32_MAX;
 
 std::string_view host_and_port(std::string_view url) {
   const std::size_t end = url.find("://");
@@ -202,6 +202,7 @@ void take_place(const Intent& intent, const Place& place, NodeConfig& config) {
     config.addresses = given->ip_list;
   }
   config.cluster_size = config.addresses.size();
+  if (!place.may_bootstrap) config.listen_intervals = kListensForEver;
   if (config.listen_intervals == 0) return;
   // An empty node learns of an existing cluster only if a member calls. A member's connection to a
   // machine that was down may take up to an election timeout to come back. The only member of an
@@ -213,7 +214,6 @@ void take_place(const Intent& intent, const Place& place, NodeConfig& config) {
       std::max({config.listen_intervals, config.is_lone_founder() ? kLoneListenIntervals : 0,
                 intervals_in(config.raft.election_timeout_min),
                 intervals_in(config.raft.heartbeat_interval * 2)});
-  if (!place.may_bootstrap) config.listen_intervals = kListensForEver;
 }
 
 Result<Place> place_at_line(NodeId line, const std::string& url,
@@ -221,8 +221,10 @@ Result<Place> place_at_line(NodeId line, const std::string& url,
                             const PeerAnswer& answer) {
   const raft::Member* const member = own_member(answer, {url}, stored);
   if (member == nullptr) {
-    return Error{ErrorCode::kUnavailable, "the cluster exists, and has no member at " + url +
-                                              ". Add one with vesperctl member add"};
+    return Error{ErrorCode::kUnavailable,
+                 "the cluster exists, and has no member at " + url +
+                     ". If the other nodes list this one under another address, put that into its "
+                     "line, and use --bind. Otherwise add a member with vesperctl member add"};
   }
   if (!has_directory(*member, stored) && (member->has_joined() || !answer.is_committed))
     return Error{ErrorCode::kUnavailable, "a change of the members is in progress"};
@@ -230,7 +232,7 @@ Result<Place> place_at_line(NodeId line, const std::string& url,
   return is_initial ? Place{.id = line} : joining_as(member->id, answer);
 }
 
-raft::Urls find_own_line(const ByLine& given, PeerAnswer& answer) {
+const raft::Member* find_own_line(const ByLine& given, PeerAnswer& answer) {
   // A member that reports its own such line is not at this node's address.
   for (raft::Member& each : answer.members) {
     const bool has_other_line = each.id != given.line && each.id.value() < given.ip_list.size();
@@ -240,7 +242,7 @@ raft::Urls find_own_line(const ByLine& given, PeerAnswer& answer) {
   const raft::Member* const listed = answer.find(given.line);
   const bool has_other_address =
       is_local_host(given.url()) && listed != nullptr && !is_local_host(listed->address);
-  return has_other_address ? listed->peer_urls() : raft::Urls{given.url()};
+  return has_other_address ? listed : nullptr;
 }
 
 NodeId id_of_directory(NodeId given, const storage::Identity& stored, const PeerAnswer& list) {

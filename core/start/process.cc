@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "core/node/api/advice.h"
 #include "core/node/members/membership.h"
 #include "core/node/node.h"
 #include "core/storage/retirement.h"
@@ -63,6 +64,10 @@ void Process::on_disk_done(const Status& status) {
 }
 
 void Process::on_answer(Result<PeerAnswer> answer) {
+  if (!later_members_.empty()) {
+    later_members_.pop_back();
+    return answer.ok() ? ask_later_member() : end("cannot start", search_->result()->error());
+  }
   if (phase_ == Phase::kSearching) {
     search_->on_answer(std::move(answer));
     return follow_search();
@@ -101,11 +106,11 @@ Instant Process::next_deadline() const {
 
 void Process::follow_search() {
   const Result<Place>* const found = search_->result();
-  if (found == nullptr) return;
+  if (found == nullptr || !later_members_.empty()) return;
   if (!found->ok()) {
     const Error& why = found->error();
     if (why.code == ErrorCode::kCovered) return start_again(why);
-    return why.code == ErrorCode::kRemoved ? refuse_id(why) : end("cannot start", why);
+    return why.code == ErrorCode::kRemoved ? refuse_id() : end("cannot start", why);
   }
   phase_ = Phase::kRunning;
   const NodeId id = found->value().id;
@@ -118,15 +123,29 @@ void Process::follow_search() {
 }
 
 // The id in a command with --join was removed. A volume that is not mounted yet may have the
-// directory of a substitute, unless the cluster has no later member at all.
-void Process::refuse_id(const Error& why) {
-  const bool has_later_member = search_->heard().answer->members.back().id > intent_.by_join()->id;
-  end("cannot start", why,
-      has_later_member && !search_->has_data() ? Ending::kFailed : Ending::kRemoved);
+// directory of a substitute. So the verdict is final only if all later members run elsewhere.
+void Process::refuse_id() {
+  for (const raft::Member& each : search_->heard().answer->members) {
+    if (each.id > intent_.by_join()->id && each.has_joined() && !search_->has_data())
+      later_members_.push_back(each.address);
+  }
+  ask_later_member();
+}
+
+void Process::ask_later_member() {
+  if (!later_members_.empty()) return host_.ask(later_members_.back());
+  end("cannot start", search_->result()->error(), Ending::kRemoved);
 }
 
 void Process::on_start_failed(const Error& why) {
   VESPER_CHECK(phase_ == Phase::kRunning);
+  // A node that only wanted to listen goes on waiting, for example beneath a read-only mount point.
+  if (search_->heard().silent_rounds > 0 && search_->heard().answer && intent_.auto_replaces &&
+      !search_->has_data() && !place().join_by.empty()) {
+    next_heard_ = {.caller = peers_in(*search_->heard().answer, search_->heard().own_urls).front(),
+                   .may_listen = false};
+    return start_again(why);
+  }
   end("cannot start", why, why.code == ErrorCode::kRemoved ? Ending::kRemoved : Ending::kFailed);
 }
 
@@ -193,8 +212,8 @@ void Process::watch_stranded_node(const NodeStatus& node) {
   if (!covering) return;
   if (*covering == ClusterId() || *covering == node.cluster) {
     if (intent_.auto_replaces) begin_census();
-  } else if (!search_->has_data()) {
-    // This process has found the directory empty, so the volume has the cluster that was meant.
+  } else if (!search_->has_data() && place().join_by.empty()) {
+    // This process has bootstrapped its cluster on an empty directory, probably by accident.
     has_retired_ = true;
     retire();
   }
@@ -224,7 +243,8 @@ void Process::begin_census() {
 void Process::go_on_with_census() {
   if (const std::string* const peer = census_->next_peer()) return host_.ask(*peer);
   const Census census = *std::exchange(census_, std::nullopt);
-  next_heard_.caller = census.witness();
+  if (!census.witness().empty()) next_heard_.caller = census.witness();
+  if (!census.own().url.empty()) next_heard_.own_urls = {census.own().url};
   looks_at_ = host_.clock().now() + kLookPause;
   if (removal_) return end_removal(census);
   if (census.has_quorum() && host_.covering_cluster()) {
@@ -262,9 +282,10 @@ bool Process::retire() {
     host_.warn("cannot move the node's files aside: " + done.error().message);
     return false;
   }
-  host_.warn(fmt::format("has moved its files into {}/{}{}, so that no later start uses them",
-                         search_->facts().path, plan.value().folder,
-                         host_.covering_cluster() ? ", beneath the mount" : ""));
+  host_.warn(fmt::format(
+      "has moved its files aside, into the folder {} of the directory that it has used{}. To use "
+      "them again, give that folder as --data-dir",
+      plan.value().folder, host_.covering_cluster() ? ", beneath the mount" : ""));
   return true;
 }
 
@@ -272,18 +293,32 @@ bool Process::retire() {
 void Process::leave(const Error& why) {
   host_.stop_node(why);
   retire();
+  // A node that has joined a cluster must not bootstrap another one on an empty volume.
+  if (const NodeStatus node = host_.node_status(); !place().join_by.empty() && !node.peers.empty())
+    next_heard_.caller = node.peers.front().url;
   start_again(why);
 }
 
 void Process::start_again(const Error& why) {
   // The id in a command with --join may be gone by the next start, and its address with it.
-  next_heard_.own_urls = search_->heard().own_urls;
+  if (next_heard_.own_urls.empty()) next_heard_.own_urls = search_->heard().own_urls;
+  if (next_heard_.caller.empty()) next_heard_.caller = search_->heard().caller;
   if (why.code != ErrorCode::kUnavailable) host_.warn("starts again: " + why.message);
   phase_ = Phase::kAgain;
   ending_ = {.why = why};
 }
 
 void Process::end(const char* what, const Error& why, int status) {
+  // The refusal leaves no trace in the directory, because a trace would block a deliberate new start.
+  const ByLine* const line = intent_.by_line();
+  const ByName* const named = intent_.by_name();
+  const bool may_bootstrap = (line != nullptr && !line->is_existing) ||
+                             (named != nullptr && named->state == ClusterState::kNew);
+  if (why.message.find(kRepairOfLostDisk) != std::string::npos && may_bootstrap) {
+    host_.warn(
+        "if the other members come up empty too, they and this node will bootstrap a second, empty "
+        "cluster. To rule that out, add --initial-cluster-state existing to each node's command");
+  }
   host_.log(StartLog::Level::kError, std::string(what) + ": " + why.message);
   phase_ = Phase::kEnded;
   ending_ = {status, why};

@@ -57,7 +57,8 @@ class Process {
 
  private:
   void follow_search();
-  void refuse_id(const Error& why);
+  void refuse_id();
+  void ask_later_member();
   void watch_node();
   void watch_stranded_node(const NodeStatus& node);
   void ask_next_peer(const NodeStatus& node);
@@ -77,6 +78,7 @@ class Process {
   Ending ending_;
   Heard next_heard_;  // for the next start
   std::optional<Search> search_;
+  raft::Urls later_members_;  // that refuse_id() has still to ask, the last one first
 
   // --- Of the present node ---
   Instant looks_at_ = Instant::never();

@@ -22,7 +22,7 @@ using storage::kMembersFile;
 void Search::start() {
   VESPER_CHECK(step_ == Step::kPreparing && ticket_ == 0);
   facts_ = host_.look();
-  if (intent_.by_join() == nullptr) heard_.own_urls = intent_.own_urls();
+  if (intent_.by_name() != nullptr || heard_.own_urls.empty()) heard_.own_urls = intent_.own_urls();
   go_on();
 }
 
@@ -191,7 +191,8 @@ void Search::take(PeerAnswer answer) {
     if (const raft::Member* const listed = answer.find(given->id))
       heard_.own_urls = listed->peer_urls();
   } else if (const ByLine* const line = intent_.by_line()) {
-    heard_.own_urls = find_own_line(*line, answer);
+    if (const raft::Member* const listed = find_own_line(*line, answer))
+      heard_.own_urls = listed->peer_urls();
   }
   // In later rounds, also ask the members that this answer lists. The configured list of peers may
   // be out of date, and the answering peer may be about to leave the cluster.

@@ -58,8 +58,6 @@ class Machine final : public node::Network,
   void send(NodeId to, ByteView frame) override;
   void meet(const node::AddressRecord& record) override;
   node::Dials dials() override;
-  // The ip list of its node, by node id. Empty, unless WorldConfig::own_lines_differ.
-  std::vector<std::string> ip_list() const;
   void answer(RequestId request, const node::Answer& answer) override;
   void on_ready(const node::NodeView& view, const raft::Ready& ready) override;
   void on_send(const node::NodeView& view, const raft::Message& message) override;

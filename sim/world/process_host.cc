@@ -62,9 +62,21 @@ node::Intent ProcessHost::make_intent() {
   } else {
     node::ByLine line{first, {}};
     for (NodeId id; id.value() < config.nodes; id = id.next()) line.ip_list.push_back(name_of(id));
+    if (config.own_lines_differ) line.ip_list[first.value()] = "http://0.0.0.0:2379";
     intent.who = std::move(line);
+    if (has_dropped_flag()) intent.auto_replaces = false;
   }
   return intent;
+}
+
+// An operator may use --auto-replace for one repair only. Here, some boots with a late volume that
+// holds a substitute lack the flag.
+bool ProcessHost::has_dropped_flag() const {
+  const auto& absent = machine_.absent;
+  return absent && absent->why == VolumeAbsence::kLateMount && !has_data(machine_.disk) &&
+         absent->own.volume.cluster != ClusterId() && !world_.config.own_lines_differ &&
+         absent->own.volume.member != first_id_of(machine_.id) &&
+         random_of(world_.config, machine_).draw({Purpose::kPeerAnswer, 1}, 0) % 2 == 0;
 }
 
 // The flags that `etcdctl member add` prints: the initial cluster lists the current members, and
@@ -158,6 +170,7 @@ Result<node::NodeConfig> ProcessHost::node_config() const {
                  "cannot listen on the address of another machine"};
   }
   node::NodeConfig config = config_;
+  config.auto_replaces = process_.intent().auto_replaces;
   node::take_place(process_.intent(), place, config);
   return config;
 }

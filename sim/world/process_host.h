@@ -48,6 +48,7 @@ class ProcessHost final : private node::Host {
 
  private:
   node::Intent make_intent();
+  bool has_dropped_flag() const;
   node::ByName printed_command(node::ByName old) const;
   Status check_choice(const node::Place& place) const;
   raft::Urls urls_of(const raft::Member& listed) const;

@@ -281,6 +281,10 @@ class World : private WorldImpl {
   bool has_stopped(NodeId node) const { return is_present(node) && machine_of(node).has_stopped; }
   // The status with which the process of a node that has stopped has ended; none: it goes on.
   std::optional<int> exit_status(NodeId node) const;
+  // Requires: is_up(node).
+  bool auto_replaces(NodeId node) const {
+    return machine_of(node).host->process().intent().auto_replaces;
+  }
   // Whether a graceful stop has begun, and the process has not ended yet.
   bool is_terminating(NodeId node) const {
     return is_present(node) && machine_of(node).terminated_life == life_of(node);

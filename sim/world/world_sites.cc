@@ -27,14 +27,6 @@ void Machine::meet(const node::AddressRecord& record) {
   roster.meet(std::move(whole));
 }
 
-std::vector<std::string> Machine::ip_list() const {
-  std::vector<std::string> lines;
-  if (!world_.config.own_lines_differ) return lines;
-  for (NodeId each; each.value() < world_.config.nodes; each = each.next())
-    lines.push_back(each == first_id_of(id) ? "http://0.0.0.0:2379" : name_of(each));
-  return lines;
-}
-
 // Every peer that has been started counts as having dialled, unless its address leads nowhere.
 node::Dials Machine::dials() {
   node::Dials dials;

@@ -184,6 +184,12 @@ void WorldImpl::follow_process(Machine& stopped) {
 // Other nodes stay down until a step restarts them.
 void WorldImpl::follow_exit(Machine& stopped) {
   const node::Process::Ending& ending = stopped.host->process().ending();
+  // An empty directory gets no final verdict while a member's volume is still to come.
+  const raft::Member* const on_volume =
+      stopped.absent ? std::as_const(members_now).find(stopped.absent->own.volume.member) : nullptr;
+  VESPER_CHECK(ending.status != node::Process::Ending::kRemoved || on_volume == nullptr ||
+               stopped.volume.cluster != ClusterId() || disasters.count > 0 ||
+               on_volume->address != name_of(first_id_of(stopped.id)));
   if (stopped.disk.is_covered() && ending.status != node::Process::Ending::kRemoved)
     return start_again(stopped, NewStart::kBySupervisor);
   // The operator follows the node's advice: to use a later id, or to delete the folder `member`.

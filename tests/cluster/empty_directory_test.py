@@ -201,6 +201,7 @@ def a_refused_start_does_not_block_a_restore(programs):
         cluster.start_on_volumes()
         cluster.boot_unmounted([2])
         check_equal(cluster.processes[2].wait(PATIENCE), 1, "the status of an empty node")
+        check("--initial-cluster-state existing" in cluster.log(2), "the log names the guard against a second cluster")
         check("identity" in os.listdir(cluster.data_dir(2)), "the refused start has left nothing")
         must([programs.vesperctl, "backup", cluster.addresses[0], "backup"], cwd=cluster.dir)
         must([programs.vesperctl, "restore", "backup", "--data-dir", cluster.data_dir(2)], cwd=cluster.dir)

@@ -9,8 +9,8 @@ import sys
 
 from named_members_test import Pods
 from support.certificates import must
-from support.doctor_steps import RecordingCluster, examine
-from support.harness import ask, check, check_equal, main, wait_until
+from support.doctor_steps import RecordingCluster
+from support.harness import ask, check, check_equal, main, run, wait_until
 
 REPLACE = "--auto-replace"
 SKIPPED = 77
@@ -38,6 +38,10 @@ def retired_in(directory):
     return sorted(pathlib.Path(directory).glob("retired-*"))
 
 
+def doctor_of(programs, directory):
+    return run([programs.vesperctl, "doctor", str(directory)]).stdout
+
+
 def status_of(cluster, node):
     with contextlib.suppress(OSError):
         return ask(cluster.addresses[node], "GET", "/status").json or {}
@@ -62,11 +66,11 @@ def a_late_volume_costs_no_member(programs):
         wait_until(lambda: votes_as(4), "the node votes on its volume")
 
         outdated, = retired_in(cluster.data_dir(2))
-        check(" of n2" in str(examine(cluster, str(outdated))), "the outdated files are a data directory")
+        check(" of n2" in doctor_of(programs, outdated), "the outdated files are a data directory")
         cluster.kill(2)
         unmount(2)
         check_equal(len(retired_in(cluster.data_dir(2))), 1, "the retired folders beneath the mount")
-        check("moved its files aside" in str(examine(cluster, cluster.data_dir(2))), "the doctor of that directory")
+        check("moved its files aside" in doctor_of(programs, cluster.data_dir(2)), "the doctor of that directory")
 
 
 def a_second_cluster_with_writes_is_retired_but_keeps_its_data(programs):
@@ -80,7 +84,7 @@ def a_second_cluster_with_writes_is_retired_but_keeps_its_data(programs):
         cluster.put_until_done("elsewhere", 2)
 
         mount(0)
-        wait_until(lambda: "has moved its files" in cluster.log(0), "the node retires its directory")
+        wait_until(lambda: "has moved its files aside" in cluster.log(0), "the node retires its directory")
 
         check(status_of(cluster, 0)["lost_files"], "the node has stopped serving")
         cluster.kill(0)

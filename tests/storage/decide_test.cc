@@ -40,6 +40,10 @@ raft::Configuration replaced() {
       .value()
       .settled();
 }
+raft::Configuration abandoned() {
+  const raft::Configuration next = replacing().with_change({.remove = {NodeId(3)}}).value();
+  return next.is_joint() ? next.settled() : next;
+}
 raft::Configuration without_b() {
   return founders().with_change({.remove = {NodeId(1)}}).value().settled();
 }
@@ -169,7 +173,9 @@ TEST_CASE("what a removal means") {
       {"a substitute has replaced it", 1, true, false, replaced(), 2, kFinal},
       {"the same with the flag", 1, true, true, replaced(), 2, kRetire},
       {"the same without a quorum", 1, true, true, replaced(), 1, kNotFinal},
-      {"it was an abandoned substitute", 3, true, false, founders(), 1, kRetire},
+      {"removed, without a quorum", 1, true, true, without_b(), 1, kFinal},
+      {"it was an abandoned substitute", 3, true, false, abandoned(), 1, kRetire},
+      {"a peer has not heard of it", 3, true, false, founders(), 1, kFinal},
       {"it is empty, and has a substitute", 1, false, false, replaced(), 2, kNotFinal},
       {"it is empty, and nobody answers", 1, false, false, without_b(), 0, kNotFinal},
       {"it is empty, and so is its address", 1, false, false, without_b(), 2, kFinal},
@@ -188,12 +194,21 @@ TEST_CASE("what a removal means") {
   }
 }
 
+TEST_CASE("a substitute does not count for the voter at its address") {
+  Census census({.id = NodeId(2),
+                 .cluster = kCluster,
+                 .url = kList[2],
+                 .peers = {{NodeId(0), kList[0]}, {NodeId(1), kList[1]}}});
+  while (census.next_peer() != nullptr) census.take(list_of(replacing()));
+  CHECK_FALSE(census.has_quorum());
+}
+
 TEST_CASE("a node whose own line is 0.0.0.0 finds only its own member") {
   const ByLine given{NodeId(1), {kList[0], "http://0.0.0.0:1", kList[2]}};
   PeerAnswer answer = list_of(founders());
   answer.members[0].address = "http://0.0.0.0:1";  // that member's own line
 
-  const raft::Urls own = find_own_line(given, answer);
+  const raft::Urls own = find_own_line(given, answer)->peer_urls();
 
   CHECK(lost_member(answer, own, std::nullopt) == NodeId(1));
   CHECK(answer.members[0].address == kList[0]);

@@ -106,7 +106,9 @@ void StateCheck::run_turn(Instant now) {
     return in_.reporter.stop_for_good(
         "its state after entry " + std::to_string(index->value()) +
         " differs from that of a majority. Do not use this data directory again: "
-        "start the node on an empty one with --auto-replace, or use vesperctl member replace");
+        "start the node on an empty one with --auto-replace, or use vesperctl member replace. Keep "
+        "the directory: if the others were started on old copies of theirs, it has writes that "
+        "they lack");
   }
   if (now >= next_scrub_) {
     next_scrub_ = now + in_.raft.config().waits.of(kScrubPause);

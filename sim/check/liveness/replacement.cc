@@ -12,6 +12,8 @@ namespace {
 // a URL for the member that the node does not have.
 bool has_wrong_url(const World& world, const raft::Member& member) {
   const MachineId machine = world.machine_id(member);
+  // A node whose own line says 0.0.0.0 finds only the member with the id of that line.
+  if (world.config().own_lines_differ && member.id != first_id_of(machine)) return true;
   if (member.address.empty() ||
       std::ranges::count(world.urls_in_command(machine), member.address) > 0)
     return false;
@@ -76,7 +78,7 @@ bool is_replacement_due(const World& world) {
       return false;
     if (world.has_stopped(node) ? is_stopped_for_good(world, node) : world.is_covered(node))
       return false;
-    if (needs_id && has_wrong_url(world, each)) return false;
+    if (needs_id && (has_wrong_url(world, each) || !world.auto_replaces(node))) return false;
     if (needs_id && members.next_id().value() >= config.all_nodes()) return false;
     is_needed = true;
   }

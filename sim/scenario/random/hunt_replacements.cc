@@ -150,6 +150,12 @@ void replace_lost_members(StepChain& chain, Duration from) {
       chain.when<actions::Note>(fmt::format("n{}.commit > 0", machines));
       chain.expect_to_wait(chain.election * 4);
       lose_volume(chain, victim);
+    } else if (chain.percent(20)) {
+      // The volume of the first substitute is late at a boot after its promotion.
+      chain.when<actions::Note>(fmt::format("n{}.voting == 1", machines));
+      chain.expect_to_wait(chain.election * 4);
+      chain.then<actions::Note>(chain.election);
+      leave_volume(chain, victim);
     }
     if (chain.nodes >= 5 && chain.percent(40)) lose_volume(chain, any_victim());
     const Selector who = await_replacement_step(chain);
