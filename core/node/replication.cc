@@ -558,7 +558,8 @@ void Replication::stop_contradicted() {
   node_.stop_for_good(
       text(found.committed) + " is committed here, and n" + std::to_string(found.leader.value()) +
       ", leader of term " + std::to_string(raft_.term().value()) + ", has " + text(found.offered) +
-      " in its place: nodes that voted for it had lost acknowledged entries. Nothing was "
+      " in its place: nodes that voted for it had lost acknowledged entries, or run on old copies "
+      "of their directories: check their mounts. Nothing was "
       "overwritten; this directory may hold the only copy. Keep it: `vesperctl wal dump DIR` "
       "prints its entries, from which you can repeat the lost writes. To replace this node, start "
       "it "

@@ -13,10 +13,12 @@ namespace vesper::node {
 
 // What a process has learnt from other nodes.
 struct Heard {
-  // These three outlast a start within the process.
+  // These four outlast a start within the process.
   std::string caller = {};   // the peer URL of a member of this node's cluster
   raft::Urls own_urls = {};  // under which the cluster lists this node
-  bool may_listen = true;    // false: the node has failed to open its port or its directory
+  // The cluster without data that this node has just left. Its answers count for one round only.
+  ClusterId left_cluster = {};
+  bool may_listen = true;  // false: the node has failed to open its port or its directory
 
   bool has_asked = false;                 // a round of asking each peer is over
   std::optional<PeerAnswer> answer = {};  // the leader's if there is one, else the latest

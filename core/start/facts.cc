@@ -79,6 +79,12 @@ std::vector<std::string> warnings_about(const Intent& intent, const DirectoryFac
     return {facts.wal_trace.value()->file + " is a WAL of etcd, and is not used: move it away"};
   }
   std::vector<std::string> warnings;
+  if (intent.forces_new_cluster) {
+    warnings.push_back(
+        facts.path +
+        " has no data, so --force-new-cluster keeps none. Check --data-dir, and that "
+        "its volume is mounted");
+  }
   // The only member of an initial cluster has no peer to learn from that its cluster exists.
   const ByName* const named = intent.by_name();
   if (named != nullptr && named->initial_cluster.members().size() <= 1 &&

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "core/node/api/advice.h"
 #include "core/node/members/membership.h"
 #include "core/node/node.h"
 #include "core/storage/retirement.h"
@@ -114,6 +113,15 @@ void Process::follow_search() {
   }
   phase_ = Phase::kRunning;
   const NodeId id = found->value().id;
+  // Nothing tells a first start from one with all volumes missing, so only the command can.
+  if (!search_->has_data() && place().may_bootstrap && place().join_by.empty()) {
+    host_.inform(
+        "the data directory is empty, so this node may bootstrap a new cluster. If it has had "
+        "data, "
+        "stop it, and check --data-dir and its volume. Once the cluster runs, add "
+        "--initial-cluster-state existing to each node's command, so that missing volumes cannot "
+        "lead to a second cluster");
+  }
   if (const ByJoin* const given = intent_.by_join(); given != nullptr && given->id != id) {
     host_.warn(
         fmt::format("runs as {}, not as {}. Put the id {} into this node's command, or the "
@@ -293,9 +301,11 @@ bool Process::retire() {
 void Process::leave(const Error& why) {
   host_.stop_node(why);
   retire();
-  // A node that has joined a cluster must not bootstrap another one on an empty volume.
-  if (const NodeStatus node = host_.node_status(); !place().join_by.empty() && !node.peers.empty())
-    next_heard_.caller = node.peers.front().url;
+  // A node that has joined a cluster must not bootstrap another one on an empty volume. The other
+  // founders of a cluster without data may be about to leave it too.
+  const NodeStatus node = host_.node_status();
+  if (!place().join_by.empty() && !node.peers.empty()) next_heard_.caller = node.peers.front().url;
+  if (next_heard_.caller.empty()) next_heard_.left_cluster = node.cluster;
   start_again(why);
 }
 
@@ -309,16 +319,6 @@ void Process::start_again(const Error& why) {
 }
 
 void Process::end(const char* what, const Error& why, int status) {
-  // The refusal leaves no trace in the directory, because a trace would block a deliberate new start.
-  const ByLine* const line = intent_.by_line();
-  const ByName* const named = intent_.by_name();
-  const bool may_bootstrap = (line != nullptr && !line->is_existing) ||
-                             (named != nullptr && named->state == ClusterState::kNew);
-  if (why.message.find(kRepairOfLostDisk) != std::string::npos && may_bootstrap) {
-    host_.warn(
-        "if the other members come up empty too, they and this node will bootstrap a second, empty "
-        "cluster. To rule that out, add --initial-cluster-state existing to each node's command");
-  }
   host_.log(StartLog::Level::kError, std::string(what) + ": " + why.message);
   phase_ = Phase::kEnded;
   ending_ = {status, why};

@@ -139,6 +139,7 @@ void Search::begin_round() {
     add_peers(given_peers_);
     if (heard_.answer) add_peers(peers_in(*heard_.answer, heard_.own_urls));
   }
+  if (heard_.answer && heard_.answer->cluster == heard_.left_cluster) heard_.answer.reset();
   step_ = Step::kAsking;
   waits_ = false;
   to_ask_.assign(peers_.begin(), peers_.end());

@@ -37,7 +37,7 @@ class Start final : Clock, Host {
   // Runs a search. Returns nullopt, to simulate a crash, if the search needs more disk operations
   // than `operations`.
   std::optional<Result<Place>> run(const Intent& intent, int operations = INT32_MAX) {
-    Search search(intent, *this, {.caller = caller});
+    Search search(intent, *this, {.caller = caller, .left_cluster = left_cluster});
     for (search.start(); search.result() == nullptr; search.verify()) {
       if (files.has_work(DiskLane::kLog)) {
         if (operations-- == 0) return std::nullopt;
@@ -66,6 +66,7 @@ class Start final : Clock, Host {
   MemoryDisk files;
   DirectoryFacts facts;
   std::string caller;
+  ClusterId left_cluster;
   std::map<std::string, PeerAnswer, std::less<>> answers;  // by URL
   std::string warnings;
   std::uint64_t changes = 0;
@@ -282,6 +283,18 @@ TEST_CASE("a lone founder that was once called founds no cluster, and joins when
   start.answers["u2"] = leader_of(without.with_learner("u1").value());
   start.answers["u0"].is_of_leader = false;
   CHECK(start.finish(lone).value().id == NodeId(3));
+}
+
+TEST_CASE(
+    "a node that has seen its cluster bootstraps no other, unless it has just left that one") {
+  for (const bool has_left : {false, true}) {
+    Start start;
+    start.left_cluster = has_left ? ClusterId(9) : ClusterId();
+    start.answers["u0"] = leader_of(three().configuration());
+    start.answers["u0"].is_of_leader = false;
+    start.on_pause = [&] { start.answers.clear(); };
+    CHECK(start.finish(as_b()).ok() == has_left);
+  }
 }
 
 TEST_CASE("a node with --join waits to be added, and then starts without an answer") {

@@ -99,7 +99,10 @@ void move_away_from_waiting_node(StepChain& chain) {
   for (const std::uint64_t spare : {3U, 4U})
     chain.on_link<actions::Cut>(node_number(2), node_number(spare)).both = true;
   chain.then<actions::Members>({}).nodes = {node_number(2), node_number(3), node_number(4)};
-  chain.expect_to_wait(chain.election * 8);
+  chain.when<actions::Note>("n4.voting == 1 and n4.joint == 0");
+  chain.expect_to_wait(chain.election * 4);
+  // A removed member that has not learnt of its removal would answer with the new members.
+  chain.on<actions::LoseVolume>(node_number(1), chain.election);
 }
 
 void turn_on_replacement(StepChain& chain) {
@@ -142,7 +145,7 @@ void replace_lost_members(StepChain& chain, Duration from) {
       boot_with_late_volumes(chain, machines);
       continue;
     }
-    if (machines == 3 && chain.percent(6)) return move_away_from_waiting_node(chain);
+    if (machines == 3 && chain.percent(12)) return move_away_from_waiting_node(chain);
     chain.one_of<decltype(&crash)>({impersonate, lose_volume, lose_volume, leave_volume})(chain,
                                                                                           victim);
     if (chain.percent(25)) {
