@@ -175,11 +175,26 @@ Decision choose_by_id(const Intent& intent, const OwnFiles& own, const Heard& he
   return {Decision::Wait{place.error().message}};
 }
 
-// A waiting node has no port open, so members that it has never heard of cannot call it. Under its
-// lost member's id it can bootstrap nothing, and the first call makes it ask again.
-Decision listen_for_calls(NodeId lost, const PeerAnswer& answer) {
-  return {Decision::Run{place_of_id(lost, answer, {}).value()},
-          {"no known member answers, so this node opens its port, and waits for a call"}};
+// A waiting node has no port open, so members that it has never heard of cannot call it. So after a
+// long silence it runs under its old id, bootstraps nothing, and asks again after the first call.
+std::optional<Place> place_to_listen(const Intent& intent, const OwnFiles& own,
+                                     const Heard& heard) {
+  if (heard.silent_rounds < kSilentRoundsMax || !heard.may_listen) return std::nullopt;
+  std::optional<Place> place;
+  if (heard.answer) {
+    if (const auto lost = lost_member(*heard.answer, heard.own_urls, own.identity))
+      place = place_of_id(*lost, *heard.answer, {}).value();
+  } else if (!heard.caller.empty() && !own.members) {
+    if (intent.by_line() != nullptr) place = Place{.id = intent.by_line()->line};
+    if (intent.by_name() != nullptr) {
+      if (auto initial = choose_place(*intent.by_name(), own.identity, std::nullopt); initial.ok())
+        place = std::move(initial.value());
+    }
+  }
+  if (!place) return place;
+  place->may_bootstrap = false;
+  place->only_listens = true;
+  return place;
 }
 
 }  // namespace
@@ -208,12 +223,16 @@ Decision decide(const Intent& intent, const DirectoryFacts& facts, const Heard& 
   const Evidence evidence = evidence_for(intent, facts, heard);
   if (!heard.has_asked) return ask(intent, evidence, heard);
   const std::optional<PeerAnswer>& answer = heard.answer;
-  if (intent.auto_replaces && !own.has_data() && answer && !has_other_token(intent, own, *answer)) {
-    const std::optional<NodeId> lost = lost_member(*answer, heard.own_urls, own.identity);
-    if (lost && heard.silent_rounds >= kSilentRoundsMax && heard.may_listen)
-      return listen_for_calls(*lost, *answer);
-    if (heard.answered_by.empty()) return {Decision::Wait{heard.why}};
-    if (lost) return {Decision::Replace{*lost}};
+  if (intent.auto_replaces && !own.has_data()) {
+    if (std::optional<Place> place = place_to_listen(intent, own, heard)) {
+      return {Decision::Run{std::move(*place)},
+              {"no known member answers, so this node opens its port, and waits for a call"}};
+    }
+    if (answer && !has_other_token(intent, own, *answer)) {
+      if (heard.answered_by.empty()) return {Decision::Wait{heard.why}};
+      if (const auto lost = lost_member(*answer, heard.own_urls, own.identity))
+        return {Decision::Replace{*lost}};
+    }
   }
   if (!answer && !evidence.cluster.empty()) return {Decision::Wait{heard.why}};
   if (intent.by_name() != nullptr) return choose_by_name(intent, own, heard);

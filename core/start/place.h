@@ -37,6 +37,7 @@ struct Place {
   ClusterId other_cluster = {};            // see NodeConfig::other_cluster
   bool is_member = false;                  // the data directory already belongs to the cluster
   bool may_bootstrap = true;
+  bool only_listens = false;  // the empty node waits for a call, and then looks for its id again
 };
 
 // Whether two URLs have the same host and port. A stored URL may be from before a switch to TLS.

@@ -148,10 +148,12 @@ void Process::ask_later_member() {
 void Process::on_start_failed(const Error& why) {
   VESPER_CHECK(phase_ == Phase::kRunning);
   // A node that only wanted to listen goes on waiting, for example beneath a read-only mount point.
-  if (search_->heard().silent_rounds > 0 && search_->heard().answer && intent_.auto_replaces &&
-      !search_->has_data() && !place().join_by.empty()) {
-    next_heard_ = {.caller = peers_in(*search_->heard().answer, search_->heard().own_urls).front(),
-                   .may_listen = false};
+  if (place().only_listens) {
+    next_heard_.may_listen = false;
+    if (const Heard& heard = search_->heard(); heard.answer) {
+      const raft::Urls peers = peers_in(*heard.answer, heard.own_urls);
+      if (!peers.empty()) next_heard_.caller = peers.front();
+    }
     return start_again(why);
   }
   end("cannot start", why, why.code == ErrorCode::kRemoved ? Ending::kRemoved : Ending::kFailed);

@@ -59,7 +59,8 @@ void Search::carry_out(const Decision::Replace& replace) {
 }
 
 void Search::carry_out(const Decision::Run& run) {
-  heard_.has_asked ? keep(run.place, run.keeps_answer) : finish(run.place);
+  heard_.has_asked && !run.place.only_listens ? keep(run.place, run.keeps_answer)
+                                              : finish(run.place);
 }
 
 // A node that waits writes nothing, so that etcdutl can restore into its directory.

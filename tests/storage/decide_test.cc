@@ -88,6 +88,8 @@ TEST_CASE("what a start does next") {
   const Intent with_tls{.who = ByLine{NodeId(1), {"https://a:1", "https://b:1", "https://c:1"}}};
   Heard called = silence(1);
   called.caller = "http://d:1";
+  Heard called_long_ago = called;
+  called_long_ago.silent_rounds = 20;
   struct Row {
     const char* situation;
     Intent intent;
@@ -138,6 +140,8 @@ TEST_CASE("what a start does next") {
       {"an empty name", by_name(), empty(), {}, "ask"},
       {"nobody answers", by_name(), empty(), silence(1), "run n1"},
       {"nobody answers, but somebody has called", by_line(true), empty(), called, "wait"},
+      {"the caller stays silent", by_line(true), empty(), called_long_ago,
+       "run n1 without bootstrap"},
       {"a lost disk", by_name(), empty(), told(founders()), "refuse"},
       {"the same with the flag", by_name(true), empty(), told(founders()), "replace n1"},
       {"the substitute is added", by_line(true), empty(), told(replacing()), "run n3 joining"},
@@ -145,7 +149,7 @@ TEST_CASE("what a start does next") {
       {"no member at the address", by_line(true), empty(), told(without_b()), "wait"},
       {"the members fall silent", by_line(true), empty(), silence(1, list_of(founders())), "wait"},
       {"and stay silent", by_line(true), empty(), silence(20, list_of(founders())),
-       "run n1 joining"},
+       "run n1 joining without bootstrap"},
       {"an id that is not added yet", by_join(3), empty(), silence(1), "wait"},
       {"a removed id", by_join(1), empty(), told(without_b()), "refuse"},
       {"a replaced id, and a known address", by_join(1, true), empty(), told(replaced()),

@@ -62,6 +62,7 @@ std::string SessionChecker::why_wrong(kv::IdempotencyKey once, std::uint64_t bod
                                       kv::Verdict verdict) const {
   const auto applied = applied_.find(once);
   const bool is_applied = applied != applied_.end();
+  const auto highest = highest_.find(once.session);
   switch (verdict) {
     case kv::Verdict::kApplied:
       if (is_applied) return "takes effect a second time";
@@ -72,11 +73,12 @@ std::string SessionChecker::why_wrong(kv::IdempotencyKey once, std::uint64_t bod
       if (applied->second != body) return "is taken for a repetition, but has another body";
       return {};
     case kv::Verdict::kOtherBody:
-      if (!is_applied || applied->second == body)
+      // The checker forgets a put that is over. Another history may issue the same session id.
+      if (is_applied ? applied->second == body
+                     : highest == highest_.end() || highest->second < once.number)
         return "is refused because of another body, but there was none";
       return {};
     case kv::Verdict::kBelowWindow: {
-      const auto highest = highest_.find(once.session);
       const bool is_below = highest != highest_.end() && once.number < highest->second;
       return is_below ? std::string() : "is refused as too low, but it is not";
     }
