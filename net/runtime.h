@@ -91,7 +91,7 @@ class Runtime final : public service::Replica,
   // See Options::on_formed.
   void release() { is_held_ = false; }
   std::int64_t substitute_since() const { return options_.substitute_since; }
-  // These two require that start() has succeeded.
+  // disk() and own_node() require that start() has succeeded.
   PosixDisk& disk() { return *disk_; }
   const node::Node& own_node() const { return *node_; }
   const Histogram& log_syncs() const { return disk_->syncs(storage::DiskLane::kLog); }

@@ -19,7 +19,8 @@ struct DirectoryLook {
   node::DirectoryFacts facts;
   std::optional<RestoredWal> restored;  // by `etcdutl snapshot restore`
 };
-// Changes nothing, and leaves out DirectoryFacts::neighbour. `node` is used only to suggest a --data-dir in an error message.
+// Changes nothing, and leaves out DirectoryFacts::neighbour. `node` is used only to suggest a
+// --data-dir in an error message.
 DirectoryLook look_at_directory(const DataPaths& paths, NodeId node = {});
 
 bool has_all_markers(const DataPaths& paths);

@@ -60,7 +60,7 @@ class RealHost final : public node::Host {
            net::Logger& logger);
 
   node::Process& process() { return process_; }
-  // These two return once the process has another phase, or return false at a signal.
+  // search() and watch() return once the process has another phase, or return false at a signal.
   // Runs a start up to its node. Requires: the phase is kAgain.
   bool search();
   // Requires: the runtime's loop runs, and the phase is kRunning.

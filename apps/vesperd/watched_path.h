@@ -13,7 +13,7 @@ class WatchedPath {
   // Takes the first look. Create this object before anything else reads the directory.
   explicit WatchedPath(std::string path) : path_(std::move(path)), first_(look()) {}
 
-  // As node::Host::path_changes.
+  // Returns 0 if the path shows what it showed at the first look, and otherwise a hash.
   std::uint64_t changes() const;
 
  private:

@@ -13,7 +13,7 @@ namespace vesper::node {
 
 // What a process has learnt from other nodes.
 struct Heard {
-  // These four outlast a start within the process.
+  // The first four fields outlast a start within the process.
   std::string caller = {};   // the peer URL of a member of this node's cluster
   raft::Urls own_urls = {};  // under which the cluster lists this node
   // The cluster without data that this node has just left. Its answers count for one round only.

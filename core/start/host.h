@@ -49,7 +49,7 @@ struct NodeStatus {
   ClusterId cluster = {};  // 0: the node has joined none
   bool has_leader = false;
   bool is_stranded = false;
-  // It was restored and has no later entry, or nodes of another cluster call it.
+  // The node was restored and has no later entry, or nodes of another cluster call.
   bool may_meet_other_restore = false;
   // How many members its cluster has ever had; 0: the node is no voter.
   std::uint32_t members_ever = 0;

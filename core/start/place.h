@@ -79,8 +79,8 @@ Result<Place> choose_place(const MemberIdentity& own,
 Result<Place> place_at_line(NodeId line, const std::string& url,
                             const std::optional<storage::Identity>& stored,
                             const PeerAnswer& answer);
-// Corrects an answer for a node whose own line names no other machine, such as 0.0.0.0 or localhost.
-// Returns the line's member if the answer lists it under another address, and otherwise nullptr.
+// Corrects an answer for a node whose own line is local, such as 0.0.0.0 or localhost. Returns the
+// line's member if the answer lists that member under another address, and otherwise nullptr.
 const raft::Member* find_own_line(const ByLine& given, PeerAnswer& answer);
 
 // --- For a node that is started with its id and the addresses of some members ---

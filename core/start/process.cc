@@ -117,8 +117,7 @@ void Process::follow_search() {
   if (!search_->has_data() && place().may_bootstrap && place().join_by.empty()) {
     host_.inform(
         "the data directory is empty, so this node may bootstrap a new cluster. If it has had "
-        "data, "
-        "stop it, and check --data-dir and its volume. Once the cluster runs, add "
+        "data, stop it, and check --data-dir and its volume. Once the cluster runs, add "
         "--initial-cluster-state existing to each node's command, so that missing volumes cannot "
         "lead to a second cluster");
   }

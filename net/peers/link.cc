@@ -225,7 +225,9 @@ void PeerLink::greet() {
 // With TLS, the request follows the handshake. A new connection always has room for so few bytes.
 bool PeerLink::send_greeting() {
   // The header Host tells the peer which address this node has dialled (AddressBook::note_dial).
-  const std::string host = dialled().line.substr(dialled().line.find("://") + 3);
+  const std::size_t scheme = dialled().line.find("://");
+  const std::string host =
+      scheme == std::string::npos ? dialled().host : dialled().line.substr(scheme + 3);
   const std::string request = "GET " + peer_target(call_) + " HTTP/1.1\r\nHost: " + host +
                               "\r\nConnection: Upgrade\r\nUpgrade: " + kPeerProtocol + "\r\n\r\n";
   return channel_.send({request}, greeted_).has_value();

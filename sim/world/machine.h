@@ -47,7 +47,7 @@ struct SentFrame {
   bool is_delayed = false;  // by a step
 };
 
-// It is its node's network, clients and observer, and forwards their calls to the world.
+// A Machine is its node's network, clients and observer, and forwards their calls to the world.
 class Machine final : public node::Network,
                       public node::Clients,
                       public node::Observer,
@@ -134,7 +134,7 @@ class Machine final : public node::Network,
   // The id by which the world knows the process. No two machines that have begun have the same.
   NodeId member = first_id_of(id);
   std::unique_ptr<node::Node> node;  // nullptr: down
-  // It outlasts a life if the process starts again by itself.
+  // The host outlasts a life if the process starts again by itself.
   std::unique_ptr<ProcessHost> host;
   // Meanwhile `node` is not opened: it rejects requests, and gets no frames.
   bool is_starting = false;
@@ -152,7 +152,7 @@ class Machine final : public node::Network,
   bool has_retired = false;  // its directory, which is empty once the process has ended
   bool is_followed = false;  // a task will give the process of the stopped node its next turn
   bool is_turn_due = false;
-  // It is about to crash in the middle of a turn: nothing that it sends leaves any more.
+  // The process is about to crash in the middle of a turn: nothing that it sends leaves any more.
   bool is_silenced = false;
   Instant timer_at = Instant::never();  // in the world's time
   std::deque<Input> inbox;

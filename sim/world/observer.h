@@ -109,7 +109,7 @@ class WorldObserver {
   virtual void on_crash(Instant /*at*/, NodeId /*node*/) {}
   // open failed, or the running node stopped itself. It can be crashed and started again.
   virtual void on_stopped(Instant /*at*/, NodeId /*node*/, const Error& /*reason*/) {}
-  // Its volume is empty now; the node is down.
+  // The node's volume is empty now, and the node is down.
   virtual void on_wipe(Instant /*at*/, NodeId /*node*/) {}
   // Its disk has a directory from a backup now, which must begin so. The node is down.
   virtual void on_directory_restored(Instant /*at*/, const storage::Identity& /*identity*/,

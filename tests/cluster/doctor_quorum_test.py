@@ -43,7 +43,8 @@ def the_majority_is_down(programs):
         advises(cluster, "There is no majority: it takes 2 of the 3 voters, and 1 can vote", "Bring back the nodes")
         done = run([programs.vesperctl, "doctor", cluster.addresses[node].removeprefix("http://"), "--json"])
         said = json.loads(done.stdout)
-        check_equal((done.returncode, said["healthy"], said["notes"]), (1, False, []), done.stdout)
+        check_equal((done.returncode, said["healthy"], len(said["notes"])), (1, False, 1), done.stdout)
+        check("container" in said["notes"][0], done.stdout)
         check_equal([len(each["problems"]) for each in said["findings"] if "Start each" in each["remedy"]], [2],
                     done.stdout)
         check("member replace" not in done.stdout, "a remedy needs a quorum")

@@ -81,23 +81,25 @@ std::string text_of(const Decision& decision) {
   return std::array{"prepare", "ask", "", "", "wait", "refuse"}.at(decision.what.index());
 }
 
-TEST_CASE("what a start does next") {
+struct StartRow {
+  const char* situation;
+  Intent intent;
+  DirectoryFacts facts;
+  Heard heard;
+  const char* expected;
+};
+
+void check(const std::vector<StartRow>& rows) {
+  for (const StartRow& row : rows) {
+    CAPTURE(std::string(row.situation));
+    CHECK(text_of(decide(row.intent, row.facts, row.heard)) == row.expected);
+  }
+}
+
+TEST_CASE("which paths a start refuses") {
   const Error wrong{ErrorCode::kMismatch, "wrong"};
   const auto marker = std::optional(WalTrace{"marker"});
-  const Intent existing{.who = ByLine{NodeId(1), kList, true}};
-  const Intent with_tls{.who = ByLine{NodeId(1), {"https://a:1", "https://b:1", "https://c:1"}}};
-  Heard called = silence(1);
-  called.caller = "http://d:1";
-  Heard called_long_ago = called;
-  called_long_ago.silent_rounds = 20;
-  struct Row {
-    const char* situation;
-    Intent intent;
-    DirectoryFacts facts;
-    Heard heard;
-    const char* expected;
-  };
-  const std::vector<Row> rows{
+  const std::vector<StartRow> rows{
       {"a first look", by_line(), {}, {}, "prepare"},
       {"foreign data", by_line(), {.foreign_data = wrong}, {}, "refuse"},
       {"an outdated copy", by_line(), {.last_writes = wrong}, {}, "refuse"},
@@ -125,7 +127,18 @@ TEST_CASE("what a start does next") {
       {"a marker in --wal-dir", by_name(), {.wal_trace = marker}, {}, "refuse"},
       {"the same with the flag", by_name(true), {.wal_trace = marker}, {}, "prepare"},
       {"a retired directory", by_name(), {.retired_folder = "retired-1"}, {}, "prepare"},
+  };
+  check(rows);
+}
 
+TEST_CASE("what a start does next") {
+  const Intent existing{.who = ByLine{NodeId(1), kList, true}};
+  const Intent with_tls{.who = ByLine{NodeId(1), {"https://a:1", "https://b:1", "https://c:1"}}};
+  Heard called = silence(1);
+  called.caller = "http://d:1";
+  Heard called_long_ago = called;
+  called_long_ago.silent_rounds = 20;
+  const std::vector<StartRow> rows{
       {"a restart by line", by_line(), data_of(1), {}, "run n1"},
       {"a restart by name", by_name(), data_of(1), {}, "run n1"},
       {"another member's directory", by_line(), data_of(2), {}, "run n1"},
@@ -155,10 +168,7 @@ TEST_CASE("what a start does next") {
       {"a replaced id, and a known address", by_join(1, true), empty(), told(replaced()),
        "replace n3"},
   };
-  for (const Row& row : rows) {
-    CAPTURE(std::string(row.situation));
-    CHECK(text_of(decide(row.intent, row.facts, row.heard)) == row.expected);
-  }
+  check(rows);
 }
 
 TEST_CASE("what a removal means") {

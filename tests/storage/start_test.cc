@@ -78,7 +78,10 @@ class Start final : Clock, Host {
   const Clock& clock() const override { return *this; }
   Random random() override { return Random(++lives_); }
   std::int64_t wall_time() const override { return 1234; }
-  DirectoryFacts look() override { return facts; }
+  DirectoryFacts look() override {
+    facts.has_node_files = std::ranges::any_of(files.names(), is_node_file);
+    return facts;
+  }
   Status open_directory() override { return {}; }
   storage::Disk& disk() override { return files; }
   ForeignRestore* foreign_restore() override { return nullptr; }
