@@ -50,9 +50,9 @@ struct RemovalVerdict {
 RemovalVerdict judge_removal(const Intent& intent, const std::string& path, const Census& census);
 
 // Whether a substitute has replaced this node's member, although no peer can say so in a frame.
-// Such a case arises when the node returns to an old data directory after all members in its log have
-// been replaced too: each peer then refuses the connection, because it has another id. `list` is
-// the answer from the address of the member `asked`.
+// A node may return to an old data directory after all members in its log have been replaced too,
+// and each peer then refuses the connection, because the peer has another id. `list` is the answer
+// from the address of the member `asked`.
 bool shows_removal(const NodeStatus& own, NodeId asked, const PeerAnswer& list);
 
 }  // namespace vesper::node

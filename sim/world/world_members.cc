@@ -110,7 +110,7 @@ Status WorldImpl::open_hidden(Machine& machine, const node::NodeConfig& node_con
                                      random_of(config, machine)});
   const Status opened = machine.hidden->open();
   note_misdeeds(machine);
-  VESPER_TRY(opened);
+  if (!opened.ok()) return opened.error();
   machine.host->process().on_node_started();
   marks.hit("two processes with one id");
   take_turn(machine);

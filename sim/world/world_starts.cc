@@ -108,7 +108,7 @@ Status WorldImpl::open_node(Machine& machine, const node::NodeConfig& node_confi
   note_misdeeds(machine);
   note_standing(machine);
   note_roles_changed();  // a call during open may have cached the old standing
-  VESPER_TRY(opened);
+  if (!opened.ok()) return opened.error();
   machine.host->process().on_node_started();
   if (machine.volume.damage != Volume::Damage::kNone) {
     const bool is_found = machine.node->view().doubt.has_value();

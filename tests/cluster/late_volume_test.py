@@ -6,6 +6,7 @@ import os
 import pathlib
 import subprocess
 import sys
+import time
 
 from named_members_test import Pods
 from support.certificates import must
@@ -46,6 +47,12 @@ def status_of(cluster, node):
     with contextlib.suppress(OSError):
         return ask(cluster.addresses[node], "GET", "/status").json or {}
     return {}
+
+
+def is_idle(cluster):
+    before = status_of(cluster, 0)
+    time.sleep(1)
+    return before.get("applied") and before["applied"] == status_of(cluster, 0).get("last")
 
 
 def a_late_volume_costs_no_member(programs):
@@ -101,6 +108,8 @@ def a_node_without_keys_moves_to_a_new_volume_and_leaves_room_for_a_restore(prog
     with Pods(programs, 1) as pods, volumes_of(pods) as (mount, unmount):
         pods.start(0)
         wait_until(pathlib.Path(pods.data_dir(0), "has-member-folder").exists, "the node has its markers")
+        # A node with an entry that is not applied yet keeps its memory, because the entry may be a write.
+        wait_until(lambda: is_idle(pods), "the node has applied its first entries")
 
         mount(0)
         wait_until(pathlib.Path(pods.data_dir(0), "has-member-folder").exists, "the node runs on the volume")
