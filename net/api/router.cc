@@ -311,13 +311,15 @@ HttpReply Router::on_peer(const HttpRequest& request) {
     return answer_call(called, request, {.meet = [](const PeerCall&) {}, .deliver = deliver});
   }
   const node::PeerClaim caller = call.value().claim();
-  const auto deliver = [this, caller](const SharedBytes& frame) {
-    if (runtime_.links().admits(caller)) runtime_.deliver(frame, caller.url);
-  };
-  const auto meet = [this, host = request.upgrade_host](const PeerCall& by) {
-    runtime_.links().on_dialled(by.from, host);
-    runtime_.links().on_call(by.claim());
-  };
+  // The address that a caller has dialled counts only once the caller is admitted. A copy of a
+  // member has its own ip list.
+  const auto deliver =
+      [this, caller, host = std::optional(request.upgrade_host)](const SharedBytes& frame) mutable {
+        if (!runtime_.links().admits(caller)) return;
+        if (host) runtime_.links().on_dialled(caller.id, *std::exchange(host, std::nullopt));
+        runtime_.deliver(frame, caller.url);
+      };
+  const auto meet = [this](const PeerCall& by) { runtime_.links().on_call(by.claim()); };
   return answer_call(
       runtime_.own(), request,
       {.meet = meet, .deliver = deliver, .learn = [this, caller](node::AddressRecord told) {

@@ -25,10 +25,18 @@ TEST_CASE("a leader records the address that its peers dial, whatever its own li
 
 TEST_CASE("a leader records no address while the members that stay dial different ones") {
   const Dials dials{{kFirst, "http://a:1"}, {kSecond, "http://b:1"}};
-  CHECK(recorded("http://a:1", dials).starts_with("the ip lists differ: n1 dials the leader at"));
-  CHECK(recorded("http://a:1", dials, {kFirst}) == "http://b:1");
+  CHECK(recorded("http://c:1", dials).starts_with("the ip lists differ: n1 dials the leader at"));
+  CHECK(recorded("http://c:1", dials, {kFirst}) == "http://b:1");
   CHECK(recorded("http://a:1", {{kSecond, "http://b:1"}}, {kSecond}) == "http://b:1");
   CHECK(recorded("http://a:1", {{NodeId(7), "http://b:1"}}) == "http://a:1");
+}
+
+TEST_CASE("a leader keeps an own line that a member dials, unless that line is a local alias") {
+  const Dials dials{{kFirst, "http://a:1"}, {kSecond, "http://relay:1"}};
+  CHECK(recorded("http://a:1", dials) == "http://a:1");
+  CHECK(recorded("http://a:1", dials, {kFirst}) == "http://a:1");
+  const Dials local{{kFirst, "http://localhost:1"}, {kSecond, "http://a:1"}};
+  CHECK(recorded("http://localhost:1", local).starts_with("the ip lists differ"));
 }
 
 TEST_CASE("a leader that nobody has dialled records its own line, unless that is a wildcard") {

@@ -183,7 +183,11 @@ void Examination::check_own_line(const Patient& node) {
   const std::string problem =
       fmt::format("The ip lists differ: the own line of {} says {}, but {}.", node.name(),
                   now.own_line, fmt::join(dials, ", and "));
-  if (!is_unusable) return notes_.push_back(problem);
+  if (!is_unusable) {
+    return notes_.push_back(problem +
+                            " The first change of the members records one address for all nodes, "
+                            "so make sure that each node can reach the addresses of every list.");
+  }
   add(problem, fmt::format("In each such line, write the address that the other nodes dial, and "
                            "restart one node at a time. {}.",
                            node::advice_on_bind(now.own_line)));

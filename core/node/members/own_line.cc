@@ -10,12 +10,16 @@ namespace {
 
 // In lower case, and with the brackets of an IPv6 address.
 std::string host_of_url(std::string_view url) {
-  if (const std::size_t scheme = url.find("://"); scheme != std::string_view::npos)
-    url.remove_prefix(scheme + 3);
-  return ascii_lower_case(url.substr(0, url.rfind(':')));
+  const std::string address = without_scheme(url);
+  return ascii_lower_case(address.substr(0, address.rfind(':')));
 }
 
 }  // namespace
+
+std::string without_scheme(std::string_view url) {
+  const std::size_t end = url.find("://");
+  return std::string(end == std::string_view::npos ? url : url.substr(end + 3));
+}
 
 bool is_wildcard_url(std::string_view url) {
   const std::string host = host_of_url(url);
@@ -43,6 +47,11 @@ Result<std::string> address_to_record(const std::string& line, const Dials& dial
                                       const std::vector<NodeId>& leaving) {
   Dials counted = dials;
   std::erase_if(counted, [&](const auto& each) { return members.find(each.first) == nullptr; });
+  const auto confirms = [&](const auto& each) { return each.second == line; };
+  const auto refutes = [&](const auto& each) { return is_local_alias(line, each.second); };
+  if (!is_wildcard_url(line) && std::ranges::any_of(counted, confirms) &&
+      std::ranges::none_of(counted, refutes))
+    return line;
   const auto leaves = [&](const auto& each) { return raft::has(leaving, each.first); };
   if (!std::ranges::all_of(counted, leaves)) std::erase_if(counted, leaves);
   if (counted.empty()) {

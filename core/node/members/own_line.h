@@ -13,6 +13,9 @@
 
 namespace vesper::node {
 
+// Addresses are compared without their scheme, because a stored one may be from before the cluster
+// switched to TLS.
+std::string without_scheme(std::string_view url);
 // Whether the URL's host is 0.0.0.0 or [::], on which a node can listen but which names no machine.
 bool is_wildcard_url(std::string_view url);
 // Whether the URL leads every machine to itself: its host is a wildcard or a loopback address.
@@ -24,8 +27,9 @@ bool is_local_alias(std::string_view url, std::string_view other);
 const char* advice_on_bind(std::string_view line);
 
 // Returns the address to record for a leader whose own line is `line`. `dials` of nodes outside
-// `members` are ignored. Those of the `leaving` members count only if no other member has dialled.
-// Errors: kInvalid, if the peers dial different addresses, or if there is only a wildcard.
+// `members` are ignored. A line that any member dials is kept, unless it is a local alias.
+// Otherwise the dials of the `leaving` members count only if no other member has dialled.
+// Errors: kInvalid, if the peers then dial different addresses, or if there is only a wildcard.
 Result<std::string> address_to_record(const std::string& line, const Dials& dials,
                                       const raft::Configuration& members,
                                       const std::vector<NodeId>& leaving);

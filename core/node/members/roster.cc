@@ -13,13 +13,6 @@ namespace {
 constexpr Duration kIgnoredBeforeReport = Duration::seconds(1);
 constexpr Duration kIgnoredCallerLifetime = Duration::seconds(10);
 
-// URLs are compared without their scheme, because the log may have an address from before the
-// cluster got TLS.
-std::string without_scheme(const std::string& url) {
-  const std::size_t end = url.find("://");
-  return end == std::string::npos ? url : url.substr(end + 3);
-}
-
 bool has_place(const raft::Urls& urls, const std::string& url) {
   return std::ranges::count(urls, without_scheme(url), without_scheme) > 0;
 }
