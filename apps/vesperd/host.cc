@@ -296,7 +296,7 @@ node::NodeStatus RealHost::node_status() {
 }
 
 void RealHost::stop_node(const Error& why) {
-  if (why.code == ErrorCode::kRemoved) stop_.limit_removal(node::Process::Ending::kRemoved);
+  if (why.code == ErrorCode::kRemoved) stop_.limit_removal(process_.ending().status);
   runtime_->loop().stop();
   has_node_ended_ = has_loop_stopped_ = true;
 }

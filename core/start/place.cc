@@ -2,11 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <array>
-
 #include "core/base/shell_word.h"
 #include "core/base/text.h"
 #include "core/node/api/advice.h"
+#include "core/node/members/own_line.h"
 #include "core/node/node.h"
 
 namespace vesper::node {
@@ -15,17 +14,6 @@ namespace {
 
 constexpr std::int64_t kLoneListenIntervals = 10;
 constexpr std::int64_t kListensForEver = INT32_MAX;
-
-std::string_view host_and_port(std::string_view url) {
-  const std::size_t end = url.find("://");
-  return end == std::string_view::npos ? url : url.substr(end + 3);
-}
-
-bool is_local_host(std::string_view url) {
-  const std::string host = ascii_lower_case(std::string(host_and_port(url)));
-  return std::ranges::any_of(std::array{"0.0.0.0:", "localhost:", "127.", "[::]:", "[::1]:"},
-                             [&](const char* start) { return host.starts_with(start); });
-}
 
 bool share_a_url(const raft::Urls& some, const raft::Urls& others) {
   return std::ranges::find_first_of(some, others, is_same_address) != some.end();
@@ -96,8 +84,7 @@ Result<Place> place_among(const PeerAnswer& answer, const MemberIdentity& own,
 }  // namespace
 
 bool is_same_address(std::string_view one, std::string_view other) {
-  return ascii_lower_case(std::string(host_and_port(one))) ==
-         ascii_lower_case(std::string(host_and_port(other)));
+  return ascii_lower_case(without_scheme(one)) == ascii_lower_case(without_scheme(other));
 }
 
 const raft::Member* PeerAnswer::find(NodeId id) const {
@@ -208,7 +195,8 @@ void take_place(const Intent& intent, const Place& place, NodeConfig& config) {
   // machine that was down may take up to an election timeout to come back. The only member of an
   // initial cluster has no peer whose consent it needs, so it listens for longer.
   const auto intervals_in = [&](Duration time) {
-    return time.nanoseconds() / std::max<std::int64_t>(config.hello_interval.nanoseconds(), 1);
+    const std::int64_t interval = std::max<std::int64_t>(config.hello_interval.nanoseconds(), 1);
+    return (time.nanoseconds() + interval - 1) / interval;
   };
   config.listen_intervals =
       std::max({config.listen_intervals, config.is_lone_founder() ? kLoneListenIntervals : 0,
@@ -241,7 +229,7 @@ const raft::Member* find_own_line(const ByLine& given, PeerAnswer& answer) {
   }
   const raft::Member* const listed = answer.find(given.line);
   const bool has_other_address =
-      is_local_host(given.url()) && listed != nullptr && !is_local_host(listed->address);
+      is_local_url(given.url()) && listed != nullptr && !is_local_url(listed->address);
   return has_other_address ? listed : nullptr;
 }
 

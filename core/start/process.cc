@@ -238,6 +238,9 @@ void Process::on_node_stopped(const Error& why) {
     next_heard_.caller = host_.node_status().caller;
     return next_heard_.caller.empty() ? end("ended", why) : start_again(why);
   }
+  // The host may end a process that hangs before its verdict, and then uses this status.
+  const bool may_recover = intent_.auto_replaces || !search_->has_data();
+  ending_ = {may_recover ? Ending::kFailed : Ending::kRemoved, why};
   host_.stop_node(why);
   removal_ = why;
   gives_up_at_ = host_.clock().now() + kQuorumPatience;
@@ -292,9 +295,10 @@ bool Process::retire() {
     return false;
   }
   host_.warn(fmt::format(
-      "has moved its files aside, into the folder {} of the directory that it has used{}. To use "
-      "them again, give that folder as --data-dir",
-      plan.value().folder, host_.covering_cluster() ? ", beneath the mount" : ""));
+      "has moved its files aside, into {}/{}{}. The volume or the other members may have newer "
+      "data, so do not start a node on that folder beside them. vesperctl doctor can examine it",
+      search_->facts().path, plan.value().folder,
+      host_.covering_cluster() ? " beneath the mount" : ""));
   return true;
 }
 

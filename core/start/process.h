@@ -51,7 +51,8 @@ class Process {
   const Intent& intent() const { return intent_; }
   // Requires: kRunning.
   const Place& place() const { return search_->result()->value(); }
-  // Why the last start or its node has ended. Requires: kAgain or kEnded.
+  // Why the last start or its node has ended. Requires: kAgain or kEnded, or the process is
+  // stopping a removed node (Host::stop_node), in which case the status is preliminary.
   const Ending& ending() const { return ending_; }
   void verify() const;
 

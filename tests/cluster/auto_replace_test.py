@@ -197,6 +197,25 @@ def with_tls_a_clients_certificate_replaces_no_member(programs):
         is_healthy(cluster)
 
 
+def a_waiting_node_reloads_a_corrected_certificate(programs):
+    with Secure(programs, 3) as cluster:
+        cluster.start_with_a_key()
+        authority = cluster.authority
+        authority.certs("node", "elsewhere", "192.0.2.1")
+        authority.certs("node", "own", "127.0.0.1")
+        files, right = authority.pair("own"), [pathlib.Path(each).read_bytes() for each in authority.pair("own")]
+        cluster.pairs[2] = files
+        for wrong, file in zip(authority.pair("elsewhere"), files):
+            shutil.copyfile(wrong, file)
+        cluster.lose_volume(2)
+        cluster.await_log(2, "a certificate for its host")
+
+        for content, file in zip(right, files):
+            pathlib.Path(file).write_bytes(content)
+
+        cluster.await_vote(2, 3)
+
+
 def a_marker_in_the_wal_directory_allows_a_replacement_but_no_bootstrap(programs):
     with Named(programs, 3) as pods:
         options = [f"--wal-dir={pods.dir}/wal{pod}" for pod in range(3)]
@@ -249,6 +268,7 @@ main([five_nodes_with_an_ip_list_lose_their_volumes_under_load,
       an_empty_node_that_reaches_nobody_at_first_finds_the_cluster_later,
       only_a_node_with_the_secret_replaces_a_member_of_a_cluster_with_users,
       with_tls_a_clients_certificate_replaces_no_member,
+      a_waiting_node_reloads_a_corrected_certificate,
       a_marker_in_the_wal_directory_allows_a_replacement_but_no_bootstrap,
       replaced_members_move_with_lines_for_their_new_ids,
       flags_that_do_not_fit_are_refused])
