@@ -133,8 +133,8 @@ constexpr Meaning kMeanings[] = {
      "An operator may be told that a member was added only if the cluster has assigned its id. The "
      "new machine could not join."},
     {Area::kRaft, "one-cluster",
-     "Nodes with empty disks must not form a second cluster. Two clusters would accept writes "
-     "under the same addresses."},
+     "An empty node must listen for an election timeout before it bootstraps, and must not form a "
+     "second cluster. Two clusters would accept writes under the same addresses."},
     {Area::kRaft, "sound-disk",
      "A node may find its disk corrupt only if a fault has damaged it. The node mistook a crash "
      "for corruption, and no longer votes."},

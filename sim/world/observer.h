@@ -99,6 +99,9 @@ class WorldObserver {
   virtual void on_renamed(Instant /*at*/, NodeId /*former*/, NodeId /*node*/) {}
   // From now on, the calls for this node concern this volume. The node is down.
   virtual void on_volume(Instant /*at*/, NodeId /*node*/, VolumeId /*volume*/) {}
+  // The node has bootstrapped a cluster on an empty directory, and its process now finds the volume
+  // of another cluster above that directory.
+  virtual void on_abandoned(Instant /*at*/, NodeId /*node*/) {}
   // A member of this cluster runs, of which observers learn nothing (world_members.cc).
   virtual void on_hidden_member(Instant /*at*/, ClusterId /*cluster*/) {}
 

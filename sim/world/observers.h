@@ -28,7 +28,8 @@ using CallsOf =
              &Of::on_give_up, &Of::on_try_end, &Of::on_note, &Of::on_submitted, &Of::on_client_turn,
              &Of::on_call_step, &Of::on_store_change, &Of::on_directory_restored, &Of::on_reply,
              &Of::on_fault, &Of::on_event_end, &Of::on_turn_end, &Of::on_world, &Of::on_busy,
-             &Of::on_client_step, &Of::on_renamed, &Of::on_volume, &Of::on_hidden_member>;
+             &Of::on_client_step, &Of::on_renamed, &Of::on_volume, &Of::on_hidden_member,
+             &Of::on_abandoned>;
 
 // The observers of one call.
 template <auto kCall>

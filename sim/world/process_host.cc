@@ -62,7 +62,8 @@ node::Intent ProcessHost::make_intent() {
   } else {
     node::ByLine line{first, {}};
     for (NodeId id; id.value() < config.nodes; id = id.next()) line.ip_list.push_back(name_of(id));
-    if (config.own_lines_differ) line.ip_list[first.value()] = "http://0.0.0.0:2379";
+    if (config.own_lines_differ && !history_.has_corrected_line)
+      line.ip_list[first.value()] = "http://0.0.0.0:2379";
     intent.who = std::move(line);
     if (has_dropped_flag()) intent.auto_replaces = false;
   }
@@ -99,13 +100,21 @@ bool ProcessHost::has_outdated_id() const {
          });
 }
 
+bool ProcessHost::needs_corrected_line() const {
+  const node::ByLine* const given = process_.intent().by_line();
+  return given != nullptr && world_.config.own_lines_differ && !history_.has_corrected_line &&
+         has_heard_ && !has_data(machine_.disk) &&
+         std::as_const(world_.members_now).find(given->line) == nullptr;
+}
+
 // --- Turns ---
 
 void ProcessHost::start(node::NodeConfig config, Random random) {
   config_ = std::move(config);
   random_ = random;
   draws_ = RandomStream(random, {Purpose::kPeerAnswer});
-  has_heard_ = false;
+  has_heard_ = has_abandoned_ = false;
+  has_begun_empty_ = !has_data(machine_.disk);
   answer_.reset();
   answer_at_ = Instant::never();
   caller_.reset();
@@ -132,8 +141,22 @@ void ProcessHost::run_turn() {
     has_heard_ = has_heard_ || answer.ok();
     process_.on_answer(std::move(answer));
   }
+  if (sees_real_cluster_above() && !std::exchange(has_abandoned_, true))
+    world_.observers.tell<&WorldObserver::on_abandoned>(world_.now, machine_.member);
   process_.on_time();
   process_.verify();
+}
+
+// Whether the process is about to look at its path, and will find that the volume of another
+// cluster covers the directory in which it has bootstrapped its own.
+bool ProcessHost::sees_real_cluster_above() const {
+  if (!has_begun_empty_ || process_.phase() != node::Process::Phase::kRunning ||
+      !machine_.disk.is_covered() || machine_.clock.now() < process_.next_deadline())
+    return false;
+  const node::Node& node = machine_.real_node();
+  const ClusterId above = machine_.absent->own.volume.cluster;
+  return node.is_stranded() && !node.config().is_joining() && above != ClusterId() &&
+         above != node.view().cluster;
 }
 
 // --- The node ---

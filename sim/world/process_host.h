@@ -22,6 +22,7 @@ struct StartHistory {
   raft::Urls peer_urls;
   std::vector<node::PeerAnswer> answers;  // PeerAnswer::record holds an index into this vector
   bool has_printed_command = false;       // the next start uses what `member add` has printed
+  bool has_corrected_line = false;        // the node's own line no longer says 0.0.0.0
 };
 
 class ProcessHost final : private node::Host {
@@ -45,10 +46,14 @@ class ProcessHost final : private node::Host {
   std::optional<Error> take_stop() { return std::exchange(stop_, std::nullopt); }
   // Whether the cluster has a later member at this machine than the one in its command with --join.
   bool has_outdated_id() const;
+  // Whether the empty node cannot find its member, because its own line says 0.0.0.0, and the
+  // member with the id of that line is gone. The node then advises to correct the line.
+  bool needs_corrected_line() const;
 
  private:
   node::Intent make_intent();
   bool has_dropped_flag() const;
+  bool sees_real_cluster_above() const;
   node::ByName printed_command(node::ByName old) const;
   Status check_choice(const node::Place& place) const;
   raft::Urls urls_of(const raft::Member& listed) const;
@@ -85,6 +90,8 @@ class ProcessHost final : private node::Host {
   Random random_{0};
   RandomStream draws_{random_, {Purpose::kPeerAnswer}};
   bool has_heard_ = false;
+  bool has_begun_empty_ = false;
+  bool has_abandoned_ = false;   // observers have got on_abandoned
   std::int64_t unanswered_ = 0;  // how many of the next questions to peers get no answer
   std::optional<Result<node::PeerAnswer>> answer_;
   // Set while a replacement is requested. The peer's answer may outlive this object.

@@ -79,7 +79,13 @@ void WorldImpl::go_on_starting(Machine& machine) {
   node::Process& process = machine.host->process();
   machine.host->run_turn();
   note_misdeeds(machine);
-  if (process.phase() == Phase::kSearching) return arm_timer(machine);
+  if (process.phase() == Phase::kSearching) {
+    if (machine.host->needs_corrected_line()) {
+      machine.starts.has_corrected_line = true;
+      start_again(machine, NewStart::kBySupervisor);
+    }
+    return arm_timer(machine);
+  }
   machine.is_starting = false;
   if (process.phase() == Phase::kRunning) {
     const Result<node::NodeConfig> found = machine.host->node_config();

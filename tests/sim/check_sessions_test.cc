@@ -43,6 +43,7 @@ TEST_CASE("a verdict must agree with everything that was applied before") {
       {1, 5, 8, Verdict::kOtherBody, "none", "another body"},
       {1, 5, 7, Verdict::kOtherBody, "exactly-once", "the same body taken for another"},
       {1, 6, 7, Verdict::kOtherBody, "exactly-once", "the first body taken for another"},
+      {1, 4, 7, Verdict::kOtherBody, "exactly-once", "an unused number below the highest"},
       {1, 1, 7, Verdict::kBelowWindow, "none", "lower"},
       {1, 6, 7, Verdict::kBelowWindow, "exactly-once", "the highest is not too low"},
       {1, 6, 7, Verdict::kExpired, "session-in-use", "expired while there is room for it"},

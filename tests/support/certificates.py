@@ -59,6 +59,7 @@ class SecureCluster(Cluster):
         self.options = options  # of every node
         self.authority = Authority(programs, f"{self.dir}/certs")
         self.client = self.authority.options(self.authority.pair("client"))
+        self.pairs = {}  # of the nodes that do not use the certificate `node`
         self.use_scheme(scheme)
 
     def use_scheme(self, scheme):
@@ -76,5 +77,5 @@ class SecureCluster(Cluster):
         # Without this machine's settings, which may be safer than those of OpenSSL.
         more["environment"] = {"OPENSSL_CONF": "/dev/null", **(more.get("environment") or {})}
         if self.addresses[node].startswith("https"):
-            options += tuple(self.authority.options(self.authority.pair("node")))
+            options += tuple(self.authority.options(self.pairs.get(node, self.authority.pair("node"))))
         return super().start(node, *options, **more)

@@ -19,7 +19,7 @@ void SessionChecker::begin_with(const kv::Sessions& sessions) {
     kept_[session].last_use = Index(in.u64());
     for (std::uint32_t numbers = in.u32(); numbers > 0; --numbers) {
       const RequestNumber number(in.u64());
-      applied_[{session, number}] = in.u64() | 1;
+      applied_[{session, number}] = recent_[session][number] = in.u64() | 1;
       highest_[session] = number;
     }
   }
@@ -42,7 +42,9 @@ void SessionChecker::expire_one() {
   for (const auto& [session, each] : kept_) {
     if (counts[each.owner] == most) by_use.emplace(each.last_use, session);
   }
-  if (!by_use.empty()) kept_.erase(by_use.begin()->second);
+  if (by_use.empty()) return;
+  kept_.erase(by_use.begin()->second);
+  recent_.erase(by_use.begin()->second);
 }
 
 void SessionChecker::check_expiry(Index index, SessionId session, kv::Verdict verdict) {
@@ -72,12 +74,12 @@ std::string SessionChecker::why_wrong(kv::IdempotencyKey once, std::uint64_t bod
       if (!is_applied) return "is taken for a repetition, but was never applied";
       if (applied->second != body) return "is taken for a repetition, but has another body";
       return {};
-    case kv::Verdict::kOtherBody:
-      // The checker forgets a put that is over. Another history may issue the same session id.
-      if (is_applied ? applied->second == body
-                     : highest == highest_.end() || highest->second < once.number)
-        return "is refused because of another body, but there was none";
-      return {};
+    case kv::Verdict::kOtherBody: {
+      const auto recent = recent_.find(once.session);
+      const bool has_other = recent != recent_.end() && recent->second.contains(once.number) &&
+                             recent->second.at(once.number) != body;
+      return has_other ? std::string() : "is refused because of another body, but there was none";
+    }
     case kv::Verdict::kBelowWindow: {
       const bool is_below = highest != highest_.end() && once.number < highest->second;
       return is_below ? std::string() : "is refused as too low, but it is not";
@@ -113,6 +115,9 @@ void SessionChecker::on_judged(Index index, kv::IdempotencyKey once, std::uint64
     applied_.emplace(once, body);
     RequestNumber& highest = highest_[once.session];
     highest = std::max(highest, once.number);
+    auto& recent = recent_[once.session];
+    recent.emplace(once.number, body);
+    if (recent.size() > limits::kSessionNumbers) recent.erase(recent.begin());
   }
   check_expiry(index, once.session, verdict);
 }

@@ -44,6 +44,9 @@ class SessionChecker {
   std::set<SessionId> issued_;
   std::map<kv::IdempotencyKey, std::uint64_t> applied_;  // the body that was applied
   std::map<SessionId, RequestNumber> highest_;           // the highest number applied
+  // The bodies that a session may still keep, also of requests that are over. A client of another
+  // history may have got the same session id.
+  std::map<SessionId, std::map<RequestNumber, std::uint64_t>> recent_;
   struct Kept {
     OwnerId owner;
     Index last_use;

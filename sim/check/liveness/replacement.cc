@@ -12,8 +12,6 @@ namespace {
 // a URL for the member that the node does not have.
 bool has_wrong_url(const World& world, const raft::Member& member) {
   const MachineId machine = world.machine_id(member);
-  // A node whose own line says 0.0.0.0 finds only the member with the id of that line.
-  if (world.config().own_lines_differ && member.id != first_id_of(machine)) return true;
   if (member.address.empty() ||
       std::ranges::count(world.urls_in_command(machine), member.address) > 0)
     return false;
@@ -40,7 +38,7 @@ bool is_voter_displaced(const World& world, MachineId machine) {
 // A fault may have stopped the node. But a node with a wiped and undamaged disk has no reason to
 // stop, and one whose directory is covered or outdated must repair itself.
 bool is_stopped_for_good(const World& world, NodeId node) {
-  if (world.is_struck(node)) return true;
+  if (world.is_struck(node) || world.disk(node).is_unlinked()) return true;
   if (world.is_wiped(node)) return false;
   if (world.had_disaster()) return true;
   const std::optional<int> status = world.exit_status(node);

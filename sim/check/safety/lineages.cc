@@ -76,12 +76,12 @@ void LineageChecker::on_fault(Instant /*at*/, const Fault& fault) {
   const auto* const struck = std::get_if<ProcessFault>(&fault);
   if (struck == nullptr) return;
   Machine& machine = machines_[struck->node.value()];
-  if (struck->kind == kExited && machine.is_leaving && machine.directory != nullptr)
-    machine.directory->is_left = true;
-  if (struck->kind == kExited || struck->kind == kCrashed) machine.is_leaving = false;
   if (struck->kind == kForced) new_clusters_.on_forced(struck->node);
-  if (machine.process != nullptr && (struck->kind == kCrashed || struck->kind == kExited))
-    new_clusters_.on_ending(*machine.process);
+  if (struck->kind != kExited && struck->kind != kCrashed) return;
+  const bool is_left = machine.is_abandoned || (struck->kind == kExited && machine.is_leaving);
+  if (is_left && machine.directory != nullptr) machine.directory->is_left = true;
+  machine.is_leaving = machine.is_abandoned = false;
+  if (machine.process != nullptr) new_clusters_.on_ending(*machine.process);
 }
 
 void LineageChecker::on_wipe(Instant /*at*/, NodeId node) {
@@ -103,6 +103,7 @@ void LineageChecker::on_stopped(Instant /*at*/, NodeId node, const Error& reason
 
 void LineageChecker::on_opened(Instant at, const node::Node& node) {
   machines_[node.view().id.value()].process = &node;
+  machines_[node.view().id.value()].opened_at = node.now();
   violations_.set_now(at);
   new_clusters_.on_opened(node);
   if (node.raft() != nullptr && directory_in(node.view()).is_left) {
@@ -135,9 +136,25 @@ void LineageChecker::on_recovered(Instant at, const node::NodeView& view,
 
 void LineageChecker::on_node_event(Instant at, const node::NodeEvent& event) {
   violations_.set_now(at);
-  if (std::holds_alternative<node::Formed>(event.body)) directory_in(event.view);
+  if (const auto* const formed = std::get_if<node::Formed>(&event.body)) {
+    directory_in(event.view);
+    if (!formed->told_by) check_listening(event.view.id);
+  }
   if (!std::holds_alternative<node::StateDiffers>(event.body)) return;
   violations_.blame({event.view.id}, "lineages-mix", " finds that a peer has another state");
+}
+
+// The members of an existing cluster may be silent for an election timeout. The first processes of
+// a run do not listen, because the run begins when they have done so.
+void LineageChecker::check_listening(NodeId founder) {
+  const Machine& machine = machines_[founder.value()];
+  if (machine.process == nullptr || machine.process->config().listen_intervals == 0) return;
+  const Duration listened = machine.process->now() - machine.opened_at;
+  if (listened >= machine.process->config().raft.election_timeout_min) return;
+  violations_.blame({founder}, "one-cluster",
+                    " bootstraps a cluster after it has listened for an existing one for only {} "
+                    "ms, which is less than the election timeout",
+                    listened.nanoseconds() / 1'000'000);
 }
 
 void LineageChecker::on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) {

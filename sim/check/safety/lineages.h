@@ -9,6 +9,8 @@
 //                         cluster with at least the revision that its node had on its disk;
 //                         new_clusters.h has the other rules of this name
 //   retired-directory     a directory that a node has left for a late volume never runs again
+//   one-cluster           an empty node listens for an election timeout before it bootstraps;
+//                         SafetyChecker has the other rule of this name
 // All other invariants are checked for each history by itself (sim/run/histories/histories.h).
 #pragma once
 
@@ -41,7 +43,7 @@ class LineageChecker final : public Checker {
     bool has_applied = false;
     bool is_damaged = false;
     bool is_wiped = false;
-    bool is_left = false;  // its node has started again by itself, on a volume that covers it
+    bool is_left = false;                   // its node has given it up for a volume that covers it
     std::optional<StoreContents> promised;  // expected after a restore; cleared at the first start
     kv::Revision durable_revision = 0;
     std::set<Term> campaigns;
@@ -72,7 +74,10 @@ class LineageChecker final : public Checker {
   void on_hidden_member(Instant /*at*/, ClusterId cluster) override { unseen_.insert(cluster); }
   // The disk may have refused the retirement.
   void on_disk_error(Instant /*at*/, NodeId node, DiskOperation /*operation*/) override {
-    machines_[node.value()].is_leaving = false;
+    machines_[node.value()].is_leaving = machines_[node.value()].is_abandoned = false;
+  }
+  void on_abandoned(Instant /*at*/, NodeId node) override {
+    machines_[node.value()].is_abandoned = true;
   }
   void on_stopped(Instant at, NodeId node, const Error& reason) override;
   void on_crash(Instant /*at*/, NodeId node) override { machines_[node.value()].process = nullptr; }
@@ -91,7 +96,9 @@ class LineageChecker final : public Checker {
   struct Machine {
     VolumeId volume;
     Directory* directory = nullptr;
-    bool is_leaving = false;  // the process has stopped because its directory is covered
+    bool is_leaving = false;    // the process has stopped because its directory is covered
+    bool is_abandoned = false;  // see WorldObserver::on_abandoned
+    Instant opened_at;          // by the node's clock
     const node::Node* process = nullptr;
     // Replaced directories of other nodes, whose delayed frames have arrived since this node's last
     // turn.
@@ -99,6 +106,7 @@ class LineageChecker final : public Checker {
   };
 
   Directory& directory_in(const node::NodeView& view);
+  void check_listening(NodeId founder);
   Directory* addressee(const Directory& sender, const raft::Message& reply);
   void on_leader(Directory& leader, const node::NodeView& view);
   void on_reply_of(Directory& sender, const raft::Message& reply);
