@@ -3,9 +3,11 @@
 #pragma once
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <set>
+#include <span>
 
 #include "sim/check/clients/store_model.h"
 #include "sim/property/values.h"
@@ -32,7 +34,7 @@ class ObservedState final : public State {
     return find(read_.emplace_back(Keys::with_prefix(prefix)));
   }
   std::vector<Node> nodes() const override {
-    has_read_world_ = true;
+    has_read_world_ = has_read_nodes_ = true;
     std::vector<Node> all(world_.config().nodes);
     for (NodeId id; id.value() < all.size(); id = id.next()) {
       if (!world_.is_up(id)) continue;
@@ -44,7 +46,7 @@ class ObservedState final : public State {
     return all;
   }
   Log log(std::size_t node) const override {
-    has_read_world_ = true;
+    has_read_world_ = has_read_nodes_ = true;
     require_between("the node of State::log", static_cast<std::int64_t>(node), 0,
                     static_cast<std::int64_t>(world_.config().nodes) - 1);
     const NodeId id(static_cast<std::uint32_t>(node));
@@ -80,10 +82,31 @@ class ObservedState final : public State {
           text += fmt::format(", {}{:.200}", told.size() == 1 ? "where " : "", describe(each));
       }
     }
-    return text;
+    return has_read_nodes_ ? text + describe_nodes() : text;
   }
 
  private:
+  // One line for each node, with the terms of its last entries.
+  std::string describe_nodes() const {
+    constexpr std::size_t kTermsShown = 12;
+    std::string text;
+    const std::vector<Node> all = nodes();
+    for (std::size_t id = 0; id < all.size(); ++id) {
+      text += fmt::format("\n  n{}: ", id);
+      if (!all[id].is_up) {
+        text += "down";
+        continue;
+      }
+      const Log own = log(id);
+      const auto last = std::span(own.terms).last(std::min(own.terms.size(), kTermsShown));
+      text +=
+          fmt::format("{}, term {}, revision {}, commit index {}, last index {}, last terms [{}]",
+                      all[id].is_leader ? "leader" : "not leader", all[id].term, all[id].revision,
+                      own.commit, own.last(), fmt::join(last, " "));
+    }
+    return text;
+  }
+
   // Returns the keys in the range. If `keys` is a single key that is absent, returns an empty
   // KeyValue for that key.
   std::vector<KeyValue> find(const Keys& keys) const {
@@ -99,6 +122,7 @@ class ObservedState final : public State {
   const Revision revision_;
   mutable std::vector<Keys> read_;
   mutable bool has_read_world_ = false;
+  mutable bool has_read_nodes_ = false;
 };
 
 }  // namespace vesper::property

@@ -354,8 +354,9 @@ void PairSearch::learn(const Attempt& attempt, const CaseReport& report) {
   if (!attempt.part) return parts_.survey(attempt.shape, report.history);
   const std::size_t part = *attempt.part;
   const std::size_t faults = client_faults_in(attempt.shape.plan);
+  const bool can_have_rival = part >= parts_.all().size() || !parts_.all()[part].is_lone;
   if (attempt.pair && report.history.strikes.contains({attempt.victim.site, attempt.fault}) &&
-      has_met_rival(attempt.victim, report.history))
+      (!can_have_rival || has_met_rival(attempt.victim, report.history)))
     planner_.confirm(*attempt.pair);
   if (faults >= limits_.client_faults) return;
   // Choose one random visit of each site (reservoir sampling).

@@ -126,6 +126,8 @@ void Parts::add(Part seen) {
 }
 
 void Parts::share_keyless(int count) {
+  for (Part& part : parts_)
+    part.is_lone = part.values.empty() && part.background_programs.size() == 1;
   std::vector<int> keyless;
   for (int value = 0; value < count; ++value) {
     const auto has_it = [&](const Part& part) {

@@ -46,12 +46,14 @@ class Parts {
     Footprint keys;
     std::vector<int> values;
     std::set<int> background_programs;
+    bool is_lone = false;  // one background program, whose keys no other code uses
   };
 
   // Adds the operations and background programs of a case without faults. Parts may merge.
   void survey(const PlanShape& shape, const History& history);
   // Hands out the values below `count` whose operations have used no key, such as one that only
   // revokes a lease. Such an operation may matter to any part, so each part gets a few of them.
+  // Call it once, after the survey.
   void share_keyless(int count);
 
   const std::vector<Part>& all() const { return parts_; }

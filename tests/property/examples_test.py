@@ -39,7 +39,8 @@ def build_lock(arguments):
     installed = pathlib.Path("installed").resolve()
     run(["meson", "install", "-C", arguments.build, "--no-rebuild", "--tags", "devel", "--destdir", installed])
     files = {path.name: path for path in installed.rglob("*") if path.is_file()}
-    assert sorted(files) == ["libvesper_property.a", "property.h", "vesper-property.pc"], files
+    assert sorted(files) == ["libvesper_property.a", "property.h", "vesper-property.pc", "vesperConfig.cmake",
+                             "vesperConfigVersion.cmake"], files
     assert files["libvesper_property.a"].read_bytes().startswith(b"!<arch>"), "a thin archive needs the build folder"
     flags = run(["pkg-config", "--cflags", "--libs", "vesper-property"],
                 PKG_CONFIG_PATH=files["vesper-property.pc"].parent, PKG_CONFIG_SYSROOT_DIR=installed)
@@ -75,13 +76,15 @@ def follow_tutorial(arguments):
 
 
 def build_with_cmake(arguments):
-    """Builds the tutorial's CMake project in the folder that follow_tutorial has prepared."""
+    """Builds the tutorial's CMake project against the tree that build_lock has installed."""
     if not shutil.which("cmake"):
         print("SKIPPED the tutorial's CMake project: run apps/install-packages cmake")
         return
     pathlib.Path("CMakeLists.txt").write_text(dict(files_of("apps/manual/start/property.md"))["CMakeLists.txt"])
-    run("cmake -B build-lock && cmake --build build-lock", CXX=shlex.join(arguments.compiler),
-        PKG_CONFIG_PATH=f"{arguments.build}/meson-uninstalled")
+    compiler = shlex.join(arguments.compiler)
+    run("cmake -B in-clone", CXX=compiler, PATH=f"{arguments.build}/apps:{os.environ['PATH']}")
+    [header] = pathlib.Path("installed").resolve().rglob("property.h")
+    run("cmake -B build-lock && cmake --build build-lock", CXX=compiler, CMAKE_PREFIX_PATH=header.parents[2])
     assert "violation=always" in line_of(run(["build-lock/lock"], 1, RC_PARAMS="seed=1"), "FAIL")
 
 
@@ -133,8 +136,8 @@ def check_replay():
 
 def check_lock(arguments):
     follow_tutorial(arguments)
-    build_with_cmake(arguments)
     build_lock(arguments)
+    build_with_cmake(arguments)
     check_example("./lock", "--fenced", "always", seeds=(2, 3))
     check_planned_failure()
     check_replay()

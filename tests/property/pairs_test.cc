@@ -108,6 +108,25 @@ TEST_CASE("a pair is not tried if no rival uses the victim's keys") {
   CHECK(outcome.coverage.tried == 0);
 }
 
+Task<> stay_registered(Client& client) {
+  for (;;) {
+    co_await client.put("services/api", "up");
+    co_await client.sleep(5s);
+  }
+}
+
+TEST_CASE("a service that has no rival is tried once its fault has struck") {
+  const Outcome outcome = search(
+      [](Simulation& simulation, const Plan<int>& plan) {
+        simulation.background("service", stay_registered);
+        simulation.run(plan,
+                       [](Client& client, int) -> Task<> { co_await client.put("config", "on"); });
+      },
+      {}, 120);
+  REQUIRE(outcome.coverage.parts.size() == 2);
+  for (const auto& part : outcome.coverage.parts) CHECK(part.tried > 5);
+}
+
 TEST_CASE("a call that appears only after an error meets a second fault") {
   const Property tries_twice = [](Simulation& simulation, const Plan<int>& plan) {
     simulation.run(plan, [](Client& client, int) -> Task<> {

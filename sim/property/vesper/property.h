@@ -379,6 +379,7 @@ class Simulation {
   // Adds a program that runs beside the operations with a client of its own, and need not end. The
   // program restarts after a crash or an uncaught CallError. Each Operation::fault also hits one
   // background program, whose index is Operation::client modulo the number of background programs.
+  // If the fault has `call` n, it hits the program's current call for n = 1, or n - 1 calls later.
   void background(std::string name, std::function<Task<>(Client&)> program);
 
   // Runs the plan, and calls `Task<> program(Client&, What)` for each operation. Returns only if
