@@ -14,6 +14,7 @@ sim_world_sources = files(
   'serve/recording.cc', 'serve/remote_clients.cc',
   'service/backups.cc',
   'service/call.cc', 'service/faults/call_fault.cc', 'service/connection.cc', 'service/faults/connection_faults.cc',
+  'service/faults/client_leases.cc',
   'service/faults/injector.cc', 'service/faults/injector_cluster.cc', 'service/server.cc', 'service/faults/target.cc',
   # What drives a run.
   'run/checks.cc', 'scenario/condition.cc', 'run/effects.cc', 'run/expectations.cc',
@@ -78,7 +79,7 @@ sim_cold_sources = files(
   'shrink/after_failure.cc', 'shrink/shrink_settings.cc', 'shrink/shrink_steps.cc', 'shrink/shrink_turns.cc', 'explore/to_scenario.cc',
   # These plan the faults and the invalid requests of a search.
   'planner/planner.cc', 'serve/call_log.cc', 'serve/control.cc', 'serve/moves.cc', 'serve/plan.cc',
-  'serve/served_scenario.cc',
+  'serve/open_calls.cc', 'serve/served_scenario.cc',
   'service/faults/fault_model.cc', 'service/invalid_operations.cc', 'clients/near_misses.cc',
   # A replay spends most of its time in core.
   'replay/narrator.cc', 'replay/replay.cc', 'replay/replay_world.cc',

@@ -116,6 +116,9 @@ Planner::Coverage Planner::coverage() const {
     for (const auto& [id, state] : part.groups) {
       if (state.group.is_recovery) all.recovery_pairs += state.pairs.size();
       all.is_exhausted = all.is_exhausted && !has_due_pair(state);
+      const auto is_attempted = [this](std::size_t pair) { return pairs_[pair].all_attempts > 0; };
+      all.has_unused_fault |= !state.group.is_recovery && !state.pairs.empty() &&
+                              std::ranges::none_of(state.pairs, is_attempted);
       own.pairs += state.pairs.size();
       own.tried += static_cast<std::size_t>(std::ranges::count_if(state.pairs, is_tried));
       if (const auto first = std::ranges::find_if_not(state.pairs, is_tried);

@@ -62,6 +62,8 @@ class Planner {
     std::vector<std::string> next_untried;  // the labels of a few untried pairs
     // Every pair has had all its attempts. A pair may still be untried if its fault never struck.
     bool is_exhausted = false;
+    // A group outside recovery code has not had its first attempt.
+    bool has_unused_fault = false;
     std::vector<PartCoverage> parts;  // those that have pairs
 
     // The line "tried: ...".

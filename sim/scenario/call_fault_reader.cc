@@ -42,7 +42,10 @@ CallFault read_call_fault(const toml::table& table, const Scenario& scenario, Pr
   reader.may("for", fault.length);
   reader.may("error", fault.error);
   reader.may("ends_with_test", fault.ends_with_test);
+  reader.may("whose", fault.whose);
   reader.finish();
+  if (fault.whose != CallFault().whose && !concerns_leases(fault.kind))
+    reader.problem_at("whose", "needs end_lease, withhold_keep_alives, a hold or a stall");
   const bool may_commit =
       fault.kind == CallFault::Kind::kErrorReply && fault.error <= CallError::kStopped;
   if (fault.error && fault.kind != CallFault::Kind::kError && !may_commit)

@@ -298,6 +298,7 @@ class Writer {
     line("do", text_of(fault.kind));
     if (fault.error) line("error", text_of(fault.error));
     if (fault.length) line("for", text_of(fault.length));
+    if (fault.whose != CallFault().whose) line("whose", text_of(fault.whose));
     if (fault.ends_with_test) line("ends_with_test", text_of(fault.ends_with_test));
   }
 

@@ -88,6 +88,8 @@ template <>
 inline constexpr std::span<const std::string_view> kNames<CallFault::Kind> = kCallFaultWords;
 template <>
 inline constexpr std::span<const std::string_view> kNames<CallError> = kCallErrorWords;
+template <>
+inline constexpr std::span<const std::string_view> kNames<WhoseLeases> = kWhoseLeasesWords;
 
 template <class Enum>
 constexpr std::string_view name_in_file(Enum value) {

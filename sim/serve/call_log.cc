@@ -1,5 +1,7 @@
 #include "sim/serve/call_log.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "core/base/hash.h"
@@ -35,10 +37,28 @@ CallPlace CallLog::add(const Target& call) {
   const std::uint64_t site = site_of(call);
   const CallPlace place{site, counts_[site]++, call.at - Instant(), added_++, call.nth_of_method};
   if (calls_.size() == kLoggedCallsMax) return place;
+  look_for_lock(call);
   places_.push_back(place);
   calls_.push_back({call, !call.keys.empty()});
   calls_.back().keys.clear();
+  calls_.back().key = {};
   return place;
+}
+
+// Clients compete if two leases claim the same key, or keys that differ only in the lease's id. A
+// client that watches a claimed key is probably waiting for its turn.
+void CallLog::look_for_lock(const Target& call) {
+  if (call.method == "Watch" && claims_.contains({call.test, call.key}))
+    tests_with_lock_.insert(call.test);
+  if (!call.claims) return;
+  std::string name = call.key;
+  for (const std::string& id : {fmt::format("{:x}", call.lease), std::to_string(call.lease)}) {
+    if (name.ends_with(id)) name.resize(name.size() - id.size());
+  }
+  for (const std::string& key : {name, call.key}) {
+    if (claims_.try_emplace({call.test, key}, call.lease).first->second != call.lease)
+      tests_with_lock_.insert(call.test);
+  }
 }
 
 void CallLog::mark_recovery(std::size_t strike) {
@@ -59,6 +79,7 @@ void CallLog::look_ahead(Instant end) {
       call.is_early = (call.at - first->at) * 3 < call.time_left ||
                       (has_later_put && each - first < 2 * (last - each));
       call.has_other_member = uses_several;
+      call.has_lock = tests_with_lock_.contains(call.test);
       has_later_put |= call.writes && call.has_keys && !call.deletes;
     }
   }

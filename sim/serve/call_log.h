@@ -5,6 +5,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "sim/serve/moves.h"
 
@@ -49,12 +50,16 @@ class CallLog {
   using Site = std::vector<std::size_t>;  // indexes into calls_, in the order in which to try them
 
   std::uint64_t site_of(const Target& call);
+  void look_for_lock(const Target& call);
   void look_ahead(Instant end);
   std::vector<Site> sites() const;
   Sighting sighting_of(std::size_t call, const AllowedFaults& allowed) const;
 
   std::map<std::uint64_t, std::uint64_t> counts_;           // by site
   std::map<std::string, std::vector<kv::LeaseId>> leases_;  // the first few of each test
+  // By test and key, without a lease's id: the first lease with which the key was claimed.
+  std::map<std::pair<std::string, std::string>, kv::LeaseId> claims_;
+  std::set<std::string> tests_with_lock_;
   std::uint64_t added_ = 0;
   std::vector<SeenCall> calls_;  // the first 50,000
   std::vector<CallPlace> places_;

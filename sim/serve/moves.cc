@@ -23,7 +23,7 @@ Duration patience_of(const Target& call) {
 }
 
 bool has_lease(const SeenCall& call) {
-  return call.lease_time > Duration();
+  return call.callers_lease_time > Duration();
 }
 
 // --- One call fails ---
@@ -70,30 +70,53 @@ Choice late_request(const SeenCall& call) {
 
 // --- Leases ---
 
-// Revokes the writer's lease and delays the write, so that a rival can take the lock meanwhile.
-// Writes that attach a lease are skipped, because they acquire a lock instead of relying on one.
+// A write that attaches a lease acquires a lock instead of relying on one.
+bool is_guarded_write(const SeenCall& call) {
+  return call.writes && call.has_keys && call.lease == 0;
+}
+
+Duration time_for_rival(const SeenCall& call) {
+  return std::min(ms(1500), patience_of(call) * 2 / 3);
+}
+
+// Revokes the writer's lease and delays the write, so that the program can act on the loss first.
 Choice deposed_writer(const SeenCall& call) {
-  return only_if(has_lease(call) && call.writes && call.has_keys && call.lease == 0,
-                 {Kind::kEndLease, std::min(ms(1500), patience_of(call) * 2 / 3)});
+  return only_if(has_lease(call) && is_guarded_write(call) && !call.has_lock,
+                 {Kind::kEndLease, time_for_rival(call)});
 }
 
 // Stalls a write until the writer's lease has expired, as if the lock's holder had been paused.
 Choice paused_writer(const SeenCall& call) {
-  const Duration pause = call.lease_time + ms(1500);
-  return only_if(has_lease(call) && call.writes && call.has_keys && call.lease == 0 &&
-                     call.lease_time <= longest_wait * 2 && pause < patience_of(call),
+  const Duration pause = call.callers_lease_time + ms(1500);
+  return only_if(has_lease(call) && is_guarded_write(call) &&
+                     call.callers_lease_time <= longest_wait * 2 && pause < patience_of(call),
                  {Kind::kStallRequest, pause});
 }
 
+// No lock excludes a rival once its holder's lease is revoked, so only a waiter or a registration
+// loses its lease in a test with a lock.
 Choice revoked_lease(const SeenCall& call) {
-  return only_if(has_lease(call) && (call.lease != 0 || !call.writes), {Kind::kEndLease});
+  if (call.lease == 0 && call.writes) return std::nullopt;
+  if (!call.has_lock) return only_if(has_lease(call), {Kind::kEndLease});
+  return only_if(call.waiters_lease_time > Duration(),
+                 {.kind = Kind::kEndLease, .whose = WhoseLeases::kWaiter});
+}
+
+// A write is also delayed, so that a rival can take the lock meanwhile.
+Choice deposed_holder(const SeenCall& call) {
+  const bool is_write = is_guarded_write(call);
+  return only_if(call.lease_time > Duration() && (is_write || call.lease != 0 || !call.writes),
+                 {.kind = Kind::kEndLease,
+                  .length = is_write ? std::optional(time_for_rival(call)) : std::nullopt,
+                  .whose = WhoseLeases::kHolder});
 }
 
 Choice expired_lease(const SeenCall& call) {
-  if (!has_lease(call) || call.lease == 0 || call.lease_time > longest_wait) return std::nullopt;
+  const Duration ttl = call.callers_lease_time;
+  if (!has_lease(call) || call.lease == 0) return std::nullopt;
   if (call.is_renewal())
-    return only_if(call.time_left > call.lease_time * 2 / 3, {Kind::kWithholdKeepAlives});
-  return {{Kind::kStallReply, call.lease_time + ms(1500)}};
+    return only_if(ttl <= long_fault && call.time_left > ttl * 2 / 3, {Kind::kWithholdKeepAlives});
+  return only_if(ttl <= longest_wait, {Kind::kStallReply, ttl + ms(1500)});
 }
 
 // --- Watches and listings ---
@@ -126,9 +149,8 @@ Choice delay(const SeenCall& call) {
 
 // Delays the call so long that a rival can do all its work before the program's next call.
 Choice long_delay(const SeenCall& call) {
-  const Duration wait = std::min(ms(1500), patience_of(call) * 2 / 3);
   return only_if(call.has_keys && !call.is_watch() && !has_lease(call),
-                 {call.writes ? Kind::kStallRequest : Kind::kStallReply, wait});
+                 {call.writes ? Kind::kStallRequest : Kind::kStallReply, time_for_rival(call)});
 }
 
 // --- Members ---
@@ -160,25 +182,26 @@ using enum Move::Harm;
 constexpr Move kAll[] = {{kRare, restore},
                          {kCall, lost_reply},
                          {kSession, compaction},
-                         {kSession, deposed_writer},
+                         {kSession, paused_writer},
                          {kSession, revoked_lease},
                          {kCall, lost_request},
                          {kSession, broken_stream},
                          {kSession, expired_token},
                          {kNoError, late_watch},
                          {kNoError, stale_read},
-                         {kLong, outage},
-                         {kLong, cut_member},
-                         {kLong, silence},
+                         {kSession, deposed_writer},
                          {kCall, failed_read},
                          {kSession, expired_lease},
                          {kNoError, delay},
                          {kCall, error_after_commit},
                          {kCall, refusal},
                          {kCall, late_request},
-                         {kSession, paused_writer},
                          {kSession, restart},
-                         {kCall, long_delay}};
+                         {kCall, long_delay},
+                         {kLong, outage},
+                         {kLong, cut_member},
+                         {kLong, silence},
+                         {kRare, deposed_holder, kEndHolderLease}};
 
 }  // namespace moves
 
@@ -192,6 +215,13 @@ std::size_t failure_move(const Target& call) {
                                   std::begin(moves::kAll));
 }
 
+std::string_view name_in_model(const CallFault& fault) {
+  if (fault.error) return kCallErrorWords[static_cast<std::size_t>(*fault.error)];
+  const bool ends_lease = fault.kind == CallFault::Kind::kEndLease;
+  return ends_lease && fault.whose == WhoseLeases::kHolder ? kEndHolderLease
+                                                           : row_of(fault.kind).word;
+}
+
 std::optional<FaultChoice> AllowedFaults::choice(const Move& move, const SeenCall& call) const {
   using enum CallFault::Kind;
   std::optional<FaultChoice> fault = move.fault_for(call);
@@ -200,14 +230,16 @@ std::optional<FaultChoice> AllowedFaults::choice(const Move& move, const SeenCal
   const FaultModel both = call.model ? model.combined_with(*call.model) : model;
   const bool is_error = fault->kind == kError || fault->kind == kErrorReply;
   const auto error = static_cast<std::size_t>(fault->error.value_or(CallError::kTimeout));
-  if (!both.allows(row_of(fault->kind).word, move.harm == Move::Harm::kRare,
-                   is_error ? kCallErrorWords[error] : ""))
+  if (!both.allows(move.name.empty() ? row_of(fault->kind).word : move.name,
+                   move.harm == Move::Harm::kRare, is_error ? kCallErrorWords[error] : ""))
     return std::nullopt;
+  if (concerns_leases(fault->kind) && !fault->whose) fault->whose = WhoseLeases::kCaller;
   if (!both.longest) return fault;
   // In an outage, the last member stays down for 1.25 times the fault's length. That time must not
   // exceed the model's `longest` either.
   const Duration longest = fault->kind == kOutage ? *both.longest * 4 / 5 : *both.longest;
-  if (fault->length.value_or(row_of(fault->kind).usual_length.with(call.lease_time)) > longest)
+  const Duration ttl = std::max(call.lease_time, call.callers_lease_time);
+  if (fault->length.value_or(row_of(fault->kind).usual_length.with(ttl)) > longest)
     fault->length = longest;
   return fault;
 }

@@ -1,6 +1,7 @@
 // The moves of `vesper-sim serve`: each move is a fault that the search can plan, together with the
 // rule for which calls the fault fits. Moves include only what could happen on etcd, and what a
-// correct program can survive. The planner (plan.h) combines the moves into runs.
+// correct program can survive. Unless a move is rare, it acts only on the leases of the client that
+// has made the call. The planner (plan.h) combines the moves into runs.
 #pragma once
 
 #include <span>
@@ -18,6 +19,7 @@ struct SeenCall : Target {
   // because later the test may just be waiting for a result with a short timeout.
   bool is_early = false;
   bool has_other_member = false;  // the program uses several members
+  bool has_lock = true;           // in this test, clients compete for a lock or an election
 
   bool is_watch() const { return method.starts_with("Watch"); }
   bool is_renewal() const { return method == "LeaseKeepAlive"; }
@@ -36,13 +38,17 @@ struct Move {
   Harm harm;
   // The fault for this call; nothing if the move does not fit the call.
   std::optional<FaultChoice> (*fault_for)(const SeenCall&);
+  std::string_view name = {};  // in fault models; empty: the word of the fault's kind
 };
 
-// The move that is likeliest to show a bug comes first.
+// The short move that is likeliest to show a bug comes first, and the long moves follow the short.
 std::span<const Move> all_moves();
 // The index in all_moves() of the move that makes this call fail in a way that client libraries do
 // not hide with a retry.
 std::size_t failure_move(const Target& call);
+
+// The name with which a fault model leaves out this planned fault.
+std::string_view name_in_model(const CallFault& fault);
 
 // The faults that the user allows the search to inject. A test can narrow them through the control
 // URL; each call of that test then carries the narrower model in Target::model.

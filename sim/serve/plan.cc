@@ -17,6 +17,7 @@ constexpr std::uint64_t kCallsForTwoFaults = 8;
 constexpr std::size_t kRecoverySitesMax = 6;  // after one strike
 // A search that covers the plan gives up a pair whose fault has not struck in so many attempts.
 constexpr std::size_t kAttemptsUntilTried = 2;
+constexpr std::uint64_t kRankOfLongMoves = 10;
 constexpr Duration kTimeToRecover = Duration::seconds(5);
 // The faults of one test may last this long in total, plus half of the test's duration in the
 // rehearsal (the run without faults). A test's first strike is allowed whatever its length.
@@ -27,12 +28,13 @@ Harm harm_of_move(std::size_t move) {
   return all_moves()[move].harm;
 }
 
-// The numbers are values of Planner::Group::cost: a move with a higher cost is repeated less often.
-// They are tuned so that the first 25 runs try nearly all moves: the most promising moves twice,
-// and each long move once.
+// The ranks let each short move run once, and then each long move, before any move is repeated. A
+// move with a higher Planner::Group::cost is repeated less often.
 Planner::Group group_of_move(std::size_t move) {
   const Harm harm = harm_of_move(move);
-  return {move, move, harm == Harm::kRare ? 4u : harm == Harm::kLong ? 30u : 11u};
+  if (harm == Harm::kRare) return {move, 0, 4};
+  return harm == Harm::kLong ? Planner::Group{move, kRankOfLongMoves, 30}
+                             : Planner::Group{move, move / 2, kRankOfLongMoves + 1};
 }
 
 // Returns the planner's group for the fault `second`, which hits the program while it recovers from
@@ -54,8 +56,9 @@ Planner::Group group_of_recovery(const PlannedFault& first, const PlannedFault& 
                               : second.move == failure ? 0
                                                        : 20 + second.move;
   const std::size_t moves = all_moves().size();
-  return {(first.move + 1) * (moves + 1) + (repeats ? moves : second.move),
-          first.move + wait + later, harm == Harm::kLong ? 30u : 8u, true};
+  const std::uint64_t rank = harm == Harm::kRare ? 0 : first.move;
+  return {(first.move + 1) * (moves + 1) + (repeats ? moves : second.move), rank + wait + later,
+          harm == Harm::kLong ? 30u : 8u, true};
 }
 
 Duration time_of(const PlannedStrike& strike) {
@@ -99,6 +102,7 @@ CallPlanner::CallPlanner(const RunFindings& rehearsal, const std::optional<PlanP
     const Planner::Part part = find_test(name->second).value_or(tests_.size());
     if (part == tests_.size()) {
       tests_.push_back({name->second, call.at});
+      part_of_test_.emplace(name->second, part);
       planner_.name_part(part, name->second.empty() ? "the calls before the first test"
                                                     : "the test " + name->second);
     }
@@ -110,40 +114,41 @@ CallPlanner::CallPlanner(const RunFindings& rehearsal, const std::optional<PlanP
   }
   if (!earlier) return;
   progress_.pass = earlier->pass;
-  for (const PairProgress& each : earlier->pairs) restore(each, *earlier);
+  const Renamed renamed = pairs_with_new_sites(*earlier);
+  for (const PairProgress& each : earlier->pairs) restore(each, renamed);
 }
 
-// Searches from the end, because most calls belong to the latest test.
 std::optional<Planner::Part> CallPlanner::find_test(const std::string& name) const {
-  for (Planner::Part part = tests_.size(); part-- > 0;) {
-    if (tests_[part].name == name) return part;
-  }
-  return std::nullopt;
+  const auto found = part_of_test_.find(name);
+  return found == part_of_test_.end() ? std::nullopt : std::optional(found->second);
+}
+
+CallPlanner::Position CallPlanner::position_of(const PlannedFault& planned) {
+  return {planned.fault.aim.test, planned.fault.aim.method, planned.place.nth_of_method,
+          planned.move};
 }
 
 // A program that draws its keys at random has other sites in each run. Such a call is recognized by
 // its position among its test's calls of the same method.
-std::optional<std::size_t> CallPlanner::find_renamed(const PlannedFault& earlier,
-                                                     const PlanProgress& saved) const {
-  const auto found = std::ranges::find_if(progress_.pairs, [&](const PairProgress& each) {
-    const PlannedFault& now = each.strike.first;
-    return !each.strike.second && now.move == earlier.move &&
-           now.place.nth_of_method == earlier.place.nth_of_method &&
-           now.fault.aim.method == earlier.fault.aim.method &&
-           now.fault.aim.test == earlier.fault.aim.test &&
-           std::ranges::count(saved.pairs, each.site, &PairProgress::site) == 0;
-  });
-  if (found == progress_.pairs.end()) return std::nullopt;
-  return static_cast<std::size_t>(found - progress_.pairs.begin());
+CallPlanner::Renamed CallPlanner::pairs_with_new_sites(const PlanProgress& saved) const {
+  std::set<std::uint64_t> old_sites;
+  for (const PairProgress& each : saved.pairs) old_sites.insert(each.site);
+  Renamed renamed;
+  for (std::size_t pair = 0; pair < progress_.pairs.size(); ++pair) {
+    const PairProgress& each = progress_.pairs[pair];
+    if (!old_sites.contains(each.site)) renamed.emplace(position_of(each.strike.first), pair);
+  }
+  return renamed;
 }
 
-void CallPlanner::restore(const PairProgress& earlier, const PlanProgress& saved) {
+void CallPlanner::restore(const PairProgress& earlier, const Renamed& renamed) {
   const PlannedFault& first = earlier.strike.first;
   const std::optional<Planner::Part> part = find_test(first.fault.aim.test);
   if (!part || first.move >= all_moves().size()) return;
   std::optional<std::size_t> pair =
       planner_.find(*part, group_of_move(first.move).id, first.place.site);
-  if (!pair) pair = find_renamed(first, saved);
+  if (const auto found = renamed.find(position_of(first)); !pair && found != renamed.end())
+    pair = found->second;
   if (pair && earlier.strike.second) {
     offer(earlier.group, earlier.site, earlier.strike);
     pair = planner_.find(*part, earlier.group.id, earlier.site);
@@ -259,7 +264,8 @@ bool PlannedChooser::recovers_with(const CallPlace& place, const Target& call) {
 std::optional<FaultChoice> PlannedChooser::operator()(const Target& call) {
   const CallPlace place = log_.add(call);
   const auto choice_of = [](const PlannedFault& planned) {
-    return FaultChoice{planned.fault.kind, planned.fault.length, planned.fault.error};
+    return FaultChoice{planned.fault.kind, planned.fault.length, planned.fault.error,
+                       planned.fault.whose};
   };
   for (std::size_t i = 0; i < run_.size(); ++i) {
     const PlannedFault& first = run_[i].first;

@@ -84,16 +84,21 @@ class CallPlanner {
     Duration last_call;
   };
 
+  // A test, a method, the call's position among those of the method, and a move.
+  using Position = std::tuple<std::string, std::string, std::uint64_t, std::size_t>;
+  using Renamed = std::map<Position, std::size_t>;  // to the number of a pair
+
   std::optional<Planner::Part> find_test(const std::string& name) const;
   void offer(const Planner::Group& group, std::uint64_t site, PlannedStrike strike);
-  std::optional<std::size_t> find_renamed(const PlannedFault& earlier,
-                                          const PlanProgress& saved) const;
-  void restore(const PairProgress& earlier, const PlanProgress& saved);
+  static Position position_of(const PlannedFault& planned);
+  Renamed pairs_with_new_sites(const PlanProgress& saved) const;
+  void restore(const PairProgress& earlier, const Renamed& renamed);
   PlannedRun pick_for(Planner::Part test);
   PlannedRun pick_run();
 
   std::vector<CallPlace> calls_;
-  std::vector<Test> tests_;      // by part
+  std::vector<Test> tests_;  // by part
+  std::map<std::string, Planner::Part> part_of_test_;
   Planner::Part next_test_ = 0;  // the test that picks first in the next run
   std::optional<Duration> fault_time_of_run_;
   Planner planner_;

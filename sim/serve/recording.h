@@ -11,7 +11,7 @@
 namespace vesper::sim::recording {
 
 // Raise the version when a struct here, in inputs.h or in core/service/requests.h changes.
-inline constexpr std::uint32_t kVersion = 2;
+inline constexpr std::uint32_t kVersion = 3;
 
 struct Head {
   std::string program;   // the version of vesper that made the recording

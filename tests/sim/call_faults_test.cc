@@ -89,6 +89,59 @@ TEST_CASE("a stall outlasts the lease of a lock's holder, and spares that of its
   }
 }
 
+// The lease 1 holds a lock, 2 and 3 wait for it in this order, and 4 has registered a service. Each
+// lease has a connection with its number, unless the clients share one.
+struct Locked : Outside {
+  Locked(const CallFault& fault, bool is_shared) {
+    cluster.faults.add(fault);
+    for (const kv::LeaseId lease : {1, 2, 3, 4}) {
+      const std::string client = is_shared ? "shared" : std::to_string(lease);
+      const std::string key = (lease == 4 ? "services/" : "lock/") + std::to_string(lease);
+      execute(client, {kv::Grant{lease, 60}});
+      const kv::Operation put{kv::Put{key, "", lease}};
+      kv::Transaction claim{.success = {put}, .failure = {put}};
+      claim.compares.push_back({.keys = {key}});
+      execute(client, lease == 4 ? put : kv::Operation{claim});
+    }
+  }
+  std::string ended_leases() {
+    std::string ended;
+    for (const kv::LeaseId lease : {1, 2, 3, 4}) {
+      if (!world.node(NodeId()).machine()->store().lease(lease)) ended += std::to_string(lease);
+    }
+    return ended;
+  }
+};
+
+TEST_CASE("a revocation strikes the leases that its key `whose` names") {
+  using enum WhoseLeases;
+  const struct {
+    WhoseLeases whose;
+    const char* client;
+    const char* key;
+    const char* ended;
+  } rows[] = {{kHolder, "2", "lock/", "14"},       {kCaller, "1", "data", "1"},
+              {kCaller, "2", "data", "2"},         {kCaller, "stranger", "data", ""},
+              {kWaiter, "1", "lock/", ""},         {kWaiter, "2", "lock/", "2"},
+              {kWaiter, "2", "data", ""},          {kWaiter, "4", "data", "4"},
+              {kWaiter, "stranger", "lock/", "3"}, {kWaiter, "stranger", "lock/1", "2"},
+              {kWaiter, "shared", "lock/1", "2"},  {kWaiter, "shared", "lock/3", "4"}};
+  for (const auto& row : rows) {
+    CAPTURE(std::string(row.client) + " reads " + row.key);
+    Locked run({.kind = Kind::kEndLease, .aim = {"Range"}, .whose = row.whose},
+               std::string(row.client) == "shared");
+    run.execute(row.client, {kv::Range{{row.key}}});
+    CHECK(run.ended_leases() == row.ended);
+  }
+}
+
+TEST_CASE("a stall of a waiter's call does not keep the holder from renewing its lease") {
+  Locked run({.kind = Kind::kStallReply, .aim = {"Range"}, .whose = WhoseLeases::kCaller}, false);
+  run.execute("2", {kv::Range{{"data"}}});
+  CHECK(run.cluster.faults.is_withheld(2));
+  CHECK_FALSE(run.cluster.faults.is_withheld(1));
+}
+
 struct Idle final : Driver {
   std::optional<Violation> after_event() override { return std::nullopt; }
   bool is_done() const override { return false; }

@@ -189,6 +189,8 @@ void add_fault(Page& page) {
   fault.may({"for", "its length; the default depends on `do`"}, usual.length);
   fault.add({"error", "for `error` and `error_reply`; default: `timeout`"},
             {key_list::words(kCallErrorWords)});
+  fault.add({"whose", "the leases on which it acts; default: `holder`"},
+            {key_list::words(kWhoseLeasesWords)});
   fault.may({"ends_with_test", "under `serve`, it ends when the next test begins, at the latest"},
             usual.ends_with_test);
   page.table("## `[[fault]]`", fault, offered("fault = [{do = 'reset', zz = 1}]"));

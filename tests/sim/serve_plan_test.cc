@@ -18,7 +18,8 @@ Target call(std::string_view method, std::string_view prefix, std::int64_t ttl =
   made.prefix = prefix;
   made.deletes = method == "DeleteRange";
   made.writes = method == "Put" || method == "Txn" || made.deletes;
-  made.lease_time = Duration::seconds(ttl);
+  made.key = prefix;
+  made.lease_time = made.callers_lease_time = Duration::seconds(ttl);
   return made;
 }
 
@@ -116,7 +117,9 @@ TEST_CASE("serve plan: a call is found although its key differs from run to run"
   CHECK(Search({call("Put", "xq")}).run({call("Put", "zw")}).size() == 1);
 }
 
-TEST_CASE("serve plan: a holder loses its lease of an hour at once, within its deadline") {
+TEST_CASE(
+    "serve plan: a writer without a rival loses its lease of an hour at once, within its "
+    "deadline") {
   Target write = call("Put", "data", 3600);
   write.timeout = Duration::milliseconds(899);
   Search search({write});
@@ -126,6 +129,47 @@ TEST_CASE("serve plan: a holder loses its lease of an hour at once, within its d
   CHECK(fault.length == Duration::milliseconds(600));
   while (!search.coverage().is_exhausted)
     CHECK(search.run({write}).at(0).length <= Duration::seconds(20));
+}
+
+// Two clients take a lock. The second waits, and each writes while it holds the lock.
+Calls lock_with_waiter() {
+  Calls calls;
+  for (const kv::LeaseId lease : {0x71, 0x72}) {
+    Target& claim = calls.emplace_back(call("Txn", lease == 0x71 ? "lock/71" : "lock/72", 2));
+    claim.lease = lease;
+    claim.claims = true;
+  }
+  calls.push_back(call("Watch", "lock/", 2));
+  calls.back().waiters_lease_time = Duration::seconds(2);
+  return repeated(2, {call("Range", "data", 2), call("Put", "data", 2)}, calls);
+}
+
+TEST_CASE("serve plan: only on request does a fault act on the lease of a lock's healthy holder") {
+  const Calls calls = lock_with_waiter();
+  std::set<std::size_t> revoked;
+  for (Search search(calls); !search.coverage().is_exhausted;) {
+    for (const auto& [place, fault] : search.run(calls)) {
+      if (fault.kind == kEndLease) revoked.insert(place);
+      if (concerns_leases(fault.kind))
+        CHECK(fault.whose ==
+              (fault.kind == kEndLease ? WhoseLeases::kWaiter : WhoseLeases::kCaller));
+    }
+  }
+  CHECK(revoked == std::set<std::size_t>{2});
+  CHECK(hits_of(calls, 20, {{.kinds = {{"end_lease"}}}})[kEndLease] == revoked);
+  CHECK(hits_of(calls, 20, {{.kinds = {{"end_holder_lease"}}}})[kEndLease].contains(4));
+}
+
+TEST_CASE("serve plan: each short fault comes before the long ones, and none is repeated first") {
+  const auto is_long = [](const Faults& faults) {
+    const CallFault::Kind kind = faults.begin()->second.kind;
+    return kind == kOutage || kind == kCutMember || kind == kSilence;
+  };
+  Search search(cache());
+  std::string order;
+  while (search.coverage().has_unused_fault) order += is_long(search.run(cache())) ? 'L' : 's';
+  CHECK(order.find('L') == order.size() - 3);
+  CHECK(order.size() <= 20);
 }
 
 TEST_CASE("serve plan: a transaction may arrive after its retry, a plain put does not") {
@@ -188,8 +232,8 @@ TEST_CASE("serve plan: each test of a suite gets the faults that it gets alone")
       suite.push_back(each);
     }
   }
-  const auto alone = hits_of(cache(), 15);
-  const auto together = hits_of(suite, 15);
+  const auto alone = hits_of(cache(), 20);
+  const auto together = hits_of(suite, 20);
   REQUIRE(alone.contains(kOutage));
   for (const auto& [kind, places] : alone) {
     std::set<std::size_t> tests;

@@ -48,6 +48,11 @@ bool fits(const CallFault& fault, std::string_view method) {
   return fault.error != CallError::kNoSpace || std::ranges::count(kNeedSpace, method) > 0;
 }
 
+bool concerns_leases(CallFault::Kind kind) {
+  return kind == CallFault::Kind::kEndLease || kind == CallFault::Kind::kWithholdKeepAlives ||
+         row_of(kind).delays == call_faults::Delays::kClientAndLeases;
+}
+
 service::RpcError error_of(const CallFault& fault) {
   using enum service::Code;
   const std::string timeout = service::timed_out().message + ", possibly due to ";
@@ -110,7 +115,9 @@ std::string tell_of(const CallFault& fault, Duration lasts, bool has_committed) 
       return fmt::format("{} failed{} with \"{}\"", call, has_committed ? " after its commit" : "",
                          error_of(fault).message);
     case kEndLease:
-      return "an operator revoked the lease at " + call + (ms == 0 ? "" : ", which took " + time);
+      return fmt::format("an operator revoked the {}lease at {}{}",
+                         fault.whose == WhoseLeases::kHolder ? "" : "caller's ", call,
+                         ms == 0 ? "" : ", which took " + time);
     case kLateWatch:
       return call + " started late";
     case kLagMember:

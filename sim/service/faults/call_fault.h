@@ -56,6 +56,14 @@ inline constexpr std::string_view kCallErrorWords[] = {
     "timeout",        "leader_failed",     "connection_lost", "stopped",      "no_leader",
     "leader_changed", "too_many_requests", "no_space",        "invalid_token"};
 
+// Whose leases a fault revokes, or keeps from being renewed. client_leases.h has the rules.
+enum class WhoseLeases : std::uint8_t {
+  kHolder,  // for a real program, those that seem to hold a lock, whoever has made the call
+  kCaller,
+  kWaiter,  // the caller's, but none that may hold a lock
+};
+inline constexpr std::string_view kWhoseLeasesWords[] = {"holder", "caller", "waiter"};
+
 struct CallFault {
   // Each kind has a row in call_fault_rows.h, with its word and its default `length`.
   enum class Kind : std::uint8_t {
@@ -86,10 +94,11 @@ struct CallFault {
   std::uint32_t line = 0;          // in the scenario file; operator== ignores it
   std::optional<CallError> error;  // for kError and kErrorReply; the default is a timeout
   bool ends_with_test = false;     // under `serve`, the fault ends when the next test begins
+  WhoseLeases whose = WhoseLeases::kHolder;
 
   bool operator==(const CallFault& other) const {
     return kind == other.kind && aim == other.aim && length == other.length &&
-           error == other.error && ends_with_test == other.ends_with_test;
+           error == other.error && ends_with_test == other.ends_with_test && whose == other.whose;
   }
 };
 
@@ -107,6 +116,8 @@ struct FiredFault {
 bool fits(CallFault::Kind kind, std::string_view method);
 // Whether the fault can hit this method, given the fault's kind, error and aim.
 bool fits(const CallFault& fault, std::string_view method);
+// Whether a fault of this kind acts on leases, so that CallFault::whose matters.
+bool concerns_leases(CallFault::Kind kind);
 service::RpcError error_of(const CallFault& fault);
 // For example, "the second Txn on jobs/".
 std::string describe(const CallAim& aim);

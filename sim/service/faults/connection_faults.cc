@@ -206,7 +206,7 @@ void Connection::strike(const Injector::Hit& hit, Direction& way, std::uint64_t 
     }
     case kEndLease:
       return faults_.end_leases(
-          hit.target, [this, length, then = hold(way, id)] { faults_.wait(length, then); });
+          hit, [this, length, then = hold(way, id)] { faults_.wait(length, then); });
     case kLateWatch: {
       const auto has_passed = [this, before = faults_.revision()] {
         return faults_.revision() > before;

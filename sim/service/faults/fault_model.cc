@@ -77,6 +77,7 @@ std::optional<std::string> FaultModel::check_names(const std::vector<std::string
 std::optional<std::string> check_call_model(const FaultModel& model) {
   std::vector<std::string> names(std::begin(kCallFaultWords), std::end(kCallFaultWords));
   names.insert(names.end(), std::begin(kCallErrorWords), std::end(kCallErrorWords));
+  names.emplace_back(kEndHolderLease);
   if (auto wrong = model.check_names(names)) return wrong;
   for (const std::string_view name : only_aimed_faults()) {
     if (names_fault(model.with, name, {}) || (model.kinds && names_fault(*model.kinds, name, {}))) {

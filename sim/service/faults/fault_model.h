@@ -11,6 +11,9 @@
 
 namespace vesper::sim {
 
+// The name of the rare kind that revokes the lease of a lock's healthy holder.
+inline constexpr std::string_view kEndHolderLease = "end_holder_lease";
+
 struct FaultModel {
   std::optional<std::vector<std::string>> kinds;  // the allowed kinds; unset: all except rare ones
   std::vector<std::string> without;

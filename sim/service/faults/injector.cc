@@ -10,7 +10,6 @@ namespace {
 
 constexpr std::size_t kFiredKept = 10'000;
 constexpr std::size_t kKeySetsCounted = 512;
-constexpr std::size_t kLeaseUsesKept = 128;
 
 std::string_view before_digits(std::string_view key) {
   key = key.substr(0, 100);
@@ -40,22 +39,6 @@ bool is_aimed_at(const CallFault& fault, const Target& target) {
          any_starts_with(target.keys, aim.key);
 }
 
-// The leases that probably hold a lock: those that own the oldest key of a directory.
-std::set<kv::LeaseId> holders_among(const std::set<kv::LeaseId>& leases, const kv::Store& store) {
-  std::map<std::string, std::map<kv::Revision, kv::LeaseId>> queues;
-  for (const kv::LeaseId lease : leases) {
-    std::vector<kv::Record> keys;
-    kv::Work work(8);
-    store.list_keys(lease, work, keys);
-    for (const kv::Record& each : keys)
-      queues[std::string(each.key().substr(0, each.key().rfind('/')))][each.fields().created] =
-          lease;
-  }
-  std::set<kv::LeaseId> holders;
-  for (const auto& [directory, queue] : queues) holders.insert(queue.begin()->second);
-  return holders;
-}
-
 }  // namespace
 
 // --- Aiming ---
@@ -82,7 +65,9 @@ void Injector::count(Target& target) {
 
 std::optional<Injector::Hit> Injector::aim(Target target) {
   if (target.method.empty() || target.client == kOperatorName) return std::nullopt;
-  if (target.lease != 0) on_lease(target.lease, target.client);
+  if (!target.keys.empty()) target.key = target.keys.front();
+  if (target.lease != 0)
+    leases_.note_use(target.lease, target.client, target.claims ? target.key : "");
   if (may_restore()) backups_.update(cluster_.world);
   target.test = test_;
   std::optional<Hit> hit;
@@ -95,7 +80,11 @@ std::optional<Injector::Hit> Injector::aim(Target target) {
   if (chooser_ && !hit) {
     target.at = cluster_.world.now();
     target.model = model_;
-    target.lease_time = leases_of(target).longest;
+    target.lease_time = leases_of(target, WhoseLeases::kHolder).longest;
+    if (target.is_outside) {
+      target.callers_lease_time = leases_of(target, WhoseLeases::kCaller).longest;
+      target.waiters_lease_time = leases_of(target, WhoseLeases::kWaiter).longest;
+    }
     const std::optional<FaultChoice> choice = chooser_(target);
     if (choice && fits(choice->kind, target.method)) hit = {choice->at(target), target};
   }
@@ -107,7 +96,7 @@ std::optional<Duration> Injector::fire(const Hit& hit, bool has_committed) {
   using enum CallFault::Kind;
   const auto& [fault, target, listed] = hit;
   const call_faults::Delays delays = row_of(fault.kind).delays;
-  const Leases leases = leases_of(target);
+  const Leases leases = leases_of(target, fault.whose);
   const Duration lasts =
       fault.length.value_or(row_of(fault.kind).usual_length.with(leases.longest));
   FiredFault fired{fault,         cluster_.world.now(), tell_of(fault, lasts, has_committed),
@@ -257,35 +246,9 @@ const kv::Store* Injector::newest_store() const {
   return newest;
 }
 
-void Injector::on_lease(kv::LeaseId lease, const std::string& client) {
-  lease_uses_.remove({lease, client});
-  lease_uses_.emplace_back(lease, client);
-  if (lease_uses_.size() > kLeaseUsesKept) lease_uses_.pop_front();
-}
-
-// The leases that a fault at this call acts on. For a real program, a connection does not identify
-// a client: etcd's Go client uses several connections, and gRPC for Python shares one among rivals.
-// So for real programs, the leases that hold locks are the best guess.
-Injector::Leases Injector::leases_of(const Target& target) const {
+Injector::Leases Injector::leases_of(const Target& target, WhoseLeases whose) const {
   const kv::Store* const store = newest_store();
-  if (store == nullptr) return {};
-  const bool is_of_lease = target.lease != 0 && target.method.starts_with("Lease");
-  std::set<kv::LeaseId> all;
-  std::set<kv::LeaseId> chosen;
-  for (const auto& [lease, client] : lease_uses_) {
-    if (!store->lease(lease) || (is_of_lease && lease != target.lease)) continue;
-    all.insert(lease);
-    if (client == target.client) chosen.insert(lease);
-  }
-  if (const auto holders = target.is_outside ? holders_among(all, *store) : chosen;
-      !holders.empty()) {
-    std::erase_if(chosen, [&](kv::LeaseId lease) { return !holders.contains(lease); });
-    if (chosen.empty()) chosen = holders;
-  }
-  constexpr std::int64_t kDay = std::int64_t{24} * 3600;
-  std::int64_t seconds = 0;
-  for (const kv::LeaseId lease : chosen) seconds = std::max(seconds, store->lease(lease)->seconds);
-  return {{chosen.begin(), chosen.end()}, Duration::seconds(std::min(seconds, kDay))};
+  return store == nullptr ? Leases() : leases_.choose(target, whose, *store);
 }
 
 void Injector::withhold(const Leases& leases, std::optional<Duration> length) {

@@ -11,7 +11,7 @@
 
 #include "sim/service/backups.h"
 #include "sim/service/faults/call_fault_rows.h"
-#include "sim/service/faults/target.h"
+#include "sim/service/faults/client_leases.h"
 #include "sim/service/tokens.h"
 
 namespace vesper::kv {
@@ -29,12 +29,18 @@ struct FaultChoice {
   CallFault::Kind kind = CallFault::Kind::kLoseReply;
   std::optional<Duration> length;
   std::optional<CallError> error;
+  // Unset: as in CallFault. It is optional because the recordings of format 2 lack it.
+  std::optional<WhoseLeases> whose;
 
   // This choice as a CallFault that hits the same call in another run.
   CallFault at(const Target& call) const {
-    return {kind,   {std::string(call.method), call.prefix, call.nth, {}, call.test},
-            length, 0,
-            error,  !call.test.empty()};
+    return {kind,
+            {std::string(call.method), call.prefix, call.nth, {}, call.test},
+            length,
+            0,
+            error,
+            !call.test.empty(),
+            whose.value_or(CallFault().whose)};
   }
 };
 // Called for each target that no fault from Injector::add() hits. If the returned kind does not fit
@@ -102,7 +108,7 @@ class Injector {
   bool is_aiming() const { return !is_stopped_ && (chooser_ || !listed_.empty()); }
   bool has_link_faults() const { return !links_.empty(); }
   std::optional<Hit> aim(Target target);
-  void on_lease(kv::LeaseId lease, const std::string& client);
+  void on_lease(kv::LeaseId lease, const std::string& client) { leases_.note_use(lease, client); }
   using Then = std::function<void()>;
   // Records the fault, and carries out what it does to leases and members. Returns the fault's
   // length; nothing if the call has no lease for the fault to act on, or if there is no earlier
@@ -124,7 +130,9 @@ class Injector {
   kv::Revision revision() const;
   // Compacts the store so that a watch from `needed` fails, and then calls `then`.
   void compact_beyond(kv::Revision needed, const Then& then);
-  void end_leases(const Target& of, const Then& then) { revoke(leases_of(of).ids, then); }
+  void end_leases(const Hit& hit, const Then& then) {
+    revoke(leases_of(hit.target, hit.fault.whose).ids, then);
+  }
   // Removes all keys, users and roles, and the most recently used leases.
   void clear_store(const Then& then);
   // Runs `then` as a separate event once `most` has passed, `is_over` holds, or stop() is called.
@@ -148,15 +156,12 @@ class Injector {
     Then then;
     std::function<bool()> is_over;
   };
-  struct Leases {
-    std::vector<kv::LeaseId> ids;
-    Duration longest;
-  };
+  using Leases = ClientLeases::Chosen;
 
   void count(Target& target);
   std::vector<const kv::Store*> running_stores() const;
   const kv::Store* newest_store() const;
-  Leases leases_of(const Target& target) const;
+  Leases leases_of(const Target& target, WhoseLeases whose) const;
   void withhold(const Leases& leases, std::optional<Duration> length);
   void strike_members(CallFault::Kind kind, NodeId member, Duration length);
   bool may_restore() const;
@@ -183,7 +188,7 @@ class Injector {
   std::shared_ptr<const FaultModel> model_of_run_;
   std::shared_ptr<const FaultModel> model_;  // model_of_run_, narrowed by the current test
   std::map<std::pair<std::string, std::string_view>, Counts> counts_;  // by test and method
-  std::list<std::pair<kv::LeaseId, std::string>> lease_uses_;  // recent leases, with their clients
+  ClientLeases leases_;
   std::multiset<kv::LeaseId> withheld_;
   std::multiset<std::pair<ClientLink, ClientLink::Fault>> links_;
   std::list<Wait> waits_;

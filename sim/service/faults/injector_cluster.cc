@@ -149,8 +149,7 @@ void Injector::revoke(std::vector<kv::LeaseId> leases, const Then& then) {
 }
 
 void Injector::clear_store(const Then& then) {
-  std::vector<kv::LeaseId> leases;
-  for (const auto& [lease, client] : std::exchange(lease_uses_, {})) leases.push_back(lease);
+  const std::vector<kv::LeaseId> leases = leases_.take_all();
   constexpr std::string_view kAny("\0", 1);
   execute({kv::Delete{{kAny, kAny}}},
           [this, leases, then] { revoke(leases, [this, then] { clear_rules(then); }); });

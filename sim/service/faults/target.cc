@@ -26,6 +26,7 @@ void add_keys_to(Target& target, const kv::Operation& operation) {
     for (const kv::Operation& each : txn->success) add_keys_to(target, each);
     for (const kv::Operation& each : txn->failure) add_keys_to(target, each);
     for (const kv::Compare& each : txn->compares) target.keys.push_back(each.keys.key);
+    target.claims |= target.lease != 0 && !txn->compares.empty();
   } else {
     target.writes = kv::access_of(operation) == kv::Access::kWrite;
   }
@@ -36,8 +37,10 @@ Target target_of_request(const service::Request& request) {
   if (std::ranges::count(kCallMethods, traits.name) == 0) return {"Other"};
   Target target{.method = traits.name, .writes = traits.is_write()};
   if (!traits.keys.key.empty()) target.keys.push_back(traits.keys.key);
-  if (const auto* campaign = std::get_if<service::Campaign>(&request))
+  if (const auto* campaign = std::get_if<service::Campaign>(&request)) {
     target.lease = campaign->lease;
+    target.claims = true;
+  }
   return target;
 }
 

@@ -17,6 +17,8 @@ struct Target {
   kv::Revision revision = 0;           // where a Range reads or a watch starts; 0: the present
   bool deletes = false;                // the call deletes keys, or an event reports a deletion
   bool is_serializable = false;
+  // The call attaches a lease to its first key only if a condition holds, as when it takes a lock.
+  bool claims = false;
 
   // The connection adds these:
   std::uint64_t call = 0;  // ClientCall::id
@@ -34,7 +36,11 @@ struct Target {
   std::uint64_t nth = 0;                    // counts the calls with this method and prefix
   std::uint64_t nth_of_method = 0;          // counts the calls with this method
   std::shared_ptr<const FaultModel> model;  // from the control URL; nullptr: none
-  Duration lease_time;  // the longest TTL among the leases that a fault here would act on
+  std::string key;                          // a copy of the first key
+  // The longest TTL among the leases that a fault here would act on, for each WhoseLeases.
+  Duration lease_time;
+  Duration callers_lease_time;
+  Duration waiters_lease_time;
 };
 
 Target target_of(const ClientCall& call);
