@@ -48,7 +48,8 @@ serve_command = static_library('serve_command',
   'vesper-sim/serve/account.cc', 'vesper-sim/serve/cluster_process.cc', 'vesper-sim/serve/control_socket.cc',
   'vesper-sim/serve/program.cc', 'vesper-sim/serve/reduce.cc', 'vesper-sim/serve/serve.cc',
   'vesper-sim/serve/failure_report.cc', 'vesper-sim/serve/progress_file.cc', 'vesper-sim/serve/search.cc',
-  'vesper-sim/serve/search_effort.cc',
+  'vesper-sim/serve/causes.cc', 'vesper-sim/serve/copies.cc', 'vesper-sim/serve/pace.cc',
+  'vesper-sim/serve/search_effort.cc', 'vesper-sim/serve/test_overlap.cc',
   'vesper-sim/serve/served_port.cc', 'vesper-sim/serve/stand_in.cc', 'vesper-sim/serve/trial.cc',
   dependencies: [sim, net, openssl], override_options: cold)
 vesper_sim = executable('vesper-sim',
@@ -107,4 +108,10 @@ vesperd = executable('vesperd',
 # playground/build compiles it to WebAssembly. A test program includes it, to check that it still fits the simulator.
 playground_source = files('playground/simulator.cc')
 subdir('property')
+# In a build folder these lie beside the programs, where CMake finds them through PATH.
+cmake_folder = get_option('libdir') / 'cmake/vesper'
+configure_file(input: 'property/vesperConfig.cmake', output: '@PLAINNAME@', copy: true,
+  install_dir: cmake_folder, install_tag: 'devel')
+configure_file(input: 'property/vesperConfigVersion.cmake.in', output: '@BASENAME@',
+  configuration: {'VERSION': meson.project_version()}, install_dir: cmake_folder, install_tag: 'devel')
 subdir('packaging')

@@ -92,6 +92,7 @@ struct ServeCommand {
   std::uint64_t recording_bytes_max = std::uint64_t{256} << 20;
   bool keep_going = false;
   std::size_t jobs = 1;
+  bool adapts_jobs = false;       // --jobs auto; `jobs` is then 1
   std::optional<double> timeout;  // of one run, in seconds
   std::optional<double> shrink_seconds;
   std::uint16_t port = 0;  // of the first member; 0: any

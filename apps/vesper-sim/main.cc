@@ -222,7 +222,8 @@ void add_fault_model(CLI::App& serve, sim::FaultModel& model) {
            [&model](const std::vector<std::string>& names) { model.kinds = names; });
   add_list("--without", "Leaves out these kinds of faults, such as end_lease,outage",
            [&model](const std::vector<std::string>& names) { model.without = names; });
-  add_list("--with", "Adds rare kinds of faults, which are off by default: restore",
+  add_list("--with",
+           "Adds rare kinds of faults, which are off by default: restore, end_holder_lease",
            [&model](const std::vector<std::string>& names) { model.with = names; });
   const auto take_longest = [&model](const std::string& text) {
     const Result<Duration> time = sim::parse_duration_or_seconds(text);
@@ -255,6 +256,23 @@ void add_serve_outputs(CLI::App& serve, ServeCommand& command) {
   group(serve, "Output", {"--out", "--record", "--record-size", "--control", "--html", "--junit"});
 }
 
+void add_served_jobs(CLI::App& serve, ServeCommand& command) {
+  const auto take = [&command](const std::string& text) {
+    command.adapts_jobs = text == "auto";
+    if (command.adapts_jobs) return;
+    if (!CLI::detail::lexical_cast(text, command.jobs) || command.jobs < 1 ||
+        command.jobs > kJobsMost)
+      throw CLI::ValidationError("--jobs",
+                                 fmt::format("expected auto, or a number from 1 to {}", kJobsMost));
+  };
+  serve
+      .add_option_function<std::string>(
+          "--jobs", take,
+          "Number of runs at the same time, each with its own cluster (default: 1). With auto, as "
+          "many as the CPU and memory allow, if two copies of the command pass together")
+      ->type_name("auto|UINT");
+}
+
 // `words`: those after "--".
 void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words) {
   auto command = std::make_shared<ServeCommand>(ServeCommand{.words = words});
@@ -262,10 +280,11 @@ void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words)
       *app.add_subcommand("serve",
                           "Tests any program against a simulated cluster with faults. The cluster "
                           "listens on loopback ports. Write the program's command last: serve "
-                          "[OPTIONS] [SCENARIO] -- COMMAND...");
+                          "--jobs auto [OPTIONS] [SCENARIO] -- COMMAND...");
   serve.add_option("SCENARIO", command->scenario,
                    "Scenario file with the cluster, faults and expectations. If it has no fault, "
                    "--seed and --seeds draw some");
+  add_served_jobs(serve, *command);
   serve.add_option("--seed", command->seed, "Runs only this seed, and shows the command's output")
       ->check(kSeeds);
   serve
@@ -284,7 +303,6 @@ void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words)
       ->type_name("TIME");
   add_regression_options(serve, *command);
   serve.add_flag("--keep-going", command->keep_going, "Does not stop at the first failed seed");
-  add_jobs(serve, command->jobs, "Number of runs at the same time, each with its own cluster");
   serve
       .add_option("--timeout", command->timeout,
                   "Ends a run after this time, in seconds (default: 20s more than three "
@@ -313,7 +331,8 @@ void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words)
       "first member in ETCD_HOST and ETCD_PORT, VESPER_SEED, and the URL VESPER_CONTROL, at which "
       "tests inject faults. Without a command, the cluster serves until Ctrl-C.\n"
       "Exit status: 0 passed, 1 the command or an expectation failed, 2 bad input, or the command "
-      "cannot start or passes without connecting, 3 the simulator ran out of memory.");
+      "cannot start or passes without connecting, 3 the simulator ran out of memory, or --max-time "
+      "left no time to rerun a failure alone.");
   serve.allow_extras()->callback([command, &work, &serve] {
     if (serve.remaining_size() > 0)
       throw CLI::ValidationError("the command to test must come after --");

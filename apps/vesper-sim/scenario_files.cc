@@ -22,8 +22,10 @@ std::string own_version() {
   return fmt::format("{}+{}", kVesperVersion, run_source_id());
 }
 
-void print_warnings(const std::string& file, const sim::Scenario& scenario) {
+void print_warnings(const std::string& file, const sim::Scenario& scenario, sim::ScenarioUse use) {
   for (const std::string& warning : scenario.warnings.value) fmt::print(stderr, "{}\n", warning);
+  // Under `serve`, a fault is aimed at a call of the user's program, whatever the seed draws.
+  if (use == sim::ScenarioUse::kServe) return;
   const std::string& writer = scenario.written_by;
   if (writer.empty() || writer == kVesperVersion || writer == own_version()) return;
   fmt::print(stderr,
@@ -48,7 +50,7 @@ Result<sim::Scenario> load_scenario(const std::string& name, sim::ScenarioUse us
   const Result<std::string> text = read_file(path.string());
   if (!text.ok()) return text.error();
   Result<sim::Scenario> parsed = sim::parse_scenario(text.value(), file, use);
-  if (parsed.ok()) print_warnings(file, parsed.value());
+  if (parsed.ok()) print_warnings(file, parsed.value(), use);
   return parsed;
 }
 

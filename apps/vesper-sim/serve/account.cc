@@ -31,7 +31,7 @@ bool has_error_words(const std::string& output) {
 }
 
 bool repeats_error(const TestResult& test) {
-  return !test.story.empty() && has_error_words(*test.failure + "\nFAIL");
+  return !test.story.empty() && test.has_failed_soon && has_error_words(*test.failure + "\nFAIL");
 }
 
 }  // namespace
@@ -57,7 +57,8 @@ bool repeats_error(const TrialResult& failed) {
   for (const TestResult& test : failed.tests) {
     if (test.failure) all_do = all_do.value_or(true) && repeats_error(test);
   }
-  return all_do.value_or(has_error_words(failed.output));
+  const std::size_t after_fault = std::min(failed.bytes_after_fault, failed.output.size());
+  return all_do.value_or(has_error_words(failed.output.substr(failed.output.size() - after_fault)));
 }
 
 std::string account_of(const TestResult& failed) {
@@ -104,10 +105,7 @@ std::string advice_on_faults(const TrialResult& failed) {
         faults.lasting, errors);
   }
   std::set<std::string_view> kinds;
-  for (const sim::CallFault& each : failed.scenario.call_faults) {
-    kinds.insert(each.error ? sim::kCallErrorWords[static_cast<std::size_t>(*each.error)]
-                            : row_of(each.kind).word);
-  }
+  for (const sim::CallFault& each : failed.scenario.call_faults) kinds.insert(name_in_model(each));
   return fmt::format("if your program need not survive this, pass --without {}\n{}",
                      fmt::join(kinds, ","), errors);
 }

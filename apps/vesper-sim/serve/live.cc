@@ -17,6 +17,7 @@
 #include "core/base/version.h"
 #include "sim/remarks/judge.h"
 #include "sim/scenario/serializer.h"
+#include "sim/serve/open_calls.h"
 #include "sim/serve/remote_clients.h"
 
 namespace vesper::app {
@@ -104,6 +105,7 @@ struct LiveRun final : sim::WorldObserver {
   sim::Facade facade;
   RecordingFile recording;
   sim::CallJudge judge{sim::CallJudge::Subject::kRealProgram};
+  sim::OpenCalls open_calls;
   LiveResult result;
   Status status;
   bool is_new = true;
@@ -195,7 +197,7 @@ class LiveClients final : public sim::RemoteClients {
     if (!hangs_at_ && now > std::max(*called_at_ + *usual + kQuietUntilCalm, *run_.faults_end)) {
       hangs_at_ = std::max({now + *usual, awaits_lease_until_, reconnects_until_}) +
                   kQuietUntilHang + run_.options.grace;
-      pass(Control{Control::Kind::kCalm});
+      pass(Control{Control::Kind::kCalm, std::string(kCalmAfterPause)});
     } else if (hangs_at_ && now > *hangs_at_) {
       hangs_at_ = Instant::never();
       run_.options.tell(news::Hangs());
@@ -212,6 +214,8 @@ class LiveClients final : public sim::RemoteClients {
     judged_at_ = cluster_.world.now();
     const sim::CallRemarks remarks = run_.judge.remarks();
     if (std::exchange(remarks_, remarks) != remarks) run_.options.tell(news::Judged{remarks});
+    const std::string waits = run_.open_calls.lines(judged_at_);
+    if (std::exchange(waits_, waits) != waits) run_.options.tell(news::Waits{waits});
     if (has_run_enough_ || !is_past(Duration())) return;
     has_run_enough_ =
         is_past(kLongestOvertime) || (!controller_->has_timed_step() && !run_.judge.needs_time());
@@ -338,6 +342,7 @@ class LiveClients final : public sim::RemoteClients {
   bool is_clearing_ = false;    // the store is being cleared for a new stand-in (stand_in.h)
   bool has_run_enough_ = false;
   sim::CallRemarks remarks_;  // the remarks that were last reported
+  std::string waits_;         // likewise
   Instant judged_at_;
   std::optional<Instant> called_at_;
   std::optional<Instant> hangs_at_;
@@ -386,6 +391,7 @@ Result<LiveResult> run_live(const LiveOptions& options) {
   sim::Observers observers = options.observers;
   observers.add(run);
   observers.add(run.judge);
+  observers.add(run.open_calls);
   run.result.run = sim::run_for_remote_clients(
       options.scenario,
       {.seed = options.scenario.seed, .observers = observers, .make_driver = make});

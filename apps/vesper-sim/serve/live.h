@@ -32,9 +32,16 @@ struct RanEnough {};
 struct Judged {
   sim::CallRemarks remarks;
 };
+// What the program waits for (sim/serve/open_calls.h). Sent on each change.
+struct Waits {
+  std::string lines;
+};
 }  // namespace news
 using LiveNews = std::variant<news::Ready, news::Fault, news::Hangs, news::RanEnough, news::Judged,
-                              sim::inputs::Control>;
+                              news::Waits, sim::inputs::Control>;
+
+// The text of the request with which a run ends all faults, because the program makes no calls.
+inline constexpr std::string_view kCalmAfterPause = "the command has stopped calling";
 
 struct LiveOptions {
   sim::Scenario scenario;        // with its random choices already made by sim::drawn()

@@ -13,10 +13,20 @@ namespace vesper::app {
 
 namespace {
 
-constexpr std::string_view kTitle = "vesper-sim serve progress 1 ";
+constexpr std::string_view kTitle = "vesper-sim serve progress ";
+constexpr int kProgressFormat = 2;
+constexpr int kLinksFollowed = 40;
 
-std::string first_line_for(ByteView body) {
-  return fmt::format("{}{:08x}\n", kTitle, crc32c(body));
+// The beginning of a SavedSearch, which is the same in all formats.
+struct SavedHead {
+  std::string setting;
+  std::uint64_t next_seed = 1;
+  bool is_complete = false;
+  std::uint64_t pass = 0;
+};
+
+std::string first_line_for(ByteView body, int format = kProgressFormat) {
+  return fmt::format("{}{} {:08x}\n", kTitle, format, crc32c(body));
 }
 
 }  // namespace
@@ -37,20 +47,38 @@ Result<std::optional<SavedSearch>> read_search(const std::string& path) {
   const ByteView body = as_bytes(text).subspan(line_size);
   SavedSearch search;
   ByteReader reader(body);
+  if (SavedHead head;
+      text.substr(0, line_size) == first_line_for(body, 1) && sim::codec::read(head, reader))
+    return std::optional(SavedSearch{.next_seed = head.next_seed, .plan = {.pass = head.pass}});
   if (text.substr(0, line_size) != first_line_for(body) || !sim::codec::read(search, reader))
     return invalid(path + " is damaged. It is a binary file: delete it to begin the plan again");
   return std::optional(std::move(search));
 }
 
+std::filesystem::path behind_links(std::filesystem::path path) {
+  std::error_code error;
+  for (int left = kLinksFollowed; left > 0 && std::filesystem::is_symlink(path, error); --left)
+    path = path.parent_path() / std::filesystem::read_symlink(path, error);
+  return path;
+}
+
 Status write_search(const std::string& path, const SavedSearch& search) {
   const std::vector<std::byte> body = sim::codec::bytes_of(search);
-  const std::string draft = path + ".new";
-  std::ofstream out(draft, std::ios::binary);
+  const auto write_to = [&](const std::filesystem::path& file) {
+    std::ofstream out(file, std::ios::binary);
+    return static_cast<bool>(out << first_line_for(body) << as_text(body) << std::flush);
+  };
+  const std::filesystem::path file = behind_links(path);
+  const std::filesystem::path draft = file.string() + ".new";
   std::error_code error;
-  if (out << first_line_for(body) << as_text(body) << std::flush)
-    std::filesystem::rename(draft, path, error);
-  if (!out || error) return Error{ErrorCode::kIo, path + ": cannot be written"};
-  return {};
+  std::filesystem::create_directories(file.parent_path(), error);
+  const bool has_draft = write_to(draft);
+  if (has_draft) std::filesystem::rename(draft, file, error);
+  if (has_draft && !error) return {};
+  // A draft that was begun but not completed shows a full disk, and the earlier file must stay.
+  const bool was_begun = std::filesystem::remove(draft, error);
+  if ((has_draft || !was_begun) && write_to(file)) return {};
+  return Error{ErrorCode::kIo, path + ": cannot be written"};
 }
 
 }  // namespace vesper::app

@@ -3,6 +3,7 @@
 // The rest is a SavedSearch in the encoding of sim/serve/codec.h.
 #pragma once
 
+#include <filesystem>
 #include <optional>
 #include <string>
 
@@ -19,10 +20,14 @@ struct SavedSearch {
   sim::PlanProgress plan;
 };
 
-// Nullopt if the file does not exist or is empty. Errors: kInvalid if it is damaged, or is no such
+// Nullopt if the file does not exist or is empty. A file of format 1 gives no pairs and no
+// setting. Errors: kInvalid if it is damaged, or is no such
 // file; kIo.
 Result<std::optional<SavedSearch>> read_search(const std::string& path);
-// Replaces the file at once, so that a job that is killed leaves the earlier one. Errors: kIo.
+// The path of the file itself, if `path` is a symbolic link. The file need not exist.
+std::filesystem::path behind_links(std::filesystem::path path);
+// Replaces the file at once, so that a job that is killed leaves the earlier one. A file that
+// cannot be replaced, such as a mount point, is overwritten. Creates missing folders. Errors: kIo.
 Status write_search(const std::string& path, const SavedSearch& search);
 
 }  // namespace vesper::app

@@ -52,33 +52,58 @@ bool is_readable(const sim::Scenario& scenario) {
   return sim::parse_scenario(sim::serialize_scenario(scenario), "").ok();
 }
 
-// Later faults are removed first, so a removal does not shift the positions of the remaining
-// suspects. With `checks_each`, a step stays if the rest of the file refers to it.
-sim::Scenario remove_suspects(const sim::Scenario& whole, const SuspectFilter& goes,
-                              bool checks_each) {
-  sim::Scenario rest = whole;
-  std::vector<sim::CallFault> faults = std::exchange(rest.call_faults, {});
-  std::size_t place = 0;
-  for (const Suspect& each : suspects_of(whole)) {
-    if (!goes(place++, each)) continue;
-    if (each.call) {
-      faults.erase(faults.begin() + static_cast<std::ptrdiff_t>(*each.call));
-      continue;
-    }
-    std::vector<sim::Step> before = std::exchange(rest.steps, sim::without(rest.steps, each.steps));
-    const bool is_from_file = before[each.steps.begin].line.value != 0;
-    if (checks_each && is_from_file && !is_readable(rest)) rest.steps = std::move(before);
+// Removes the spans in one pass. Requires: the latest span comes first.
+std::vector<sim::Step> without_spans(const std::vector<sim::Step>& steps,
+                                     std::span<const sim::StepSpan> spans) {
+  std::vector<sim::Step> kept;  // in reverse order
+  auto next = steps.end();
+  for (const sim::StepSpan span : spans) {
+    const auto begin = steps.begin() + static_cast<std::ptrdiff_t>(span.begin);
+    const auto end = steps.begin() + static_cast<std::ptrdiff_t>(span.end);
+    while (next != end) kept.push_back(*--next);
+    next = begin;
+    if (kept.empty()) continue;
+    // The step behind the span keeps its time.
+    std::vector<sim::Step> around(begin, end);
+    around.push_back(kept.back());
+    kept.back() = sim::without(around, {0, span.end - span.begin}).front();
   }
-  if (!checks_each && rest.steps.size() < whole.steps.size() && !is_readable(rest))
-    return remove_suspects(whole, goes, true);
-  rest.call_faults = std::move(faults);
-  return rest;
+  while (next != steps.begin()) kept.push_back(*--next);
+  return {kept.rbegin(), kept.rend()};
+}
+
+// A step stays if the rest of the file refers to it. Such steps are found by bisection. Later spans
+// go first, so that a removal does not shift the remaining spans.
+void remove_spans(sim::Scenario& scenario, std::span<const sim::StepSpan> spans) {
+  if (spans.empty()) return;
+  const bool is_generated = spans.size() == 1 && scenario.steps[spans[0].begin].line.value == 0;
+  std::vector<sim::Step> before =
+      std::exchange(scenario.steps, without_spans(scenario.steps, spans));
+  if (is_generated || is_readable(scenario)) return;
+  scenario.steps = std::move(before);
+  if (spans.size() == 1) return;
+  remove_spans(scenario, spans.first(spans.size() / 2));
+  remove_spans(scenario, spans.subspan(spans.size() / 2));
 }
 
 // Returns the scenario without the suspects for which `goes` returns true. `goes` gets each suspect
 // and its index in suspects_of().
 sim::Scenario without_suspects(const sim::Scenario& whole, const SuspectFilter& goes) {
-  return remove_suspects(whole, goes, false);
+  sim::Scenario rest = whole;
+  std::vector<sim::CallFault> faults = std::exchange(rest.call_faults, {});
+  std::vector<sim::StepSpan> spans;
+  std::size_t place = 0;
+  for (const Suspect& each : suspects_of(whole)) {
+    if (!goes(place++, each)) continue;
+    if (each.call) {
+      faults.erase(faults.begin() + static_cast<std::ptrdiff_t>(*each.call));
+    } else {
+      spans.push_back(each.steps);
+    }
+  }
+  remove_spans(rest, spans);
+  rest.call_faults = std::move(faults);
+  return rest;
 }
 
 // Selects `count` suspects, starting at the index `first`. With `is_kept`, the scenario to try has

@@ -4,11 +4,14 @@
 #include <fmt/ranges.h>
 
 #include <cmath>
+#include <deque>
 #include <filesystem>
 
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/clocks.h"
 #include "apps/vesper-sim/serve/account.h"
+#include "apps/vesper-sim/serve/causes.h"
+#include "apps/vesper-sim/serve/copies.h"
 #include "apps/vesper-sim/serve/failure_report.h"
 #include "apps/vesper-sim/serve/progress_file.h"
 #include "apps/vesper-sim/serve/reduce.h"
@@ -27,6 +30,7 @@ constexpr double kSearchSecondsMost = 600;
 // The faults of one run may take this share of the search's time. Otherwise a suite with many tests
 // might finish no run at all.
 constexpr double kFaultShareOfRun = 1.0 / 3;
+// So many failures are shrunk and saved, and as many again if each has a new symptom.
 constexpr std::size_t kReducedMost = 10;
 
 class Serving {
@@ -47,21 +51,16 @@ class Serving {
     if (const Status resumed = resume(); !resumed.ok())
       return refuse_input(resumed.error().message);
     if (draws_ && !command_.words.empty()) rehearse(seeds_.first);
+    if (status_ == kExitPassed && command_.adapts_jobs && seeds_.count() > 1)
+      copies_.choose_pace({without_faults(served_.drawn(seeds_.first))});
     if (status_ == kExitPassed) search();
     print_as_text(coverage());
-    std::stable_partition(failed_.begin(), failed_.end(),
-                          [](const TrialResult& each) { return !repeats_error(each); });
     FailureReporter reporter = this->reporter();
-    std::string reports;
-    for (TrialResult& each : failed_) {
-      print_as_text(std::exchange(reports, {}));
-      reports = reporter.explain(each);
-      junit_.add_failed(case_of(each), each.seconds, reports);
-      last_ = std::move(each);
-    }
+    const std::string reports = explain_failures(reporter);
     if (last_) print_as_text(reporter.save(*last_, command_.recording, command_.picture_file));
     if (reporter.has_failed_to_write()) status_ = kExitBadInput;
     report_early_end();
+    if (runs_ > 1) print_as_text(overlap_);
     print_as_text(failures_ == 0 ? fired_faults() : reports);
     if (seeds_.count() > 1 && status_ != kExitBadInput)
       print_as_text(
@@ -74,6 +73,28 @@ class Serving {
   FailureReporter reporter() const {
     return {
         command_, trials_, {name_, seeds_.first, draws_, planner_.has_value(), is_known_failure_}};
+  }
+
+  // Shrinks and saves the failures. Prints one report for each cause, except for the last report,
+  // which is returned with the list of causes.
+  std::string explain_failures(FailureReporter& reporter) {
+    std::stable_partition(failed_.begin(), failed_.end(),
+                          [](const TrialResult& each) { return !repeats_error(each); });
+    Causes causes;
+    std::string last_report;
+    for (TrialResult& each : failed_) {
+      const std::string report = reporter.explain(each);
+      junit_.add_failed(case_of(each), each.seconds, report);
+      if (const auto earlier = causes.add(Causes::Failure(each))) {
+        print_as_text(fmt::format("seed {} has the same cause as seed {}; its files are in {}\n",
+                                  each.run.seed, *earlier, command_.out));
+      } else {
+        print_as_text(std::exchange(last_report, report));
+      }
+      last_ = std::move(each);
+    }
+    for (const Causes::Failure& each : unsaved_) causes.add(each);
+    return failures_ > 1 ? last_report + causes.text() : last_report;
   }
 
   // Reads the file of --resume, and goes on with the seed after its last one.
@@ -171,8 +192,9 @@ class Serving {
     if (seconds >= command_.max_seconds.value_or(kSearchSecondsMost)) return false;
     // A resumed search has no least number of seeds, so that it ends with its plan.
     if (begun < seeds_.count() && !saved_) return true;
-    return !planner_->coverage().is_exhausted &&
-           (command_.max_seconds ||
+    const sim::Planner::Coverage coverage = planner_->coverage();
+    return !coverage.is_exhausted &&
+           (command_.max_seconds || coverage.has_unused_fault ||
             seconds < kSearchSecondsOfTest * static_cast<double>(planner_->tests()));
   }
 
@@ -185,6 +207,7 @@ class Serving {
                   if (!result.run.passed) return take(std::move(result));
                   print_as_text(fmt::format("without faults it passes: calls={} wall={:.3f}s\n",
                                             result.report.traffic.calls, result.seconds));
+                  note_overlap(result);
                   trials_.expect(result);
                   planner_.emplace(result.report.findings,
                                    saved_ ? std::optional(saved_->plan) : std::nullopt);
@@ -192,33 +215,76 @@ class Serving {
                       std::min(command_.max_seconds.value_or(kSearchSecondsMost), 1e6);
                   planner_->limit_runs(Duration::seconds(std::llround(seconds * kFaultShareOfRun)));
                   if (!saved_) planner_->skip(seed - 1);
-                  effort_.emplace(planner_->coverage().tried);
+                  effort_.emplace();
                   return true;
                 });
   }
 
+  TrialPlan plan_of(std::uint64_t seed) {
+    TrialPlan plan{.scenario = served_.drawn(seed),
+                   .is_shown = seeds_.count() == 1 && !is_known_failure_};
+    if (command_.no_faults) plan.scenario = without_faults(plan.scenario);
+    if (draws_ && command_.words.empty()) plan.source = source_of(FaultSource::Kind::kRandom);
+    if (planner_) {
+      if (!strikes_.contains(seed)) strikes_[seed] = planner_->next();
+      plan.source = source_of(FaultSource::Kind::kPlan);
+      plan.source.rehearsed = &planner_->rehearsed_calls();
+      plan.source.strikes = strikes_[seed];
+    }
+    return plan;
+  }
+
+  // A failure that is in doubt ends the other runs, so that it can be rerun alone. Their seeds then
+  // begin again.
   void search() {
-    const bool is_alone = seeds_.count() == 1 && !is_known_failure_;
     std::uint64_t begun = 0;
+    std::set<std::uint64_t> running;
+    std::deque<std::uint64_t> again;
     const auto next = [&]() -> std::optional<TrialPlan> {
-      if (!goes_on(begun)) return std::nullopt;
-      const std::uint64_t seed = seeds_.first + begun++;
-      TrialPlan plan{.scenario = served_.drawn(seed), .is_shown = is_alone};
-      if (command_.no_faults) plan.scenario = without_faults(plan.scenario);
-      if (draws_ && command_.words.empty()) plan.source = source_of(FaultSource::Kind::kRandom);
-      if (planner_) {
-        plan.source = source_of(FaultSource::Kind::kPlan);
-        plan.source.rehearsed = &planner_->rehearsed_calls();
-        plan.source.strikes = strikes_[seed] = planner_->next();
-      }
-      return plan;
+      // The first seed finds the most bugs. If it runs alone, its failure needs no rerun.
+      if (command_.adapts_jobs && running.contains(seeds_.first)) return std::nullopt;
+      if (again.empty() && !goes_on(begun)) return std::nullopt;
+      if (again.empty()) again.push_back(seeds_.first + begun++);
+      const std::uint64_t seed = *running.insert(again.front()).first;
+      again.pop_front();
+      return plan_of(seed);
     };
-    trials_.run(next, [&](TrialResult result) {
-      const std::uint64_t seed = result.run.seed;
-      const bool goes_on = take(std::move(result));
-      if (planner_) save_progress(seed);
-      return goes_on && status_ != kExitBadInput;
-    });
+    std::optional<TrialResult> in_doubt;
+    do {
+      in_doubt.reset();
+      trials_.run(next, [&](TrialResult result) {
+        running.erase(result.run.seed);
+        if (!copies_.is_in_doubt(result)) return count(std::move(result));
+        in_doubt = std::move(result);
+        return false;
+      });
+      again.insert(again.begin(), running.begin(), running.end());
+      running.clear();
+    } while (in_doubt && settle(std::move(*in_doubt)));
+  }
+
+  // These two return false if the search must stop.
+  bool count(TrialResult result) {
+    const std::uint64_t seed = result.run.seed;
+    const bool goes_on = take(std::move(result));
+    if (planner_) save_progress(seed);
+    return goes_on && status_ != kExitBadInput;
+  }
+
+  bool settle(TrialResult failed) {
+    const Copies::Verdict verdict = copies_.rerun_alone(failed);
+    if (verdict == Copies::Verdict::kFailsAlone) return count(std::move(failed));
+    if (verdict == Copies::Verdict::kUnknown) {
+      if (Trials::interruption() == 0) take_undecided(failed);
+      return false;
+    }
+    // The reruns have passed with the faults that had fired, so these pairs are tried.
+    if (const auto planned = strikes_.extract(failed.run.seed))
+      planner_->learn(planned.mapped(), failed.report.findings);
+    ++runs_;
+    junit_.add_undecided(case_of(failed), failed.seconds,
+                         "fails among other copies, but passes alone\n" + account_of(failed));
+    return true;
   }
 
   // Counts and prints the result of one trial. Returns false if the search must stop.
@@ -251,16 +317,16 @@ class Serving {
                               ? remark->text
                               : faults.unfired.substr(0, faults.unfired.find('\n'));
     }
-    if (const auto planned = strikes_.extract(run.seed)) {
+    if (const auto planned = strikes_.extract(run.seed))
       planner_->learn(planned.mapped(), result.report.findings, run.passed);
-      effort_->add_run(result.seconds);
-    }
+    note_overlap(result);
     const std::string notes = faults.unfired + result.report.notes;
     print_as_text(
-        fmt::format("{} scenario={} seed={}{} calls={} faults={} wall={:.3f}s hash={:016x}\n{}",
+        fmt::format("{} scenario={} seed={}{} calls={} faults={} wall={:.3f}s hash={:016x}{}\n{}",
                     run.passed ? "PASS" : "FAIL", name_, run.seed,
                     run.passed ? "" : " violation=" + run.violation, result.report.traffic.calls,
-                    faults.effective.size(), result.seconds, run.hash, notes));
+                    faults.effective.size(), result.seconds, run.hash,
+                    overlap_.empty() ? "" : " tests=overlap", notes));
     add_tests(result);
     if (run.passed) {
       junit_.add_passed(case_of(result), result.seconds, result.story + notes);
@@ -270,13 +336,22 @@ class Serving {
     status_ = kExitViolation;
     ++failures_;
     if (repeats_error(result)) ++repeated_errors_;
-    if (run.violation != sim::kStrict && failed_.size() < kReducedMost) {
+    const bool is_new = symptoms_.insert(symptom_of(result)).second;
+    if (run.violation != sim::kStrict && failed_.size() < (is_new ? 2 : 1) * kReducedMost) {
       failed_.push_back(std::move(result));
     } else {
+      unsaved_.emplace_back(result);
       junit_.add_failed(case_of(result), result.seconds, account_of(result));
       last_ = std::move(result);
     }
     return command_.keep_going;
+  }
+
+  void note_overlap(const TrialResult& result) {
+    if (!overlap_.empty() || result.overlap.empty()) return;
+    overlap_ = result.overlap;
+    print_as_text(overlap_);
+    junit_.add_undecided(name_ + ": the tests overlap", 0, overlap_);
   }
 
   bool take_undecided(const TrialResult& result) {
@@ -294,8 +369,13 @@ class Serving {
   }
 
   void add_tests(const TrialResult& result) {
+    // Tests of different packages may have equal names, and CI systems show only one of those.
+    std::set<std::string> names;
+    std::map<std::string, std::size_t> counts;
     for (const TestResult& test : result.tests) {
-      const std::string name = case_of(result) + ": " + test.name;
+      std::string name = case_of(result) + ": " + test.name;
+      while (!names.insert(name).second)
+        name = fmt::format("{}: {} ({})", case_of(result), test.name, ++counts[test.name] + 1);
       if (!test.failure && test.cut_off) {
         junit_.add_failed(name, test.seconds, *test.cut_off + '\n' + test.story);
         continue;
@@ -318,6 +398,7 @@ class Serving {
   Seeds seeds_;
   const std::string name_;
   Trials trials_;
+  Copies copies_{command_, trials_};
   Junit& junit_;
   int status_ = kExitPassed;
   std::uint64_t runs_ = 0;
@@ -330,8 +411,11 @@ class Serving {
   std::map<std::string, std::uint64_t> fired_;        // the number of effective faults of each kind
   std::optional<SearchEffort> effort_;                // set with planner_
   std::optional<SavedSearch> saved_;                  // set with --resume
-  std::vector<TrialResult> failed_;
-  std::optional<TrialResult> last_;  // for --record and --html
+  std::vector<TrialResult> failed_;                   // to be shrunk and saved
+  std::vector<Causes::Failure> unsaved_;              // the other failures
+  std::set<std::string> symptoms_;                    // of all failures
+  std::string overlap_;                               // see TrialResult::overlap
+  std::optional<TrialResult> last_;                   // for --record and --html
 };
 
 }  // namespace

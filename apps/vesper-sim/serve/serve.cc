@@ -10,6 +10,7 @@
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/catalog.h"
 #include "apps/vesper-sim/scenario_files.h"
+#include "apps/vesper-sim/serve/progress_file.h"
 #include "apps/vesper-sim/serve/reduce.h"
 #include "apps/vesper-sim/serve/search.h"
 #include "core/base/text.h"
@@ -78,12 +79,15 @@ std::optional<std::string> check_options(const ServeCommand& command, const Serv
   if (const auto files = static_cast<long>(4 * command.jobs + 32); files > sysconf(_SC_OPEN_MAX))
     return fmt::format("--jobs {} needs {} open files: see ulimit -n", command.jobs, files);
   // Check the output paths now, so that a bad path does not waste the runs.
-  for (const std::string& path :
-       {command.junit_file, command.recording, command.picture_file, command.progress_file,
-        command.out == ServeCommand().out ? "" : command.out + "/."}) {
+  for (const std::string& path : {command.junit_file, command.recording, command.picture_file,
+                                  command.out == ServeCommand().out ? "" : command.out + "/."}) {
     if (!path.empty() && !is_writable(path, path.ends_with("/.")))
       return fmt::format("{}: cannot be written: {}", path, std::strerror(errno));
   }
+  if (command.progress_file.empty()) return std::nullopt;
+  const std::filesystem::path plan = behind_links(command.progress_file);
+  if (!is_writable(plan, false) && (errno != ENOENT || !is_writable(plan.parent_path(), true)))
+    return fmt::format("{}: cannot be written: {}", command.progress_file, std::strerror(errno));
   return std::nullopt;
 }
 

@@ -16,8 +16,10 @@
 #include "apps/vesper-sim/clocks.h"
 #include "apps/vesper-sim/hunt/jobs.h"
 #include "apps/vesper-sim/report/result.h"
+#include "apps/vesper-sim/serve/account.h"
 #include "apps/vesper-sim/serve/messages.h"
 #include "apps/vesper-sim/serve/program.h"
+#include "apps/vesper-sim/serve/test_overlap.h"
 #include "core/base/shell_word.h"
 #include "net/json/json.h"
 
@@ -39,6 +41,8 @@ constexpr std::size_t kTestsKept = 100'000;
 constexpr double kDefaultSeconds = 120;
 // The part of --max-time that is reserved for ending and reporting a first run that hangs.
 constexpr double kReportSeconds = 5;
+// A command that only repeats an injected error fails within this time after the fault.
+constexpr double kSoonSeconds = 2;
 
 double limit_after(const TrialResult& usual) {
   return 20 + 3 * usual.seconds;
@@ -128,7 +132,9 @@ class Trial {
 
   // Handles the messages and output that have arrived. Returns the result once all processes of the
   // run have ended.
-  std::optional<TrialResult> advance() {
+  // `copies`: the runs in progress. `overlap`: as TrialResult::overlap, from an earlier run.
+  std::optional<TrialResult> advance(std::size_t copies, const std::string& overlap) {
+    result_.copies = std::max(result_.copies, copies);
     const bool is_serving = read_some(channel_.parent.get(), arrived_);
     while (const auto message = take_message<ClusterMessage>(arrived_)) take(*message);
     if (program_) {
@@ -152,6 +158,8 @@ class Trial {
     }
     if (is_serving) return std::nullopt;
     judge();
+    result_.overlap = overlap.empty() ? overlap_.warning() : overlap;
+    if (!result_.overlap.empty()) forget_tests();
     result_.run.seed = result_.scenario.seed;
     if (left_out_ > 0)
       result_.output.insert(kTextKept, fmt::format("\n[{} bytes are left out]\n", left_out_));
@@ -219,6 +227,7 @@ class Trial {
     if (is_shown_) print_as_text(line);
     if (!first_fault_at_) first_fault_at_ = elapsed();
     if (result_.story.size() >= kTextKept) return;
+    faults_.push_back({elapsed() + in_seconds(fault.lasts), result_.output.size() + left_out_});
     result_.story += line;
     if (!result_.tests.empty()) result_.tests.back().story += line;
     // Extend the timeout: a correct program must reconnect, and may then wait for a lease to
@@ -229,6 +238,17 @@ class Trial {
                    std::min(fault_seconds_ + in_seconds(fault.lease), kExtensionMost);
   }
 
+  // The command's output at the first fault that still lasts or has just ended, in bytes.
+  std::optional<std::size_t> output_at_recent_fault() const {
+    for (const PastFault& each : faults_) {
+      if (elapsed() <= each.ends_at + kSoonSeconds) return each.output_bytes;
+    }
+    return std::nullopt;
+  }
+
+  void take(const news::Waits& waits) {
+    if (program_) waits_ = waits.lines;
+  }
   void take(const news::Hangs& /*news*/) { is_quiet_ = true; }
   void take(const news::RanEnough& /*news*/) { has_run_enough_ = true; }
 
@@ -240,8 +260,11 @@ class Trial {
 
   void take(const sim::inputs::Control& request) {
     using enum sim::inputs::Control::Kind;
-    if (request.kind == kFail && !result_.tests.empty())
+    overlap_.take(request);
+    if (request.kind == kFail && !result_.tests.empty()) {
       result_.tests.back().failure = request.text;
+      result_.tests.back().has_failed_soon = output_at_recent_fault().has_value();
+    }
     if (request.kind == kCalm && !result_.tests.empty()) result_.tests.back().has_calmed = true;
     if (request.kind != kTest || result_.tests.size() == kTestsKept) return;
     end_test();
@@ -283,8 +306,11 @@ class Trial {
   void stop() {
     result_.seconds = elapsed();
     if (program_) {
+      const std::optional<std::size_t> before_fault = output_at_recent_fault();
       end_ = program_->stop();
       take_output();
+      if (before_fault)
+        result_.bytes_after_fault = result_.output.size() + left_out_ - *before_fault;
       if (is_shown_ && !result_.output.empty() && result_.output.back() != '\n')
         print_as_text("\n");
       program_.reset();
@@ -335,6 +361,14 @@ class Trial {
     tests.back().may_be_innocent = !is_sure && tests.size() > 1;
   }
 
+  // Keeps the messages of overlapping tests, but not their names, which would be guesses.
+  void forget_tests() {
+    for (const TestResult& test : std::exchange(result_.tests, {})) {
+      if (test.failure && !test.failure->empty() && !is_late_)
+        result_.run.explanation += "a test has reported:\n" + tail_of(*test.failure);
+    }
+  }
+
   bool has_failed_test() const {
     return std::ranges::any_of(result_.tests,
                                [](const TestResult& each) { return each.failure.has_value(); });
@@ -380,7 +414,11 @@ class Trial {
                                      : "If it does not hang, raise --timeout");
     how += advice(is_absent);
     if (is_late_ && !result_.tests.empty()) result_.tests.back().failure = how;
-    if (is_late_) return fail(kCommandHangs, how);
+    if (is_late_) {
+      fail(kCommandHangs, how);
+      result_.run.explanation = waits_;
+      return;
+    }
     if (status != 0) blame_last_test(status, how);
     if (status == 0 && !has_failed_test()) {
       if (is_absent) fail(kNotTested, how + ". go test needs -count=1 against cached results");
@@ -391,10 +429,18 @@ class Trial {
     }
   }
 
+  struct PastFault {
+    double ends_at = 0;
+    std::size_t output_bytes = 0;  // that the command had written when the fault fired
+  };
+
   const ServeCommand& command_;
   const bool is_shown_;
   const TrialLimits& limits_;
   std::optional<double> first_fault_at_;
+  std::vector<PastFault> faults_;
+  TestOverlap overlap_;
+  std::string waits_;  // the latest news::Waits while the command was running
   double extension_ = 0;
   double fault_seconds_ = 0;  // the extension for the faults of the current test
   double of_earlier_tests_ = 0;
@@ -429,7 +475,9 @@ const TestResult* TrialResult::failed_test() const {
 }
 
 Trials::Trials(const ServeCommand& command)
-    : command_(command), deadline_(wall_seconds() + command.max_seconds.value_or(1e9)) {
+    : command_(command),
+      deadline_(wall_seconds() + command.max_seconds.value_or(1e9)),
+      pace_(std::make_shared<Pace>(command.jobs)) {
   struct sigaction action {};
   action.sa_flags = SA_RESTART;
   action.sa_handler = [](int number) { ending_signal = number; };
@@ -454,25 +502,35 @@ Trials Trials::without_grace() const {
   return copy;
 }
 
+Trials Trials::with_jobs(std::size_t jobs) const {
+  Trials copy = *this;
+  copy.pace_ = std::make_shared<Pace>(jobs);
+  return copy;
+}
+
 void Trials::run(const std::function<std::optional<TrialPlan>()>& next,
                  const std::function<bool(TrialResult)>& take) const {
   std::list<Trial> running;
   while (!is_out_of_time()) {
-    while (running.size() < command_.jobs && ending_signal == 0) {
+    while (pace_->admits_another(running.size()) && ending_signal == 0) {
       const std::optional<TrialPlan> plan = next();
       if (!plan) break;
       running.emplace_back(command_, *plan, limits_);
+      pace_->on_start();
     }
     if (running.empty()) return;
     std::vector<pollfd> polled;
     for (const Trial& each : running) each.add_files(polled);
     poll(polled.data(), polled.size(), 100);
     for (auto each = running.begin(); each != running.end();) {
-      std::optional<TrialResult> result = each->advance();
+      std::optional<TrialResult> result = each->advance(running.size(), overlap_);
       each = result ? running.erase(each) : std::next(each);
-      if (result && !limits_.seconds)
+      if (!result) continue;
+      pace_->on_end();
+      overlap_ = result->overlap;
+      if (!limits_.seconds)
         limits_.seconds = std::max(kDefaultSeconds, result->run.passed ? limit_after(*result) : 0);
-      if (result && !take(std::move(*result))) return;
+      if (!take(std::move(*result))) return;
     }
   }
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "apps/vesper-sim/clocks.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/serve/cluster_process.h"
+#include "apps/vesper-sim/serve/pace.h"
 #include "net/loop/file_descriptor.h"
 
 namespace vesper::app {
@@ -38,6 +40,7 @@ struct TestResult {
   // The command has exited with an error, and never says where a test ends or which test has
   // failed. So an earlier test may be the cause of `cut_off`.
   bool may_be_innocent = false;
+  bool has_failed_soon = false;  // `failure` came during a fault, or soon after one
 };
 
 struct TrialResult {
@@ -56,7 +59,12 @@ struct TrialResult {
   sim::CallRemarks remarks;
   std::vector<TestResult> tests;
   double seconds = 0;
-  std::string output;             // the command's output; the middle of a long output is cut
+  std::string output;  // the command's output; the middle of a long output is cut
+  // How many of the last bytes of `output` came after the first fault that was recent at the end.
+  std::size_t bytes_after_fault = 0;
+  // Not empty if the command's tests overlap (test_overlap.h). `tests` is then empty.
+  std::string overlap;
+  std::size_t copies = 1;         // the most runs that were in progress at once during this one
   net::FileDescriptor recording;  // an unlinked temporary file; not open if there is no recording
 };
 
@@ -81,10 +89,14 @@ class Trials {
   void expect(const TrialResult& usual);
   // A copy for the reruns of a hang, which has already shown that the command sets no deadline.
   Trials without_grace() const;
+  // A copy that runs this many plans at once, whatever --jobs says.
+  Trials with_jobs(std::size_t jobs) const;
+  // This object and its copies use it, except those from with_jobs().
+  Pace& pace() const { return *pace_; }
   // Whether --max-time has passed. Then no run starts, and the runs in progress give no result.
   bool is_out_of_time() const { return wall_seconds() >= deadline_; }
 
-  // Runs the plans that `next` returns, --jobs at a time, and passes each result to `take`. Stops
+  // Runs the plans that `next` returns, as many at a time as pace() allows, and passes each result to `take`. Stops
   // when there are no more plans, when `take` returns false, at --max-time, or after a signal.
   void run(const std::function<std::optional<TrialPlan>()>& next,
            const std::function<bool(TrialResult)>& take) const;
@@ -92,7 +104,9 @@ class Trials {
  private:
   const ServeCommand& command_;
   const double deadline_;
-  mutable TrialLimits limits_;  // the first run that ends sets `seconds`
+  mutable TrialLimits limits_;   // the first run that ends sets `seconds`
+  mutable std::string overlap_;  // of the first run whose tests have overlapped
+  std::shared_ptr<Pace> pace_;
 };
 
 // For how long the repeated faults of a scenario file may be needed in one run. Nothing if the

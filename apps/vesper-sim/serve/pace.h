@@ -1,0 +1,34 @@
+// Decides when `vesper-sim serve` may start another copy of the user's command.
+#pragma once
+
+#include <cstddef>
+
+namespace vesper::app {
+
+// The CPU time of the commands and the simulated clusters that have ended.
+double cpu_seconds_of_children();
+
+class Pace {
+ public:
+  // Runs this many copies at once.
+  explicit Pace(std::size_t jobs) : most_(jobs) {}
+  // For --jobs auto, given the CPU time of one run. The memory limits the number of copies. Runs
+  // differ in how long they wait, so the CPU limits not their number, but how often one starts.
+  static Pace adapted_to(double cpu_seconds);
+
+  std::size_t most() const { return most_; }
+  bool admits_another(std::size_t running) const;
+  void on_start();
+  void on_end();
+  // A run has failed beside so many copies, probably because of them.
+  void slow_down(std::size_t copies);
+
+ private:
+  std::size_t most_;
+  double cores_ = 0;       // that the runs may use; 0: the pace is not adapted
+  double cpu_of_run_ = 0;  // a moving average, in seconds
+  double cpu_so_far_ = 0;
+  double next_start_ = 0;
+};
+
+}  // namespace vesper::app
