@@ -78,7 +78,7 @@ std::string role_of(const History::Call& call) {
   return fmt::format("{} {:.60}{}, {}", kVerbs[static_cast<std::size_t>(call.kind)],
                      has_keys ? quote(call.keys.front().key) : "a lease",
                      has_others ? " and other keys" : "",
-                     call.revision == 0 ? "without an answer"
+                     call.revision == 0 ? "but the program has received no answer"
                                         : fmt::format("answered at revision {}", call.revision));
 }
 

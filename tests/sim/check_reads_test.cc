@@ -159,8 +159,8 @@ TEST_CASE("a stale read by lease names the old leader and the new one") {
 
     REQUIRE(fed.answer(at(21)) == "read-confirmed");
     CHECK(fed.checker.violation()->detail ==
-          std::string(asked == 0 ? "n0 answers get 1"
-                                 : "n2 answers get 1 with a read index from n0") +
+          std::string(asked == 0 ? "n0 answers a get"
+                                 : "n2 answers a get with a read index from n0") +
               ". n0 relied on its lease as leader of term 1, while n1 already led term 2, since "
               "0.000 s");
   }

@@ -105,7 +105,7 @@ void ReadChecker::on_answer(Instant at, OperationId id, const node::Answer& answ
   const std::optional<NodeId> leader = unconfirmed_leader(at, get);
   if (!leader) return;
   violations_.set_now(at);
-  violations_.report("read-confirmed", why_unconfirmed(id, get, *leader),
+  violations_.report("read-confirmed", why_unconfirmed(get, *leader),
                      {.nodes = {get.node}, .operations = {id}});
 }
 
@@ -147,9 +147,9 @@ std::optional<NodeId> ReadChecker::unconfirmed_leader(Instant at, const Asked& g
 }
 
 // `leader` is the node that answered, or the one that it asked for a read index.
-std::string ReadChecker::why_unconfirmed(OperationId id, const Asked& get, NodeId leader) const {
+std::string ReadChecker::why_unconfirmed(const Asked& get, NodeId leader) const {
   const std::string answer =
-      fmt::format("{} answers get {}{}", name_of(get.node), id.value(),
+      fmt::format("{} answers a get{}", name_of(get.node),
                   leader == get.node ? "" : " with a read index from " + name_of(leader));
   const Term led = nodes_[leader.value()].term;
   if (!has_leases_ || led == Term() || led >= get.newest.term)

@@ -76,7 +76,7 @@ class ReadChecker final : public Checker {
   bool is_confirmed(Instant at, NodeId leader, const Asked& get);
   // Nullopt if the read is confirmed. Otherwise the leader on which the node has relied.
   std::optional<NodeId> unconfirmed_leader(Instant at, const Asked& get);
-  std::string why_unconfirmed(OperationId id, const Asked& get, NodeId leader) const;
+  std::string why_unconfirmed(const Asked& get, NodeId leader) const;
   void end(OperationId id);
 
   std::vector<Node> nodes_;
