@@ -93,7 +93,7 @@ picture_page = custom_target('picture_page', input: 'picture/page.html', output:
   depend_files: files('picture/causes.js', 'picture/draw.js', 'picture/input.js', 'picture/run.js', 'picture/view.js',
     'picture/viewer.css', 'picture/viewer.html', 'picture/words.js', 'picture/rows.js', 'picture/draw_rows.js',
     'picture/program.js', 'picture/cluster_facts.js', 'picture/scenario_facts.js', 'picture/moments.js',
-    'picture/story.js', 'picture/draw_story.js'),
+    'picture/story.js', 'picture/draw_story.js', 'picture/player.js'),
   command: [files('picture/embed.py'), '@INPUT@', '@OUTPUT@'])
 # Two halves for two cores. Ninja starts units in the order of their declaration, so the longest come first.
 sim_world = static_library('vesper_sim_world', sim_world_sources, cpp_pch: '../apps/pch/sim.h',

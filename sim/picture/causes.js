@@ -19,11 +19,21 @@ const RULES_OF_LOG = ["stale-read", "lost-write", "rejected-write", "exactly-onc
 const STANDSTILLS = ["progress", "hang", "expectation", "step", "final"];
 const FEW_OPERATIONS = 12;
 
+// Where the story of a standstill begins: at the last fault up to the start of the failed expectation, or else at that start.
+// Without such an expectation, it begins at the last fault of all.
+function startOfStandstill(run) {
+  const failed = run.story.expectations.find(each => each.outcome === FAILED);
+  const since = failed ? run.momentAtTime(failed.since) : run.lastMoment;
+  const harms = run.faults.filter(fault => !isRepair(fault));
+  // An expectation that applies from the start of the run has no fault before it.
+  return (harms.findLast(fault => fault.m <= since) ?? (failed?.after ? {m: since} : harms.at(-1)))?.m ?? since;
+}
+
 // The causes of a wrong answer: its witnesses, the messages that carry them, and what happened to the nodes meanwhile. In a
 // small run, all other operations count too. With fewer than two witnesses, the last ones do.
 function findClientCauses(run, causes) {
   const named = [...causes.operations.values()];
-  const all = [...run.asked.values()].filter(each => each.topic !== "stream" && !each.text.startsWith("renew "));
+  const all = [...run.asked.values()].filter(each => each.topic !== "stream" && !each.isProbe && !each.text.startsWith("renew "));
   const shown = [...named, ...all.length <= FEW_OPERATIONS || named.length < 2 ? all.slice(-FEW_OPERATIONS) : []];
   causes.context = new Set(shown.map(each => each.id));
   causes.first = Math.min(causes.first, ...shown.map(each => each.start));
@@ -114,6 +124,8 @@ function findCauses(run) {
     for (const node of run.states.keys()) {
       add(node, before(node, run.lastMoment, state => state.wrote > 0 && state.wrote <= index));
     }
+    const commit = firstCommit(run, index);
+    if (commit) add(commit.node, commit.state.m);
   }
   while (open.length) {
     const [node, m] = open.pop();

@@ -1,7 +1,7 @@
-// Finds what a run shows by itself, and says it in sentences: elections, a lost quorum, overwritten entries, snapshots
-// and changes of members. moments.js describes a fact.
+// Finds what a run shows by itself, and says it in sentences: elections, a lost quorum, overwritten entries, snapshots,
+// handovers and changes of members. moments.js describes a fact.
 /* global ARRIVED, linkName, grouped */
-/* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(clusterFacts|membersOfLeaders|counted|leaderReachText|keepsQuorum)$"}] */
+/* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(clusterFacts|commitPeaksOf|membersOfLeaders|counted|leaderReachText|keepsQuorum)$"}] */
 
 const CANDIDATE = 2, LEADER = 3;
 const isRunning = state => state.up && !state.paused && !state.stopped;
@@ -12,14 +12,73 @@ const nodeList = nodes => listed(nodes.map(node => "n" + node));
 const counted = (count, word) => `${count.toLocaleString("en")} ${word}${count === 1 ? "" : "s"}`;
 const entrySpan = (from, to) => from === to ? `entry ${from}` : `entries ${from} to ${to}`;
 
-function electionText(run, node, now) {
-  const states = statesAt(run, now.m);
-  const votes = nodesWhere(states, state => state.term === now.term && state.vote === node + 1);
-  const ahead = states.reduce((best, state) => state.commit > best.commit ? state : best), {commit} = ahead;
-  const hasAll = commit > 0 && (commit <= now.base || run.termAt(now, commit) === run.termAt(ahead, commit));
-  if (run.recorded !== undefined) return `n${node} is elected leader of term ${now.term}.`;
-  return `n${node} is elected leader of term ${now.term} by ${nodeList(votes)}.` +
-      (hasAll ? ` Its log has every committed entry (up to ${commit}).` : "");
+const sidesOf = ({voters, joint}) => joint ? [joint.old, joint.next] : [voters];
+const isMajority = (nodes, members) => sidesOf(members).every(side => side.filter(node => nodes.includes(node)).length * 2 > side.length);
+
+// Each state in which a node has committed more than any node before: {m, node, state}. A node forgets its commit
+// index in a crash, so the states of one moment do not tell what is committed.
+function commitPeaksOf(run) {
+  const peaks = [];
+  const rises = run.states.flatMap((states, node) =>
+    states.filter((state, i) => i > 0 && state.commit > states[i - 1].commit).map(state => ({m: state.m, node, state})));
+  for (const each of rises.sort((a, b) => a.m - b.m)) if (each.state.commit > (peaks.at(-1)?.state.commit ?? 0)) peaks.push(each);
+  return peaks;
+}
+// After a disaster, the same index can be committed twice.
+const firstCommit = (run, index) => run.hadDisaster ? undefined : run.commitPeaks.find(each => each.state.commit >= index);
+
+// The frames of one kind that have reached a node, in the order of their arrival: {m, frame}.
+function arrivalsAt(run, node, pattern) {
+  run.arrivals = run.arrivals ?? new Map();
+  if (!run.arrivals.has(pattern.source)) {
+    const matches = run.patterns.map(words => pattern.test(words));
+    run.arrivals.set(pattern.source, grouped(run.lines.filter(line => line.fate === ARRIVED && matches[line.frame.pattern]), line => line.node));
+  }
+  return run.arrivals.get(pattern.source).get(node) ?? [];
+}
+
+// Names the votes that have reached the winner. Other nodes may have voted for it too, but too late to count.
+function votesText(run, node, {m, term, members}) {
+  const replies = arrivalsAt(run, node, /^VoteReply.* granted/).filter(each => each.m <= m && each.frame.term === term);
+  const votes = members.voters.filter(voter => voter === node || replies.some(each => each.frame.from === voter));
+  // A picture that begins late may lack the first replies.
+  if (run.recorded !== undefined || run.skipped && !isMajority(votes, members)) return "";
+  return ` by ${nodeList(votes)}${members.joint ? "" : `: ${votes.length} of ${counted(members.voters.length, "voter")}`}`;
+}
+
+function completenessText(run, now) {
+  const peak = run.commitPeaks[run.place(run.commitPeaks, now.m - 1)];
+  if (!peak || run.hadDisaster || run.recorded !== undefined) return "";
+  const {commit} = peak.state, term = run.termAt(peak.state, commit);
+  if (commit <= now.base || term && run.termAt(now, commit) === term) return ` Its log has every committed entry (up to ${commit}).`;
+  return term ? ` Its log lacks entry ${commit} of term ${term}, which n${peak.node} has committed.` : "";
+}
+
+const electionText = (run, node, now) =>
+  `n${node} is elected leader of term ${now.term}${votesText(run, node, now)}.${completenessText(run, now)}`;
+
+function stepDownText(run, node, then, now) {
+  const isAlone = run.recorded === undefined && !nodesWithQuorum(run, now.m, then.members).includes(node);
+  return `n${node} stops leading term ${then.term}` +
+      `${now.term > then.term ? `: it has heard of term ${now.term}` : isAlone ? ": it does not reach a majority" : ""}.`;
+}
+
+// A leader's order to its successor, if the successor has obeyed.
+function handoverFacts(run) {
+  return [...run.states.keys()].flatMap(node => arrivalsAt(run, node, /^TimeoutNow/).flatMap(({m, frame: {from, term}}) => {
+    const now = run.stateAt(node, m);
+    if (now.role !== CANDIDATE || now.term !== term + 1 || run.stateAt(node, m - 1).term > term) return [];
+    return {m, topic: "handover", text: `n${from} hands over to n${node} with the message TimeoutNow. So n${node} asks for votes in term ${now.term} at once.`};
+  }));
+}
+
+// Who has first committed each entry that the violation names.
+function commitFacts(run) {
+  return run.entries.flatMap(index => {
+    const {m, node, state} = firstCommit(run, index) ?? {};
+    if (state?.role !== LEADER || m <= run.firstMoment || !run.termAt(state, index)) return [];
+    return {m, topic: "commit", text: `n${node}, the leader of term ${state.term}, commits entry ${index} of term ${run.termAt(state, index)}.`};
+  });
 }
 
 // Returns nothing unless the node has replaced entries of its log by those of another term.
@@ -29,8 +88,12 @@ function overwriteFact(run, node, then, now) {
   while (first <= end && run.termAt(then, first) === run.termAt(now, first)) ++first;
   if (first > end) return undefined;
   const term = run.termAt(then, first), states = statesAt(run, now.m - 1);
-  const holders = nodesWhere(states, state => run.termAt(state, first) === term);
-  const isCommitted = holders.some(holder => states[holder].commit >= first);
+  // Several nodes may overwrite the entry at one instant.
+  const earlier = statesAt(run, run.momentAtTime(run.times[now.m] - 1));
+  const holders = nodesWhere(states, (state, other) => [state, earlier[other]].some(each => run.termAt(each, first) === term));
+  const commit = firstCommit(run, first);
+  const isCommitted = states.some(state => state.commit >= first && run.termAt(state, first) === term) ||
+      commit?.m < now.m && run.termAt(commit.state, first) === term;
   const terms = then.log.filter(part => part.to > first).map(part => part.term);
   const copies = holders.length > 1 ? `Entry ${first} was on ${nodeList(holders)}, but no node had committed it.`
       : `No node had committed ${first < then.last ? "them" : "it"}.`;
@@ -47,9 +110,7 @@ function changeFacts(run, node, then, now) {
   if (!then.hasLog || !now.hasLog) return facts;
   if (then.doubt && !now.doubt) add("doubt", `n${node} is no longer in doubt about its log.`);
   if (now.role === LEADER && then.role !== LEADER) add("election", electionText(run, node, now));
-  if (then.role === LEADER && now.role !== LEADER) {
-    add("step-down", `n${node} stops leading term ${then.term}${now.term > then.term ? `: it has heard of term ${now.term}` : ""}.`);
-  }
+  if (then.role === LEADER && now.role !== LEADER) add("step-down", stepDownText(run, node, then, now));
   const overwrite = now.wrote > 0 && now.wrote <= then.last && overwriteFact(run, node, then, now);
   return overwrite ? [...facts, overwrite] : facts;
 }
@@ -96,12 +157,11 @@ function membersOfLeaders(run) {
 }
 
 // The running nodes that exchange messages with a majority of the voters. Stalled disks and lossy links do not count.
-function nodesWithQuorum(run, m, {voters, joint}) {
+function nodesWithQuorum(run, m, members) {
   const states = statesAt(run, m), {groups, cut, clogged} = run.networkAt(m), broken = new Set([...cut, ...clogged]);
   const reaches = (a, b) => isRunning(states[b]) && (a === b || !broken.has(linkName(a, b)) && !broken.has(linkName(b, a)) &&
       (!groups.length || groups.some(group => group.includes(a) && group.includes(b))));
-  return nodesWhere(states, isRunning).filter(node => (joint ? [joint.old, joint.next] : [voters]).every(side =>
-    side.filter(other => states[other] && reaches(node, other)).length * 2 > side.length));
+  return nodesWhere(states, isRunning).filter(node => isMajority(nodesWhere(states, (_, other) => reaches(node, other)), members));
 }
 
 // What a broken network means for the leader.
@@ -168,7 +228,7 @@ function clusterFacts(run) {
   const owners = new Map([...run.asked.values()].filter(each => each.text.startsWith("grant"))
       .map(each => [each.answer, ` of ${each.who}`]));
   return [
-    ...facts, ...splitVoteFacts(run), ...snapshotFacts(run), ...quorumFacts(run, members),
+    ...facts, ...splitVoteFacts(run), ...snapshotFacts(run), ...handoverFacts(run), ...commitFacts(run), ...quorumFacts(run, members),
     ...members.slice(1).map(each => ({m: each.m, topic: each.members.joint ? "joint consensus" : "change of members",
                                       text: membersText(each.members)})),
     ...expiries.map(({end, lease}) => ({m: end, topic: "expired lease",

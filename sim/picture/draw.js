@@ -130,13 +130,13 @@ function visibleFrames() {
 }
 let arrows = [];  // the frames that are not a part of a band
 function drawFrames(c) {
-  const all = visibleFrames().filter(frame => switches.beats || !frame.kind.isBeat || isShown(frame));
+  const all = visibleFrames().filter(frame => switches.beats || !frame.isRoutine || isShown(frame));
   const shown = all.filter(isShown), pale = switches.led ? all.filter(frame => !isShown(frame)) : [];
   // What led to a violation must stay visible.
   const strong = arrows = switches.led && shown.length < 2500 ? shown : drawTraffic(c, shown);
   if (pale.length < 1500 && !run.isOfProgram) for (const frame of pale) drawFrame(c, frame, 0.13);
   for (const frame of strong) drawFrame(c, frame, 0.85);
-  if (shown.length > (switches.led ? 40 : width() / 25)) return;
+  if (player || shown.length > (switches.led ? 40 : width() / 25)) return;
   const taken = [];
   for (const frame of strong.reverse()) {  // the latest matter most
     const end = frame.end < 0 ? frame.sent : frame.end, text = run.words(frame).replace(/^#\d+ /, "");
@@ -197,7 +197,7 @@ function draw() {
   measure();
   const c = context(lanes);
   drawFaults(c);
-  drawMoments(c);
+  if (!$("narrative").hidden) drawMoments(c);
   c.save();
   c.beginPath();
   c.rect(measured.left, 0, lanes.clientWidth, lanes.clientHeight);
@@ -217,15 +217,20 @@ function draw() {
     c.fillStyle = "#d00020";
     c.fillRect(px(run.lastMoment), TOP - 8, 2, bottom - TOP + 8);
   }
-  c.fillStyle = "#222";
-  for (let y = TOP - 8; y < bottom; y += 5) c.fillRect(px(cursor), y, 1.2, 2.5);
   if (run.outages.length) drawOutages(c, bottom);
   drawBelowNodes(c, bottom + outageHeight(), lanes.clientHeight);
-  if (run.isFutureOpen) {
+  if (player) {
+    hideFuture(c, 0, bottom + outageHeight());
+    hideFuture(c, bottom + outageHeight() + AXIS, lanes.clientHeight);
+    drawTravellers(c);
+  } else if (run.isFutureOpen) {
     c.fillStyle = "#fcfcfaa0";
     c.fillRect(Math.max(px(cursor) + 2, measured.left), TOP, measured.width, lanes.clientHeight);
   }
-  if (px(cursor) >= measured.left && px(cursor) <= measured.width) label(c, run.seconds(cursor), px(cursor) + 5, TOP + 8);
+  const now = playheadPx();
+  c.fillStyle = "#222";
+  for (let y = TOP - 8; y < bottom; y += 5) c.fillRect(now, y, 1.2, 2.5);
+  if (now >= measured.left && now <= measured.width) label(c, run.seconds(cursor), now + 5, TOP + 8);
   if (hovered) drawFrame(c, hovered, 1);
   drawMap();
 }

@@ -9,6 +9,8 @@ const AXIS = 24, WITNESS = 42, LINE = 17, FAULT_RED = "#c4001d", WITNESS_BLUE = 
 const rowsShown = {first: 0, count: 0, boxes: []};  // boxes: for tooltips
 
 const witnessColour = operation => operation === causes.operations.values().next().value ? FAULT_RED : WITNESS_BLUE;
+// Letters, because the moments have numbers.
+const witnessLetter = operation => String.fromCharCode(65 + causes.story.indexOf(operation));
 const setFont = (c, style) => { c.font = style + " system-ui, sans-serif"; };
 
 function heightBelowNodes() {
@@ -31,7 +33,7 @@ function drawBadge(c, operation, x, y) {
   c.fillStyle = "#fff";
   c.textAlign = "center";
   setFont(c, "bold 11px");
-  c.fillText(causes.story.indexOf(operation) + 1, x, y + 4);
+  c.fillText(witnessLetter(operation), x, y + 4);
   c.restore();
 }
 
@@ -98,7 +100,9 @@ function placeItems(c, items, linesMost) {
       lines[box.line] = [...lines[box.line] ?? [], box];
       return placed.push(box);
     };
-    const words = items.length > 12 && !isWitness(item) ? item.brief ?? item.text : item.text;
+    // The text of a witness is in its own row above, so its letter is enough here.
+    const isRepeated = isWitness(item) && item.text.endsWith(withAnswer(item.operation));
+    const words = isRepeated ? " " : items.length > 12 && !isWitness(item) ? item.brief ?? item.text : item.text;
     if (isCrowded && to - from < 50 && !isWitness(item) && !item.brief || !place(words)) bare.push({item, from, to, low: from, high: to});
   }
   for (const box of bare) box.line = lines.length;

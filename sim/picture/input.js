@@ -76,7 +76,7 @@ function listen() {
     ArrowUp: () => stepMoment(-1), ArrowDown: () => stepMoment(1), ",": () => step(-1), ".": () => step(1),
     PageUp: () => scrollRows(-1), PageDown: () => scrollRows(1),
     "+": () => zoom(0.7), "=": () => zoom(0.7), "-": () => zoom(1.4),
-    "0": showAll,
+    "0": showAll, " ": togglePlayer,
     v: () => showEnd(), n: () => search(true), "/": () => $("search").focus(),
     p: () => $("led").click(), h: () => $("beats").click(), t: () => $("true").click(),
     "?": () => { $("help").hidden = !$("help").hidden; }, Escape: () => { $("help").hidden = true; },
@@ -84,6 +84,7 @@ function listen() {
   onkeydown = event => {
     if (event.ctrlKey || event.metaKey || event.altKey || !keys[event.key]) return;
     if (event.target.matches?.("textarea, select, input[type=range]")) return;
+    if (event.key === " " && event.target.matches?.("button, input, summary")) return;  // the key presses that control
     event.preventDefault();
     keys[event.key](event);
   };
@@ -104,13 +105,14 @@ function listen() {
   onhashchange = () => openLink(location.hash);
 }
 function showEnd() {
-  // A failure without causes is a standstill. Its last messages show what repeats.
-  const repeats = run.violation ? run.frames.filter(isShown).at(-30)?.sent ?? 0 : 0;
+  // A failure without causes is a standstill. Its last messages show what repeats, and a fault may have begun it.
+  const repeats = run.violation ? Math.min(run.frames.filter(isShown).at(-30)?.sent ?? 0, startOfStandstill(run)) : 0;
   const from = xs[hasCauses() ? causes.first : repeats], to = xs[causes.last], edge = (to - from) * 0.04 + 0.5;
   show(Math.min(from - edge, to - 20), to + edge);
   select(causes.focus ?? causes.last);
 }
 function openLink(link) {
+  if (link) run.opening = undefined;
   const moment = run.moments[/#moment=(\d+)/.exec(link)?.[1] - 1];
   if (moment) return goToMoment(moment);
   const event = /#event=(\d+)/.exec(link)?.[1];
@@ -120,6 +122,7 @@ function openLink(link) {
 function openRun(data) {
   run = new Run(data);
   run.bands = run.states.map((_, node) => bandsOf(node));
+  run.commitPeaks = commitPeaksOf(run);
   causes = run.isOfProgram ? findProgramCauses(run) : findCauses(run);
   run.rows = rowsOf(run, causes.story);
   cursor = rowsShown.first = 0;
@@ -133,9 +136,12 @@ function openRun(data) {
   tellStory();
   layOut();
   listen();
-  if (run.violation || run.isOfProgram) return showEnd();
+  if (run.violation || run.isOfProgram) {
+    run.opening = causes.focus;
+    return showEnd();
+  }
   view = fittedView(-Infinity, Infinity);
   const telling = tellingMoment(run.moments);
   telling.fold?.open();
-  select(telling.m);
+  select(run.opening = telling.m);
 }

@@ -45,7 +45,7 @@ function foldText(fold) {
   const rounds = [...grouped(facts.filter(fact => fact.name), fact => fact.name)].map(([name, same]) =>
     `“${name}” ${counted(same.length, "more time")} (${actionsOf(same)})`);
   const faults = !rounds.length && about("fault").length && `${about("fault").length} faults and repairs`;
-  const others = ["election", "split vote", "lost quorum", "overwrite", "snapshot", "expired lease", "request", "stop"]
+  const others = ["election", "split vote", "lost quorum", "overwrite", "snapshot", "handover", "expired lease", "request", "refused read", "stop"]
       .filter(topic => about(topic).length).map(topic => counted(about(topic).length, topic));
   const expected = about("expectation"), met = expected.filter(fact => fact.verdict === "good");
   const slowest = met.reduce((most, fact) => Math.max(most, fact.took), 0);
@@ -65,7 +65,7 @@ function foldFaultsText(run, fold) {
 function tellingMoment(moments) {
   const first = (topic, from = 0) => moments.slice(from).find(moment => moment.facts.some(fact => fact.topic === topic));
   const before = moment => moment && moments[moment.place - 1], fault = first("fault");
-  return before(first("overwrite")) ?? before(first("snapshot")) ?? first("joint consensus") ??
+  return before(first("overwrite")) ?? before(first("snapshot")) ?? first("joint consensus") ?? first("refused read") ??
       (fault && (first("split vote", fault.place) ?? first("election", fault.place))) ??
       moments.find(moment => moment.names.length) ?? fault ?? first("election") ?? moments.at(-1);
 }

@@ -21,7 +21,7 @@ function grouped(list, keyOf) {
 }
 
 function revisionRow(run) {
-  return {name: "revisions", items: run.changes.map(({m, revision, text, operation, isMissed}) =>
+  return {name: "revisions", items: run.changes.filter(each => each.m < run.probeStart).map(({m, revision, text, operation, isMissed}) =>
     ({start: m, end: m, text: isMissed ? "missed: " + text : text, brief: revision ? "r" + revision : text,
       look: isMissed ? "missed" : "change", operation: run.asked.get(operation)}))};
 }
@@ -86,7 +86,7 @@ function clientRows(operations) {
 // Returns all rows. The revisions come first, and then the rows with a witness (an operation that shows the violation).
 function rowsOf(run, witnesses) {
   const all = [...run.asked.values()], about = topic => all.filter(each => each.topic === topic);
-  const isElsewhere = each => each.isInternal || ["watcher", "stream"].includes(each.topic) || each.text.startsWith("renew ");
+  const isElsewhere = each => each.isInternal || each.isProbe || ["watcher", "stream"].includes(each.topic) || each.text.startsWith("renew ");
   const topics = [...lockRows(run, about("lock")), ...watcherRows(run, about("watcher")), ...leaseRows(run, about("lease"))];
   const clients = clientRows(all.filter(each => !isElsewhere(each)));
   const rows = run.isOfProgram ? [...clients, ...topics] : [...topics, ...clients];

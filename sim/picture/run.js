@@ -10,6 +10,9 @@ const EMPTY = {role: 0, term: 0, vote: 0, commit: 0, applied: 0, base: 0, snapsh
                disk: 0, diskTerm: 0, diskVote: 0, doubt: 0, full: 0, voters: [], members: null, hasLog: false};
 const NO_STORY = {description: "", comments: {}, steps: [], expectations: []};
 const DONE = 0;
+const PROBE_KEY = "progress";  // kProbeKey: the simulator writes and reads this key at the end of a run
+// Messages that say nothing about Raft's log or its elections.
+const ROUTINE = /^(Heartbeat|Hello|Form$|Version|MemoryLimit|DiskLimit|Publish|LinkProbe|Fingerprint)/;
 const TOPICS = ["other", "get", "put", "lease", "lock", "watcher", "stream", "mark"];
 
 const voteName = vote => vote ? `n${vote - 1}` : "–";
@@ -30,6 +33,7 @@ class Run {
   constructor(data) {
     Object.assign(this, data);
     this.hasScenario = Boolean(data.story);
+    this.isOfProgram = this.later !== undefined;
     this.story ??= NO_STORY;
     // The times of steps and expectations, the earliest last. Each gets a moment, even if it has no record.
     this.wantedTimes = [...this.story.steps, ...this.story.expectations].map(each => each.time).sort((a, b) => b - a);
@@ -53,7 +57,8 @@ class Run {
                      this.operation, this.progress, this.witness, this.storeChange, this.lifetime, this.busy, this.space, this.hit];
     // Of each pattern: what the picture must know about such messages.
     this.kinds = data.patterns.map(words => ({hasTerm: words.includes(" term \t"), isBeat: words.startsWith("Heartbeat"),
-                                              isReply: words.includes("Reply")}));
+                                              isReply: words.includes("Reply"), isRoutine: ROUTINE.test(words),
+                                              isOfRead: words.startsWith("ReadIndex")}));
     for (const record of data.records) readers[record[0]].call(this, record);
     delete this.records;
     if (!this.events.length) this.event([0, 0, 0]);
@@ -62,9 +67,25 @@ class Run {
     this.firstMoment = this.skipped ? Math.min(countWhile(this.events, each => each <= this.skipped), this.lastMoment) : 0;
     // A failed check names no witness. Most likely it is the node that was at work.
     if (this.violation === "check") this.witnesses = this.lines.flatMap(line => line.node ?? []).slice(-1);
-    this.isOfProgram = this.later !== undefined;
+    this.markRoutine();
     this.faults.sort((a, b) => a.m - b.m);
     this.lines.sort((a, b) => a.m - b.m);
+  }
+
+  // Marks what is hidden together with the heartbeats. The simulator's last requests stay in view if the run fails during them.
+  markRoutine() {
+    const all = [...this.asked.values()];
+    const isProbe = each => this.hasScenario && !this.violation && !this.isOfProgram && each.key === PROBE_KEY && /^c\d+$/.test(each.who);
+    for (const each of all) each.isProbe = isProbe(each);
+    const probe = all.find(each => each.isProbe && each.isPut);
+    this.probeStart = probe?.start ?? Infinity;
+    // A follower also asks for a read index by itself, to learn how far behind it is.
+    const firstReads = new Map(all.filter(each => !each.isPut && !each.isProbe).reverse().map(each => [each.node, each.start]));
+    for (const frame of this.frames) {
+      const {kind, from, to, sent} = frame;
+      frame.isRoutine = kind.isRoutine || sent > this.probeStart ||
+          kind.isOfRead && this.recorded === undefined && sent < (firstReads.get(kind.isReply ? to : from) ?? Infinity);
+    }
   }
 
   // The ids that a service chooses have up to 19 digits, and are hexadecimal in the keys of locks. Here they are L1, L2, ...
@@ -76,8 +97,10 @@ class Run {
       this.leaseNames.set(lease, name).set(BigInt(lease).toString(16), name);
     }
   }
+  // A value of /request is JSON, so a string has its own quotes. A real program's values stay exact.
+  quotedOnce(text) { return this.isOfProgram ? text : text.replace(/"\\"([^"\\]*)(?:\\""|"(?=\.\.\.)|(?=\.\.\.$))/g, '"$1"'); }
   brief(text) {
-    return text.replace(/\b[0-9a-f]{10,}\b/g, id => this.leaseNames.get(id) ?? id).replace(/batch \d{10,}(\d{3})/, "batch …$1")
+    return this.quotedOnce(text).replace(/\b[0-9a-f]{10,}\b/g, id => this.leaseNames.get(id) ?? id).replace(/batch \d{10,}(\d{3})/, "batch …$1")
                .replace(/\.{4,}/g, "…").replace("etcdserver: ", "").replace(/^(?!log in)(.*) as 'root'$/, "$1");
   }
 
@@ -141,7 +164,7 @@ class Run {
   }
   busy([, node, lasts]) { this.busyTimes[node].push({from: this.times[this.m], to: this.times[this.m] + lasts}); }
   space([, node, used, size]) { this.change(node, {used, size}); }
-  entry([, term, index, text]) { this.entryTexts.set(term + "/" + index, text); }
+  entry([, term, index, text]) { this.entryTexts.set(term + "/" + index, this.quotedOnce(text)); }
   life([, node, what]) {
     const was = this.latest(node), kept = LIFE[what] === "crashes" ? `; its disk should keep: ${diskText(was)}` : "";
     this.change(node, [{up: true, paused: false, stopped: false, begun: true}, {up: false, paused: false, doubt: 0, hasLog: false}, {paused: true},

@@ -1,7 +1,7 @@
 // Says in sentences what a scenario has done: its steps, their faults, its expectations, and how the run has ended.
 // sim/picture/story_json.h writes `run.story`, and moments.js describes a fact.
 /* global DONE, FIRST_LOSS, LEADER, grouped, listed, nodeList, counted, withAnswer, statesAt, isRunning,
-   leaderReachText */
+   nodesWhere, isMajority, leaderReachText */
 /* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(scenarioFacts|faultsInBrief)$"}] */
 
 const MET = 0, HELD = 1, FAILED = 2;  // ExpectationMoment::Outcome
@@ -20,6 +20,7 @@ const FAULT_SENTENCES = [
   [/^heal$/, "The network heals."], [/^network$/, "The quality of all links changes."],
   [/^members (.*)/, "An operator asks for the voters $1."], [/^disk of (n\d+)$/, "The speed of the disk of $1 changes."],
   [/^transfer from (.*)/, "An operator moves the leadership from $1."], [/^release$/, "Messages that were held go on."],
+  [/^clock of (n\d+ .*)/, "The clock of $1."],
   [/^stall the disk of (.*)/, "The disk of $1 stalls."], [/^mend the disk of (.*)/, "The disk of $1 works again."],
   [/^damage (\S+) at \d+ of (.*)/, "The disk of $2 damages the file $1."]];
 
@@ -56,13 +57,15 @@ function faultsText(run, faults) {
       }).join(" ") + (faults.some(fault => /^(partition|cut|clog) n\d/.test(fault.text)) ? leaderReachText(run, faults.at(-1).m) : "");
 }
 
+const requestOfStep = (run, step) => [...run.asked.values()].find(each => each.time === step.time && each.topic === step.action &&
+                                                                           step.nodes.includes(each.node));
+
 // A step's words, unless a fault or a named client's operation at the same time already says them.
 function stepText(run, step, hasFaults) {
   if (step.action === "note" || step.client) return "";
   if (!step.hasEffect) return `The step ${step.action}${step.nodes.length ? " of " + nodeList(step.nodes) : ""} changes nothing.`;
   if (["put", "get"].includes(step.action)) {
-    const asked = [...run.asked.values()].find(each => each.time === step.time && each.topic === step.action &&
-                                                       step.nodes.includes(each.node));
+    const asked = requestOfStep(run, step);
     if (asked) return `A client asks n${asked.node}: ${withAnswer(asked)}.`;
   }
   if (["drop", "delay", "hold", "duplicate"].includes(step.action)) {
@@ -92,8 +95,22 @@ function clientFacts(run) {
   });
 }
 
-// Says which node a condition means by a name from the key `as`. Such a name stands for the first target of a step, but
-// the data does not say of which step. So this says nothing unless all steps that could have given it agree.
+// Says why a step's read has failed at a node that was the leader, if no majority has answered that node meanwhile.
+function refusedReadFacts(run) {
+  const reads = run.story.steps.filter(step => step.action === "get" && !step.client).map(step => requestOfStep(run, step));
+  return reads.filter(each => each && each.end >= 0 && each.outcome !== DONE).flatMap(read => {
+    const {node, start, end} = read, {role, term, members} = run.stateAt(node, start);
+    const isUp = run.states[node].every(state => state.m < start || state.m > end || isRunning(state));
+    if (role !== LEADER || !isUp || !isRunning(run.stateAt(node, start))) return [];
+    const replies = run.heardDuring(read).filter(frame => frame.kind.isBeat && frame.kind.isReply && frame.term === term);
+    if (isMajority([node, ...replies.map(frame => frame.from)], members)) return [];
+    const states = statesAt(run, end), [newer] = nodesWhere(states, state => isRunning(state) && state.role === LEADER && state.term > term);
+    return {m: end, topic: "refused read",
+            text: `The read at n${node} fails. A leader may answer only after a majority has confirmed that it still leads, and ` +
+                  `no majority has answered n${node}.${newer === undefined ? "" : ` In fact, n${newer} leads term ${states[newer].term}.`}`};
+  });
+}
+
 // The shapes of partitions that a list of links does not make plain.
 const SHAPE_SENTENCES = new Map([
   ["bridge", "The network splits in two halves, and only NODE reaches both."],
@@ -115,12 +132,11 @@ function expectedText(kind, after, until) {
           until && `${isLasting ? "until" : "before"} step “${until}”`].filter(Boolean).join(" ") + ":";
 }
 
-function expectationFact(run, {time, since, outcome, line, text, found}) {
-  const [, kind, that, after, until] = /^([^:]*): (.*?)(?:, after (.*?))?(?:, until (.*))?$/s.exec(text);
+function expectationFact(run, {time, since, outcome, line, kind, that, after, until, found}) {
   const isInstant = outcome === MET && time === since;
   const result = outcome === MET ? isInstant ? "" : `Met after ${spanText(time - since)}`
       : outcome === HELD ? `Held for ${spanText(time - since)}` : outcome === FAILED ? "Failed" : "The run ended first";
-  return {m: run.momentAtTime(time), topic: "expectation", key: text, line, took: outcome === MET ? time - since : 0,
+  return {m: run.momentAtTime(time), topic: "expectation", key: JSON.stringify([kind, that, after, until]), line, took: outcome === MET ? time - since : 0,
           verdict: ["good", "good", "bad", "open"][outcome], lead: isInstant ? "Expected:" : expectedText(kind, after, until), code: that,
           gloss: namedNodeText(run, that, time),
           text: result && `${result}${found && outcome === FAILED ? ": " + found : ""}.`, title: found};
@@ -137,11 +153,12 @@ function checkedFact(run) {
 }
 
 function outcomeText(run) {
-  const asked = [...run.asked.values()].filter(each => ["get", "put"].includes(each.topic) && each.end >= 0);
+  const asked = [...run.asked.values()].filter(each => ["get", "put"].includes(each.topic) && each.end >= 0 && !each.isProbe);
   const done = asked.filter(each => each.outcome === DONE).length;
   const commits = statesAt(run, run.lastMoment).filter(isRunning).map(state => state.commit);
   const isLevel = commits.length > 1 && commits.every(commit => commit === commits[0]);
   return [run.keepsQuorum && "The quorum was never lost: a majority of the voters was always running and connected.",
+          run.probeStart < Infinity && "At the end, the simulator has tested the cluster with a write of its own.",
           isLevel && `All ${commits.length} running nodes have committed up to entry ${commits[0]}.`,
           asked.length > 10 && `${done.toLocaleString("en")} of ${counted(asked.length, "request")} succeeded.`].filter(Boolean).join(" ");
 }
@@ -167,6 +184,6 @@ function scenarioFacts(run) {
     text: stepText(run, step, faults.has(step.time))}));
   return {steps, faults: [...faults.values()].map(same => ({m: same.at(-1).m, topic: "fault", text: faultsText(run, same),
                                                            harms: same.filter(fault => !isRepair(fault))})),
-          requests: clientFacts(run), ends: endFacts(run),
+          requests: [...clientFacts(run), ...refusedReadFacts(run)], ends: endFacts(run),
           expectations: run.story.expectations.filter(isShown).map(each => expectationFact(run, each))};
 }

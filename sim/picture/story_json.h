@@ -55,7 +55,8 @@ inline RawJson story_json(const Scenario& scenario, const Story& story) {
     json.object().add("time", each.at.nanoseconds() / 1000).add("line", each.line);
     json.add("since", each.since.nanoseconds() / 1000);
     json.add("outcome", static_cast<unsigned>(each.outcome));
-    json.add("text", each.text).add("found", each.found).end();
+    json.add("kind", each.kind).add("that", each.that).add("after", each.after);
+    json.add("until", each.until).add("found", each.found).end();
   }
   return {json.finish()};
 }

@@ -41,7 +41,8 @@ function measure() {
 }
 const outageHeight = () => run.outages.length ? OUTAGE_ROW : 0;
 const width = () => measured.width - measured.left - 12;
-const px = m => measured.left + (xs[m] - view.from) / (view.to - view.from) * width();
+const pxOf = x => measured.left + (x - view.from) / (view.to - view.from) * width();
+const px = m => pxOf(xs[m]);
 function momentAt(x) {
   const wanted = view.from + (x - measured.left) / width() * (view.to - view.from);
   const low = Math.min(countWhile(xs, each => each < wanted), xs.length - 1);
@@ -61,22 +62,28 @@ function zoom(by, x = measured.left + width() / 2) {
   const at = view.from + (x - measured.left) / width() * (view.to - view.from);
   show(at - (at - view.from) * by, at + (view.to - at) * by);
 }
-function select(m, isFar = false) {
+// Leaves the page's address as it is, because browsers limit how often a page may change that.
+function moveCursor(m) {
   cursor = Math.min(Math.max(m, 0), run.lastMoment);
+  checkPlayer();
+  tell();
+  dispatchEvent(new Event("cursor"));
+}
+function select(m, isFar = false) {
+  moveCursor(m);  // first, because the tables decide how much room is left for the lanes
   history.replaceState(null, "", "#event=" + run.events[cursor]);
-  tell();  // first, because the tables decide how much room is left for the lanes
   const x = xs[cursor], size = view.to - view.from;
   if (isFar || x < view.from || x > view.to) show(x - size * 0.6, x + size * 0.4); else draw();
-  dispatchEvent(new Event("cursor"));
 }
 // The switches at the top.
 const switches = {led: false, beats: false, true: false};
 const hasCauses = () => causes.moments.size + causes.operations.size + causes.context.size > 0;
-const isShown = frame => switches.led ? causes.frames.has(frame) : switches.beats || !frame.kind.isBeat;
+const isShown = frame => switches.led ? causes.frames.has(frame) : switches.beats || !frame.isRoutine;
 function isLineShown(line) {
   if (line === found || causes.operations.has(line.operation) || causes.context.has(line.operation)) return true;
   if (run.isOfProgram && (line.isChange || line.isFault)) return true;
   if (line.frame) return isShown(line.frame);
+  if (run.asked.get(line.operation)?.isProbe || line.isChange && line.m >= run.probeStart) return switches.beats && !switches.led;
   return !switches.led || (line.isFault ? [...causes.faults].some(fault => fault.m === line.m)
                                             : causes.moments.get(line.node)?.has(line.m));
 }

@@ -104,11 +104,11 @@ function explainHistory() {
           `Only later, from ${run.seconds(late.start)} on, ${did(late)}${heard(late)}.`,
           `However, in the log the second operation belongs before the first, so no order agrees with both the log and the clock.`];
 }
-function describeWitness(operation, place) {
+function describeWitness(operation) {
   const p = document.createElement("p");
   p.className = "witness";
   p.style.setProperty("--paint", witnessColour(operation));
-  p.innerHTML = `<i>${place + 1}</i><small>${(operation.time / 1e6).toFixed(3)} s</small>
+  p.innerHTML = `<i>${witnessLetter(operation)}</i><small>${(operation.time / 1e6).toFixed(3)} s</small>
       ${escaped(whoAndWhere(operation))}: ${escaped(withAnswer(operation))} <b>${escaped(operation.role ?? "")}</b>`;
   p.onclick = () => select(operation.start);
   return p;

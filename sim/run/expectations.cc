@@ -10,10 +10,14 @@ namespace vesper::sim {
 
 namespace {
 
-std::string in_words(const Expectation& expect) {
+std::string kind_in_words(const Expectation& expect) {
   std::string text(name_in_file(expect.kind));
   if (expect.kind == Expectation::Kind::kWithin) text += " " + format_span(expect.within);
-  text += ": " + expect.that.text();
+  return text;
+}
+
+std::string in_words(const Expectation& expect) {
+  std::string text = kind_in_words(expect) + ": " + expect.that.text();
   if (!expect.after.empty()) text += ", after " + expect.after;
   if (!expect.until.empty()) text += ", until " + expect.until;
   return text;
@@ -223,7 +227,10 @@ std::vector<ExpectationMoment> Expectations::moments(Instant end) const {
                    .since = state.since,
                    .at = state.decided_at.value_or(end),
                    .line = state.expect->line.value,
-                   .text = in_words(*state.expect),
+                   .kind = kind_in_words(*state.expect),
+                   .that = state.expect->that.text(),
+                   .after = state.expect->after,
+                   .until = state.expect->until,
                    .found = state.failure.value_or(outcome == kMet ? state.found : "")});
   };
   std::ranges::for_each(closed_, add);

@@ -36,7 +36,10 @@ struct ExpectationMoment {
   Instant since;  // when it began to apply
   Instant at;
   std::uint32_t line = 0;
-  std::string text;   // such as "within 3s: leader exists, after crashed"
+  std::string kind;   // such as "never" or "within 3s"
+  std::string that;   // the condition
+  std::string after;  // the name of a step, or empty
+  std::string until;  // likewise
   std::string found;  // for kMet and kFailed: the values of the condition at that moment
 };
 

@@ -82,6 +82,37 @@ duration = "40s"
 step = [{ name = "nap", every = "1s", do = "pause", node = "follower[0]", for = "100ms" }]
 expect = [{ after = "nap", within = "1s", that = "leader exists" }]
 """
+COMMAS = """
+version = 1
+name = "commas"
+step = [{ name = "a, until b", at = "2s", do = "put", node = "leader", key = "x, after y", value = '"Leslie"' }]
+expect = [{ after = "a, until b", within = "1s", that = 'key("x, after y") exists' }]
+"""
+LONG_AGO = """
+version = 1
+name = "a crash long ago"
+clients = [{ rate = "50/s" }]
+step = [{ at = "1s", do = "pause", node = "n1", for = "100ms" }, { name = "crash", at = "3s", do = "crash", node = "n0" }]
+expect = [{ after = "crash", within = "10s", that = "running == 5" }]
+"""
+# Takes over the browser's clock for animations. nextFrames(n) gives the page n frames, and returns what each has shown.
+OWN_CLOCK = """{
+  let waiting = null, now = 0;
+  requestAnimationFrame = callback => { waiting = callback; };
+  cancelAnimationFrame = () => { waiting = null; };
+  window.nextFrames = count => {
+    const shown = [];
+    while (waiting && shown.length < count) {
+      const callback = waiting, c = lanes.getContext("2d"), dots = [];
+      waiting = null;
+      c.arc = (x, y) => dots.push(y);
+      callback(now += 100);
+      delete c.arc;
+      shown.push({place: $("place").textContent, entries: $("logs").querySelectorAll("i").length, dots});
+    }
+    return shown;
+  };
+}"""
 RULE = """
 [[expect]]
 that = "leader.term >= 100"
@@ -153,6 +184,61 @@ class Pictures(unittest.TestCase):
             with self.subTest(scenario):
                 self.open(self.draw(scenario))
                 self.assertRegex(self.tab.text("#moments"), wanted)
+
+    def test_plays_a_lesson_from_its_start_to_its_end(self):
+        self.open(self.draw("lesson_first_write"))
+        self.tab.click("#player")
+        browser.wait_until(lambda: self.tab.text("#place").startswith("at moment 1 "))
+        self.tab.click("#player")
+        self.assertIn("play", self.tab.text("#player"))
+        self.tab.value(OWN_CLOCK + "document.activeElement.blur()")
+        self.tab.press(" ")
+        self.assertIn("pause", self.tab.text("#player"))
+        shown = self.tab.value("nextFrames(100)")
+        self.tab.press(" ")
+        self.assertEqual(self.tab.value("nextFrames(1)"), [], "a paused picture stands still")
+        self.tab.press(" ")
+        shown += self.tab.value("nextFrames(5000)")
+        count = self.tab.value("run.moments.length")
+        rests = [frame["place"] for frame in shown if frame["place"].startswith("at ")]
+        self.assertEqual(list(dict.fromkeys(rests)), [f"at moment {n} of {count}" for n in range(1, count + 1)])
+        entries = [frame["entries"] for frame in shown]
+        self.assertEqual((entries, entries[0]), (sorted(entries), 0), "the logs grow")
+        self.assertLessEqual({1, 3, 4, 6}, set(entries), "the leader has each entry first")
+        heights = [frame["dots"][0] for frame in shown if frame["dots"]][:3]
+        self.assertTrue(self.tab.value("laneY(0)") < heights[0] < heights[1] < heights[2], "a message travels from n0")
+        self.assertIn("play", self.tab.text("#player"))
+
+    def test_plays_a_failure_from_its_cause_and_stops_when_the_reader_moves(self):
+        scenario = self.folder / "answer.toml"
+        scenario.write_text(WRONG_ANSWER)
+        self.open(self.draw(scenario, status=1))
+        self.tab.value(OWN_CLOCK)
+        self.tab.click("#player")
+        self.assertTrue(self.tab.value("cursor === causes.first && cursor < causes.last"))
+        self.tab.value("nextFrames(5000)")
+        self.assertTrue(self.tab.value("cursor === causes.last"))
+        self.tab.click("#player")
+        self.tab.click("#go")
+        self.assertIn("play", self.tab.text("#player"))
+        self.assertTrue(self.tab.value("nextFrames(5000).length < 2 && cursor === causes.last"))
+
+    def test_shows_a_scenario_s_own_words_and_hides_the_simulator_s(self):
+        self.open(self.draw_text(COMMAS))
+        told = self.tab.text("#moments")
+        self.assertIn('put "x, after y" = "Leslie" → success', told)
+        self.assertIn('within 1s after step “a, until b”: key("x, after y") exists. Met', told)
+        lines = "run.lines.filter(isLineShown).map(line => run.text(line)).join()"
+        self.assertNotRegex(self.tab.value(lines) + "".join(browser.painted(self.tab)), "Hello|progress")
+        self.tab.press("h")
+        self.assertRegex(self.tab.value(lines), 'Hello.*put "progress" = "1"')
+
+    def test_opens_a_failed_expectation_with_its_fault_in_view(self):
+        scenario = self.folder / "long_ago.toml"
+        scenario.write_text(LONG_AGO)
+        self.open(self.draw(scenario, status=1))
+        self.assertIn("⚡ crash n0", browser.painted(self.tab))
+        self.assertIn("Failed", self.tab.text(".moment.current"))
 
     def test_names_the_properties_that_the_run_has_tested(self):
         self.open(self.draw_text('version = 1\nname = "calm"\nduration = "2s"\n[final]\nlinearizable = false\n'))
