@@ -613,6 +613,7 @@ class Parser {
     reader.field("that", at_end.that);
     if (at_end.that) check_condition(reader, "that", *at_end.that);
     reader.field("linearizable", at_end.linearizable);
+    reader.field("causes", at_end.causes);
     reader.field("progress", at_end.progress);
     reader.field("recovery", at_end.recovery);
     reader.field("deadlines", at_end.deadlines);

@@ -175,6 +175,8 @@ struct FinalSpec {
   std::map<std::string, std::string> values;  // key to JSON text; every running node must hold it
   std::optional<Condition> that;
   bool linearizable = true;
+  // Whether sim/check/node runs. Without those checks, a bug goes on until its harm shows.
+  bool causes = true;
   // Whether a connected majority must answer requests and agree at the end.
   bool progress = true;
   // The clients go on until the cluster has recovered its rate of service, and the run fails if it

@@ -319,6 +319,7 @@ class Writer {
     table("[final]");
     if (at_end.that) line("that", sim::quoted(at_end.that->text()));
     if (!at_end.linearizable) line("linearizable", "false");
+    if (!at_end.causes) line("causes", "false");
     if (!at_end.progress) line("progress", "false");
     if (at_end.recovery) line("recovery", "true");
     if (at_end.deadlines != Deadlines()) line("deadlines", list_of(at_end.deadlines.listed));

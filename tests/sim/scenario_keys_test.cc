@@ -106,6 +106,21 @@ KeyList keys_of(std::string_view table, auto spec) {
   return list;
 }
 
+constexpr std::string_view kKnob = "knob: ";
+
+// Either the knobs of [cluster], or its other keys.
+KeyList cluster_keys(bool knobs) {
+  KeyList list = fields_of("[cluster]", Scenario().cluster);
+  std::erase_if(list.keys, [&](const Key& key) { return key.meaning.starts_with(kKnob) != knobs; });
+  return list;
+}
+
+void add_knobs(Page& page) {
+  page.heading("## Knobs\n\nThese keys of `[cluster]` set a node's internal sizes and waits.");
+  for (const Key& key : cluster_keys(/*knobs=*/true).keys)
+    page.item(key.head(), key.meaning.substr(kKnob.size()));
+}
+
 void add_world(Page& page) {
   const Scenario usual;
   KeyList top{"scenario"};
@@ -126,7 +141,10 @@ void add_world(Page& page) {
   const auto add = [&](const std::string& table, const char* note, const auto& spec) {
     page.table("## `" + table + "`" + note, fields_of(table, spec), offered(table + "\nzz = 1"));
   };
-  add("[cluster]", "", usual.cluster);
+  Names knobs;
+  for (const Key& key : cluster_keys(/*knobs=*/true).keys) knobs.insert(key.name);
+  page.table("## `[cluster]`\n\nThis table also takes [the knobs](#knobs).",
+             cluster_keys(/*knobs=*/false), offered("[cluster]\nzz = 1"), knobs);
   add("[network]", "", usual.network);
   KeyList link{"[[link]]"};
   link.add({"from", "the sender, or a list"}, {"n0, n1, ..., `all`, `rest`"}, true);
@@ -168,6 +186,8 @@ void add_expectations(Page& page) {
   last.may({"value", "every running node has these values at the end"}, end.values);
   last.may({"that", "true at the end"}, end.that);
   last.may({"linearizable", "checks linearizability"}, end.linearizable);
+  last.may({"causes", "checks [the causes](invariants.md#causes) of what each node does"},
+           end.causes);
   last.may({"progress", "checks that a connected quorum serves and agrees"}, end.progress);
   last.may({"recovery", "demands [a full recovery](invariants.md#liveness), as hunts do"},
            end.recovery);
@@ -410,6 +430,7 @@ TEST_CASE("scenario-keys.md describes every key that the parser accepts") {
   add_all_actions(page);
   add_inline_tables(page);
   add_quantities(page);
+  add_knobs(page);
 
   const char* folder = std::getenv("VESPER_SCENARIOS");
   REQUIRE_MESSAGE(folder != nullptr, "VESPER_SCENARIOS names the folder of scenarios");

@@ -375,6 +375,7 @@ until = "split"
 [final]
 that = "leaders == 1"
 linearizable = false
+causes = false
 value = { "a key" = "\"Leslie\"" }
 )";
 

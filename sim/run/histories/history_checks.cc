@@ -61,7 +61,7 @@ Observers HistoryChecks::observers() {
   Observers all{&safety_};
   if (!setup_.is_live) {
     all.add_all(Observers{&reads_, &promotions_, &room_, &operations_});
-    all.add_all(nodes_->observers());
+    if (scenario_.at_end.causes) all.add_all(nodes_->observers());
     if (scenario_.cluster.auto_replace || has_step<actions::LateMount>(scenario_) ||
         has_step<actions::WrongDirectory>(scenario_))
       all.add(replacements_);
