@@ -3,6 +3,7 @@
 
 import pathlib
 import re
+import runpy
 import sys
 import tempfile
 
@@ -89,16 +90,16 @@ def check_invariants() -> None:
     assert not planted_invariants.demanded_in_python('self.assertNotIn("violation=a-b", text)')
 
 
-def check_safety_page(patches):
-    """Each row of the page's table agrees with the header of its bug."""
-    page = (HERE.parents[1] / "apps/manual/concepts/safety.md").read_text()
-    rows = re.findall(r"\| `([\w-]+)` \| `vesper-sim (.+?)` \| `(\w+)`", page)
+def check_lessons(patches):
+    """The manual's tables agree with the script `lesson`, and the script's bugs exist."""
+    lessons = runpy.run_path(str(HERE / "lesson"))["LESSONS"]
+    assert {each.bug for each in lessons.values()} <= {planted.name for planted in patches}
+    manual = HERE.parents[1] / "apps" / "manual"
+    rows = re.findall(r"\| `([\w-]+)` \| `(\w+)` \| `(\w+)`", (manual / "concepts/safety.md").read_text())
     assert len(rows) == 5, rows
-    by_name = {planted.name: planted for planted in patches}
-    for invariant, command, name in rows:
-        planted = by_name[name]
-        recorded = f"run {planted.scenario}" if planted.scenario else f"hunt --seeds 1..{planted.seeds}"
-        assert (invariant, command) == (planted.invariant, recorded), f"safety.md disagrees with {name}.bug"
+    assert rows == [(name, each.scenario, each.bug) for name, each in lessons.items() if name == each.invariant], rows
+    rows = re.findall(r"\| `(\w+)` \|.*\| `([\w-]+)` \|", (manual / "start/learn-raft.md").read_text())
+    assert set(rows) == {(each.scenario, name) for name, each in lessons.items()}, rows
 
 
 def main():
@@ -119,7 +120,7 @@ def main():
             raise AssertionError(f"{new!r} in place of {old!r} is not refused")
     patches = planted_patches.all_planted(HERE)
     assert len(patches) >= 73
-    check_safety_page(patches)
+    check_lessons(patches)
     assert len({planted.name for _, planted in planted_incidents.gallery(patches)}) >= 12
     assert planted_in(good, "  if (a && b) f();") == "  if (a) f();"
     assert "0 times" in planted_in(good, "if (b)") and "2 times" in planted_in(good, "if (a && b) if (a && b)")

@@ -75,6 +75,8 @@ def planted(build, report):
     output = step(report, run([ROOT / "tests" / "planted_bugs" / "run", "--build", build.folder, "--incidents"],
                               "incidents"))
     report.add(output.splitlines()[-1] if output else "incidents: FAILED")
+    output = step(report, run([ROOT / "tests" / "planted_bugs" / "lesson", "--build", build.folder], "lessons"))
+    report.add(output.splitlines()[-1] if output else "lessons: FAILED")
     report.add(f"pictures of runs: {'opened in Chromium' if shutil.which('chromium') else 'NOT opened: no chromium'}")
 
 

@@ -107,7 +107,7 @@ STAGES = (
     Stage("planted", "--ci", "six minutes of planted bugs", some_planted_bugs, suites=("sim",)),
     Stage("exhaustive", "--full", "every bit flip, and every variant of a scenario", exhaustive_tests,
           suites=("sampled",)),
-    Stage("pictures", "--full", "pictures of planted bugs, and the incidents", pictures, packages=("browser",)),
+    Stage("pictures", "--full", "planted bugs in pictures, lessons and incidents", pictures, packages=("browser",)),
     Stage("deployments", "--full", "Kubernetes, kubeadm and etcd 3.5 (as root)", deployments("--without", "upgrade"),
           ("gcc",)),
     Stage("upgrades", "--full", "upgrades from earlier releases (as root)", deployments("upgrade"), ("gcc",)),

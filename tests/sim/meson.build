@@ -51,6 +51,10 @@ test('sim_picture', find_program('python3'),
   args: [files('picture_test.py'), '--vesper-sim', vesper_sim],
   env: {'PYTHONDONTWRITEBYTECODE': '1'},
   suite: 'sim', timeout: 300)
+test('sim_lessons', find_program('python3'),
+  args: [files('lessons_test.py'), '--vesper-sim', vesper_sim],
+  env: {'PYTHONDONTWRITEBYTECODE': '1'},
+  suite: 'sim', timeout: 300)
 test('sim_serve_picture', find_program('python3'),
   args: [files('serve_picture_test.py'), '--vesper-sim', vesper_sim],
   env: {'PYTHONDONTWRITEBYTECODE': '1'},
