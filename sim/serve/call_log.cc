@@ -46,19 +46,31 @@ CallPlace CallLog::add(const Target& call) {
 }
 
 // Clients compete if two leases claim the same key, or keys that differ only in the lease's id. A
-// client that watches a claimed key is probably waiting for its turn.
+// client that watches a claimed key, or polls it on another connection, is probably waiting for
+// its turn.
 void CallLog::look_for_lock(const Target& call) {
-  if (call.method == "Watch" && claims_.contains({call.test, call.key}))
-    tests_with_lock_.insert(call.test);
+  if (const auto found = claims_.find({call.test, call.key}); found != claims_.end()) {
+    Claim& claim = found->second;
+    const bool polls = call.method == "Range" && call.client != claim.client;
+    if (call.method == "Watch" || (polls && ++claim.foreign_reads > 1))
+      tests_with_lock_.insert(call.test);
+  }
   if (!call.claims) return;
   std::string name = call.key;
   for (const std::string& id : {fmt::format("{:x}", call.lease), std::to_string(call.lease)}) {
     if (name.ends_with(id)) name.resize(name.size() - id.size());
   }
   for (const std::string& key : {name, call.key}) {
-    if (claims_.try_emplace({call.test, key}, call.lease).first->second != call.lease)
+    if (claims_.try_emplace({call.test, key}, Claim{call.lease, call.client}).first->second.lease !=
+        call.lease)
       tests_with_lock_.insert(call.test);
   }
+}
+
+bool CallLog::spares_holder(const AllowedFaults& allowed) const {
+  return !tests_with_lock_.empty() && allowed.has_errors &&
+         allowed.model.allows(row_of(CallFault::Kind::kEndLease).word, false) &&
+         !allowed.model.allows(kEndHolderLease, true);
 }
 
 void CallLog::mark_recovery(std::size_t strike) {

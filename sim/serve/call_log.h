@@ -45,6 +45,8 @@ class CallLog {
   std::vector<Sighting> sightings(Instant end, const AllowedFaults& allowed);
   // For a run with faults: the calls that mark_recovery() has marked.
   std::vector<Sighting> recovery_sightings(Instant end, const AllowedFaults& allowed);
+  // Whether a test has a lock, and the model allows `end_lease` but not `end_holder_lease`.
+  bool spares_holder(const AllowedFaults& allowed) const;
 
  private:
   using Site = std::vector<std::size_t>;  // indexes into calls_, in the order in which to try them
@@ -57,8 +59,13 @@ class CallLog {
 
   std::map<std::uint64_t, std::uint64_t> counts_;           // by site
   std::map<std::string, std::vector<kv::LeaseId>> leases_;  // the first few of each test
-  // By test and key, without a lease's id: the first lease with which the key was claimed.
-  std::map<std::pair<std::string, std::string>, kv::LeaseId> claims_;
+  // The first claim of each key, by test and key. A key is also listed without its lease's id.
+  struct Claim {
+    kv::LeaseId lease = 0;
+    std::string client;
+    std::uint64_t foreign_reads = 0;
+  };
+  std::map<std::pair<std::string, std::string>, Claim> claims_;
   std::set<std::string> tests_with_lock_;
   std::uint64_t added_ = 0;
   std::vector<SeenCall> calls_;  // the first 50,000

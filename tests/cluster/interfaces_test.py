@@ -66,7 +66,9 @@ def scenario_words():
     for section in SCENARIO_KEYS.read_text().split("\n## ")[1:]:
         title = re.search(r"[\w ]+", section)[0].lower()
         heads = re.findall(r"^ *- (.*?):\s", section, re.MULTILINE | re.DOTALL)
-        found[f"scenario {title}"] = set(re.findall(r"`([a-zA-Z][\w-]*)[`=]", " ".join(heads)))
+        # The knobs are keys of [cluster] that have a section of their own.
+        words = found.setdefault("scenario " + ("cluster" if title == "knobs" else title), set())
+        words |= set(re.findall(r"`([a-zA-Z][\w-]*)[`=]", " ".join(heads)))
     return found
 
 

@@ -14,7 +14,7 @@ class Jobs(ServeCase):
 
     def test_one_copy_runs_if_copies_share_a_file(self):
         script = f"mkdir only || {{ echo the folder is taken; exit 1; }}; sleep 1; {A}; rm -r only"
-        text = self.serve(*AUTO, "--seeds", "1..2", *shell(f"trap 'rm -rf only' TERM; {script}"))
+        text = self.serve(*AUTO, "--seeds", "1..2", *shell(script))
         self.assertRegex(text, "(?s)jobs: 1, because the command fails .*the folder is taken.*seeds=2 failures=0")
 
     def test_wrong_values_are_refused(self):

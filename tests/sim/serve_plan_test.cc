@@ -123,7 +123,7 @@ TEST_CASE(
   Target write = call("Put", "data", 3600);
   write.timeout = Duration::milliseconds(899);
   Search search({write});
-  search.run({write});
+  for (int run = 0; run < 2; ++run) search.run({write});  // a lost reply, and a lost request
   const FaultChoice fault = search.run({write}).at(0);
   CHECK(fault.kind == kEndLease);
   CHECK(fault.length == Duration::milliseconds(600));
@@ -158,6 +158,20 @@ TEST_CASE("serve plan: only on request does a fault act on the lease of a lock's
   CHECK(revoked == std::set<std::size_t>{2});
   CHECK(hits_of(calls, 20, {{.kinds = {{"end_lease"}}}})[kEndLease] == revoked);
   CHECK(hits_of(calls, 20, {{.kinds = {{"end_holder_lease"}}}})[kEndLease].contains(4));
+}
+
+TEST_CASE("serve plan: a standby that polls a claimed key counts as a rival") {
+  Target claim = call("Txn", "leader", 60);
+  claim.lease = 7;
+  claim.claims = true;
+  Target poll = call("Range", "leader");
+  for (const bool is_standby : {false, true}) {
+    poll.client = is_standby ? "standby" : claim.client;
+    CallLog log;
+    for (const Target& each : counted({claim, poll, poll})) log.add(each);
+    CHECK(log.spares_holder({}) == is_standby);
+    CHECK_FALSE(log.spares_holder({{.with = {"end_holder_lease"}}}));
+  }
 }
 
 TEST_CASE("serve plan: each short fault comes before the long ones, and none is repeated first") {

@@ -113,7 +113,9 @@ void serve_cluster(LiveOptions options, const FaultSource& source) {
       .notes = notes_on(live),
       .findings = planned ? planned->findings(live.run.at, effective_hits(live))
                           : sim::RunFindings{rehearsal.places(),
-                                             rehearsal.sightings(live.run.at, source.allowed)}});
+                                             rehearsal.sightings(live.run.at, source.allowed),
+                                             {},
+                                             rehearsal.spares_holder(source.allowed)}});
 }
 
 }  // namespace vesper::app

@@ -14,20 +14,26 @@ constexpr int kRerunsAlone = 3;
 
 }  // namespace
 
-void Copies::choose_pace(const TrialPlan& calm) const {
+void Copies::choose_pace(const TrialPlan& calm, bool has_passed_alone) const {
   if (command_.port != 0)
     return print_as_text("jobs: 1, because copies of the command cannot share --port\n");
-  const double cpu_before = cpu_seconds_of_children();
-  int begun = 0;
-  int passed = 0;
   std::string failure;
-  trials_.with_jobs(2).run([&] { return begun++ < 2 ? std::optional(calm) : std::nullopt; },
-                           [&](const TrialResult& result) {
-                             if (!result.run.passed) failure = account_of(result);
-                             passed += result.run.passed ? 1 : 0;
-                             return result.run.passed;
-                           });
-  if (passed == 2) {
+  // No copy is ended early, because it could leave a shared file behind.
+  const auto passes = [&](std::size_t copies) {
+    std::size_t begun = 0;
+    std::size_t passed = 0;
+    trials_.with_jobs(copies).run(
+        [&] { return begun++ < copies ? std::optional(calm) : std::nullopt; },
+        [&](const TrialResult& result) {
+          result.run.passed ? void(++passed) : void(failure = account_of(result));
+          return true;
+        });
+    return passed == copies;
+  };
+  if (!has_passed_alone && !passes(1))
+    return print_as_text("jobs: 1, because the command does not pass without faults\n");
+  const double cpu_before = cpu_seconds_of_children();
+  if (passes(2)) {
     trials_.pace() = Pace::adapted_to((cpu_seconds_of_children() - cpu_before) / 2);
     print_as_text(fmt::format("jobs: two copies pass together, so up to {} run at once\n",
                               trials_.pace().most()));
@@ -39,22 +45,25 @@ void Copies::choose_pace(const TrialPlan& calm) const {
   }
 }
 
-bool Copies::is_in_doubt(const TrialResult& result) const {
+bool Copies::needs_rerun_alone(const TrialResult& result) const {
   const bool has_verdict = !result.run.passed && result.run.violation != kInterrupted &&
                            !is_undecided(result.run) && result.recording.is_open();
   return command_.adapts_jobs && result.copies > 1 && has_verdict &&
          !symptoms_alone_.contains(symptom_of(result));
 }
 
-Copies::Verdict Copies::rerun_alone(const TrialResult& failed) {
+Copies::Verdict Copies::rerun_alone(TrialResult& failed) {
   const Trials trials = failed.run.violation == kCommandHangs ? trials_.without_grace() : trials_;
   int passes = 0;
   bool fails = false;
   trials.with_jobs(1).run([&] { return std::optional(TrialPlan{failed.scenario}); },
-                          [&](const TrialResult& result) {
-                            fails = !result.run.passed && result.run.violation != kInterrupted;
+                          [&](TrialResult result) {
+                            if (result.run.passed) return ++passes < kRerunsAlone;
+                            fails = result.run.violation != kInterrupted;
                             if (fails) symptoms_alone_.insert(symptom_of(result));
-                            return result.run.passed && ++passes < kRerunsAlone;
+                            if (fails && symptom_of(result) != symptom_of(failed))
+                              failed = std::move(result);
+                            return false;
                           });
   if (fails) return Verdict::kFailsAlone;
   if (passes < kRerunsAlone) {

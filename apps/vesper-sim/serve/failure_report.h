@@ -22,9 +22,12 @@ class FailureReporter {
     bool is_known_failure = false;   // the scenario is a saved failure already
   };
 
-  // The command and the trials must outlive this.
+  // The command must outlive this object. With --jobs auto, the reruns come one at a time, so that
+  // no failure from load is taken for the original one.
   FailureReporter(const ServeCommand& command, const Trials& trials, Search search)
-      : command_(command), trials_(trials), search_(std::move(search)) {}
+      : command_(command),
+        trials_(command.adapts_jobs ? trials.with_jobs(1) : trials),
+        search_(std::move(search)) {}
 
   // Replaces `failed` by the smallest run that fails too, saves that, and returns its report. The
   // report ends with the cause and the command for a rerun.
@@ -41,7 +44,7 @@ class FailureReporter {
   std::string verdict_on_calm(const TrialResult& failed, bool had_faults, double until) const;
 
   const ServeCommand& command_;
-  const Trials& trials_;
+  const Trials trials_;
   const Search search_;
   bool has_failed_to_write_ = false;
 };

@@ -52,7 +52,7 @@ class Serving {
       return refuse_input(resumed.error().message);
     if (draws_ && !command_.words.empty()) rehearse(seeds_.first);
     if (status_ == kExitPassed && command_.adapts_jobs && seeds_.count() > 1)
-      copies_.choose_pace({without_faults(served_.drawn(seeds_.first))});
+      copies_.choose_pace({without_faults(served_.drawn(seeds_.first))}, planner_.has_value());
     if (status_ == kExitPassed) search();
     print_as_text(coverage());
     FailureReporter reporter = this->reporter();
@@ -61,6 +61,13 @@ class Serving {
     if (reporter.has_failed_to_write()) status_ = kExitBadInput;
     report_early_end();
     if (runs_ > 1) print_as_text(overlap_);
+    if (spares_holder_ && status_ == kExitPassed)
+      print_as_text(
+          "note: clients compete for a lock, so no fault has revoked its holder's lease, and only "
+          "a "
+          "short lease can have expired. To test that writes under the lock are fenced, pass "
+          "--with "
+          "end_holder_lease\n");
     print_as_text(failures_ == 0 ? fired_faults() : reports);
     if (seeds_.count() > 1 && status_ != kExitBadInput)
       print_as_text(
@@ -208,6 +215,7 @@ class Serving {
                   print_as_text(fmt::format("without faults it passes: calls={} wall={:.3f}s\n",
                                             result.report.traffic.calls, result.seconds));
                   note_overlap(result);
+                  spares_holder_ = result.report.findings.spares_holder;
                   trials_.expect(result);
                   planner_.emplace(result.report.findings,
                                    saved_ ? std::optional(saved_->plan) : std::nullopt);
@@ -234,8 +242,8 @@ class Serving {
     return plan;
   }
 
-  // A failure that is in doubt ends the other runs, so that it can be rerun alone. Their seeds then
-  // begin again.
+  // A failure that the load may have caused ends the other runs, so that it can be rerun
+  // alone. Their seeds then begin again.
   void search() {
     std::uint64_t begun = 0;
     std::set<std::uint64_t> running;
@@ -249,18 +257,18 @@ class Serving {
       again.pop_front();
       return plan_of(seed);
     };
-    std::optional<TrialResult> in_doubt;
+    std::optional<TrialResult> suspect;
     do {
-      in_doubt.reset();
+      suspect.reset();
       trials_.run(next, [&](TrialResult result) {
         running.erase(result.run.seed);
-        if (!copies_.is_in_doubt(result)) return count(std::move(result));
-        in_doubt = std::move(result);
+        if (!copies_.needs_rerun_alone(result)) return count(std::move(result));
+        suspect = std::move(result);
         return false;
       });
       again.insert(again.begin(), running.begin(), running.end());
       running.clear();
-    } while (in_doubt && settle(std::move(*in_doubt)));
+    } while (suspect && settle(std::move(*suspect)));
   }
 
   // These two return false if the search must stop.
@@ -414,6 +422,7 @@ class Serving {
   std::vector<TrialResult> failed_;                   // to be shrunk and saved
   std::vector<Causes::Failure> unsaved_;              // the other failures
   std::set<std::string> symptoms_;                    // of all failures
+  bool spares_holder_ = false;                        // see sim::RunFindings
   std::string overlap_;                               // see TrialResult::overlap
   std::optional<TrialResult> last_;                   // for --record and --html
 };

@@ -30,7 +30,8 @@ void TestOverlap::end_test() {
         "warning: the tests {} and {} overlap. serve cannot tell their calls and failures apart, "
         "and one test's /calm ends the faults of the other, so a PASS says little. Run the tests "
         "one after another: go test -p 1 -parallel 1, pytest without -n, or cargo test -- "
-        "--test-threads 1. For speed, use serve --jobs auto\n",
+        "--test-threads 1. For speed, use serve --jobs auto. If the tests do run one after "
+        "another, let each post to /calm at its end\n",
         ended.name, *ended.rival);
   }
   open_.pop_back();

@@ -96,8 +96,9 @@ class Trials {
   // Whether --max-time has passed. Then no run starts, and the runs in progress give no result.
   bool is_out_of_time() const { return wall_seconds() >= deadline_; }
 
-  // Runs the plans that `next` returns, as many at a time as pace() allows, and passes each result to `take`. Stops
-  // when there are no more plans, when `take` returns false, at --max-time, or after a signal.
+  // Runs the plans that `next` returns, as many at a time as pace() allows, and passes each result
+  // to `take`. Stops when there are no more plans, when `take` returns false, at --max-time, or after
+  // a signal.
   void run(const std::function<std::optional<TrialPlan>()>& next,
            const std::function<bool(TrialResult)>& take) const;
 
