@@ -222,9 +222,11 @@ void add_fault_model(CLI::App& serve, sim::FaultModel& model) {
            [&model](const std::vector<std::string>& names) { model.kinds = names; });
   add_list("--without", "Leaves out these kinds of faults, such as end_lease,outage",
            [&model](const std::vector<std::string>& names) { model.without = names; });
-  add_list("--with",
-           "Adds rare kinds of faults, which are off by default: restore, end_holder_lease",
-           [&model](const std::vector<std::string>& names) { model.with = names; });
+  add_list(
+      "--with",
+      "Adds rare faults, which are off by default: restore, end_holder_lease, and late_request "
+      "for a plain put or delete",
+      [&model](const std::vector<std::string>& names) { model.with = names; });
   const auto take_longest = [&model](const std::string& text) {
     const Result<Duration> time = sim::parse_duration_or_seconds(text);
     if (!time.ok() || time.value() < Duration())

@@ -9,9 +9,11 @@ namespace vesper::sim::remarks {
 namespace {
 
 constexpr std::size_t kSeriesMax = 256;
-// A remark needs at least this many refusals of one request. Fewer prove no mistake: they may come
-// from requests that were already in flight, or from a client library's own retries.
-constexpr int kRefusalsForRemark = 5;
+// A remark needs at least this many bursts of refusals of one request. Fewer prove no mistake: they
+// may come from requests that were already in flight, or from a client library's own retries.
+constexpr int kBurstsForRemark = 5;
+// Requests that a fault has held back are all refused within this time.
+constexpr Duration kBurstTime = Duration::milliseconds(10);
 // A single refusal is normal. It stops being a suspicion if no second refusal follows in this time.
 constexpr Duration kSecondRefusalTime = Duration::seconds(5);
 
@@ -54,7 +56,11 @@ void Refusals::add(const Refusal& refusal, const CallRemark::Source& source) {
   Series& series = series_.try_emplace(name, Series{refusal.detail, facts_.now}).first->second;
   series.last = facts_.now;
   series.source = source;
-  if (series.has_remark || ++series.count < kRefusalsForRemark || !facts_.is_overdue(series.first))
+  if (++series.count == 1 || facts_.now >= series.burst_began + kBurstTime) {
+    ++series.bursts;
+    series.burst_began = facts_.now;
+  }
+  if (series.has_remark || series.bursts < kBurstsForRemark || !facts_.is_overdue(series.first))
     return;
   series.has_remark = true;
   auto [kind, text] = verdict_on(refusal, series.count);
@@ -70,18 +76,18 @@ bool Refusals::has_suspicion() const {
   return std::ranges::any_of(series_, [this](const auto& each) {
     const Series& series = each.second;
     return !series.has_remark &&
-           (series.count > 1 || facts_.now < series.last + kSecondRefusalTime);
+           (series.bursts > 1 || facts_.now < series.last + kSecondRefusalTime);
   });
 }
 
 bool Refusals::is_repeated(Refusal::Of of, const std::string& subject) const {
   const auto found = series_.find({of, subject});
-  return found != series_.end() && found->second.count >= kRefusalsForRemark;
+  return found != series_.end() && found->second.bursts >= kBurstsForRemark;
 }
 
 void Refusals::report(CallRemarks& remarks) const {
   for (const auto& [name, series] : series_) {
-    if (series.has_remark || series.count < kRefusalsForRemark) continue;
+    if (series.has_remark || series.bursts < kBurstsForRemark) continue;
     auto [kind, text] = verdict_on({name.first, name.second, series.detail}, series.count);
     remarks.push_back({kind, series.first - Instant(), series.source, std::move(text)});
   }

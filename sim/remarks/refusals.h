@@ -42,6 +42,8 @@ class Refusals {
     Instant last;
     CallRemark::Source source;  // the call that was refused last
     int count = 0;
+    int bursts = 0;  // refusals that arrive together count as one burst
+    Instant burst_began;
     bool has_remark = false;
   };
 

@@ -60,12 +60,18 @@ Choice expired_token(const SeenCall& call) {
   return only_if(call.has_token && !call.is_steady(), {Kind::kError, {}, CallError::kInvalidToken});
 }
 
-// Skips most plain puts and deletes. Nearly every test sets up its keys with such writes, and no
-// program can prevent a delayed write from arriving after the retry of that write.
+bool is_plain_write(const SeenCall& call) {
+  return call.method == "Put" || call.method == "DeleteRange";
+}
+
 Choice late_request(const SeenCall& call) {
-  const bool is_plain = call.method == "Put" || call.method == "DeleteRange";
-  return only_if(call.writes && (!is_plain || (has_lease(call) && call.lease == 0)),
-                 {Kind::kLateRequest});
+  return only_if(call.writes && !is_plain_write(call), {Kind::kLateRequest});
+}
+
+// A rare move: nearly every test sets up its keys with plain puts and deletes, and no program can
+// prevent such a write from arriving after its retry.
+Choice late_plain_write(const SeenCall& call) {
+  return only_if(is_plain_write(call), {Kind::kLateRequest});
 }
 
 // --- Leases ---
@@ -201,6 +207,7 @@ constexpr Move kAll[] = {{kRare, restore},
                          {kLong, outage},
                          {kLong, cut_member},
                          {kLong, silence},
+                         {kRare, late_plain_write},
                          {kRare, deposed_holder, kEndHolderLease}};
 
 }  // namespace moves

@@ -142,6 +142,15 @@ TEST_CASE("a stall of a waiter's call does not keep the holder from renewing its
   CHECK_FALSE(run.cluster.faults.is_withheld(1));
 }
 
+TEST_CASE("the withheld keep-alives of a waiter are released when the waiter gets the lock") {
+  Locked run({.kind = Kind::kWithholdKeepAlives, .aim = {"Range"}, .whose = WhoseLeases::kCaller},
+             false);
+  run.execute("2", {kv::Range{{"data"}}});
+  CHECK(run.cluster.faults.is_withheld(2));
+  run.execute("1", {kv::Revoke{1}});
+  CHECK_FALSE(run.cluster.faults.is_withheld(2));
+}
+
 struct Idle final : Driver {
   std::optional<Violation> after_event() override { return std::nullopt; }
   bool is_done() const override { return false; }

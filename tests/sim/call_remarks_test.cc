@@ -388,6 +388,12 @@ TEST_CASE_FIXTURE(Served, "a lease that has ended is not used again") {
     repeat([&] { execute("b", {kv::Put{"lock", "", 7}}); });
     check_remark("dead lease", "lease 7 has ended");
   }
+  SUBCASE("keep-alives that were held back arrive together") {
+    const std::uint64_t stream = open("a", service::OpenKeepAliveStream());
+    for (int held = 0; held < 8; ++held) connection("a").send(stream, service::RenewLease{7});
+    settle();
+    CHECK(lines_of_suspicions(judge.remarks()).find("dead lease") == std::string::npos);
+  }
   SUBCASE("the holder of a lock gives up") {
     for (int tries = 0; tries < 6; ++tries) renew();
     check_innocent();

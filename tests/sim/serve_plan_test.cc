@@ -186,9 +186,10 @@ TEST_CASE("serve plan: each short fault comes before the long ones, and none is 
   CHECK(order.size() <= 20);
 }
 
-TEST_CASE("serve plan: a transaction may arrive after its retry, a plain put does not") {
-  CHECK(hits_of({call("Put", "a"), call("Txn", "b")}, 100)[kLateRequest] ==
-        std::set<std::size_t>{1});
+TEST_CASE("serve plan: a transaction may arrive after its retry, a plain put only on request") {
+  const Calls calls = {call("Put", "a"), call("Txn", "b")};
+  CHECK(hits_of(calls, 100)[kLateRequest] == std::set<std::size_t>{1});
+  CHECK(hits_of(calls, 100, {{.with = {"late_request"}}})[kLateRequest].contains(0));
 }
 
 TEST_CASE("serve plan: the first compaction hides a delete") {

@@ -100,8 +100,8 @@ std::string advice_on_faults(const TrialResult& failed) {
                                  : "";
   if (!faults.lasting.empty() && failed.run.violation == kCommandFailed) {
     return fmt::format(
-        "the command gave up while the fault {0} still lasted. If it need not wait so long, bound "
-        "the faults with --longest-fault TIME, or pass --without {0}\n{1}",
+        "the command gave up while the fault {} still lasted. If it need not wait so long, bound "
+        "the faults with --longest-fault TIME\n{}",
         faults.lasting, errors);
   }
   std::set<std::string_view> kinds;

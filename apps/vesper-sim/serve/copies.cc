@@ -54,6 +54,8 @@ bool Copies::needs_rerun_alone(const TrialResult& result) const {
 
 Copies::Verdict Copies::rerun_alone(TrialResult& failed) {
   const Trials trials = failed.run.violation == kCommandHangs ? trials_.without_grace() : trials_;
+  print_as_text(fmt::format("seed {} has failed among {} copies: rerunning it alone\n",
+                            failed.run.seed, failed.copies));
   int passes = 0;
   bool fails = false;
   trials.with_jobs(1).run([&] { return std::optional(TrialPlan{failed.scenario}); },
@@ -77,8 +79,7 @@ Copies::Verdict Copies::rerun_alone(TrialResult& failed) {
   print_as_text(fmt::format(
       "note: seed {} failed among {} copies, but passed {} times alone with the same faults. The "
       "cause may be the load, something that the copies share, or a rare race, so that failure "
-      "does "
-      "not count. At most {} copies run from now on. The failure was:\n{}",
+      "does not count. At most {} copies run from now on. The failure was:\n{}",
       failed.run.seed, failed.copies, passes, trials_.pace().most(), tail_of(account_of(failed))));
   return Verdict::kPassesAlone;
 }

@@ -25,7 +25,7 @@ namespace fs = std::filesystem;
 constexpr std::size_t kRunsForRate = 10;
 
 std::string verdict_on(const Reduced& reduced, std::size_t faults) {
-  if (reduced.reruns == 0) return "it was not run again with these faults: see --shrink-seconds\n";
+  if (reduced.reruns == 0) return "it was not run with fewer faults: see --shrink-seconds\n";
   return fmt::format("with {} of {} faults, it failed in {} of {} reruns{}\n",
                      reduced.smallest.faults(), faults, reduced.failed_reruns, reduced.reruns,
                      reduced.is_out_of_time ? ". Fewer may do: raise --shrink-seconds" : "");

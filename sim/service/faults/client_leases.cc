@@ -110,6 +110,14 @@ ClientLeases::Chosen ClientLeases::choose(const Target& call, WhoseLeases whose,
   return {{ids.begin(), ids.end()}, Duration::seconds(std::min(seconds, kDay))};
 }
 
+bool ClientLeases::holds_lock(kv::LeaseId lease, const kv::Store& store) const {
+  Keys keys(store);
+  for (const Use& each : uses_) {
+    if (store.lease(each.lease)) keys.add(each.lease, each.claim);
+  }
+  return keys.has_claimed_key(lease) && keys.oldest().contains(lease);
+}
+
 ClientLeases::Ids ClientLeases::of_holders(const Target& call, const kv::Store& store) const {
   const bool is_of_lease = call.lease != 0 && call.method.starts_with("Lease");
   Keys keys(store);

@@ -29,6 +29,8 @@ class ClientLeases {
   std::vector<kv::LeaseId> take_all();
   // Only leases that exist in `store` are chosen. Requires: Target::key is set.
   Chosen choose(const Target& call, WhoseLeases whose, const kv::Store& store) const;
+  // Whether the lease has claimed a key that is the oldest of its directory.
+  bool holds_lock(kv::LeaseId lease, const kv::Store& store) const;
 
  private:
   using Ids = std::set<kv::LeaseId>;

@@ -116,7 +116,7 @@ std::optional<Duration> Injector::fire(const Hit& hit, bool has_committed) {
   if (listener_) listener_(fired);
   const NodeId member = target.member;
   if (fault.kind == kWithholdKeepAlives) {
-    withhold(leases, fault.length);
+    withhold(leases, fault.length, /*spares_new_holder=*/fault.whose != WhoseLeases::kHolder);
     // The fault has an effect only if the lease expires. Clients renew after a third of the TTL, so
     // an expiry takes at least two thirds of the TTL. So count the fault as effective if the lease
     // still exists shortly before then. A lease that is gone sooner was revoked.
@@ -251,14 +251,22 @@ Injector::Leases Injector::leases_of(const Target& target, WhoseLeases whose) co
   return store == nullptr ? Leases() : leases_.choose(target, whose, *store);
 }
 
-void Injector::withhold(const Leases& leases, std::optional<Duration> length) {
+bool Injector::holds_lock(kv::LeaseId lease) const {
+  const kv::Store* const store = newest_store();
+  return store != nullptr && leases_.holds_lock(lease, *store);
+}
+
+void Injector::withhold(const Leases& leases, std::optional<Duration> length,
+                        bool spares_new_holder) {
   for (const kv::LeaseId lease : leases.ids) {
     withheld_.insert(lease);
     const auto release = [this, lease] {
       withheld_.extract(lease);
       end_waits();
     };
-    wait(length, release, [this, lease, length] {
+    const bool ends_at_lock = spares_new_holder && !holds_lock(lease);
+    wait(length, release, [this, lease, length, ends_at_lock] {
+      if (ends_at_lock && holds_lock(lease)) return true;
       const kv::Store* const store = length ? nullptr : newest_store();
       return store != nullptr && !store->lease(lease);
     });

@@ -162,7 +162,11 @@ class Injector {
   std::vector<const kv::Store*> running_stores() const;
   const kv::Store* newest_store() const;
   Leases leases_of(const Target& target, WhoseLeases whose) const;
-  void withhold(const Leases& leases, std::optional<Duration> length);
+  // Without a length, the keep-alives wait until the lease has expired. With `spares_new_holder`,
+  // they are also released when the lease acquires a lock that it did not hold before.
+  void withhold(const Leases& leases, std::optional<Duration> length,
+                bool spares_new_holder = false);
+  bool holds_lock(kv::LeaseId lease) const;
   void strike_members(CallFault::Kind kind, NodeId member, Duration length);
   bool may_restore() const;
   void restore(Duration without_writes);
