@@ -40,6 +40,8 @@ net_lib = static_library('vesper_net', cluster_page,
   'api/replies.cc', 'api/request.cc', 'api/request_log.cc', 'api/route_table.cc', 'api/router.cc',
   'api/routes.cc', 'api/snapshot.cc', 'api/status.cc', 'api/survey.cc',
   'api/backup_schedule.cc',
+  'api/operator_relay.cc',
+  'disk/corruption_count.cc',
   'api/top/load.cc', 'api/top/prefix.cc', 'api/top/report.cc', 'api/top/room.cc', 'api/top/top.cc',
   dependencies: [core, openssl, libcrypt, httplib, nghttp2, protozero, rapidjson, threads, wslay, zlib],
   cpp_pch: '../apps/pch/net.h')

@@ -290,6 +290,9 @@ void Runtime::warn_if_misplaced() {
 
 void Runtime::on_event(const node::NodeEvent& event) {
   logger_.event(event);
+  corruptions_.on_event(event);
+  if (const auto* const stopped = std::get_if<node::Stopped>(&event.body))
+    logged_stop_ = stopped->why;
   if (node::is_any_of<node::Stopped>(event.body) && node_->is_stranded()) {
     logger_.line(
         LogLevel::kError,

@@ -14,6 +14,7 @@
 #include "core/node/node.h"
 #include "core/record/recorder.h"
 #include "core/service/environment.h"
+#include "net/disk/corruption_count.h"
 #include "net/disk/posix_disk.h"
 #include "net/disk/record_file.h"
 #include "net/logger.h"
@@ -106,6 +107,9 @@ class Runtime final : public service::Replica,
   const node::ReasonCounts& reasons() const { return node_->reasons(); }
   const Vitals& vitals() const { return vitals_; }
   Vitals& vitals() { return vitals_; }
+  const CorruptionCount& corruptions() const { return corruptions_; }
+  // The reason that the log has given for the node's stop. Requires: the node has ended.
+  const std::string& logged_stop() const { return logged_stop_; }
   Logger& logger() const { return logger_; }
   // Null until the cluster is formed.
   const raft::Raft* raft() const override { return node_->raft(); }
@@ -210,6 +214,8 @@ class Runtime final : public service::Replica,
   Index replayed_;            // an earlier process has applied the entries up to this one
   std::uint64_t leases_ = 0;  // in the store, after the last applied entry
   Vitals vitals_;
+  CorruptionCount corruptions_{options_.disk.directory, logger_};
+  std::string logged_stop_;
   PeerLinks peers_;  // its end_round() runs after Runtime's
 
   std::mutex done_mutex_;

@@ -10,6 +10,7 @@
 #include <initializer_list>
 #include <string_view>
 
+#include "apps/standard_output.h"
 #include "apps/vesper-sim/commands.h"
 
 namespace vesper::app {
@@ -39,12 +40,7 @@ void on_interrupt(int number) {
 pid_t main_process = 0;
 
 void on_closed_pipe(int number) {
-  pollfd output{STDOUT_FILENO, 0, 0};
-  if (getpid() == main_process && poll(&output, 1, 0) > 0) {
-    constexpr std::string_view kMessage = "vesper-sim: standard output cannot be written\n";
-    [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, kMessage.data(), kMessage.size());
-    _exit(kExitBadInput);
-  }
+  if (getpid() == main_process && has_reader_gone()) _exit(kExitBadInput);
   signal(number, SIG_DFL);
   raise(number);
 }

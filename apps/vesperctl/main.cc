@@ -55,6 +55,19 @@ CLI::Option* address_argument(CLI::App& command) {
   return nullptr;
 }
 
+// The time for the questions that come before a command's own work. The option's value may not be
+// parsed yet, and a bad value is reported later.
+std::chrono::milliseconds timeout_of(const CLI::App& command) {
+  constexpr std::chrono::seconds kUsual{5};
+  const CLI::Option* const option = command.get_option_no_throw("--timeout");
+  if (option == nullptr || option->count() == 0) return kUsual;
+  try {
+    return std::chrono::milliseconds(option->as<std::int64_t>());
+  } catch (const CLI::Error&) {
+    return kUsual;
+  }
+}
+
 // Lets the address be a list of members. A file that exists wins. A list without a scheme could be
 // a KEY, which must not be taken for hosts to connect to.
 void accept_list(CLI::App& command) {
@@ -62,11 +75,11 @@ void accept_list(CLI::App& command) {
   CLI::Option* const address = address_argument(command);
   if (address == nullptr || takes_all_members(command)) return;
   const bool has_key = command.get_option_no_throw("KEY") != nullptr;
-  address->transform([has_key](const std::string& word) {
+  address->transform([has_key, &command](const std::string& word) {
     std::error_code ignored;
     const bool is_other =
         (has_key && !looks_like_address(word)) || std::filesystem::exists(word, ignored);
-    return is_other ? word : one_of_list(word);
+    return is_other ? word : one_of_list(word, timeout_of(command));
   });
 }
 
@@ -167,9 +180,9 @@ int run_get_or_put(const std::vector<std::string>& words) {
   if (options.value().address.empty()) {
     const auto endpoints = endpoints_before(options.value().key);
     if (!endpoints.ok()) return refuse_usage(endpoints.error().message);
-    options.value().address = choose_endpoint(endpoints.value());
+    options.value().address = choose_endpoint(endpoints.value(), options.value().timeout);
   }
-  options.value().address = one_of_list(options.value().address);
+  options.value().address = one_of_list(options.value().address, options.value().timeout);
   return run_request(options.value());
 }
 
@@ -222,8 +235,8 @@ int run_parsed(CLI::App& command, const std::vector<std::string>& words, const W
   const bool has_ids = has_argument("NODE") || has_argument("OLD_ID") ||
                        (has_argument("ID") && command.get_parent()->get_name() == "member");
   if (!has_ids) return work();
-  const vesper::Status clear =
-      refuse_ambiguous_ids(address_argument(command)->as<std::string>(), words);
+  const vesper::Status clear = refuse_ambiguous_ids(address_argument(command)->as<std::string>(),
+                                                    words, timeout_of(command));
   if (clear.ok()) return work();
   const auto& error = clear.error();
   return error.code == vesper::ErrorCode::kInvalid ? refuse_usage(error.message)
@@ -265,7 +278,7 @@ int run_with_endpoints(const std::vector<std::string>& words, CLI::App& failed) 
   }
   if (!takes_all) {
     address.clear();
-    address.add_result(choose_endpoint(endpoints.value()))->run_callback();
+    address.add_result(choose_endpoint(endpoints.value(), timeout_of(command)))->run_callback();
   }
   return run_parsed(command, words, work);
 }

@@ -188,7 +188,12 @@ Result<VesperdOptions> RealHost::placed_options() const {
 void RealHost::log(Level level, const std::string& text) {
   constexpr std::array kLevels{net::LogLevel::kInfo, net::LogLevel::kWarning,
                                net::LogLevel::kError};
-  logger_.line(kLevels.at(static_cast<std::size_t>(level)), text);
+  // The node has just logged why it stops, and that reason may fill many lines.
+  const bool is_repeated = has_node_ended_ && runtime_ != nullptr &&
+                           process_.ending().why.code != ErrorCode::kRemoved &&
+                           text == "ended: " + runtime_->logged_stop();
+  logger_.line(kLevels.at(static_cast<std::size_t>(level)),
+               is_repeated ? "ended, for the reason above" : text);
 }
 
 std::int64_t RealHost::wall_time() const {

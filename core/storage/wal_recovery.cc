@@ -48,7 +48,7 @@ Status WalRecovery::read_log() {
   for (const auto& [number, size] : sizes_) {
     if (number != expected) return hole({expected, 0}, 0, "the segment is missing");
     ++expected;
-    if (is_to_be_cut(number, 0)) return hole({number, 0}, 0, "an earlier life found the log cut");
+    if (is_to_be_cut(number, 0)) return hole({number, 0}, 0, "an earlier start found damage here");
     const auto segment = read_segment(number);
     if (ended_) {
       VESPER_TRY(pass_by(number, segment));
@@ -58,8 +58,7 @@ Status WalRecovery::read_log() {
     }
   }
   if (!ended_) {
-    return hole({expected, 0}, 0,
-                fmt::format("the segment is missing: group {} stands in it", sequence_));
+    return hole({expected, 0}, 0, "the segment is missing, but later records need it");
   }
   recovered_.wal.appended_ = {recovered_.hard_state, last_index()};
   recovered_.wal.submitted_ = recovered_.wal.appended_;
@@ -109,7 +108,7 @@ Status WalRecovery::check_header(const Segment& segment) {
   auto header = format::decode_header(segment.bytes.sector(0).view());
   if (!header.ok() && header.error().code == ErrorCode::kInvalid) {
     header = format::decode_header(segment.bytes.sector(kSectorBytes).view());
-    if (header.ok()) note(segment, 0, "the header does not verify, its copy does");
+    if (header.ok()) note(segment, 0, "the header has a wrong checksum, but its copy is intact");
   }
   const std::string name = format::segment_name(segment.number);
   if (!header.ok() && header.error().code == ErrorCode::kInvalid) {
@@ -162,11 +161,12 @@ Status WalRecovery::read_groups(const Segment& segment) {
     ++sequence_;
   }
   if (is_to_be_cut(segment.number, offset_)) {
-    return hole({segment.number, offset_}, offset_, "an earlier life found the log cut");
+    return hole({segment.number, offset_}, offset_, "an earlier start found damage here");
   }
   // Earlier segments are removed only after a whole group of this one is durable.
   if (sequence_ == 0) {
-    return hole({segment.number, offset_}, offset_, "the log's first group does not verify");
+    return hole({segment.number, offset_}, offset_,
+                "the WAL's first records have a wrong checksum");
   }
   recovered_.wal.at_ = {.segment = segment.number,
                         .segment_bytes = segment.bytes.size(),
@@ -190,12 +190,12 @@ Status WalRecovery::read_closing(const Segment& segment) {
   }
   const auto closing = format::decode_closing(sector, identity_.incarnation);
   if (!closing || closing->segment != segment.number) {
-    return hole({segment.number, offset_}, segment.groups_end(), "the closing does not verify");
+    return hole({segment.number, offset_}, segment.groups_end(),
+                "the segment's trailer has a wrong checksum");
   }
   if (closing->sequence != sequence_) {
     return hole({segment.number, offset_}, offset_,
-                fmt::format("group {} does not verify, and groups up to {} were written", sequence_,
-                            closing->sequence - 1));
+                "the records have a wrong checksum, and later ones were written");
   }
   return {};
 }
@@ -222,21 +222,21 @@ Status WalRecovery::check_mark(const Segment& segment, const GroupAt& group) {
   const auto mark = format::decode_mark(group.framed.view().last(group.end - group.mark_offset),
                                         identity_.incarnation);
   if (!mark) {
-    note(segment, group.mark_offset, "the mark of a group does not verify, the group does");
+    note(segment, group.mark_offset,
+         "a write's trailer has a wrong checksum, but its records are intact");
     unmarked_ = group;
     return {};
   }
   if (mark->place != format::Place{segment.number, sequence_} ||
       mark->group_offset != group.offset) {
-    return damage(segment.number, group.mark_offset, "this mark belongs to another group");
+    return damage(segment.number, group.mark_offset, "this trailer belongs to another write");
   }
   if (mark->hard_state != recovered_.hard_state) {
     return damage(segment.number, group.mark_offset,
-                  "term and vote of the mark differ from those of the records");
+                  "the term and vote of the trailer differ from those of the records");
   }
   if (!group.restored.empty()) {
-    note(segment, group.offset,
-         "a sector of this group lacks its only 1 bit; the mark restores it");
+    note(segment, group.offset, "a sector has a flipped bit, which its checksum restores");
     unmarked_ = group;
   }
   return {};
@@ -255,10 +255,11 @@ Status WalRecovery::read_bad_group(const Segment& segment) {
     const bool is_own = place == format::Place{segment.number, sequence_} &&
                         (head ? at == offset_ : mark->group_offset == offset_);
     if (!is_own) {
-      return hole({segment.number, offset_}, offset_,
-                  fmt::format("group {} does not verify, but at offset {} something of group {} "
-                              "does: it was written after it",
-                              sequence_, at, place.sequence));
+      return hole(
+          {segment.number, offset_}, offset_,
+          fmt::format(
+              "the records have a wrong checksum, although a later write at offset {} is intact",
+              at));
     }
     if (mark) own_mark.emplace(at, std::move(*mark));
   }
@@ -269,7 +270,7 @@ Status WalRecovery::read_bad_group(const Segment& segment) {
 Status WalRecovery::judge_by_mark(const Segment& segment, std::uint64_t at,
                                   const format::Mark& mark) {
   if (offset_ + mark.group_bytes != at) {
-    return damage(segment.number, at, "this mark does not follow its group");
+    return damage(segment.number, at, "this trailer does not follow its records");
   }
   std::vector<std::size_t> wrong;
   for (std::size_t i = 0; i < mark.sector_sums.size(); ++i) {
@@ -282,7 +283,7 @@ Status WalRecovery::judge_by_mark(const Segment& segment, std::uint64_t at,
   }
   if (wrong.empty()) {
     return hole({segment.number, offset_}, offset_,
-                fmt::format("group {} does not verify, though its sectors do", sequence_));
+                "the records have a wrong checksum, although each of their sectors is intact");
   }
   // One flipped bit can turn one sector into zeros. Several such sectors were never written.
   const auto head =
@@ -296,7 +297,7 @@ Status WalRecovery::judge_by_mark(const Segment& segment, std::uint64_t at,
 
 Error WalRecovery::changed_sector(const Segment& segment, std::uint64_t offset) {
   return hole({segment.number, offset_}, offset,
-              fmt::format("this sector of group {} was written and has changed", sequence_));
+              "this sector has a wrong checksum: it has changed since it was written");
 }
 
 // Prepares the repair of the log's end. Only for the last segment: a closed one is not written any

@@ -133,6 +133,10 @@ void add_node_metrics(const Runtime& runtime, MetricsText& to) {
             "Processes that connect as a member, but do not answer at that member's address.");
   to.number("vesper_log_in_doubt", view.doubt.has_value(),
             "Whether the WAL has lost entries that are not repaired yet.");
+  to.number("vesper_wal_corruptions_total", runtime.corruptions().count(),
+            "How often the disk has corrupted or lost a part of the WAL. Survives a restart.");
+  to.number("vesper_wal_corruption_timestamp_seconds", runtime.corruptions().time(),
+            "When the last of these corruptions was found; 0 if never.");
   to.number("vesper_state_differences_total", view.differences,
             "Consistency checks in which another member's state differed from this node's.");
 }

@@ -26,6 +26,12 @@ std::string change_claim(const Runtime& runtime, std::string_view body) {
   return claim.append("\n").append(body);
 }
 
+// Earlier releases relay only to /members, and leave the path out.
+std::string request_claim(const Runtime& runtime, std::string_view path, std::string_view body) {
+  const bool has_path = path == "/move-leader" || path == "/raise-version";
+  return change_claim(runtime, std::string(has_path ? path : "").append(body));
+}
+
 // Returns the text that the proof for a move (a change of a member's address) covers, or an empty
 // string if `body` is not a move. A member that has moved may know neither the current term nor the
 // latest members, so it cannot use change_claim(). This text has the member's old address instead,
@@ -89,6 +95,11 @@ std::string proof_for_change(const Runtime& runtime, std::string_view body) {
   return runtime.own().secret.proof(move.empty() ? change_claim(runtime, body) : move);
 }
 
+std::string proof_for_request(const Runtime& runtime, std::string_view path,
+                              std::string_view body) {
+  return runtime.own().secret.proof(request_claim(runtime, path, body));
+}
+
 std::optional<HttpReply> PeerAccess::admit(HttpRequest& request) {
   const std::string_view path = path_of(request.target);
   if (path == "/version" || (path == "/members" && request.method == "GET")) return std::nullopt;
@@ -99,7 +110,7 @@ std::optional<HttpReply> PeerAccess::admit(HttpRequest& request) {
         "run `etcdctl member update` at another member");
   if (path == "/peer") return std::nullopt;  // the peer handshake checks the secret
   const std::string claim =
-      path == "/status" ? std::string(kStatusClaim) : change_claim(runtime_, request.body);
+      path == "/status" ? std::string(kStatusClaim) : request_claim(runtime_, path, request.body);
   const std::string move = path == "/members" ? move_claim(runtime_, request.body) : "";
   const Secret& secret = runtime_.own().secret;
   if (!secret.is_proof(request.proof, claim) &&

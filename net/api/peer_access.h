@@ -17,12 +17,14 @@ class Runtime;
 
 namespace api {
 
-// These two functions compute the value of the header Vesper-Proof. The proof for a change of
+// These functions compute the value of the header Vesper-Proof. The proof for a change of
 // members is valid only while the term and the members stay the same, so an eavesdropper cannot
 // replay it later. If the sender knows no leader, the proof for a change of a member's address is
 // tied to the old address and to the RBAC rules instead.
 std::string proof_for_status(const Runtime& runtime);
 std::string proof_for_change(const Runtime& runtime, std::string_view body);
+// For an operator's request to any path. It expires like the proof for a change.
+std::string proof_for_request(const Runtime& runtime, std::string_view path, std::string_view body);
 
 class PeerAccess {
  public:

@@ -46,8 +46,8 @@ constexpr auto make_route_table() {
     {exactly("/session"), NodeRoute::kSession, "POST", kClients, kOwnPages},
     {exactly("/members"), NodeRoute::kMembers, "GET, POST", kClientsAndPeers, kOwnPages},
     {exactly("/snapshot"), NodeRoute::kSnapshot, "GET, POST", kClients, kOwnPages},
-    {exactly("/move-leader"), NodeRoute::kMoveLeader, "POST", kClients, kOwnPages},
-    {exactly("/raise-version"), NodeRoute::kRaiseVersion, "POST", kClients, kOwnPages},
+    {exactly("/move-leader"), NodeRoute::kMoveLeader, "POST", kClientsAndPeers, kOwnPages},
+    {exactly("/raise-version"), NodeRoute::kRaiseVersion, "POST", kClientsAndPeers, kOwnPages},
 
     {kEtcdMethodPaths, EtcdRoute::kMethod, "POST", kClients, kCors, kAnswered},
     {exactly("/version"), EtcdRoute::kVersion, "GET", kEveryone, kCors, kAnswered},

@@ -144,6 +144,8 @@ std::optional<HttpReply> Router::handle(HttpTicket ticket, HttpRequest request) 
     if (auto refused = peer_access_.admit(request)) return refused;
   }
   if (is_proxy_check(request)) return api::text_reply(200, {});
+  if (operator_relay_.is_wanted(request) && !route.refusal_of_method(request.method))
+    return relay_to_leader(ticket, request);
   if (own == nullptr) return serve(*server_, ticket, std::move(request));
   if (auto refused = route.refusal_of_method(request.method)) return refused;
   return on_process_route(*own, ticket, request);
@@ -151,7 +153,7 @@ std::optional<HttpReply> Router::handle(HttpTicket ticket, HttpRequest request) 
 
 bool Router::needs_peer_access(const api::ProcessRoute* route, const HttpRequest& request) const {
   const bool is_at_peer_port = request.audience == Audience::kPeers;
-  if (route == nullptr) return is_at_peer_port;
+  if (route == nullptr) return is_at_peer_port || api::is_relayed(request);
   if (*route == api::ProcessRoute::kReplace)
     return false;  // ReplaceMember::parse checks the caller
   if (*route == api::ProcessRoute::kPeer && yields_to(request, runtime_)) return false;
@@ -209,6 +211,17 @@ std::unique_ptr<LongReply> Router::count(std::unique_ptr<LongReply> reply,
                                          const std::shared_ptr<kv::Outcome>& outcome) {
   return std::make_unique<etcd::CountedReply>(std::move(reply), outcome, service_,
                                               runtime_.memory().store());
+}
+
+std::optional<HttpReply> Router::relay_to_leader(HttpTicket ticket, const HttpRequest& request) {
+  const auto relay = [this, ticket, request] {
+    operator_relay_.relay(
+        request, [this, ticket](const HttpReply& reply) { server_->answer(ticket, reply); });
+  };
+  if (request.method != "GET") return run_as_root(ticket, request, "POST ?relay", relay);
+  if (!server_->may_wait(ticket)) return overloaded_reply("too many requests in progress");
+  relay();  // the list of members is public
+  return std::nullopt;
 }
 
 HttpReply Router::on_status(const HttpRequest& request) {

@@ -5,6 +5,7 @@
 
 #include "net/api/backup_schedule.h"
 #include "net/api/client_api.h"
+#include "net/api/operator_relay.h"
 #include "net/api/own_names.h"
 #include "net/api/peer_access.h"
 #include "net/api/relay.h"
@@ -65,6 +66,7 @@ class Router : public ClientApi, private service::WallClock, private CallObserve
   bool needs_peer_access(const api::ProcessRoute* route, const HttpRequest& request) const;
   std::optional<HttpReply> on_process_route(api::ProcessRoute route, HttpTicket ticket,
                                             const HttpRequest& request);
+  std::optional<HttpReply> relay_to_leader(HttpTicket ticket, const HttpRequest& request);
   HttpReply on_status(const HttpRequest& request);
   std::optional<HttpReply> on_cluster(HttpTicket ticket, const HttpRequest& request);
   std::optional<HttpReply> on_top(HttpTicket ticket, const HttpRequest& request);
@@ -96,6 +98,7 @@ class Router : public ClientApi, private service::WallClock, private CallObserve
   auth::OpenSslCryptography crypto_;
   auth::Hasher hasher_;
   api::Relay relay_;
+  api::OperatorRelay operator_relay_{runtime_, peer_client_};
   service::Service service_;
 };
 

@@ -62,6 +62,20 @@ void add_machine(const Runtime& runtime, JsonObject& json) {
     json.add("certificate_ends", ends->own).add("authority_ends", ends->authority);
 }
 
+void add_past_events(const Runtime& runtime, JsonObject& json) {
+  const auto age_of = [now = std::time(nullptr)](std::int64_t time) {
+    return std::max<std::int64_t>(0, now - time);
+  };
+  if (const CorruptionCount& found = runtime.corruptions(); found.count() > 0) {
+    json.object("corruptions").add("count", found.count()).add("age", age_of(found.time()));
+    json.add("where", found.where()).end();
+  }
+  if (const Vitals::LastBackup& last = runtime.vitals().last_backup; last.time != 0) {
+    json.object("last_backup").add("age", age_of(last.time));
+    json.add("interval", last.interval_seconds).end();
+  }
+}
+
 void add_memory(const MemoryReport& memory, JsonObject& json) {
   json.add("history_limit", memory.node.history_max);
   json.object("memory").add("limit", memory.node.limit).add("usable", memory.node.usable);
@@ -143,6 +157,7 @@ HttpReply status_reply(const StatusFacts& facts) {
   json.add("election_timeout_max_ms",
            facts.runtime.config().raft.election_timeout_max.nanoseconds() / 1'000'000);
   json.add("doubt", doubt_json(view.doubt));
+  add_past_events(facts.runtime, json);
   json.add("lost_files", null_if_empty(facts.runtime.lost_files()));
   json.add("returned_files", null_if_empty(status_word(facts.runtime.returned_files())));
   json.add("ailment", null_if_empty(view.ailment ? describe(*view.ailment) : ""));

@@ -45,7 +45,7 @@ struct HttpStreams::Exchange {
   }
   void end_open_body() {
     open_body->end();
-    open_body.reset();
+    if (open_body->is_done()) open_body.reset();
   }
   bool has_output() const {
     return sent < reply.body.size() || value || (reply.long_body && reply.long_body->left() > 0) ||
@@ -168,6 +168,7 @@ void HttpStreams::on_data(Id id, std::string_view bytes) {
 void HttpStreams::feed_open_body(Exchange& exchange, std::string_view bytes) {
   exchange.open_body->feed(bytes);
   expires_at_ = std::min(expires_at_, exchange.open_body->deadline());
+  if (exchange.open_body->has_backlog()) schedule(exchange.id);
 }
 
 void HttpStreams::on_input_end(Id id) {
@@ -226,6 +227,11 @@ void HttpStreams::handle(Exchange& exchange) {
 
 void HttpStreams::advance(Exchange& exchange) {
   using enum Exchange::State;
+  if (exchange.open_body && exchange.open_body->has_backlog()) {
+    exchange.open_body->go_on();
+    feed_open_body(exchange, {});
+    if (exchange.open_body->is_done()) exchange.open_body.reset();
+  }
   if (exchange.state == kWhole || (exchange.state == kReceiving && exchange.request.is_body_open))
     handle(exchange);
   if (exchange.state == kSending) {

@@ -25,11 +25,25 @@ bool OpenBody::ends_message(char next) {
 }
 
 void OpenBody::feed(std::string_view bytes) {
+  has_backlog() ? void(backlog_ += bytes) : split(bytes);
+  if (!has_backlog() || shares_.body.resize(backlog_.size())) return;
+  backlog_.clear();
+  stream_.finish(service::too_many_requests());
+}
+
+void OpenBody::go_on() {
+  if (!has_backlog()) return;
+  shares_.body.give_back();
+  feed(std::exchange(backlog_, {}));
+  if (is_done()) end_requests();
+}
+
+void OpenBody::split(std::string_view bytes) {
   for (std::size_t messages = 0; !stream_.is_finished(); ++messages) {
     if (message_.empty())
       bytes.remove_prefix(std::min(bytes.find_first_not_of(" \t\r\n"), bytes.size()));
     if (bytes.empty()) return;
-    if (messages == kMessagesMax) return stream_.finish(service::too_many_requests());
+    if (messages == kMessagesMax) return void(backlog_ = bytes);
     if (message_.empty()) deadline_ = server_.loop.now() + server_.limits.body_time;
     std::size_t count = 0;
     bool is_whole = false;
@@ -54,8 +68,13 @@ void OpenBody::pass_on() {
   stream_.on_request(std::exchange(message_, {}));
 }
 
-// An empty body is one empty request, as on the other paths of the JSON API.
 void OpenBody::end() {
+  has_ended_ = true;
+  if (is_done()) end_requests();
+}
+
+// An empty body is one empty request, as on the other paths of the JSON API.
+void OpenBody::end_requests() {
   if (!stream_.is_finished() && (!message_.empty() || !has_passed_on_)) pass_on();
   stream_.on_requests_end();
 }

@@ -10,8 +10,8 @@ namespace vesper::net {
 
 class OpenBody {
  public:
-  // The most messages that the event loop takes from one body in one round. The limit applies to a
-  // body that arrives whole, too.
+  // The most messages that the event loop takes from one body in one round. Further messages wait
+  // for the next round. A body with a Content-Length may have no more than these.
   static constexpr std::size_t kMessagesMax = 1024;
 
   // `stream` must have begun, and must outlive this object.
@@ -20,6 +20,12 @@ class OpenBody {
 
   void feed(std::string_view bytes);
   void end();
+  // Whether messages wait for go_on(). The connection should read no more input until then.
+  bool has_backlog() const { return !backlog_.empty(); }
+  // Passes on the next messages of the backlog. Call it at most once in a round.
+  void go_on();
+  // Whether end() was called, and all messages are passed on.
+  bool is_done() const { return has_ended_ && !has_backlog(); }
   // When the first message, or the rest of a message that has begun, is overdue.
   LoopTime deadline() const { return stream_.is_finished() ? kNever : deadline_; }
   // Call it when the server reads again after a pause, which is not the client's fault.
@@ -28,6 +34,8 @@ class OpenBody {
   void expire();
 
  private:
+  void split(std::string_view bytes);
+  void end_requests();
   bool ends_message(char next);
   void pass_on();
 
@@ -37,6 +45,8 @@ class OpenBody {
   const std::size_t message_bytes_max_;
   LoopTime deadline_;
   std::string message_;
+  std::string backlog_;  // begins between two messages
+  bool has_ended_ = false;
   bool has_passed_on_ = false;
   std::size_t depth_ = 0;
   bool is_in_string_ = false;

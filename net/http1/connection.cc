@@ -23,6 +23,7 @@ Http1Connection::~Http1Connection() {
 
 void Http1Connection::on_readable() {
   if (open_body_) {
+    if (open_body_->has_backlog()) return transport_.pause_input();
     if (transport_.receive(reader_.input(), kHeadReadBytes) > 0) read_open_body();
     return;
   }
@@ -273,7 +274,7 @@ void Http1Connection::read_open_body() {
             ? service::too_many_requests()
             : GrpcError{GrpcCode::kInvalidArgument, "a chunk of the body is invalid or too long"});
   }
-  if (got != HttpReader::Got::kMore) open_body_.reset();
+  if (got == HttpReader::Got::kRefused || open_body_->is_done()) open_body_.reset();
   // Timers run before flushes, and the deadline may belong to a message that is now whole.
   if (!transport_.has_output()) transport_.set_deadline(kNever);
   transport_.schedule_flush();
@@ -362,6 +363,8 @@ void Http1Connection::flush_stream() {
   ServerStream& stream = *stream_;
   if (transport_.takes_piece()) {
     transport_.mark_active();
+    if (open_body_ && !stream.has_output()) open_body_->go_on();
+    if (open_body_ && open_body_->is_done()) open_body_.reset();
     if (state_ == State::kAnswered && (stream.has_output() || stream.is_finished())) {
       state_ = State::kSending;
       if (stream.error() && !stream.has_output()) {
@@ -379,10 +382,12 @@ void Http1Connection::flush_stream() {
     }
   }
   if (!transport_.send_piece()) return;
-  const bool has_more = transport_.has_output() || stream.has_output() || stream.is_finished();
+  const bool has_backlog = open_body_ && open_body_->has_backlog();
+  const bool has_more =
+      transport_.has_output() || stream.has_output() || stream.is_finished() || has_backlog;
   const LoopTime write_due = has_more ? transport_.active_at() + server_.limits.write_time : kNever;
   // While the client does not read replies, the server reads no further requests.
-  const bool reads = open_body_ && !transport_.has_output();
+  const bool reads = open_body_ && !has_backlog && !transport_.has_output();
   if (reads && !transport_.is_reading()) open_body_->restart_timeout();
   transport_.set_deadline(std::min(write_due, reads ? open_body_->deadline() : kNever));
   transport_.watch((reads ? std::uint32_t{EPOLLIN} : 0) | (has_more ? EPOLLOUT : EPOLLRDHUP));

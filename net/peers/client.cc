@@ -34,6 +34,7 @@ PeerReply ask_peer(const PeerRequest& request, SSL_CTX* tls) {
   return {.status = reply->status,
           .body = std::move(body),
           .is_rejected = reply->get_header_value("Vesper-Outcome") == "rejected",
+          .is_unknown = reply->get_header_value("Vesper-Outcome") == "unknown",
           .asks_for_retry = reply->has_header("Retry-After")};
 }
 

@@ -26,6 +26,7 @@ struct PeerReply {
   // Why there is no reply, such as "does not answer". A message puts the URL before this text.
   std::string problem;
   bool is_rejected = false;  // the request has had no effect
+  bool is_unknown = false;   // the reply says that the request may still take effect
   bool asks_for_retry = false;
 };
 
@@ -47,8 +48,8 @@ class PeerClient {
   EventLoop& loop_;
   NodeTls* const tls_;
   // The pool has enough threads that no request waits for another. Two Survey objects each have up
-  // to kNodes requests in progress. Two other users of this class each have up to one.
-  ThreadPool threads_{2 * limits::kNodes + 2};
+  // to kNodes requests in progress. Three other users of this class each have up to one.
+  ThreadPool threads_{2 * limits::kNodes + 3};
 };
 
 }  // namespace vesper::net

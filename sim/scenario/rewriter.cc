@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "sim/scenario/bounds.h"
 #include "sim/scenario/parser.h"
 #include "sim/scenario/serializer.h"
 #include "sim/scenario/text.h"
@@ -279,6 +280,25 @@ class Rewriter {
   std::string last_comments_;
 };
 
+// Estimates the size from one step of each line of the file, because the rounds of a repeated step
+// are about equal in size.
+bool is_too_long_to_write(const Scenario& scenario) {
+  const std::size_t frame = serialize_scenario(Scenario()).size();
+  std::map<std::uint32_t, std::size_t> size_of_line;
+  std::size_t bytes = 0;
+  for (const Step& step : scenario.steps) {
+    if (step.line.value == 0) continue;
+    const auto [known, is_new] = size_of_line.try_emplace(step.line.value);
+    if (is_new) {
+      Scenario one;
+      one.steps = {step};
+      known->second = serialize_scenario(one).size() - frame;
+    }
+    bytes += known->second;
+  }
+  return bytes > bounds::kTextBytes;
+}
+
 }  // namespace
 
 std::string rewrite_scenario(const Scenario& changed) {
@@ -292,8 +312,11 @@ std::string rewrite_scenario(const Scenario& changed) {
 }
 
 std::string replayable_text(const Scenario& fixed) {
-  std::string text = rewrite_scenario(fixed);
-  if (!fixed.source.value || parse_scenario(text, "rewritten").ok()) return text;
+  if (!fixed.source.value) return rewrite_scenario(fixed);
+  if (!is_too_long_to_write(fixed)) {
+    std::string text = rewrite_scenario(fixed);
+    if (parse_scenario(text, "rewritten").ok()) return text;
+  }
   Scenario whole = parse_scenario(*fixed.source.value, "source").value();
   whole.seed = fixed.seed;
   whole.description = fixed.description;

@@ -242,6 +242,14 @@ def a_blank_protection_is_refused(programs):
         cluster.refuses(cluster.write(yaml(cluster.place()) + 'client-cert-auth: ""'), "must be true or false")
 
 
+def a_variable_with_its_default_value_may_stand_beside_the_file(programs):
+    with Deployment(programs) as cluster:
+        words = cluster.write(yaml(cluster.place()))
+        cluster.refuses(words, "ETCD_BCRYPT_COST", {"ETCD_BCRYPT_COST": "12"})
+        cluster.launch(0, words, {"ETCD_AUTH_TOKEN": "simple", "ETCD_BCRYPT_COST": "10", "ETCD_AUTH_TOKEN_TTL": "300"})
+        cluster.wait_ready(0)
+
+
 def allowed_names_are_compared_as_they_are_written(programs):
     with Deployment(programs, clients="https") as cluster:
         sign(cluster, "whole", "/CN=Shop, Inc.", host="DNS:*.example.test")
@@ -290,6 +298,7 @@ if __name__ == "__main__":
         a_hanging_certificate_stops_no_request,
         a_hanging_crl_delays_only_handshakes,
         a_blank_protection_is_refused,
+        a_variable_with_its_default_value_may_stand_beside_the_file,
         allowed_names_are_compared_as_they_are_written,
         an_organizational_unit_gives_no_rights,
     ])

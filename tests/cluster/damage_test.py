@@ -6,7 +6,7 @@ import hashlib
 import os
 import shutil
 
-from support.harness import CALM, PATIENCE, Cluster, check, check_equal, flip, main, put, run, wait_until
+from support.harness import CALM, PATIENCE, Cluster, ask, check, check_equal, flip, main, put, run, wait_until
 from support.load import Load
 
 OPTIONS = ["--snapshot-entries", "2000", "--trailing-entries", "100", "--segment-size", "1"]
@@ -60,6 +60,27 @@ def a_flipped_record_is_repaired_under_load_and_then_carries_a_majority(programs
             check_equal(reply.json["payload"]["value"], number, f"before {number}")
         view = cluster.status(node)
         check(view["doubt"] is None and view["commit"] > 0, f"it serves: {view}")
+
+
+def a_repaired_corruption_stays_visible_after_a_restart(programs):
+    with Cluster(programs, nodes=3) as cluster:
+        node = cluster.follower_of(start_all(cluster, *CALM))
+        for times in 1, 2:
+            cluster.put_done("k", times)
+            wait_until(lambda: cluster.status(node)["applied"] == cluster.commit(), "it has the write")
+            cluster.kill(node)
+            file = flip_first_record(cluster, node)
+            cluster.start(node, *OPTIONS, *CALM)
+            wait_until(lambda: repaired(cluster, node), "it is repaired")
+            cluster.terminate(node)
+            cluster.start(node, *OPTIONS, *CALM)
+            found = wait_until(lambda: repaired(cluster, node), "it has started again")["corruptions"]
+            check(found["count"] == times and file in found["where"], found)
+        for each in range(3):
+            metric = f"\nvesper_wal_corruptions_total {2 if each == node else 0}\n"
+            check(metric in ask(cluster.addresses[each], "GET", "/metrics").body, f"n{each}: {metric}")
+        told = run([programs.vesperctl, "doctor", cluster.addresses[0]]).stdout
+        check(f"The disk of n{node} has corrupted or lost a part of the WAL 2 times" in told, told)
 
 
 def a_flipped_snapshot_is_repaired(programs):
@@ -218,6 +239,7 @@ def a_node_alone_refuses_and_leaves_its_disk_as_it_is(programs):
 if __name__ == "__main__":
     main([a_flipped_record_is_repaired_under_load_and_then_carries_a_majority,
           a_flipped_snapshot_is_repaired,
+          a_repaired_corruption_stays_visible_after_a_restart,
           an_older_copy_of_a_directory_is_noticed_and_repaired_under_the_same_leader,
           a_node_stops_when_a_leader_lacks_what_is_committed_and_keeps_its_entries,
           damage_on_a_majority_is_repaired_by_the_leader_that_lives,

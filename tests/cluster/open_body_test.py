@@ -109,7 +109,7 @@ def many_requests_at_once(cluster, _client, protocol):
     stream.expect(*[b'"result"'] * 300, protocol.END)
     flood = protocol(cluster, b"lease/keepalive")
     flood.send(b"{}" * 8000)
-    flood.expect(b"too many requests")
+    flood.expect(*[b'"result"'] * 8000)
 
 
 def each_request_is_answered_while_the_body_is_open(programs):

@@ -202,7 +202,7 @@ class Commands(unittest.TestCase):
                 with open(path, "w") as broken:
                     done = subprocess.run([program, *words], cwd=self.folder, stdout=broken, stderr=subprocess.PIPE)
                 self.assertEqual(done.returncode, 2, done)
-                self.assertIn(b"cannot be written", done.stderr)
+                self.assertEqual(b"cannot be written" in done.stderr, path == "/dev/full", done)
 
     def test_a_long_command_ends_when_the_reader_of_both_its_outputs_has_gone(self):
         read_end, write_end = os.pipe()

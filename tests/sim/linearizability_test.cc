@@ -410,6 +410,17 @@ TEST_CASE("beyond its limit the search is undecided, within the limit it finds t
   CHECK(check_by_search(history, {.configurations_max = 100}).verdict == Verdict::kViolated);
 }
 
+TEST_CASE("the search names the first operation that no order explains") {
+  History history = {put("early", 0, 1), put("later", 2, 3),      got("later", 4, 5),
+                     got("wrong", 6, 7), got("also wrong", 8, 9), got("wrong at the end", 20, 21)};
+  history.back().key = "a";
+  const std::string detail = check_by_search(history).detail;
+  CAPTURE(detail);
+  CHECK(detail.find("wrong") != std::string::npos);
+  for (const char* other : {"early", "later", "also", "at the end"})
+    CHECK(detail.find(other) == std::string::npos);
+}
+
 TEST_CASE("each anomaly is found, and similar histories that are allowed pass") {
   struct Example {
     const char* why;

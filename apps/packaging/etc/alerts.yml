@@ -30,6 +30,11 @@ groups:
         expr: vesper_log_in_doubt == 1
         for: 1m
         annotations: {summary: "{{ $labels.instance }} has lost a part of its log"}
+      # The leader repairs such a WAL within a second, so the alert above seldom fires.
+      - alert: VesperDiskCorrupts
+        expr: time() - vesper_wal_corruption_timestamp_seconds < 24 * 3600
+        for: 0s
+        annotations: {summary: "the disk of {{ $labels.instance }} has corrupted or lost a part of its WAL within a day: check or replace it"}
       - alert: VesperFilesLost
         expr: vesper_files_lost == 1
         for: 0s

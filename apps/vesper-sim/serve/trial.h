@@ -97,8 +97,8 @@ class Trials {
   bool is_out_of_time() const { return wall_seconds() >= deadline_; }
 
   // Runs the plans that `next` returns, as many at a time as pace() allows, and passes each result
-  // to `take`. Stops when there are no more plans, when `take` returns false, at --max-time, or after
-  // a signal.
+  // to `take`. Stops when there are no more plans, when `take` returns false, at --max-time, or
+  // after a signal.
   void run(const std::function<std::optional<TrialPlan>()>& next,
            const std::function<bool(TrialResult)>& take) const;
 

@@ -90,7 +90,7 @@ class Backup {
   }
 
   Outcome attempt() {
-    address_ = find_endpoint(members_).value_or(members_.front());
+    address_ = find_endpoint(members_, options_.timeout).value_or(members_.front());
     if (Outcome setback = ask_for_snapshot()) return setback;
     ++transfers_;
     made_progress();
@@ -145,7 +145,7 @@ class Backup {
       status_ = ask_status(address_, kPieceTimeout);
       return Setback{why_refused()};
     }
-    const std::string error = text_of(reply.body, "error");
+    const std::string error = refusal_in(reply);
     return Setback{error.empty() ? "no leader was found" : error, reply.is_denied()};
   }
 

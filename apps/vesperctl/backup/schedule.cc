@@ -2,9 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <set>
+#include <map>
 
 #include "apps/vesperctl/client/api.h"
+#include "apps/vesperctl/client/own_cluster.h"
 #include "net/api/backup_schedule.h"
 #include "net/json/fields.h"
 
@@ -15,7 +16,7 @@ namespace {
 constexpr std::chrono::milliseconds kScheduleTimeout{5000};
 
 std::string why_not_recorded(const Reply& reply) {
-  if (reply.delivery != Delivery::kAnswered) return "the node does not answer";
+  if (reply.delivery != Delivery::kAnswered) return "the node does not answer at that address";
   if (reply.status == 404) return "the node needs release 0.5.0";
   const std::string error = text_of(reply.body, "error");
   return error.empty() ? "the node cannot serve now" : error;
@@ -27,10 +28,13 @@ void announce_backup(const NodeStatus& source, std::chrono::seconds interval) {
   const std::string target =
       fmt::format("{}?cluster={}&interval={}", net::api::BackupSchedule::kPath, source.cluster,
                   interval.count());
-  std::set<std::string> addresses(source.nodes.begin(), source.nodes.end());
-  addresses.insert(source.address);
-  for (const std::string& address : addresses) {
-    const Reply reply = Api(kScheduleTimeout).send(address, "POST", target.c_str(), "");
+  std::map<std::string, bool> is_own{{source.address, true}};
+  for (const SeenMember& each : see_members(source, kScheduleTimeout)) {
+    if (each.id != source.id) is_own.emplace(each.direct.address, each.is_direct);
+  }
+  for (const auto& [address, may_be_told] : is_own) {
+    const Reply reply =
+        may_be_told ? Api(kScheduleTimeout).send(address, "POST", target.c_str(), "") : Reply();
     if (reply.is_success) continue;
     fmt::print(stderr,
                "vesperctl: warning: the backup is complete, but {} has not recorded its time: {}\n",

@@ -15,10 +15,6 @@ namespace vesper::ctl {
 // causes only a warning, because the backup itself is good.
 void announce_backup(const NodeStatus& source, std::chrono::seconds interval);
 
-struct LastBackup {
-  std::uint64_t age_seconds = 0;
-  std::uint64_t interval_seconds = 0;  // 0: no further backup is expected
-};
 // Nullopt: the member knows of no scheduled backup, or does not answer.
 std::optional<LastBackup> ask_last_backup(const std::string& address);
 

@@ -1,5 +1,9 @@
 #include "apps/vesperctl/bench/bench_worker.h"
 
+#include <algorithm>
+
+#include "apps/vesperctl/client/own_cluster.h"
+
 namespace vesper::ctl::bench {
 
 namespace {
@@ -7,6 +11,7 @@ namespace {
 constexpr std::chrono::milliseconds kPauseAfterFailure{20};
 // How long one put is retried in a session.
 constexpr std::chrono::seconds kTryTime{30};
+constexpr std::chrono::milliseconds kIdentifyTime{1000};
 
 Kind judge(const Reply& reply, bool is_put) {
   if (reply.delivery == Delivery::kNotSent) return Kind::kUnreachable;
@@ -21,6 +26,36 @@ Kind judge(const Reply& reply, bool is_put) {
 }
 
 }  // namespace
+
+bool KnownNodes::ask(const std::string& address, std::chrono::milliseconds timeout) {
+  const NodeStatus asked = ask_status(address, timeout);
+  if (asked.nodes.empty()) return false;
+  // A node that is still forming has no cluster id yet.
+  if (!given_.is_reachable || (address == given_.address && given_.phase != "running"))
+    given_ = asked;
+  if (!asked.is_in_cluster_of(given_)) return false;
+  std::vector<std::string> now;
+  std::vector<std::string> unknown;
+  for (const std::string& each : asked.nodes)
+    (has(each) || each == given_.address ? now : unknown).push_back(each);
+  for (const NodeStatus& each : identify_all(unknown, std::min(timeout, kIdentifyTime))) {
+    if (each.is_in_cluster_of(given_)) now.push_back(each.address);
+  }
+  if (now.size() < asked.nodes.size()) now.push_back(given_.address);
+  const std::lock_guard lock(mutex_);
+  nodes_ = std::move(now);
+  return true;
+}
+
+bool KnownNodes::has(const std::string& address) const {
+  const std::lock_guard lock(mutex_);
+  return std::ranges::count(nodes_, address) > 0;
+}
+
+std::string KnownNodes::one_of(std::uint64_t drawn) const {
+  const std::lock_guard lock(mutex_);
+  return nodes_[drawn % nodes_.size()];
+}
 
 Worker::Worker(Run& run, std::uint64_t number, AsyncApi::Context& context,
                std::function<void()> on_end)
@@ -52,7 +87,15 @@ void Worker::send() {
     pending_ = Pending{next_operation()};
   }
   const Operation& operation = pending_->operation;
-  if (!operation.is_put) return api_.send(node_, "GET", "/request", get_body(operation.key));
+  if (!operation.is_put) {
+    return api_.send(node_, "GET", is_at_follower_ ? "/request?read=follower" : "/request",
+                     get_body(operation.key));
+  }
+  if (is_forwarded_put()) {
+    const std::string_view json = *operation.value;  // a string without escapes
+    return api_.send(node_, "POST", kForwardedPutPath,
+                     forwarded_put_body(operation.key, json.substr(1, json.size() - 2)));
+  }
   if (needs_session() && session_.empty()) return api_.send(node_, "POST", "/session", {});
   api_.send(node_, "PUT", "/request", put_body(operation.key, *operation.value),
             needs_session() ? fmt::format("{}/{}", session_, session_puts_ + 1) : "");
@@ -78,7 +121,10 @@ std::string Worker::next_value() {
   return std::move(value) + '"';
 }
 
-void Worker::on_reply(const Reply& reply) {
+void Worker::on_reply(const Reply& received) {
+  const std::optional<Reply> converted =
+      is_forwarded_put() ? std::optional(as_reply_to_put(received)) : std::nullopt;
+  const Reply& reply = converted ? *converted : received;
   if (needs_session() && session_.empty()) return on_registration(reply);
   const Kind kind = judge(reply, pending_->operation.is_put);
   if (needs_session()) {
@@ -129,14 +175,18 @@ void Worker::finish(const Reply& reply, Kind kind) {
   pending_.reset();
 }
 
-// Chooses the node for the next request. A redirect is followed at once. After a failure, the
-// client pauses and picks a random node, unless the current node was only overloaded.
+// Chooses the node for the next request. A redirect is followed at once, if it leads to another
+// member. After a failure, the client pauses and picks a random node, unless the current node was
+// only overloaded.
 void Worker::go_on_after(const Reply& reply, Kind kind) {
   if (kind == Kind::kOk) return send();
   if (reply.redirect && Api::is_address(*reply.redirect)) {
-    node_ = *reply.redirect;
-    return send();
+    const bool was_at_follower = is_at_follower_;
+    is_at_follower_ = *reply.redirect == node_ || !run_.nodes.has(*reply.redirect);
+    if (!is_at_follower_) node_ = *reply.redirect;
+    if (!was_at_follower) return send();
   }
+  is_at_follower_ = false;
   if (kind != Kind::kOverloaded) node_ = run_.nodes.one_of(draws_.next());
   paused_until_ = Clock::now() + kPauseAfterFailure;
 }

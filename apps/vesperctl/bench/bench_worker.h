@@ -34,23 +34,18 @@ inline std::int64_t nanoseconds(Clock::time_point at) {
   return std::chrono::duration_cast<std::chrono::nanoseconds>(at.time_since_epoch()).count();
 }
 
-// The addresses of the current members. They are refreshed, because members may change in a run.
+// The addresses at which the current members can be reached, with the given one. They are
+// refreshed, because members may change in a run.
 class KnownNodes {
  public:
-  // Refreshes the list from the node at `address`. Returns false if that node does not answer.
-  bool ask(const std::string& address, std::chrono::milliseconds timeout) {
-    std::vector<std::string> now = ask_status(address, timeout).nodes;
-    if (now.empty()) return false;
-    const std::lock_guard lock(mutex_);
-    nodes_ = std::move(now);
-    return true;
-  }
-  std::string one_of(std::uint64_t drawn) const {
-    const std::lock_guard lock(mutex_);
-    return nodes_[drawn % nodes_.size()];
-  }
+  // Refreshes the list from the node at `address`, which must be the given address or one of the
+  // list. Returns false if that node does not answer.
+  bool ask(const std::string& address, std::chrono::milliseconds timeout);
+  bool has(const std::string& address) const;
+  std::string one_of(std::uint64_t drawn) const;
 
  private:
+  NodeStatus given_;  // only the thread that calls ask() uses it
   mutable std::mutex mutex_;
   std::vector<std::string> nodes_;
 };
@@ -119,7 +114,13 @@ class Worker {
   void on_put_in_session(const Reply& reply, Kind kind);
   void finish(const Reply& reply, Kind kind);
   void go_on_after(const Reply& reply, Kind kind);
-  bool needs_session() const { return run_.options.sessions && pending_->operation.is_put; }
+  bool needs_session() const {
+    return run_.options.sessions && pending_->operation.is_put && !is_forwarded_put();
+  }
+  // A put that may have taken effect in a session must stay in that session.
+  bool is_forwarded_put() const {
+    return is_at_follower_ && pending_->operation.is_put && !pending_->may_have_effect;
+  }
   bool is_out_of_time() const;
 
   Run& run_;
@@ -129,7 +130,8 @@ class Worker {
   RandomStream draws_;
   Phase phase_ = Phase::kLoad;
   Tally* tally_ = nullptr;
-  std::string node_;  // the presumed leader
+  std::string node_;             // the presumed leader, or a follower if is_at_follower_
+  bool is_at_follower_ = false;  // the leader's address does not lead to the leader from here
   std::optional<Pending> pending_;
   Clock::time_point paused_until_ = net::kNever;  // kNever: no pause
   std::uint64_t key_to_fill_;

@@ -1,6 +1,7 @@
 #include "apps/vesperctl/client/api.h"
 
 #include <fmt/format.h>
+#include <netdb.h>
 #include <rapidjson/stringbuffer.h>
 #include <rapidjson/writer.h>
 
@@ -8,6 +9,7 @@
 #include <future>
 #include <mutex>
 #include <set>
+#include <thread>
 #include <utility>
 
 #include "net/address/ip_list.h"
@@ -34,6 +36,25 @@ std::optional<std::string> text(const rapidjson::Value& value) {
 net::TlsContext tls_of_process;
 std::string authorization_of_process;
 
+using ApiClock = std::chrono::steady_clock;
+ApiClock::time_point start_of_process = ApiClock::now();
+
+// A lookup cannot be interrupted, so it runs on a thread that the process may leave behind.
+bool is_resolved_within(const std::string& host, std::chrono::milliseconds time) {
+  if (host.find(':') != std::string::npos ||
+      host.find_first_not_of("0123456789.") == std::string::npos)
+    return true;
+  std::packaged_task<bool()> lookup([host] {
+    addrinfo* found = nullptr;
+    const bool is_known = ::getaddrinfo(host.c_str(), nullptr, nullptr, &found) == 0;
+    if (is_known) ::freeaddrinfo(found);
+    return is_known;
+  });
+  std::future<bool> result = lookup.get_future();
+  std::thread(std::move(lookup)).detach();
+  return result.wait_for(time) == std::future_status::ready && result.get();
+}
+
 }  // namespace
 
 void read_body(Reply& reply) {
@@ -41,6 +62,22 @@ void read_body(Reply& reply) {
   reply.is_success = reply.status == 200 && text(net::JsonFields(document)["code"]) == "success";
   if (!reply.is_success)
     reply.redirect = text(net::JsonFields(document).object("payload")["message"]);
+}
+
+std::string refusal_in(const Reply& reply) {
+  const std::string error = text_of(reply.body, "error");
+  const bool lacks_role = reply.status == 403 && error == "permission denied";
+  return lacks_role ? error + ": this command needs the role root. Give --user or --cert" : error;
+}
+
+std::chrono::milliseconds time_left_of(std::chrono::milliseconds timeout) {
+  const auto used =
+      std::chrono::floor<std::chrono::milliseconds>(ApiClock::now() - start_of_process);
+  return std::max(timeout - used, std::min(timeout, std::chrono::milliseconds(100)));
+}
+
+void restart_timeout() {
+  start_of_process = ApiClock::now();
 }
 
 void report_tls_problem(const std::string& address, const std::string& problem) {
@@ -53,31 +90,43 @@ void report_tls_problem(const std::string& address, const std::string& problem) 
 }
 
 struct Api::Connection {
-  Connection(const net::NodeAddress& to, std::chrono::milliseconds answer_timeout)
-      : address(to.line), client(to, to.is_tls() ? tls().get() : nullptr) {
+  Connection(const net::NodeAddress& to, std::chrono::milliseconds answer_timeout,
+             Password use = Password::kSent)
+      : address(to.line), password(use), client(to, to.is_tls() ? tls().get() : nullptr) {
     client->set_keep_alive(true);
     set_answer_timeout(answer_timeout);
   }
   void set_answer_timeout(std::chrono::milliseconds timeout) {
-    client->set_connection_timeout(std::min(timeout, kConnectTimeout));
+    client->set_connection_timeout(timeout);
     client->set_read_timeout(timeout);
     client->set_write_timeout(timeout);
   }
   httplib::Result send(httplib::Request& request) {
-    if (!authorization().empty()) request.set_header("Authorization", authorization());
+    const bool is_trusted = password == Password::kSent;
+    if (is_trusted && !authorization().empty())
+      request.set_header("Authorization", authorization());
     httplib::Result result = client->send(request);
-    if (!result) report_tls_problem(address, client.problem());
+    if (!result && is_trusted) report_tls_problem(address, client.problem());
     return result;
   }
   // The library's timeouts apply to single reads, so a server that sends a byte now and then would
   // hold a client for ever. The stop is repeated, because it may come too early to have an effect.
-  httplib::Result send_within(std::chrono::milliseconds time, httplib::Request& request) {
+  httplib::Result send_until(ApiClock::time_point end, httplib::Request& request,
+                             const std::function<bool()>& is_worth_waiting) {
     constexpr std::chrono::milliseconds kRepeat{5};
     auto result = std::async(std::launch::async, [&] { return send(request); });
-    for (; result.wait_for(time) == std::future_status::timeout; time = kRepeat) client->stop();
+    const auto is_due_after = [&](ApiClock::duration time) {
+      return result.wait_for(time) == std::future_status::timeout;
+    };
+    while (is_due_after(
+        std::min<ApiClock::duration>(end - ApiClock::now(), std::chrono::seconds(1)))) {
+      if (ApiClock::now() >= end || (is_worth_waiting && !is_worth_waiting())) break;
+    }
+    for (auto pause = kRepeat * 0; is_due_after(pause); pause = kRepeat) client->stop();
     return result.get();
   }
   std::string address;
+  Password password;
   net::HttpClient client;
 };
 
@@ -106,7 +155,8 @@ const std::string& Api::authorization() {
   return authorization_of_process;
 }
 
-Api::Api(std::chrono::milliseconds answer_timeout) : answer_timeout_(answer_timeout) {}
+Api::Api(std::chrono::milliseconds answer_timeout, Password password)
+    : answer_timeout_(answer_timeout), password_(password) {}
 Api::~Api() = default;
 
 bool Api::is_address(std::string_view text) {
@@ -120,10 +170,11 @@ void Api::set_answer_timeout(std::chrono::milliseconds timeout) {
 
 Reply Api::send(const std::string& address, const char* method, const char* path,
                 const std::string& body, const std::string& idempotency_key) {
+  const ApiClock::time_point end = ApiClock::now() + answer_timeout_;
   if (connection_ == nullptr || connection_->address != address) {
     const auto to = net::parse_address(address);
-    if (!to.ok()) return {};
-    connection_ = std::make_unique<Connection>(to.value(), answer_timeout_);
+    if (!to.ok() || !is_resolved_within(to.value().host, answer_timeout_)) return {};
+    connection_ = std::make_unique<Connection>(to.value(), answer_timeout_, password_);
   }
   httplib::Request request;
   request.method = method;
@@ -131,7 +182,7 @@ Reply Api::send(const std::string& address, const char* method, const char* path
   request.body = body;
   if (!body.empty()) request.set_header("Content-Type", "application/json");
   if (!idempotency_key.empty()) request.set_header("Idempotency-Key", idempotency_key);
-  const httplib::Result result = connection_->send_within(answer_timeout_, request);
+  const httplib::Result result = connection_->send_until(end, request, is_worth_waiting_);
 
   Reply reply;
   if (!result) {
@@ -179,6 +230,30 @@ std::string put_body(std::string_view key, std::string_view value) {
   JsonObject json;
   json.add("type", "put").object("payload").add("key", key);
   return json.add("value", RawJson{std::string(value)}).finish();
+}
+
+std::string forwarded_put_body(std::string_view key, std::string_view value) {
+  return JsonObject().add("key", net::to_base64(key)).add("value", net::to_base64(value)).finish();
+}
+
+Reply as_reply_to_put(Reply reply) {
+  if (reply.delivery != Delivery::kAnswered) return reply;
+  const rapidjson::Document document = parse(reply.body);
+  reply.is_success = reply.status == 200 && net::JsonFields(document)["header"].IsObject();
+  reply.redirect.reset();
+  if (reply.is_success) {
+    reply.body = net::JsonBody("success").finish();
+  } else if (reply.status >= 500) {
+    reply = {.delivery = Delivery::kAnswered,
+             .status = 200,
+             .body = net::JsonBody("fail").finish(),
+             .outcome = reply.outcome == "rejected" ? "rejected" : "unknown"};
+  } else {
+    const std::string why = text_of(reply.body, "message");
+    reply.body = net::JsonBody("fail").add("error", why).finish();
+    reply.outcome.clear();
+  }
+  return reply;
 }
 
 std::string json_string(std::string_view text) {

@@ -37,14 +37,21 @@ struct Reply {
 
 // Sets what a client needs from the body.
 void read_body(Reply& reply);
+// The error in the reply to an operator's request, and for a denial also the role that is needed.
+std::string refusal_in(const Reply& reply);
+// What is left of a command's --timeout, which counts from the start of the process. At least 100 ms.
+std::chrono::milliseconds time_left_of(std::chrono::milliseconds timeout);
+// Call it after the command has waited for a person, whose time does not count.
+void restart_timeout();
 // On standard error, once, unless `problem` is empty.
 void report_tls_problem(const std::string& address, const std::string& problem);
 
 class Api {
  public:
-  static constexpr std::chrono::milliseconds kConnectTimeout{500};
-
-  explicit Api(std::chrono::milliseconds answer_timeout);
+  // An address that the operator has not given gets no password until it has shown the id of the
+  // operator's cluster (see identify() in own_cluster.h).
+  enum class Password : std::uint8_t { kSent, kWithheld };
+  explicit Api(std::chrono::milliseconds answer_timeout, Password password = Password::kSent);
   ~Api();
   Api(const Api&) = delete;
   Api& operator=(const Api&) = delete;
@@ -54,14 +61,17 @@ class Api {
   static Status use_tls(const net::TlsFiles& files);
   static const net::TlsContext& tls();
   static bool has_tls_files();
-  // The same for a password, as NAME:PASSWORD. It goes to every address.
+  // The same for a password, as NAME:PASSWORD.
   static void use_password(std::string_view login);
   // The header that has it; empty: there is none.
   static const std::string& authorization();
 
-  // For later requests, each from its beginning to the last byte of the reply. (A resolver may take
-  // longer.)
+  // For later requests, each from its beginning to the last byte of the reply.
   void set_answer_timeout(std::chrono::milliseconds timeout);
+  // While a reply is due, `is_worth_waiting` is asked once a second. False ends the request.
+  void set_patience(std::function<bool()> is_worth_waiting) {
+    is_worth_waiting_ = std::move(is_worth_waiting);
+  }
 
   // "http://host:port", as in an ip list. A request to any other address is kNotSent.
   static bool is_address(std::string_view text);
@@ -80,6 +90,8 @@ class Api {
   struct Connection;
 
   std::chrono::milliseconds answer_timeout_;
+  const Password password_;
+  std::function<bool()> is_worth_waiting_;
   std::unique_ptr<Connection> connection_;
 };
 
@@ -87,6 +99,11 @@ class Api {
 std::string get_body(std::string_view key);
 // `value` is already JSON text.
 std::string put_body(std::string_view key, std::string_view value);
+// A put through etcd's API, which a follower forwards to its leader. `value` is plain text.
+inline constexpr const char* kForwardedPutPath = "/v3/kv/put";
+std::string forwarded_put_body(std::string_view key, std::string_view value);
+// Gives the reply to such a put the documented form.
+Reply as_reply_to_put(Reply reply);
 // A string as JSON text. Requires: is_utf8(text).
 std::string json_string(std::string_view text);
 using net::is_utf8;

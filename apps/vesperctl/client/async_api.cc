@@ -76,7 +76,8 @@ void AsyncApi::connect_to_next() {
     std::unique_ptr<net::TlsSession> tls;
     if (to_.is_tls()) tls = std::make_unique<net::TlsSession>(*Api::tls(), to_.host, "http/1.1");
     channel_ = net::Channel(std::move(socket), std::move(tls));
-    connect_deadline_ = context_.loop.read_clock() + Api::kConnectTimeout;
+    // The other half of the time is for the host's next IP address, or for the answer.
+    connect_deadline_ = context_.loop.read_clock() + answer_timeout_ / 2;
     state_ = State::kConnecting;
     return;
   }

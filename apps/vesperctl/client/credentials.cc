@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdlib>
 #include <map>
 
@@ -59,6 +60,14 @@ Status take_options_at(std::size_t at, std::vector<std::string>& words, GivenCre
   return {};
 }
 
+bool has_tls_options = false;
+
+// Such a command contacts no node, and may even create the files that the variables name.
+bool is_offline(const std::vector<std::string>& words) {
+  constexpr std::array kCommands{"certs", "wal", "restore", "recover-with-data-loss"};
+  return !words.empty() && std::ranges::count(kCommands, words[0]) > 0;
+}
+
 // etcdctl's TLS variables belong to the members in ETCDCTL_ENDPOINTS, so other addresses get none.
 bool goes_to_members_of_etcdctl(const std::vector<std::string>& words) {
   const Result<Endpoints> listed = read_endpoints();
@@ -82,18 +91,27 @@ Result<std::string> with_password(const std::string& login) {
   if (login.find(':') != std::string::npos) return login;
   const char* const typed =
       ::isatty(STDIN_FILENO) ? ::getpass(("Password of " + login + ": ").c_str()) : nullptr;
+  restart_timeout();
   if (typed != nullptr) return login + ':' + typed;
   return Error{ErrorCode::kInvalid,
                "there is no terminal to ask for the password: write NAME:PASSWORD"};
 }
 
+bool were_tls_options_given() {
+  return has_tls_options;
+}
+
 Status take_credentials(std::vector<std::string>& words) {
-  GivenCredentials given{files_in_variables("VESPERCTL"), variable_text("VESPERCTL_USER")};
+  const GivenCredentials of_variables{files_in_variables("VESPERCTL"),
+                                      variable_text("VESPERCTL_USER")};
+  GivenCredentials given = is_offline(words) ? GivenCredentials() : of_variables;
   VESPER_TRY(take_options_at(0, words, given));
   if (!is_request(words) || !parse_request(words).ok()) {
     for (std::size_t at = 1; at < words.size() && words[at - 1] != "--"; ++at)
       VESPER_TRY(take_options_at(at, words, given));
   }
+  has_tls_options = given.files.authority != of_variables.files.authority ||
+                    given.files.certificate != of_variables.files.certificate;
   const GivenCredentials of_etcdctl{files_in_variables("ETCDCTL")};
   if (!given.has_files() && of_etcdctl.has_files() && goes_to_members_of_etcdctl(words)) {
     // The command may need no connection at all, so unusable files are no error.

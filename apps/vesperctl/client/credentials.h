@@ -23,4 +23,7 @@ Status take_credentials(std::vector<std::string>& words);
 // NAME:PASSWORD. If there is only a name, asks on the terminal. Errors: kInvalid.
 Result<std::string> with_password(const std::string& login);
 
+// Whether the TLS files come from options, which each further command needs again.
+bool were_tls_options_given();
+
 }  // namespace vesper::ctl

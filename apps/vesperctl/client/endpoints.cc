@@ -6,10 +6,10 @@
 #include "apps/spelling.h"
 #include "apps/typed_address.h"
 #include "apps/vesperctl/client/api.h"
+#include "apps/vesperctl/client/own_cluster.h"
 #include "apps/vesperctl/commands.h"
 #include "core/base/text.h"
 #include "net/address/ip_list.h"
-#include "net/json/fields.h"
 
 namespace vesper::ctl {
 
@@ -17,13 +17,9 @@ namespace {
 
 constexpr std::chrono::milliseconds kEndpointTimeout{1000};
 
-// Whether a reply of /status shows a member that may refuse requests although it knows a leader.
-bool is_impaired(const std::string& status) {
-  rapidjson::Document document;
-  document.Parse<rapidjson::kParseIterativeFlag>(status.c_str());
-  const net::JsonFields json(document);
-  return json["disk_full"].IsTrue() || json["current"].IsFalse() ||
-         !json.text("lost_files").empty() || !json.text("ailment").empty();
+// Whether the member may refuse requests although it knows a leader.
+bool is_impaired(const NodeStatus& node) {
+  return node.is_disk_full || !node.is_current || !node.lost_files.empty() || !node.ailment.empty();
 }
 
 const char* scheme_by_files() {
@@ -74,24 +70,28 @@ Result<Endpoints> read_endpoints() {
                "ADDRESS is missing: give it as http://host:port, or set VESPER_ENDPOINTS"};
 }
 
-std::optional<std::string> find_endpoint(const std::vector<std::string>& addresses) {
+std::optional<std::string> find_endpoint(const std::vector<std::string>& addresses,
+                                         std::chrono::milliseconds timeout) {
   if (addresses.size() == 1) return addresses.front();
-  Api api(kEndpointTimeout);
-  std::string answering;
-  std::string with_leader;
-  for (const std::string& address : addresses) {
-    const Reply reply = api.send(address, "GET", "/status", "");
-    const bool has_leader = !text_of(reply.body, "leader").empty();
-    if (has_leader && !is_impaired(reply.body)) return address;
-    if (has_leader && with_leader.empty()) with_leader = address;
-    if (answering.empty() && reply.delivery == Delivery::kAnswered) answering = address;
+  const auto is_healthy = [](const NodeStatus& node) { return node.leader && !is_impaired(node); };
+  const std::chrono::milliseconds patience = std::min(kEndpointTimeout, timeout / 4);
+  std::vector<NodeStatus> all{identify(addresses.front(), patience)};
+  if (!is_healthy(all.front())) {
+    for (NodeStatus& each : identify_all({addresses.begin() + 1, addresses.end()}, patience))
+      all.push_back(std::move(each));
   }
-  if (!with_leader.empty()) return with_leader;
-  if (!answering.empty()) return answering;
-  return std::nullopt;
+  auto best = std::ranges::find_if(all, is_healthy);
+  if (best == all.end())
+    best =
+        std::ranges::find_if(all, [](const NodeStatus& node) { return node.leader.has_value(); });
+  if (best == all.end()) {
+    best = std::ranges::find_if(
+        all, [](const NodeStatus& node) { return node.is_reachable || !node.refusal.empty(); });
+  }
+  return best == all.end() ? std::nullopt : std::optional(best->address);
 }
 
-std::string one_of_list(const std::string& word) {
+std::string one_of_list(const std::string& word, std::chrono::milliseconds timeout) {
   std::vector<std::string> addresses;
   for (const std::string& each : split_exactly(word)) {
     const std::string typed = net::tidy_address(each);
@@ -99,11 +99,12 @@ std::string one_of_list(const std::string& word) {
     if (!parsed.ok() || typed.find(':') == std::string::npos) return word;
     addresses.push_back(parsed.value().line);
   }
-  return addresses.size() == 1 ? word : find_endpoint(addresses).value_or(addresses.front());
+  return addresses.size() == 1 ? word
+                               : find_endpoint(addresses, timeout).value_or(addresses.front());
 }
 
-std::string choose_endpoint(const Endpoints& endpoints) {
-  if (std::optional<std::string> found = find_endpoint(endpoints.addresses)) return *found;
+std::string choose_endpoint(const Endpoints& endpoints, std::chrono::milliseconds timeout) {
+  if (std::optional<std::string> found = find_endpoint(endpoints.addresses, timeout)) return *found;
   const std::string& first = endpoints.addresses.front();
   fail("no member in " + endpoints.variable + " answers; retrying " + first);
   return first;

@@ -2,6 +2,7 @@
 // command line has no address. Commands that do have an address ignore an invalid variable.
 #pragma once
 
+#include <chrono>
 #include <optional>
 #include <string>
 #include <vector>
@@ -34,14 +35,16 @@ struct Endpoints {
 Result<Endpoints> read_endpoints();
 
 // Returns the first healthy member that knows a leader. The fallbacks are, in order: any member
-// that knows a leader, any member that answers, and nullopt. A single address is not probed.
-std::optional<std::string> find_endpoint(const std::vector<std::string>& addresses);
+// that knows a leader, any member that answers, and nullopt. A single address is not probed. Takes
+// at most half of the command's `timeout`.
+std::optional<std::string> find_endpoint(const std::vector<std::string>& addresses,
+                                         std::chrono::milliseconds timeout);
 // If the word is a list of addresses with commas, returns the member that find_endpoint() chooses,
 // or else the first. Any other word is returned as it is.
-std::string one_of_list(const std::string& word);
+std::string one_of_list(const std::string& word, std::chrono::milliseconds timeout);
 // Like find_endpoint, but the last fallback is the first address, with a message. The choice is
 // made before the command sends its request, because not every request is safe to retry at another
 // member.
-std::string choose_endpoint(const Endpoints& endpoints);
+std::string choose_endpoint(const Endpoints& endpoints, std::chrono::milliseconds timeout);
 
 }  // namespace vesper::ctl

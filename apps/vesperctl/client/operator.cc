@@ -38,7 +38,7 @@ Error Operator::out_of_time() const {
 // --- The list ---
 
 std::optional<net::MemberList> Operator::ask_list() {
-  const Reply reply = client_.send("GET", "/members", {});
+  const Reply reply = client_.send_for_leader("GET", "/members", {});
   auto list = net::parse_member_list(reply.body);
   if (!reply.is_success || !list.ok()) {
     is_over_ = !client_.go_on_after(reply);
@@ -48,7 +48,7 @@ std::optional<net::MemberList> Operator::ask_list() {
   for (const net::MemberLine& member : list.value().members) {
     if (Api::is_address(member.client_address())) members.push_back(member.client_address());
   }
-  client_.set_members(std::move(members));
+  client_.set_members(list.value().cluster, std::move(members));
   return std::move(list.value());
 }
 
@@ -75,9 +75,12 @@ Result<net::MemberList> Operator::list_of_anyone() {
     auto list = ask_list();
     if (!list) continue;
     if (list->is_of_leader() || list->leader_address.empty()) return std::move(*list);
-    client_.go_on_after(redirect_to(list->leader_address));
-    auto of_leader = ask_list();
-    return std::move(of_leader ? *of_leader : *list);
+    // The first step may only find out that the leader's address leads nowhere from here.
+    for (int steps = 0; steps < 2 && !list->is_of_leader(); ++steps) {
+      client_.go_on_after(redirect_to(list->leader_address));
+      if (auto newer = ask_list()) list = std::move(newer);
+    }
+    return std::move(*list);
   } while (!is_over_);
   return out_of_time();
 }
@@ -93,11 +96,11 @@ Status Operator::change(const std::string& body, const IsMade& is_made) {
   bool may_be_made = false;  // by an attempt whose outcome is unknown
   do {
     if (may_be_made && is_made_now(is_made)) return {};
-    const Reply reply = client_.send("POST", "/members", body);
+    const Reply reply = client_.send_for_leader("POST", "/members", body);
     if (reply.is_success) return {};
     const bool is_answered = reply.delivery == Delivery::kAnswered;
     if (is_answered && reply.status >= 400 && reply.status < 500) {
-      const std::string error = text_of(reply.body, "error");
+      const std::string error = refusal_in(reply);
       if (reply.retry_after.empty()) {
         if (may_be_made && is_made_now(is_made)) return {};
         return Error{ErrorCode::kInvalid, error};

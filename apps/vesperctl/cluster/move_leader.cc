@@ -25,7 +25,7 @@ int report(const Reply& reply, const std::string& asked, const MoveLeaderOptions
                text_of(reply.body, "leader_address"));
     return kSuccess;
   }
-  const std::string error = text_of(reply.body, "error");
+  const std::string error = refusal_in(reply);
   if (!error.empty()) return fail(asked + ": " + error);
   if (reply.outcome == "unknown")
     return fail(asked + " does not know whether another node leads now: see vesperctl status");
@@ -45,7 +45,7 @@ int run_move_leader(const MoveLeaderOptions& options) {
   const std::string body = options.to ? JsonObject().add("to", options.to).finish() : "{}";
   ClusterClient client(options.address, options.timeout);
   while (true) {
-    const Reply reply = client.send("POST", "/move-leader", body);
+    const Reply reply = client.send_for_leader("POST", "/move-leader", body);
     if (!may_try_again(reply) || !client.go_on_after(reply)) {
       return report(reply, client.asked(), options);
     }

@@ -15,10 +15,10 @@ bool is_printed_id(const std::string& word) {
                           std::all_of(word.begin() + 1, word.end(), is_digit));
 }
 
-Status refuse_ambiguous_ids(const std::string& address, const std::vector<std::string>& words) {
+Status refuse_ambiguous_ids(const std::string& address, const std::vector<std::string>& words,
+                            std::chrono::milliseconds timeout) {
   if (std::ranges::none_of(words, is_printed_id)) return {};
-  constexpr std::chrono::seconds kPatience{5};
-  const Reply reply = Api(kPatience).send(address, "GET", "/members", "");
+  const Reply reply = Api(time_left_of(timeout)).send(address, "GET", "/members", "");
   const auto list = net::parse_member_list(reply.body);
   if (!list.ok()) {
     return Error{ErrorCode::kIo,

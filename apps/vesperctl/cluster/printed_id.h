@@ -1,6 +1,7 @@
 // The programs print the node with the id 2 as n2, and commands accept that form.
 #pragma once
 
+#include <chrono>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,7 @@ bool is_printed_id(const std::string& word);
 // A cluster that was started with etcd's flags may have a member named n2 whose id is not 2. Such a
 // word could mean either member, so it is refused. Errors: kInvalid, and kIo if the node at
 // `address` does not list the members.
-Status refuse_ambiguous_ids(const std::string& address, const std::vector<std::string>& words);
+Status refuse_ambiguous_ids(const std::string& address, const std::vector<std::string>& words,
+                            std::chrono::milliseconds timeout);
 
 }  // namespace vesper::ctl

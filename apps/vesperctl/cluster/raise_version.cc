@@ -10,7 +10,7 @@ namespace vesper::ctl {
 int run_raise_version(const RaiseVersionOptions& options) {
   ClusterClient client(options.address, options.timeout);
   while (true) {
-    const Reply reply = client.send("POST", "/raise-version", "{}");
+    const Reply reply = client.send_for_leader("POST", "/raise-version", "{}");
     if (reply.is_success) {
       say(options.json ? reply.body : "cluster version: " + text_of(reply.body, "cluster_version"));
       return kSuccess;
@@ -19,7 +19,7 @@ int run_raise_version(const RaiseVersionOptions& options) {
       return fail(fmt::format("{}: {}", client.asked(),
                               reply.status == 404
                                   ? "this node runs an older release: upgrade every member first"
-                                  : text_of(reply.body, "error")));
+                                  : refusal_in(reply)));
     }
     if (client.go_on_after(reply)) continue;
     fmt::print(stderr,

@@ -5,13 +5,12 @@
 #include <algorithm>
 #include <cstdio>
 
-#include <set>
 #include "apps/spelling.h"
 #include "apps/vesperctl/client/api.h"
+#include "apps/vesperctl/client/own_cluster.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
 #include "net/json/fields.h"
-#include "net/peers/member_list.h"
 
 namespace vesper::ctl {
 
@@ -174,52 +173,34 @@ NodeStatus node_status_in(const rapidjson::Value& value, const std::string& addr
   status.completed_replacements = json.whole("replaced");
   if (json["substitute_age"].IsUint64())
     status.substitute_age = std::chrono::seconds(json.whole("substitute_age"));
+  const JsonFields corruptions = json.object("corruptions");
+  status.corruptions = {corruptions.whole("count"), std::chrono::seconds(corruptions.whole("age")),
+                        corruptions.text("where")};
+  if (const JsonFields backup = json.object("last_backup"); backup["age"].IsUint64())
+    status.last_backup = {backup.whole("age"), backup.whole("interval")};
   for (const rapidjson::Value& node : json.list("nodes")) {
     if (node.IsString()) status.nodes.emplace_back(node.GetString());
   }
   return status;
 }
 
-// GET /status lists only the addresses of the members.
-void add_missing_ids(std::vector<StatusRow>& all, const NodeStatus& asked,
-                     std::chrono::milliseconds timeout) {
-  if (std::ranges::all_of(all, [](const StatusRow& row) { return row.id.has_value(); })) return;
-  const auto list =
-      net::parse_member_list(Api(timeout).send(asked.address, "GET", "/members", "").body);
-  if (!list.ok()) return;
-  for (const net::MemberLine& member : list.value().members) {
-    for (auto& [node, id] : all) {
-      if (!id && node.address == member.client_address()) id = member.id.value();
-    }
-  }
-}
-
-// Client URLs may not lead to their members from here, as when all advertise 127.0.0.1. Then the
-// asked node collects the statuses through the peer URLs.
-std::vector<StatusRow> statuses_of_all(const NodeStatus& asked, std::chrono::milliseconds timeout) {
+// The given node's own status counts even if its client URL leads elsewhere.
+std::vector<StatusRow> statuses_of_all(const NodeStatus& given, std::chrono::milliseconds timeout) {
   std::vector<StatusRow> all;
-  for (const std::string& address : asked.nodes) {
-    const NodeStatus node = ask_status(address, timeout);
-    all.push_back({node, node.is_reachable ? std::optional(node.id) : std::nullopt});
-  }
-  add_missing_ids(all, asked, timeout);
-  const auto is_asked = [&](const StatusRow& row) {
-    return row.node.is_reachable && row.id == asked.id;
-  };
-  // A lost member and its substitute have the same address, too.
-  const bool are_distinct = std::set(asked.nodes.begin(), asked.nodes.end()).size() == all.size();
-  if (are_distinct && std::ranges::count_if(all, is_asked) == 1) return all;
-  const std::int64_t asked_at = ms_since_1970();
-  const rapidjson::Document json =
-      document_in(Api(3 * timeout).send(asked.address, "GET", "/cluster", ""));
-  const auto members = JsonFields(json).list("members");
-  if (members.empty()) return all;
-  all.clear();
-  for (const JsonFields each : members) {
-    const std::uint64_t id = each.whole("id");
-    all.push_back(
-        {id == asked.id ? asked : node_status_in(each["status"], each.text("address"), asked_at),
-         id});
+  for (const SeenMember& each : see_members(given, timeout)) {
+    const auto is_its_own = [&](const NodeStatus& node) {
+      return node.is_reachable && node.id == each.id.value_or(node.id) &&
+             (node.cluster == given.cluster || node.phase == "forming" || given.phase == "forming");
+    };
+    NodeStatus node{each.direct.address};
+    if (each.is_direct) {
+      node = each.direct;
+    } else if (each.id == given.id) {
+      node = given;
+    } else if (is_its_own(each.relayed)) {
+      node = each.relayed;
+    }
+    all.push_back({std::move(node), each.id});
   }
   return all;
 }
@@ -227,8 +208,13 @@ std::vector<StatusRow> statuses_of_all(const NodeStatus& asked, std::chrono::mil
 }  // namespace
 
 NodeStatus ask_status(const std::string& address, std::chrono::milliseconds timeout) {
+  Api api(timeout);
+  return ask_status(api, address);
+}
+
+NodeStatus ask_status(Api& api, const std::string& address) {
   const std::int64_t asked_at = ms_since_1970();
-  const Reply reply = Api(timeout).send(address, "GET", "/status", "");
+  const Reply reply = api.send(address, "GET", "/status", "");
   NodeStatus status = node_status_in(document_in(reply), address, asked_at);
   status.tls_problem = reply.tls_problem;
   status.is_overloaded = reply.status == 503;
@@ -237,8 +223,20 @@ NodeStatus ask_status(const std::string& address, std::chrono::milliseconds time
   return status;
 }
 
+std::map<std::uint64_t, NodeStatus> ask_statuses_through(const std::string& address,
+                                                         std::chrono::milliseconds timeout) {
+  // The node may answer with statuses that it has collected for an earlier request.
+  constexpr std::int64_t kOldestStatusMs = 2000;
+  const std::int64_t asked_at = ms_since_1970() - kOldestStatusMs;
+  const rapidjson::Document json = document_in(Api(timeout).send(address, "GET", "/cluster", ""));
+  std::map<std::uint64_t, NodeStatus> all;
+  for (const JsonFields each : JsonFields(json).list("members"))
+    all[each.whole("id")] = node_status_in(each["status"], each.text("address"), asked_at);
+  return all;
+}
+
 int run_status(const StatusOptions& options) {
-  const NodeStatus asked = ask_status(options.address, options.timeout);
+  const NodeStatus asked = ask_status(options.address, time_left_of(options.timeout));
   if (!asked.refusal.empty())
     return unreachable(
         fmt::format("{} answers: {}", options.address, app::escape_typed(asked.refusal)));
@@ -247,7 +245,7 @@ int run_status(const StatusOptions& options) {
                                    options.timeout.count()));
   }
   const NodeStatus* leader = nullptr;
-  const std::vector<StatusRow> all = statuses_of_all(asked, options.timeout);
+  const std::vector<StatusRow> all = statuses_of_all(asked, time_left_of(options.timeout));
   for (const auto& [node, id] : all) {
     const bool leads = node.is_reachable && node.role == "leader";
     if (leads && (leader == nullptr || node.term > leader->term)) leader = &node;

@@ -11,6 +11,13 @@
 
 namespace vesper::ctl {
 
+class Api;
+
+struct LastBackup {
+  std::uint64_t age_seconds = 0;
+  std::uint64_t interval_seconds = 0;  // 0: there is no schedule
+};
+
 struct NodeStatus {
   std::string address;
   bool is_reachable = false;
@@ -90,9 +97,28 @@ struct NodeStatus {
     std::vector<std::pair<std::string, std::uint64_t>> accounts;
   };
   Memory memory;
+
+  // How often its disk has lost or corrupted a part of the WAL, and when and where it last did.
+  struct Corruptions {
+    std::uint64_t count = 0;
+    std::chrono::seconds age{0};
+    std::string where;
+  };
+  Corruptions corruptions;
+  std::optional<LastBackup> last_backup;  // releases before 0.7.0 tell it only on request
+
+  bool is_in_cluster_of(const NodeStatus& other) const {
+    return is_reachable && other.is_reachable && cluster == other.cluster;
+  }
 };
 
+// These send the operator's password, so the address must be a given one (client/own_cluster.h).
 NodeStatus ask_status(const std::string& address, std::chrono::milliseconds timeout);
+NodeStatus ask_status(Api& api, const std::string& address);
+// Lets the node collect the statuses of all members through their peer URLs. Returns them by id,
+// each with the member's client URL as its address. Empty if the node does not do so.
+std::map<std::uint64_t, NodeStatus> ask_statuses_through(const std::string& address,
+                                                         std::chrono::milliseconds timeout);
 
 struct StatusOptions {
   std::string address;

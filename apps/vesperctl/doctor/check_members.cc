@@ -38,10 +38,11 @@ bool is_covered_by_other_cluster(const Patient& node) {
   return node.now.lost_files.find(net::kOfAnotherCluster) != std::string::npos;
 }
 
-// Returns the finding for a member that does not answer. `leader_at` is the leader's address, or
-// empty if the cluster cannot commit a membership change. `repair` says how to replace the member.
+// Returns the finding for a member that does not answer. `leader_at` leads to the leader from here,
+// and is empty if the cluster cannot commit a membership change. `join_at` does so from the members'
+// network. `repair` says how to replace the member.
 Finding explain_silence(const Patient& node, const std::string& leader_at,
-                        const std::string& repair) {
+                        const std::string& join_at, const std::string& repair) {
   const NodeStatus& now = node.now;
   const auto id = node.member.id.value();
   const char* const lost = node.is_foreign
@@ -69,13 +70,14 @@ Finding explain_silence(const Patient& node, const std::string& leader_at,
     return {fmt::format("n{} was added at {}, but has never started.", id, now.address),
             fmt::format(
                 "Start it with an empty --data-dir and the other options of the members: vesperd "
-                "{0} --join {1}{2}, "
+                "{0} --join {3}{2}, "
                 "or, if the members use etcd's flags, with this peer URL and "
                 "--initial-cluster-state existing. If the node already runs, restart it in that "
                 "way. Or remove it: "
                 "vesperctl member remove {1} {0}",
                 id, leader_at,
-                leader_at.starts_with("https:") ? " --cacert FILE --cert FILE --key FILE" : "")};
+                leader_at.starts_with("https:") ? " --cacert FILE --cert FILE --key FILE" : "",
+                join_at)};
   }
   return {fmt::format("n{} does not answer at {}.", id,
                       now.address.empty() ? node.member.address : now.address),
@@ -100,7 +102,7 @@ std::size_t Examination::voter_count() const {
 
 std::string Examination::replace_command(const std::string& id) const {
   return fmt::format("vesperctl member replace {} {} NEW_ADDRESS",
-                     leader_ ? leader_->member.client_address() : "ADDRESS", id);
+                     leader_ ? address_for_leader() : "ADDRESS", id);
 }
 
 // `id` may be the placeholder "ID", so that several members get the same remedy.
@@ -135,7 +137,8 @@ void Examination::report_silence(const Patient& node) {
   }
   const bool is_one = count([](auto& each) { return !each.now.is_reachable; }) == 1;
   findings_.push_back(
-      explain_silence(node, can_commit() ? leader_->member.client_address() : "",
+      explain_silence(node, can_commit() ? address_for_leader() : "",
+                      leader_ ? leader_->member.client_address() : "",
                       how_to_replace(is_one ? std::to_string(node.member.id.value()) : "ID")));
 }
 

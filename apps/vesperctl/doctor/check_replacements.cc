@@ -45,8 +45,8 @@ bool Examination::report_replacement(const Patient& node) {
     // A leader that runs an earlier release promotes the substitute, but does not remove the lost
     // member.
     add(fmt::format("{} and votes, but {} is still a member.", problem, other->name()),
-        fmt::format("Remove the lost member: vesperctl member remove {} {}",
-                    leader_->member.client_address(), other->member.id.value()));
+        fmt::format("Remove the lost member: vesperctl member remove {} {}", address_for_leader(),
+                    other->member.id.value()));
   } else if (node.now.is_reachable) {
     add(problem + ", and does not vote yet.",
         "Wait: the node votes as soon as it has caught up with a leader. If it makes no progress, "
@@ -59,7 +59,7 @@ bool Examination::report_replacement(const Patient& node) {
             (can_commit()
                  ? fmt::format(
                        " If its machine is gone for good: vesperctl member remove {} {}. Then: {}",
-                       leader_->member.client_address(), node.member.id.value(),
+                       address_for_leader(), node.member.id.value(),
                        replace_command(std::to_string(other->member.id.value())))
                  : ""));
   }

@@ -63,11 +63,30 @@ void Examination::check_disk(const Patient& node) {
   if (!now.machine || now.machine->syncs < kEnoughSyncs ||
       now.machine->sync_median_ms < kSlowSyncMs)
     return;
+  // The node estimates the median within a bucket of its histogram, so only that bucket is certain.
+  double least_ms = 1;
+  while (2 * least_ms < now.machine->sync_median_ms) least_ms *= 2;
   add(fmt::format("The disk of {} is slow: in the last minute, half of its syncs took more than "
                   "{:.0f} ms.",
-                  node.name(), now.machine->sync_median_ms),
+                  node.name(), least_ms),
       "Stop other programs that write to that disk, or stop the node and move its data directory "
       "to an SSD.");
+}
+
+// A member that is still in doubt has a finding of its own.
+void Examination::note_corruptions() {
+  for (const Patient& each : patients_) {
+    const auto& [times, age, where] = each.now.corruptions;
+    if (times == 0 || !each.now.lost.empty()) continue;
+    notes_.push_back(fmt::format(
+        "The disk of {} has corrupted or lost a part of the WAL {}, most recently {} ago ({}). The "
+        "leader has repaired the WAL, but such a disk may fail again: check or replace it. To end "
+        "this note, stop the node, and delete the file `corruptions` in its data directory.",
+        each.name(), times == 1 ? "once" : fmt::format("{} times", times),
+        age < std::chrono::hours(2) ? fmt::format("{} min", age.count() / 60)
+                                    : fmt::format("{} h", age.count() / 3600),
+        where));
+  }
 }
 
 void Examination::check_memory() {

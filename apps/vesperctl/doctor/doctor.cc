@@ -6,6 +6,7 @@
 
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/commands.h"
+#include "apps/vesperctl/doctor/layout.h"
 #include "apps/vesperctl/keys/request.h"
 
 namespace vesper::ctl {
@@ -28,13 +29,16 @@ std::vector<Advice> group_by_remedy(const std::vector<Finding>& findings) {
 }
 
 void print_diagnosis(const Diagnosis& found) {
+  const auto laid_out = [width = width_of_terminal()](const char* label, const std::string& text) {
+    return lay_out_paragraph(label, text, width);
+  };
   fmt::print("{}\n", found.subject);
   for (const auto& [problems, remedy] : group_by_remedy(found.findings)) {
-    for (const std::string& problem : problems) fmt::print("\nProblem: {}", problem);
-    fmt::print("\nRemedy:  {}\n", remedy);
+    for (const std::string& problem : problems) fmt::print("\n{}", laid_out("Problem: ", problem));
+    fmt::print("\n{}\n", laid_out("Remedy:  ", remedy));
   }
   if (found.findings.empty()) fmt::print("Nothing is wrong.\n");
-  for (const std::string& note : found.notes) fmt::print("\nNote:    {}\n", note);
+  for (const std::string& note : found.notes) fmt::print("\n{}\n", laid_out("Note:    ", note));
 }
 
 void print_diagnosis_as_json(const Diagnosis& found) {

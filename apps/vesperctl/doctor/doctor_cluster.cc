@@ -1,12 +1,14 @@
 // The doctor's look at a cluster. It asks each member at least twice, so that it can tell a
 // state that lasts from an election or a burst of writes.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <thread>
 
 #include "apps/vesperctl/backup/schedule.h"
 #include "apps/vesperctl/client/api.h"
-#include "apps/vesperctl/cluster/status.h"
+#include "apps/vesperctl/client/credentials.h"
+#include "apps/vesperctl/client/own_cluster.h"
 #include "apps/vesperctl/doctor/doctor.h"
 #include "apps/vesperctl/doctor/examination.h"
 #include "net/loop/thread_pool.h"
@@ -19,13 +21,47 @@ namespace {
 constexpr std::chrono::milliseconds kLookTimeout{2000};
 constexpr std::chrono::milliseconds kBetweenLooks{1000};
 
+// Whether the members' client URLs mean something else on this machine, as behind a tunnel. The
+// given node's own URL then leads elsewhere, or one member's URL leads to another member.
+bool is_outside(const std::vector<SeenMember>& members, const NodeStatus& given) {
+  return std::ranges::any_of(members, [&](const SeenMember& each) {
+    const bool is_displaced = each.direct.is_in_cluster_of(given) && each.relayed.is_reachable;
+    return !each.is_direct && (each.id == given.id || is_displaced);
+  });
+}
+
+// The status of one member, and whether the given node has relayed it. A direct answer counts if it
+// shows a fault that clients would meet too.
+std::pair<NodeStatus, bool> status_of(const net::MemberLine& member,
+                                      const std::vector<SeenMember>& seen,
+                                      const NodeStatus& given) {
+  if (member.id.value() == given.id) return {given, false};
+  const auto found =
+      std::ranges::find(seen, std::optional<std::uint64_t>(member.id.value()), &SeenMember::id);
+  const bool is_hidden = is_outside(seen, given);
+  if (found == seen.end()) {
+    return {is_hidden ? NodeStatus{member.client_address()}
+                      : identify(member.client_address(), kLookTimeout),
+            false};
+  }
+  const NodeStatus& direct = found->direct;
+  const bool has_answered =
+      direct.is_reachable || direct.is_overloaded || !direct.tls_problem.empty();
+  if (found->is_direct || (!is_hidden && has_answered)) return {direct, false};
+  return {found->relayed, found->relayed.is_reachable};
+}
+
 // `first` is asked where the operator has found it, which may be a tunnel.
 void look(std::vector<Patient>& patients, const net::MemberList& list, const NodeStatus& first) {
+  const NodeStatus given = ask_status(first.address, kLookTimeout);
+  const std::vector<SeenMember> seen =
+      see_members(given.is_reachable ? given : first, kLookTimeout);
   net::ThreadPool threads(patients.size());
   const auto look_at = [&](Patient& node) {
-    const std::string at =
-        node.member.id.value() == first.id ? first.address : node.member.client_address();
-    node.before = std::exchange(node.now, ask_status(at, kLookTimeout));
+    node.before = std::move(node.now);
+    std::tie(node.now, node.is_relayed) =
+        status_of(node.member, seen, given.is_reachable ? given : first);
+    if (node.member.id.value() == first.id) node.now = given;
     node.is_foreign =
         node.now.phase == "running" && !list.cluster.empty() && node.now.cluster != list.cluster;
     node.has_foreign_leader = node.is_foreign && node.now.leader && node.now.is_current;
@@ -35,7 +71,9 @@ void look(std::vector<Patient>& patients, const net::MemberList& list, const Nod
     };
     if (node.is_foreign || std::ranges::any_of(patients, has_answered))
       node.now = {.address = node.now.address};
-    node.backup = node.now.is_reachable ? ask_last_backup(at) : std::nullopt;
+    const bool may_ask = node.now.is_in_cluster_of(first) && !node.is_relayed;
+    node.backup =
+        node.now.last_backup || !may_ask ? node.now.last_backup : ask_last_backup(node.now.address);
   };
   for (Patient& each : patients) threads.post([look_at, &each] { look_at(each); });
 }
@@ -58,15 +96,22 @@ bool has_same_leader(const std::vector<Patient>& patients) {
 
 // The leader's list, or this node's, or another member's. While they form, the ip list.
 std::optional<net::MemberList> members_of(const NodeStatus& node) {
-  const auto ask = [](const std::string& address) {
-    return net::parse_member_list(Api(kLookTimeout).send(address, "GET", "/members", {}).body);
+  const auto ask = [&](const std::string& address, const char* path = "/members") {
+    const bool is_own =
+        address == node.address || identify(address, kLookTimeout).is_in_cluster_of(node);
+    // A node without data is in no cluster yet, but the members' list still shows what it lacks.
+    const bool may_ask = is_own || node.phase == "forming";
+    Api api(kLookTimeout, is_own ? Api::Password::kSent : Api::Password::kWithheld);
+    return net::parse_member_list(may_ask ? api.send(address, "GET", path, {}).body : "");
   };
   std::vector<std::string> addresses = node.nodes;
   addresses.insert(addresses.begin(), node.address);
   for (const std::string& address : addresses) {
     const auto own = ask(address);
     if (!own.ok()) continue;
-    const auto led = ask(own.value().leader_address);
+    if (own.value().is_of_leader() || !own.value().leader) return own.value();
+    auto led = ask(own.value().leader_address);
+    if (!led.ok() || !led.value().is_of_leader()) led = ask(address, "/members?relay");
     return (led.ok() && led.value().cluster == own.value().cluster ? led : own).value();
   }
   if (node.phase != "forming") return std::nullopt;
@@ -79,6 +124,20 @@ std::optional<net::MemberList> members_of(const NodeStatus& node) {
 }
 
 }  // namespace
+
+void Examination::note_relayed_members() {
+  std::vector<std::string> relayed;
+  for (const Patient& each : patients_) {
+    if (each.is_relayed && each.now.is_reachable)
+      relayed.push_back(fmt::format("{} ({})", each.name(), each.now.address));
+  }
+  if (relayed.empty()) return;
+  notes_.push_back(fmt::format(
+      "These members were seen only through {}, because their client URLs do not lead to them from "
+      "here: {}. Behind a tunnel or a published port, that is normal. Otherwise check the firewall "
+      "and the advertised client URLs.",
+      address_, fmt::join(relayed, ", ")));
+}
 
 Diagnosis Examination::run() {
   for (const Patient& each : patients_) check_files(each);  // first: a restart would lose data
@@ -110,6 +169,8 @@ Diagnosis Examination::run() {
   check_backups();
   check_cluster_version();
   check_completed_replacements();
+  note_corruptions();
+  note_relayed_members();
   const auto mentions = [this](std::string_view word) {
     return std::ranges::any_of(findings_, [word](const Finding& each) {
       return each.remedy.find(word) != std::string::npos;
@@ -127,7 +188,7 @@ Diagnosis Examination::run() {
     notes_.emplace_back(
         "If a node runs in a container, restart the node after you mount its volume: a container "
         "may not see a later mount.");
-  if (address_.starts_with("https:") && mentions("ctl "))
+  if (were_tls_options_given() && address_.starts_with("https:") && mentions("ctl "))
     notes_.emplace_back(
         "A command that contacts the cluster also needs your --cacert, --cert and --key, before "
         "its other words.");

@@ -24,6 +24,7 @@ struct Patient {
   bool is_foreign = false;
   std::optional<LastBackup> backup = {};
   bool has_foreign_leader = false;  // that other cluster has a leader, so it can be backed up
+  bool is_relayed = false;          // `now` has come through the node that the doctor was given
 
   std::string name() const { return name_of(member.id); }
   bool is_voter() const { return member.standing != "learner"; }
@@ -80,6 +81,12 @@ class Examination {
                count([](auto& each) { return each.is_voter(); });
   }
 
+  // An address for commands that need the leader: the leader's own, if it works from here.
+  const std::string& address_for_leader() const {
+    return leader_ == nullptr || leader_->is_relayed ? address_ : leader_->now.address;
+  }
+  void note_relayed_members();
+
   // In check_members.cc.
   bool can_commit() const;
   std::size_t voter_count() const;
@@ -108,6 +115,7 @@ class Examination {
 
   // In check_resources.cc.
   void check_disk(const Patient& node);
+  void note_corruptions();
   void check_memory();
   std::string how_to_raise(std::uint64_t store_limit) const;
   void check_store();

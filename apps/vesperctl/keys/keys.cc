@@ -107,8 +107,9 @@ void print_transaction(JsonFields reply) {
 // One attempt: the node itself waits for a leader. Prints the reply if JSON is wanted.
 int ask_store(const StoreCommand& options, const std::string& method, JsonObject& request,
               rapidjson::Document& parsed) {
+  // Renewals go on for longer than the timeout, which applies to each of them.
   const Reply reply =
-      Api(options.timeout)
+      Api(method == "lease/keepalive" ? options.timeout : time_left_of(options.timeout))
           .send(options.address, "POST", ("/v3/" + method).c_str(), request.finish());
   const bool reads =
       method == "kv/range" || method == "lease/timetolive" || method == "lease/leases";
@@ -313,6 +314,7 @@ int run_transaction(const TransactionOptions& options) {
     }
     fields.end();
   }
+  if (reads_input) restart_timeout();
   rapidjson::Document reply;
   if (const int status = ask_store(options, "kv/txn", fields, reply)) return status;
   if (!options.json) print_transaction(reply);

@@ -1,6 +1,7 @@
 #include "apps/vesperctl/keys/request.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -49,8 +50,8 @@ class Requester {
   int run();
 
  private:
-  Reply ask(const char* method, const char* path, const std::string& body,
-            const std::string& idempotency_key = {});
+  Reply ask(const std::function<Reply()>& attempt);
+  Reply attempt_put();
   int report(const Reply& reply) const;
   int report_silence(const Reply& reply) const;
 
@@ -58,34 +59,51 @@ class Requester {
   ClusterClient client_;
   // A put was sent, and its outcome is unknown.
   bool may_have_effect_ = false;
+  // Whether sending the last request twice has the same effect as once.
+  bool may_repeat_ = true;
+  // The header Idempotency-Key of the put. Empty: the server has no sessions.
+  std::optional<std::string> session_;
   std::optional<Reply> last_answer_;
 };
 
-// Asks the leader until the answer is final, or until the timeout.
-Reply Requester::ask(const char* method, const char* path, const std::string& body,
-                     const std::string& idempotency_key) {
-  const bool is_put = std::string_view(method) == "PUT";
-  // Whether sending it twice has the same effect as once.
-  const bool may_repeat = !is_put || !idempotency_key.empty();
+// Repeats `attempt` until the answer is final, or until the timeout.
+Reply Requester::ask(const std::function<Reply()>& attempt) {
   while (true) {
-    Reply reply = client_.send(method, path, body, idempotency_key);
+    Reply reply = attempt();
     if (reply.delivery == Delivery::kAnswered) last_answer_ = reply;
-    const bool is_unknown = reply.delivery == Delivery::kBroken || reply.outcome == "unknown";
-    if (is_unknown && is_put) may_have_effect_ = true;
-    if (!may_try_again(reply, may_repeat) || !client_.go_on_after(reply)) return reply;
+    if (!may_try_again(reply, may_repeat_) || !client_.go_on_after(reply)) return reply;
   }
 }
 
-int Requester::run() {
-  if (!options_.value) {
-    const char* const path = options_.at_follower ? "/request?read=follower" : "/request";
-    return report(ask("GET", path, get_body(options_.key)));
+// A follower forwards a put without a session. So that way is closed once a put in a session may
+// have taken effect.
+Reply Requester::attempt_put() {
+  const bool is_forwarded = client_.is_at_follower() && !may_have_effect_;
+  if (!is_forwarded && !session_) {
+    may_repeat_ = true;
+    const Reply registered = client_.send("POST", "/session", {});
+    const auto client = registered.is_success ? client_of(registered.body) : std::nullopt;
+    if (!client && !has_no_sessions(registered)) return registered;
+    session_ = client ? *client + "/1" : "";
   }
-  const Reply registered = ask("POST", "/session", {});
-  const auto client = registered.is_success ? client_of(registered.body) : std::nullopt;
-  if (!client && !has_no_sessions(registered)) return report(registered);
-  return report(ask("PUT", "/request", put_body(options_.key, json_string(*options_.value)),
-                    client ? *client + "/1" : std::string()));
+  may_repeat_ = !is_forwarded && !session_->empty();
+  const std::string& value = *options_.value;
+  Reply reply =
+      is_forwarded
+          ? as_reply_to_put(
+                client_.send("POST", kForwardedPutPath, forwarded_put_body(options_.key, value)))
+          : client_.send("PUT", "/request", put_body(options_.key, json_string(value)), *session_);
+  may_have_effect_ |= reply.delivery == Delivery::kBroken || reply.outcome == "unknown";
+  return reply;
+}
+
+int Requester::run() {
+  if (options_.value) return report(ask([this] { return attempt_put(); }));
+  return report(ask([this] {
+    const bool at_follower = options_.at_follower || client_.is_at_follower();
+    return client_.send("GET", at_follower ? "/request?read=follower" : "/request",
+                        get_body(options_.key));
+  }));
 }
 
 int Requester::report(const Reply& reply) const {
@@ -94,11 +112,14 @@ int Requester::report(const Reply& reply) const {
   if (reply.is_success) return kSuccess;
   if (may_have_effect_) {
     fmt::print(stderr, "vesperctl: the put was not committed in time and may still take effect\n");
+  } else if (!options_.value && reply.status == 200 && reply.outcome.empty() && !reply.redirect) {
+    // Scripts keep their quiet standard error.
+    if (::isatty(STDOUT_FILENO) != 0) fail("the key does not exist");
   } else if (!reply.outcome.empty() && !reply.is_denied()) {
     fmt::print(stderr, "vesperctl: no leader answered within {} ms; the request has no effect\n",
                options_.timeout.count());
     if (!reply.redirect &&
-        ask_status(options_.address, std::chrono::seconds(1)).phase == "forming") {
+        ask_status(options_.address, time_left_of(options_.timeout)).phase == "forming") {
       fail("the cluster is still forming, which needs all its nodes. vesperctl doctor " +
            options_.address + " names the missing ones");
     }

@@ -1,4 +1,5 @@
 #include "apps/vesperctl/keys/words.h"
+#include "core/base/text.h"
 
 #include <algorithm>
 #include <array>
@@ -127,6 +128,9 @@ Error excess_words(Words words, Form form, RequestOptions options) {
   const auto option = std::find_if(words.begin(), words.end(), app::looks_like_option);
   if (option != words.end()) return unknown_request_option(*option, form);
   if (options.address.empty() && words[0].find(':') != std::string::npos) {
+    const std::vector<std::string> listed = split_exactly(words[0]);
+    if (listed.size() > 1 && std::ranges::all_of(listed, app::is_host_and_port))
+      return invalid("a list of addresses could be a KEY, so begin it with http:// or https://");
     if (const Status read = read_address(words[0], options); !read.ok()) return read.error();
   }
   if (words.size() == 2) return invalid("get takes no VALUE");

@@ -111,9 +111,22 @@ Status add_variables(const std::vector<std::string>& environment, Values& values
   return {};
 }
 
+// Whether the value is etcd's default. A switch or a text that is off or empty need not be listed.
+bool has_default_value(const Values::Value& value) {
+  constexpr std::pair<std::string_view, std::string_view> kDefaults[] = {
+      {"auth-token", "simple"},
+      {"auth-token-ttl", "300"},
+      {"bcrypt-cost", "10"},
+      {"host-whitelist", "*"},
+      {"tls-min-version", "TLS1.2"}};
+  return std::ranges::any_of(kDefaults, [&](const auto& each) {
+    return each.first == value.flag->name && each.second == value.text;
+  });
+}
+
 // Whether the node would be less protected if this setting were ignored.
 bool is_protection(const Values::Value& value) {
-  return value.flag->treatment == Treatment::kProtects &&
+  return value.flag->treatment == Treatment::kProtects && !has_default_value(value) &&
          value.is_off() == (value.flag->name == "enable-grpc-gateway");
 }
 

@@ -82,7 +82,8 @@ class Search {
         continue;
       }
       // This operation has ended and is not placed: an earlier choice was wrong.
-      if (steps_.empty()) return not_linearizable(describe(*operations_[node.operation]));
+      furthest_ = std::max(furthest_, at);
+      if (steps_.empty()) return not_linearizable(describe(unexplained()));
       const Step step = steps_.back();
       steps_.pop_back();
       const std::size_t operation = nodes_[step.call].operation;
@@ -94,6 +95,9 @@ class Search {
     }
     return {};
   }
+
+  // After a violation: the first operation whose end no order gets past.
+  const HistoryOperation& unexplained() const { return *operations_[nodes_[furthest_].operation]; }
 
  private:
   static constexpr std::size_t kNone = SIZE_MAX;
@@ -144,6 +148,7 @@ class Search {
   std::map<std::string_view, std::size_t> value_numbers_;
   std::vector<Node> nodes_;  // 0 is the head of the list
   std::size_t must_place_ = 0;
+  std::size_t furthest_ = 0;  // the latest return at which the search had to go back
   std::size_t configurations_max_;
 
   Placed placed_;
@@ -159,16 +164,20 @@ Linearizability check_by_search(const History& history, const SearchLimits& limi
   for (const HistoryOperation& operation : history) {
     if (takes_effect(operation)) keys[operation.key].push_back(&operation);
   }
-  Linearizability undecided;
+  Linearizability result;
+  Instant violated_at = Instant::never();
   for (auto& [name, operations] : keys) {
-    Linearizability judged = Search(std::move(operations), limits).run();
-    if (judged.verdict == Verdict::kViolated) {
-      return not_linearizable(
+    Search search(std::move(operations), limits);
+    Linearizability judged = search.run();
+    if (judged.verdict == Verdict::kViolated && end_of(search.unexplained()) < violated_at) {
+      violated_at = end_of(search.unexplained());
+      result = not_linearizable(
           fmt::format("no order of the operations explains key {}: {}", name, judged.detail));
     }
-    if (judged.verdict == Verdict::kUndecided) undecided = std::move(judged);
+    if (judged.verdict == Verdict::kUndecided && result.verdict != Verdict::kViolated)
+      result = std::move(judged);
   }
-  return undecided;
+  return result;
 }
 
 }  // namespace vesper::sim

@@ -1,5 +1,7 @@
 #include "tests/net/transport/model_clients.h"
 
+#include <fmt/format.h>
+
 namespace vesper::transport_test {
 
 namespace {
@@ -85,6 +87,33 @@ void Http1Client::on_server_closed() {
 void Http1Client::leave() {
   call_.has_ended = true;
   channel_.close();
+}
+
+OpenBodyClient::OpenBodyClient(Trial& trial, net::Channel channel, std::size_t messages)
+    : ModelClient(trial, std::move(channel)), messages_(messages) {
+  output_ = fmt::format(
+      "POST {} HTTP/1.1\r\nHost: node\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n",
+      kOpenBodyPath);
+  // With this length of a message, only the long read of an I/O thread has over 1,024 of them.
+  std::string body;
+  for (std::size_t i = 0; i < messages; ++i) body += fmt::format("{{\"number\":{:<12}}}\n", i);
+  for (std::string_view rest = body; !rest.empty();) {
+    const std::string_view chunk = rest.substr(0, trial.pick<std::size_t>({7, 5000, 200'000}));
+    output_ += fmt::format("{:x}\r\n{}\r\n", chunk.size(), chunk);
+    rest.remove_prefix(chunk.size());
+  }
+  output_ += "0\r\n\r\n";
+}
+
+void OpenBodyClient::on_server_closed() {
+  std::size_t replies = 0;
+  for (auto at = input_.find(kOpenBodyReply); at != std::string::npos;
+       at = input_.find(kOpenBodyReply, at + 1))
+    ++replies;
+  require(replies == messages_ && input_.ends_with("0\r\n\r\n"),
+          "an open body gets a reply to each message");
+  count(Event::kOpenBody);
+  leave();
 }
 
 // --- gRPC: the connection ---

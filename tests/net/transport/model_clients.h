@@ -54,6 +54,20 @@ class Http1Client final : public ModelClient {
   std::string input_;
 };
 
+// Sends so many messages in a chunked body without waiting for replies, and then ends the body.
+class OpenBodyClient final : public ModelClient {
+ public:
+  OpenBodyClient(Trial& trial, net::Channel channel, std::size_t messages);
+  void leave() override { channel_.close(); }
+
+ private:
+  void on_input(const std::string& bytes) override { input_ += bytes; }
+  void on_server_closed() override;
+
+  const std::size_t messages_;
+  std::string input_;
+};
+
 class GrpcClient final : public ModelClient {
  public:
   GrpcClient(Trial& trial, net::Channel channel);

@@ -27,6 +27,21 @@ class TextInPieces final : public net::LongReply {
   int steps_;
 };
 
+// Answers each message of an open body. The messages are numbered from 0.
+class OpenBodyStream final : public net::ServerStream {
+  void on_begin() override {}
+  void on_request(std::string_view message) override {
+    require(std::stoul(std::string(message.substr(message.find(':') + 1))) == next_++,
+            "the messages of an open body arrive whole, once and in order");
+    send(kOpenBodyReply);
+  }
+  void on_requests_end() override { finish(); }
+  net::HttpReply error_as_reply() const override { return {}; }
+  std::string error_as_message() const override { return "(error)"; }
+
+  std::size_t next_ = 0;
+};
+
 net::Effect effect_if(bool is_possible) {
   return is_possible ? net::Effect::kPossible : net::Effect::kNone;
 }
@@ -139,6 +154,10 @@ std::unique_ptr<net::LongReply> ModelHandler::make_reply(Call& call) {
 
 std::optional<net::HttpReply> ModelHandler::handle(net::HttpTicket ticket,
                                                    net::HttpRequest request) {
+  if (request.is_body_open) {
+    server_->begin_stream(ticket, std::make_shared<OpenBodyStream>());
+    return std::nullopt;
+  }
   const LoopTime deadline = request.timeout ? trial_.clock + *request.timeout : net::kNever;
   Call& call =
       on_arrival(request.body, {request.credentials.authorization, request.needs_leader, deadline});

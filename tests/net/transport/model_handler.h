@@ -31,6 +31,9 @@ class ModelHandler final : public net::HttpHandler, private net::Reactor::User {
   std::string user_of(const net::Credentials& given) override { return given.authorization; }
   bool sends_clients_away() const override { return trial_.is_sick; }
   bool has_method(std::string_view /*path*/) const override { return true; }
+  bool takes_open_body(const net::HttpHead& head) const override {
+    return head.target == kOpenBodyPath;
+  }
   std::optional<net::HttpReply> handle(net::HttpTicket ticket, net::HttpRequest request) override;
   std::shared_ptr<net::ServerStream> open_stream(const net::GrpcCall& call) override;
   void on_call(const std::shared_ptr<net::GrpcCall>& rpc) override;

@@ -1,6 +1,7 @@
 // Clients that make no mistake, at a server in trouble: steady slow readers under a small budget
-// for replies, and a client whose only member is sick. The seed gives the same clients with any
-// number of I/O threads, so two runs can be compared call by call.
+// for replies, a client that fills an open body at once, and a client whose only member is sick. The
+// seed gives the same clients with any number of I/O threads, so two runs can be compared call by
+// call.
 #pragma once
 
 #include "tests/net/transport/bench.h"
@@ -23,6 +24,7 @@ class PatientClients : private Bench {
   // Returns for each call whether the handler's answer has reached the client.
   std::vector<bool> run() {
     read_slowly();
+    send_open_body();
     stay_at_sick_member();
     std::vector<bool> answered;
     for (const Call& call : trial_.calls) answered.push_back(call.is_answered);
@@ -59,6 +61,19 @@ class PatientClients : private Bench {
       for (const auto& client : clients_) client->set_stall(Stall::kReading);
       wait(pause);
     }
+  }
+
+  void send_open_body() {
+    for (const auto& client : clients_) client->set_stall(Stall::kNone);
+    wait(1s);
+    const auto client = std::make_shared<OpenBodyClient>(
+        trial_, connect(), trial_.pick<std::size_t>({1, 300, 1025, 6000}));
+    clients_.push_back(client);
+    client->set_stall(trial_.pick({Stall::kNone, Stall::kReading}));
+    wait(500ms);
+    client->set_stall(Stall::kNone);
+    wait(1s);
+    require(!client->is_open(), "an open body gets a reply to each message");
   }
 
   // A call is always on its way when a GOAWAY arrives. gRPC repeats such a call only once.

@@ -28,7 +28,8 @@ constexpr std::array kEventNames{"replies",
                                  "lent values",
                                  "offered values",
                                  "steady readers",
-                                 "calls at a sick member"};
+                                 "calls at a sick member",
+                                 "open bodies"};
 
 std::array<std::size_t, kEventNames.size()> event_counts;
 std::string failure_prefix;

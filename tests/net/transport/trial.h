@@ -37,7 +37,8 @@ enum class Event : std::uint8_t {
   kLentValue,
   kOfferedValue,
   kSteadyReader,
-  kLoneCall
+  kLoneCall,
+  kOpenBody
 };
 void count(Event event);
 
@@ -51,6 +52,10 @@ inline constexpr Method kPut{.path = "/etcdserverpb.KV/Put", .writes = true};
 inline constexpr Method kGrant{.path = "/etcdserverpb.Lease/LeaseGrant", .writes = true};
 inline constexpr Method kWatch{.path = "/etcdserverpb.Watch/Watch", .is_stream = true};
 inline constexpr Method kLock{.path = "/v3lockpb.Lock/Lock", .writes = true, .is_stream = true};
+
+// The path of an HTTP/1.1 request with an open body, and the reply to each of its messages.
+inline constexpr std::string_view kOpenBodyPath = "/v3/watch";
+inline constexpr std::string_view kOpenBodyReply = "(reply)";
 
 using Headers = std::vector<std::pair<std::string, std::string>>;
 

@@ -1,0 +1,38 @@
+// Lets a follower pass an operator's request to its leader, for an operator who reaches only that
+// follower, as through a tunnel. The operator asks for it with the query `?relay`; without that, a
+// follower redirects as documented. Router checks that the operator is root. The request then goes
+// to the leader's peer URL with the query `?relayed`, and PeerAccess admits it there.
+#pragma once
+
+#include <functional>
+
+#include "net/http/message.h"
+#include "net/peers/client.h"
+
+namespace vesper::net {
+
+class Runtime;
+
+namespace api {
+
+// Whether a member has relayed this request.
+bool is_relayed(const HttpRequest& request);
+
+class OperatorRelay {
+ public:
+  OperatorRelay(Runtime& runtime, PeerClient& client) : runtime_(runtime), client_(client) {}
+
+  // Whether the request asks to be relayed, and this node knows another leader.
+  bool is_wanted(const HttpRequest& request) const;
+  // Calls `answer` once, with the leader's reply or a refusal. Relays one request at a time.
+  void relay(const HttpRequest& request, const std::function<void(const HttpReply&)>& answer);
+
+ private:
+  Runtime& runtime_;
+  PeerClient& client_;
+  bool is_busy_ = false;
+};
+
+}  // namespace api
+
+}  // namespace vesper::net
