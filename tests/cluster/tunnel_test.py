@@ -6,6 +6,7 @@ import http.server
 import json
 import os
 import re
+import shlex
 import ssl
 import subprocess
 import threading
@@ -26,7 +27,7 @@ ROWS = [
     ("watch", "{address} name --rev {revision} --count 1", r"second"),
     ("del", "{address} name", r"^1$"),
     ("undo", "{address} --rev {revision} --yes", r"name"),
-    ("txn", "{address} --if version(name)>0", r"SUCCESS"),
+    ("txn", "{address} --if 'version(name) > 0' --then 'put other value'", r"SUCCESS"),
     ("lease grant", "{address} 5m --id a1", r"^a1$"),
     ("lease put", "{address} a1 worker ready", r"OK"),
     ("lease keep-alive", "{address} a1 --once", r"300"),
@@ -70,15 +71,18 @@ class Published(Deployment):
         self.sign("guest", "clients", "clientAuth")
         self.login = ["--cacert", "clients.crt", "--cert", "guest.crt", "--key", "guest.key", "--user", "root:pw"]
 
+    def next_id(self, node):
+        return ask(self.addresses[node], "GET", "/members").json["next"]
+
     def run_row(self, command, arguments, source):
         leader = self.wait_settled()
         given, other = (node for node in range(3) if node != leader)
         words = arguments.format(address=self.addresses[given], source=source, other=other, peer3=self.peers[3],
                                  peer4=self.peers[4], revision=self.status(leader)["revision"])
-        process = self.spawn([self.programs.vesperctl, *command.split(), *self.login, *words.split()], cwd=self.dir,
-                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        process = self.spawn([self.programs.vesperctl, *command.split(), *self.login, *shlex.split(words)],
+                             cwd=self.dir, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         if node := STARTS.get(command):
-            wait_until(lambda: process.poll() is not None or len(self.status(leader)["nodes"]) > node, "it is added")
+            wait_until(lambda: process.poll() is not None or self.next_id(leader) > node, "the node is added")
             self.launch(node, self.words(node))
         output = process.communicate(timeout=PATIENCE)[0]
         return process.returncode, output
