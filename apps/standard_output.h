@@ -1,6 +1,6 @@
 // The rule of both tools for a write to standard output that fails, as to a full disk or a closed
-// pipe: the command fails, instead of aborting or reporting success. It prints a message, unless the
-// reader of a pipe has gone, as `head` does on purpose.
+// pipe: the command fails, instead of aborting or reporting success. It prints a message, unless
+// the reader of a pipe has gone, as `head` does on purpose.
 #pragma once
 
 #include <fmt/format.h>

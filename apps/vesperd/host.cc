@@ -192,8 +192,7 @@ void RealHost::log(Level level, const std::string& text) {
   const bool is_repeated = has_node_ended_ && runtime_ != nullptr &&
                            process_.ending().why.code != ErrorCode::kRemoved &&
                            text == "ended: " + runtime_->logged_stop();
-  logger_.line(kLevels.at(static_cast<std::size_t>(level)),
-               is_repeated ? "ended, for the reason above" : text);
+  if (!is_repeated) logger_.line(kLevels.at(static_cast<std::size_t>(level)), text);
 }
 
 std::int64_t RealHost::wall_time() const {

@@ -15,7 +15,7 @@ bool is_operator_route_with(std::string_view query, const HttpRequest& request) 
 }
 
 HttpReply reply_from(const PeerReply& reply) {
-  // The leader may have another view of the term or the members, which ends soon.
+  // The leader may have another view of the term, the members or the users, which ends soon.
   const bool is_mistrusted = reply.status == 403 && reply.asks_for_retry;
   if (reply.status == 0 || is_mistrusted)
     return reply.is_rejected || is_mistrusted ? rejected_reply() : unknown_reply();
@@ -42,7 +42,8 @@ bool OperatorRelay::is_wanted(const HttpRequest& request) const {
 
 void OperatorRelay::relay(const HttpRequest& request,
                           const std::function<void(const HttpReply&)>& answer) {
-  if (is_busy_) return answer(overloaded_reply("this node is relaying another request"));
+  bool& is_busy = request.method == "POST" ? is_changing_ : is_listing_;
+  if (is_busy) return answer(overloaded_reply("this node is relaying another request"));
   if (!is_wanted(request)) return answer(rejected_reply());
   const std::string path(path_of(request.target));
   // The leader answers within its own request timeout, and a promotion takes two of those.
@@ -55,9 +56,9 @@ void OperatorRelay::relay(const HttpRequest& request,
   // The leader's audit log then names the operator.
   if (!request.credentials.authorization.empty())
     passed.headers["Authorization"] = request.credentials.authorization;
-  is_busy_ = true;
-  client_.ask(std::move(passed), [this, answer](const PeerReply& reply) {
-    is_busy_ = false;
+  is_busy = true;
+  client_.ask(std::move(passed), [&is_busy, answer](const PeerReply& reply) {
+    is_busy = false;
     answer(reply_from(reply));
   });
 }

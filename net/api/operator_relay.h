@@ -24,13 +24,15 @@ class OperatorRelay {
 
   // Whether the request asks to be relayed, and this node knows another leader.
   bool is_wanted(const HttpRequest& request) const;
-  // Calls `answer` once, with the leader's reply or a refusal. Relays one request at a time.
+  // Calls `answer` once, with the leader's reply or a refusal. Relays one change at a time,
+  // and one listing, which needs no login and so must not keep a change waiting.
   void relay(const HttpRequest& request, const std::function<void(const HttpReply&)>& answer);
 
  private:
   Runtime& runtime_;
   PeerClient& client_;
-  bool is_busy_ = false;
+  bool is_changing_ = false;
+  bool is_listing_ = false;
 };
 
 }  // namespace api

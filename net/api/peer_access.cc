@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "net/api/members.h"
+#include "net/api/operator_relay.h"
 #include "net/runtime.h"
 
 namespace vesper::net::api {
@@ -26,10 +27,12 @@ std::string change_claim(const Runtime& runtime, std::string_view body) {
   return claim.append("\n").append(body);
 }
 
-// Earlier releases relay only to /members, and leave the path out.
+// For an operator's request that a member relays. The text has a hash of the RBAC rules, so a
+// member that has authorised the operator by outdated rules gives no valid proof.
 std::string request_claim(const Runtime& runtime, std::string_view path, std::string_view body) {
-  const bool has_path = path == "/move-leader" || path == "/raise-version";
-  return change_claim(runtime, std::string(has_path ? path : "").append(body));
+  const auto* const store = runtime.store();
+  return change_claim(
+      runtime, fmt::format("{} {}\n{}", path, store ? store->users().state_hash() : 0, body));
 }
 
 // Returns the text that the proof for a move (a change of a member's address) covers, or an empty
@@ -65,12 +68,16 @@ bool is_outdated(const raft::Raft& raft, const MemberList& report, const MemberL
   return member == nullptr || (!member->address.empty() && member->address != line.address);
 }
 
+// Without a secret, everybody can compute a proof.
+bool has_secret(const Runtime& runtime) {
+  return !runtime.own().secret.is_proof(Secret().proof(kStatusClaim), kStatusClaim);
+}
+
 // Whether the request may come from a member at a new host, which the Raft log does not list yet.
 // Such a request skips the check of the certificate's host. That is allowed only if the cluster has
 // a secret, which the caller must still prove to know.
 bool may_have_moved(const Runtime& runtime, const HttpRequest& request) {
-  const bool is_public = runtime.own().secret.is_proof(Secret().proof(kStatusClaim), kStatusClaim);
-  if (is_public || runtime.raft() == nullptr) return false;
+  if (!has_secret(runtime) || runtime.raft() == nullptr) return false;
   if (path_of(request.target) == "/members") return !move_claim(runtime, request.body).empty();
   const auto call = parse_peer_target(request.target);
   return call.ok() && runtime.raft()->configuration().find(call.value().from) != nullptr;
@@ -109,8 +116,9 @@ std::optional<HttpReply> PeerAccess::admit(HttpRequest& request) {
         "the caller's certificate is not for the host of any member's peer URL; if it has moved, "
         "run `etcdctl member update` at another member");
   if (path == "/peer") return std::nullopt;  // the peer handshake checks the secret
-  const std::string claim =
-      path == "/status" ? std::string(kStatusClaim) : request_claim(runtime_, path, request.body);
+  const std::string claim = path == "/status"     ? std::string(kStatusClaim)
+                            : is_relayed(request) ? request_claim(runtime_, path, request.body)
+                                                  : change_claim(runtime_, request.body);
   const std::string move = path == "/members" ? move_claim(runtime_, request.body) : "";
   const Secret& secret = runtime_.own().secret;
   if (!secret.is_proof(request.proof, claim) &&
@@ -118,6 +126,12 @@ std::optional<HttpReply> PeerAccess::admit(HttpRequest& request) {
     return not_a_member("this port is only for current members: use a client URL");
   request.credentials.certificate = kv::kRoot;
   return std::nullopt;
+}
+
+bool PeerAccess::can_recognize_member(const HttpRequest& request) const {
+  return has_peers(request.audience) &&
+         (has_secret(runtime_) ||
+          (request.tls != nullptr && request.tls->are_certificates_checked()));
 }
 
 std::vector<std::string> PeerAccess::known_urls() const {

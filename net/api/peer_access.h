@@ -33,6 +33,9 @@ class PeerAccess {
   // Returns a refusal, or nullopt if the request may be served. If the request has a valid
   // Vesper-Proof, admit() authenticates it as root by setting `request.credentials.certificate`.
   std::optional<HttpReply> admit(HttpRequest& request);
+  // Whether admit() can tell members from clients at the listener of this request. That needs a
+  // listener that peers use, and a secret or checked certificates.
+  bool can_recognize_member(const HttpRequest& request) const;
 
  private:
   std::vector<std::string> known_urls() const;

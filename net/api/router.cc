@@ -153,7 +153,9 @@ std::optional<HttpReply> Router::handle(HttpTicket ticket, HttpRequest request) 
 
 bool Router::needs_peer_access(const api::ProcessRoute* route, const HttpRequest& request) const {
   const bool is_at_peer_port = request.audience == Audience::kPeers;
-  if (route == nullptr) return is_at_peer_port || api::is_relayed(request);
+  if (route == nullptr)
+    return is_at_peer_port ||
+           (api::is_relayed(request) && peer_access_.can_recognize_member(request));
   if (*route == api::ProcessRoute::kReplace)
     return false;  // ReplaceMember::parse checks the caller
   if (*route == api::ProcessRoute::kPeer && yields_to(request, runtime_)) return false;

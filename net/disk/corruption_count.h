@@ -1,7 +1,7 @@
 // Counts how often the disk has corrupted or lost a part of the WAL. The leader repairs such a loss
-// within a second, so without this count only the log would show that the disk is failing. The count
-// is kept in the text file `corruptions` of the data directory, to survive a restart. Runtime owns
-// it, and calls it on the event loop's thread.
+// within a second, so without this count only the log would show that the disk is failing. The
+// count is kept in the text file `corruptions` of the data directory, to survive a restart. Runtime
+// owns it, and calls it on the event loop's thread.
 #pragma once
 
 #include <cstdint>

@@ -21,6 +21,7 @@ GrpcConnection::GrpcConnection(ServerContext& server, Transport& transport, std:
 }
 
 void GrpcConnection::on_readable() {
+  if (http() != nullptr && http()->has_backlog()) return transport_.schedule_flush();
   if (transport_.receive(input_) > 0) feed();
 }
 

@@ -200,6 +200,13 @@ void HttpStreams::schedule(Id id) {
   if (!is_running_) transport_.schedule_flush();
 }
 
+bool HttpStreams::has_backlog() const {
+  return std::ranges::any_of(due_, [this](Id id) {
+    const Exchange* const exchange = find(id);
+    return exchange != nullptr && exchange->open_body && exchange->open_body->has_backlog();
+  });
+}
+
 void HttpStreams::run() {
   is_running_ = true;
   for (std::size_t left = std::min(due_.size(), kExchangesARound); left > 0; --left) {

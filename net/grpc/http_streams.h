@@ -36,6 +36,9 @@ class HttpStreams {
   // Handles a few requests, and continues replies.
   void run();
   bool has_work() const { return !due_.empty(); }
+  // Whether an open body has messages that wait. The connection then reads no more input, so the
+  // backlog stays within one read.
+  bool has_backlog() const;
   bool is_empty() const { return exchanges_.empty(); }
   void expire();
   void shed(LoopTime stalled_since);

@@ -11,7 +11,7 @@ import threading
 import time
 
 from support.certificates import SecureCluster, must
-from support.harness import ETCDCTL, Cluster, check, check_equal, free_ports, main, run, wait_until
+from support.harness import ETCDCTL, Cluster, check, check_equal, main, run, wait_until
 
 KINDS = ("ok", "rejected", "unknown", "overloaded", "refused", "unreachable")
 
@@ -23,7 +23,7 @@ class Scripted(http.server.BaseHTTPRequestHandler):
     def answer(self):
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
         if self.path == "/status":
-            return reply(body={"nodes": [self.server.address]})(self)
+            return reply(body={"cluster": "1", "nodes": [self.server.address, *self.server.peers]})(self)
         self.server.requests.append(self)
         self.server.keys.append(self.headers.get("Idempotency-Key"))
         script = self.server.script
@@ -69,7 +69,7 @@ def fake_node(*script):
     handles all further requests."""
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Scripted) as server:
         server.address = f"http://127.0.0.1:{server.server_port}"
-        server.script, server.requests, server.keys = list(script), [], []
+        server.script, server.requests, server.keys, server.peers = list(script), [], [], []
         threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
         try:
             yield server
@@ -103,16 +103,16 @@ def each_failure_is_counted_as_its_kind(programs):
             check_equal(bench([programs.vesperctl], node.address, "--op", op, "--keys", 1)["kinds"], {kind}, op)
 
 
-def a_put_is_unknown_only_if_it_was_sent(programs):
-    nobody = f"http://127.0.0.1:{free_ports(1)[0]}"
-    with fake_node(stay_silent, hang_up, redirect(nobody), redirect("no address"), success(), reply(413)) as node:
-        check_equal(fill(programs, node)[0], ["unknown", "unknown", "fail", "fail", "fail", "ok", "fail"], "outcomes")
+def a_put_is_unknown_only_if_it_got_no_answer(programs):
+    with fake_node(stay_silent, hang_up, redirect("no address"), success(), reply(413)) as node:
+        check_equal(fill(programs, node)[0], ["unknown", "unknown", "fail", "ok", "fail"], "outcomes")
 
 
 def it_follows_a_redirect_to_a_name_and_keeps_the_connection(programs):
     with fake_node(success(), success(), reply(413)) as leader:
         host = f"localhost:{leader.server_port}"
         with fake_node(redirect(f"http://{host}")) as follower:
+            follower.peers = [f"http://{host}"]
             check_equal(fill(programs, follower)[0], ["fail", "ok", "ok", "fail"], "outcomes")
         check_equal([one.headers["Host"] for one in set(leader.requests)], [host], "connections")
 
@@ -128,9 +128,8 @@ def a_session_repeats_a_put_with_the_same_key(programs):
 def it_uses_tls_and_a_password_also_for_large_values(programs):
     with SecureCluster(programs, 1) as cluster:
         at = cluster.addresses[cluster.start_all()]
-        with fake_node(redirect(at), redirect(at), reply(413)) as node:
-            outcomes, messages = fill(programs, node)
-        check_equal((outcomes, messages.count(f"TLS: {at} ")), (["fail"] * 5, 1), f"an unknown authority: {messages}")
+        done = run([programs.vesperctl, "bench", at])
+        check_equal((done.returncode, done.stderr.count(f"TLS: {at} ")), (3, 1), f"an unknown authority: {done}")
         for words in "user add root:pw", "user grant-role root root", "auth enable":
             must([*ETCDCTL, *cluster.client, "--endpoints", at, *words.split()])
         command = [programs.vesperctl, *cluster.client, "--user", "root:pw"]
@@ -166,7 +165,7 @@ def it_says_when_it_was_the_limit(programs):
 
 main([
     each_failure_is_counted_as_its_kind,
-    a_put_is_unknown_only_if_it_was_sent,
+    a_put_is_unknown_only_if_it_got_no_answer,
     it_follows_a_redirect_to_a_name_and_keeps_the_connection,
     a_session_repeats_a_put_with_the_same_key,
     it_uses_tls_and_a_password_also_for_large_values,

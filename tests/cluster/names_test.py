@@ -17,7 +17,7 @@ OTHER_PROGRAMS = ("chown cmake ctr curl docker etcdctl etcdutl gdb git kubectl m
                   "sha256sum systemctl tar").split()
 # Flags of other programs that appear apart from the program's name.
 OTHER_FLAGS = {"etcdctl": "--endpoints --learner --no-password --peer-urls", "meson": "--libdir",
-               "curl": "--data-urlencode", "jq": "--arg"}
+               "curl": "--data-urlencode", "jq": "--arg", "cargo": "--test-threads"}
 # Scripts that pass their arguments on to another file.
 WRAPPERS = {"tests/run": "tests/suite.py"}
 # Phrases that only look like commands. The last one names a file format.

@@ -63,8 +63,13 @@ class Http2(OpenRequest):
         self.link.sendall(self.frames.data_to_send())
 
     def decode(self, data):
+        events = self.frames.receive_data(data)
+        for event in events:
+            if isinstance(event, h2.events.DataReceived):
+                self.frames.acknowledge_received_data(event.flow_controlled_length, 1)
+        self.link.sendall(self.frames.data_to_send())
         return b"".join(self.END if isinstance(event, h2.events.StreamEnded) else getattr(event, "data", b"")
-                        for event in self.frames.receive_data(data))
+                        for event in events)
 
 
 def watch(cluster, client, protocol):

@@ -38,7 +38,7 @@ def the_page_follows_a_cluster_through_its_states(programs):
         page.shows("#memory", "MiB of")
         page.look("in-doubt")
         cluster.start(leader, *CALM)
-        page.shows("#verdict", "Healthy.")
+        page.shows("#verdict", f"The disk of n{other} corrupted its WAL", "The cluster serves requests")
 
         cluster.kill(own)
         page.shows("#verdict", "This node does not answer.")

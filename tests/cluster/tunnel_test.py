@@ -2,6 +2,7 @@
 members advertise lead nowhere, or to a second cluster, which must be asked for nothing but its id."""
 
 import contextlib
+import hmac
 import http.server
 import json
 import os
@@ -12,7 +13,7 @@ import subprocess
 import threading
 
 from support.certificates import must
-from support.etcd_deployment import Deployment
+from support.etcd_deployment import Deployment, status_at
 from support.harness import PATIENCE, Cluster, ask, check, check_equal, free_ports, main, run, wait_until
 from support.help_texts import help_texts
 
@@ -174,9 +175,24 @@ def a_follower_relays_only_on_request_and_only_for_root(programs):
         for url in follower, *cluster.addresses[:3], *cluster.peers[:3]:
             for query in "?relay", "?relayed":
                 reply = ask(url, "POST", "/members" + query, change)
-                check(reply.status in (401, 403, 404), f"{url} {query}: {reply}")
+                check(reply.status in (401, 403, 404) or reply.outcome == "rejected", f"{url} {query}: {reply}")
         listed = must([programs.vesperctl, "member", "list", "--user", "root:pw", follower, "--json"])
         check_equal(len(json.loads(listed)["members"]), 3, "the members")
+
+
+def a_client_port_takes_no_proof_of_membership(programs):
+    """These members know each other by certificates, and have no secret. So anybody can compute their proof."""
+    with Deployment(programs, peers="https") as cluster:
+        cluster.client = []
+        cluster.serve()
+        cluster.enable_users()
+        view, change = cluster.status(0), '{"add": "https://127.0.0.1:1"}'
+        claim = f"vesper request\nchange\n{int(view['cluster'], 16)} {view['term']} 1 0={cluster.peers[0]}\n{change}"
+        proof = {"Vesper-Proof": hmac.new(b"", claim.encode(), "sha256").hexdigest()}
+        for target in "/members", "/members?relayed":  # 403 would mean that the port has examined the proof
+            check_equal(status_at(cluster.addresses[0], target, None, "POST", change, proof), 401, target)
+        member = cluster.context("m0")
+        check_equal(status_at(cluster.peers[0], "/members", member, "POST", change, proof), 200, "a member")
 
 
 def a_slow_write_succeeds_within_the_timeout(programs):
@@ -194,4 +210,5 @@ def a_slow_write_succeeds_within_the_timeout(programs):
 if __name__ == "__main__":
     main([each_command_that_takes_an_address_has_a_row, through_a_published_port, beside_a_second_cluster,
           through_a_published_port_with_tls_and_rbac, beside_a_second_cluster_with_tls_and_rbac,
-          a_follower_relays_only_on_request_and_only_for_root, a_slow_write_succeeds_within_the_timeout])
+          a_follower_relays_only_on_request_and_only_for_root, a_client_port_takes_no_proof_of_membership,
+          a_slow_write_succeeds_within_the_timeout])

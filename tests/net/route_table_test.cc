@@ -44,8 +44,9 @@ TEST_CASE("each listener serves only the routes of its audience") {
   CHECK(hidden_from(Audience::kAll).empty());
   CHECK(hidden_from(Audience::kClients) == of_members);
   CHECK(hidden_from(Audience::kHttpClients) == of_members);
-  CHECK(served_to(Audience::kPeers) ==
-        Texts{"/peer", "/peer/replace", "/top/member", "/members", "/status", "/version"});
+  CHECK(served_to(Audience::kPeers) == Texts{"/peer", "/peer/replace", "/top/member", "/members",
+                                             "/move-leader", "/raise-version", "/status",
+                                             "/version"});
   CHECK(served_to(Audience::kMonitors) ==
         Texts{"/health", "/livez", "/readyz", "/metrics", "/version"});
 }

@@ -49,7 +49,7 @@ void add_status(CLI::App& app, Work& work) {
       add_command(app, work, "status", "Show the role, term and log of every node, and the leader",
                   run_status, options);
   add_json(status, options->json);
-  add_timeout(status, options->timeout, "How long to wait for each node, in ms");
+  add_timeout(status, options->timeout, "How long to wait for the nodes, in ms");
   add_address(status, options->address);
 }
 

@@ -37,6 +37,7 @@ void add_doctor(CLI::App& app, Work& work) {
   doctor.add_option(
       "--wal-dir", options->wal_directory,
       "For a data directory that etcdutl has restored: the --wal-dir of that restore");
+  add_timeout(doctor, options->timeout, "How long to wait for each answer of a node, in ms");
   add_json(doctor, options->json);
 }
 

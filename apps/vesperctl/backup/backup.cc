@@ -27,7 +27,7 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 constexpr std::chrono::milliseconds kPiecePause{50};
-constexpr std::chrono::milliseconds kPieceTimeout{5000};
+constexpr std::chrono::milliseconds kShortestWait{500};
 // How often a transfer may break off and begin again. Its progress renews the timeout, so without
 // this limit a backup could go on for ever.
 constexpr int kTransfersMax = 10;
@@ -54,13 +54,20 @@ std::uint64_t number_in(const Reply& reply, const char* name) {
   return parse_integer<std::uint64_t>(text_of(reply.body, name)).value_or(0);
 }
 
+// How long one request may take. A member that hangs must leave time for the other members.
+std::chrono::milliseconds request_time_for(const BackupOptions& options) {
+  const std::chrono::milliseconds all = std::max(options.timeout, kShortestWait);
+  return options.members.size() > 1 ? std::min<std::chrono::milliseconds>(all, kMemberPatience)
+                                    : all;
+}
+
 class Backup {
  public:
   explicit Backup(const BackupOptions& options)
       : options_(options),
         members_(options.members),
         address_(members_.front()),
-        api_(kPieceTimeout) {}
+        api_(request_time_for(options)) {}
 
   int run() {
     if (const Outcome setback = open_target()) return give_up(*setback);
@@ -131,7 +138,8 @@ class Backup {
     // members must still have time.
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(progress_at_ + options_.timeout -
                                                                    Clock::now());
-    Api patient(std::max(kPieceTimeout, members_.size() > 1 ? left / 2 : left));
+    Api patient(members_.size() > 1 ? std::max(request_time_for(options_), left / 2)
+                                    : std::max(kShortestWait, left));
     const Reply reply = patient.send(address_, "POST", path, "");
     if (reply.is_success) {
       index_ = number_in(reply, "index");
@@ -142,7 +150,7 @@ class Backup {
       return Setback{.why = "no node could be reached", .exit_status = kUnreachable};
     if (reply.delivery == Delivery::kBroken) return Setback{"the node did not answer"};
     if (reply.status == 200) {
-      status_ = ask_status(address_, kPieceTimeout);
+      status_ = ask_status(address_, request_time_for(options_));
       return Setback{why_refused()};
     }
     const std::string error = refusal_in(reply);
@@ -175,7 +183,7 @@ class Backup {
   // Before 0.3.0, a node names no size: it writes a file, which goes at least up to `index_`.
   Outcome wait_for_snapshot() {
     while (true) {
-      status_ = ask_status(address_, kPieceTimeout);
+      status_ = ask_status(address_, request_time_for(options_));
       if (status_.is_reachable && bytes_ == 0 && status_.snapshot >= index_) {
         index_ = status_.snapshot;
         bytes_ = status_.snapshot_bytes;

@@ -33,7 +33,7 @@ bool KnownNodes::ask(const std::string& address, std::chrono::milliseconds timeo
   // A node that is still forming has no cluster id yet.
   if (!given_.is_reachable || (address == given_.address && given_.phase != "running"))
     given_ = asked;
-  if (!asked.is_in_cluster_of(given_)) return false;
+  if (address != given_.address && !asked.is_in_cluster_of(given_)) return false;
   std::vector<std::string> now;
   std::vector<std::string> unknown;
   for (const std::string& each : asked.nodes)

@@ -73,7 +73,7 @@ std::string refusal_in(const Reply& reply) {
 std::chrono::milliseconds time_left_of(std::chrono::milliseconds timeout) {
   const auto used =
       std::chrono::floor<std::chrono::milliseconds>(ApiClock::now() - start_of_process);
-  return std::max(timeout - used, std::min(timeout, std::chrono::milliseconds(100)));
+  return std::max(timeout - used, std::chrono::milliseconds(100));
 }
 
 void restart_timeout() {

@@ -39,7 +39,8 @@ struct Reply {
 void read_body(Reply& reply);
 // The error in the reply to an operator's request, and for a denial also the role that is needed.
 std::string refusal_in(const Reply& reply);
-// What is left of a command's --timeout, which counts from the start of the process. At least 100 ms.
+// What is left of a command's --timeout, which counts from the start of the process. At least 100
+// ms.
 std::chrono::milliseconds time_left_of(std::chrono::milliseconds timeout);
 // Call it after the command has waited for a person, whose time does not count.
 void restart_timeout();

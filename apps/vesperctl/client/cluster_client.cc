@@ -62,7 +62,13 @@ std::chrono::milliseconds ClusterClient::time_for_question() const {
 // A node with a slow disk answers late, but tells its status at once. A node that tells nothing may
 // hang, so it is given up if there is another one to ask.
 bool ClusterClient::is_worth_waiting() const {
-  if (asked_ == address_ && members_.size() < 2) return true;
+  if (asked_ == address_) {
+    const auto is_alternative = [this](const NodeStatus& node) {
+      return node.address != address_ && node.is_reachable && node.cluster == cluster_;
+    };
+    if (std::ranges::none_of(identify_all(members_, time_for_question()), is_alternative))
+      return true;
+  }
   const NodeStatus node = identify(asked_, std::min(2 * kQuestionTime, time_left_of(timeout_)));
   return node.is_reachable || !node.refusal.empty();
 }
@@ -89,13 +95,13 @@ bool ClusterClient::go_on_after(const Reply& reply) {
   return pause();
 }
 
-// A follower may also name a leader that has just failed. So the client stays with the follower only
-// if a linearizable read there succeeds, and the follower then still names the same address.
+// A follower may also name a leader that has just failed. So the client stays with the follower
+// only if a linearizable read there succeeds, and the follower then still names the same address.
 bool ClusterClient::follow(const std::string& leader) {
   if (leader == hidden_leader_) return !std::exchange(is_at_follower_, true);
   is_at_follower_ = false;
   const std::optional<NodeStatus> node = find_own_node(leader);
-  if (node && (node->role == "leader" || !node->is_reachable)) {
+  if (node && (node->role == "leader" || node->role.empty())) {
     at_ = leader;
     return true;
   }

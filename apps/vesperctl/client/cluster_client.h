@@ -1,6 +1,6 @@
-// Sends requests to a cluster for an operator or a script, until the command's timeout. It follows a
-// redirect if the address leads to the leader of the same cluster (own_cluster.h). Otherwise it goes
-// through the follower that it has reached. If there is no leader or no answer, it asks other
+// Sends requests to a cluster for an operator or a script, until the command's timeout. It follows
+// a redirect if the address leads to the leader of the same cluster (own_cluster.h). Otherwise it
+// goes through the follower that it has reached. If there is no leader or no answer, it asks other
 // members.
 #pragma once
 

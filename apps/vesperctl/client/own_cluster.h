@@ -30,4 +30,9 @@ struct SeenMember {
 // Looks at each member of the `given` node's cluster in both ways at once.
 std::vector<SeenMember> see_members(const NodeStatus& given, std::chrono::milliseconds timeout);
 
+// Whether the members' client URLs mean something else on this machine, as behind a tunnel. The
+// given node's own URL then leads elsewhere, or one member's URL leads to another member.
+// Only then does a relayed status count: otherwise clients cannot reach that member either.
+bool is_outside(const std::vector<SeenMember>& members, const NodeStatus& given);
+
 }  // namespace vesper::ctl

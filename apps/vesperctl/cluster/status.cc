@@ -111,6 +111,14 @@ rapidjson::Document document_in(const Reply& reply) {
   return reply.status == 200 ? net::parse_json(reply.body) : rapidjson::Document();
 }
 
+void read_past_events(const JsonFields& json, NodeStatus& status) {
+  const JsonFields corruptions = json.object("corruptions");
+  status.corruptions = {corruptions.whole("count"), std::chrono::seconds(corruptions.whole("age")),
+                        corruptions.text("where")};
+  if (const JsonFields backup = json.object("last_backup"); backup["age"].IsUint64())
+    status.last_backup = {backup.whole("age"), backup.whole("interval")};
+}
+
 NodeStatus node_status_in(const rapidjson::Value& value, const std::string& address,
                           std::int64_t asked_at) {
   NodeStatus status;
@@ -173,11 +181,7 @@ NodeStatus node_status_in(const rapidjson::Value& value, const std::string& addr
   status.completed_replacements = json.whole("replaced");
   if (json["substitute_age"].IsUint64())
     status.substitute_age = std::chrono::seconds(json.whole("substitute_age"));
-  const JsonFields corruptions = json.object("corruptions");
-  status.corruptions = {corruptions.whole("count"), std::chrono::seconds(corruptions.whole("age")),
-                        corruptions.text("where")};
-  if (const JsonFields backup = json.object("last_backup"); backup["age"].IsUint64())
-    status.last_backup = {backup.whole("age"), backup.whole("interval")};
+  read_past_events(json, status);
   for (const rapidjson::Value& node : json.list("nodes")) {
     if (node.IsString()) status.nodes.emplace_back(node.GetString());
   }
@@ -187,7 +191,8 @@ NodeStatus node_status_in(const rapidjson::Value& value, const std::string& addr
 // The given node's own status counts even if its client URL leads elsewhere.
 std::vector<StatusRow> statuses_of_all(const NodeStatus& given, std::chrono::milliseconds timeout) {
   std::vector<StatusRow> all;
-  for (const SeenMember& each : see_members(given, timeout)) {
+  const std::vector<SeenMember> seen = see_members(given, timeout);
+  for (const SeenMember& each : seen) {
     const auto is_its_own = [&](const NodeStatus& node) {
       return node.is_reachable && node.id == each.id.value_or(node.id) &&
              (node.cluster == given.cluster || node.phase == "forming" || given.phase == "forming");
@@ -197,7 +202,7 @@ std::vector<StatusRow> statuses_of_all(const NodeStatus& given, std::chrono::mil
       node = each.direct;
     } else if (each.id == given.id) {
       node = given;
-    } else if (is_its_own(each.relayed)) {
+    } else if (is_outside(seen, given) && is_its_own(each.relayed)) {
       node = each.relayed;
     }
     all.push_back({std::move(node), each.id});
@@ -251,6 +256,12 @@ int run_status(const StatusOptions& options) {
     if (leads && (leader == nullptr || node.term > leader->term)) leader = &node;
   }
   options.json ? print_status_json(all, leader) : print_status_table(all, leader);
+  if (leader == nullptr && asked.leader && time_left_of(options.timeout) < options.timeout / 2) {
+    fmt::print(stderr,
+               "vesperctl: {} follows a leader that was not seen in time. On a slow link, raise "
+               "--timeout\n",
+               options.address);
+  }
   return leader == nullptr ? kFail : kSuccess;
 }
 

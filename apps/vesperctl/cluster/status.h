@@ -107,8 +107,10 @@ struct NodeStatus {
   Corruptions corruptions;
   std::optional<LastBackup> last_backup;  // releases before 0.7.0 tell it only on request
 
+  // False for a node that is still forming, because that node has no cluster id yet.
   bool is_in_cluster_of(const NodeStatus& other) const {
-    return is_reachable && other.is_reachable && cluster == other.cluster;
+    return is_reachable && other.is_reachable && cluster == other.cluster &&
+           cluster.find_first_not_of('0') != std::string::npos;
   }
 };
 

@@ -39,8 +39,8 @@ bool is_covered_by_other_cluster(const Patient& node) {
 }
 
 // Returns the finding for a member that does not answer. `leader_at` leads to the leader from here,
-// and is empty if the cluster cannot commit a membership change. `join_at` does so from the members'
-// network. `repair` says how to replace the member.
+// and is empty if the cluster cannot commit a membership change. `join_at` does so from the
+// members' network. `repair` says how to replace the member.
 Finding explain_silence(const Patient& node, const std::string& leader_at,
                         const std::string& join_at, const std::string& repair) {
   const NodeStatus& now = node.now;

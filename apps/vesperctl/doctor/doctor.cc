@@ -66,7 +66,7 @@ void check_room(const std::string& whose, std::uint64_t free_bytes, std::uint64_
 
 int run_doctor(const DoctorOptions& options) {
   const Result<Diagnosis> found = Api::is_address(options.place)
-                                      ? examine_cluster(options.place)
+                                      ? examine_cluster(options.place, options.timeout)
                                       : examine_directory(options.place, options.wal_directory);
   if (!found.ok()) {
     return unreachable(found.error().message);

@@ -1,6 +1,7 @@
 // What vesperctl doctor finds. It only looks, and changes nothing.
 #pragma once
 
+#include <chrono>
 #include <string>
 #include <vector>
 
@@ -11,6 +12,7 @@ namespace vesper::ctl {
 struct DoctorOptions {
   std::string place;  // an address, or a data directory
   std::string wal_directory;
+  std::chrono::milliseconds timeout{2000};  // for each answer of a node
   bool json = false;
 };
 int run_doctor(const DoctorOptions& options);
@@ -26,7 +28,7 @@ struct Diagnosis {
 };
 
 // Errors: kUnavailable, if the node at this address does not answer.
-Result<Diagnosis> examine_cluster(const std::string& address);
+Result<Diagnosis> examine_cluster(const std::string& address, std::chrono::milliseconds timeout);
 Diagnosis examine_directory(const std::string& path, const std::string& wal_directory);
 
 // What to do about a disk that has no room for the next snapshot.

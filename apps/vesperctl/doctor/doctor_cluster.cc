@@ -18,49 +18,35 @@ namespace vesper::ctl {
 
 namespace {
 
-constexpr std::chrono::milliseconds kLookTimeout{2000};
 constexpr std::chrono::milliseconds kBetweenLooks{1000};
 
-// Whether the members' client URLs mean something else on this machine, as behind a tunnel. The
-// given node's own URL then leads elsewhere, or one member's URL leads to another member.
-bool is_outside(const std::vector<SeenMember>& members, const NodeStatus& given) {
-  return std::ranges::any_of(members, [&](const SeenMember& each) {
-    const bool is_displaced = each.direct.is_in_cluster_of(given) && each.relayed.is_reachable;
-    return !each.is_direct && (each.id == given.id || is_displaced);
-  });
-}
-
-// The status of one member, and whether the given node has relayed it. A direct answer counts if it
-// shows a fault that clients would meet too.
+// The status of one member, and whether the given node has relayed it.
 std::pair<NodeStatus, bool> status_of(const net::MemberLine& member,
-                                      const std::vector<SeenMember>& seen,
-                                      const NodeStatus& given) {
+                                      const std::vector<SeenMember>& seen, const NodeStatus& given,
+                                      std::chrono::milliseconds timeout) {
   if (member.id.value() == given.id) return {given, false};
   const auto found =
       std::ranges::find(seen, std::optional<std::uint64_t>(member.id.value()), &SeenMember::id);
   const bool is_hidden = is_outside(seen, given);
   if (found == seen.end()) {
     return {is_hidden ? NodeStatus{member.client_address()}
-                      : identify(member.client_address(), kLookTimeout),
+                      : identify(member.client_address(), timeout),
             false};
   }
-  const NodeStatus& direct = found->direct;
-  const bool has_answered =
-      direct.is_reachable || direct.is_overloaded || !direct.tls_problem.empty();
-  if (found->is_direct || (!is_hidden && has_answered)) return {direct, false};
+  if (found->is_direct || !is_hidden) return {found->direct, false};
   return {found->relayed, found->relayed.is_reachable};
 }
 
 // `first` is asked where the operator has found it, which may be a tunnel.
-void look(std::vector<Patient>& patients, const net::MemberList& list, const NodeStatus& first) {
-  const NodeStatus given = ask_status(first.address, kLookTimeout);
-  const std::vector<SeenMember> seen =
-      see_members(given.is_reachable ? given : first, kLookTimeout);
+void look(std::vector<Patient>& patients, const net::MemberList& list, const NodeStatus& first,
+          std::chrono::milliseconds timeout) {
+  const NodeStatus given = ask_status(first.address, timeout);
+  const std::vector<SeenMember> seen = see_members(given.is_reachable ? given : first, timeout);
   net::ThreadPool threads(patients.size());
   const auto look_at = [&](Patient& node) {
     node.before = std::move(node.now);
     std::tie(node.now, node.is_relayed) =
-        status_of(node.member, seen, given.is_reachable ? given : first);
+        status_of(node.member, seen, given.is_reachable ? given : first, timeout);
     if (node.member.id.value() == first.id) node.now = given;
     node.is_foreign =
         node.now.phase == "running" && !list.cluster.empty() && node.now.cluster != list.cluster;
@@ -95,13 +81,14 @@ bool has_same_leader(const std::vector<Patient>& patients) {
 }
 
 // The leader's list, or this node's, or another member's. While they form, the ip list.
-std::optional<net::MemberList> members_of(const NodeStatus& node) {
+std::optional<net::MemberList> members_of(const NodeStatus& node,
+                                          std::chrono::milliseconds timeout) {
   const auto ask = [&](const std::string& address, const char* path = "/members") {
     const bool is_own =
-        address == node.address || identify(address, kLookTimeout).is_in_cluster_of(node);
+        address == node.address || identify(address, timeout).is_in_cluster_of(node);
     // A node without data is in no cluster yet, but the members' list still shows what it lacks.
     const bool may_ask = is_own || node.phase == "forming";
-    Api api(kLookTimeout, is_own ? Api::Password::kSent : Api::Password::kWithheld);
+    Api api(timeout, is_own ? Api::Password::kSent : Api::Password::kWithheld);
     return net::parse_member_list(may_ask ? api.send(address, "GET", path, {}).body : "");
   };
   std::vector<std::string> addresses = node.nodes;
@@ -200,8 +187,8 @@ Diagnosis Examination::run() {
           std::move(notes_)};
 }
 
-Result<Diagnosis> examine_cluster(const std::string& address) {
-  const NodeStatus first = ask_status(address, kLookTimeout);
+Result<Diagnosis> examine_cluster(const std::string& address, std::chrono::milliseconds timeout) {
+  const NodeStatus first = ask_status(address, timeout);
   if (!first.tls_problem.empty()) {
     return Diagnosis{"The node at " + address, {tls_fails(first)}};
   }
@@ -210,7 +197,7 @@ Result<Diagnosis> examine_cluster(const std::string& address) {
         "The node at " + address,
         {{"It has too many connections, and refuses the doctor's.", kFewerConnections}}};
   }
-  const auto list = first.is_reachable ? members_of(first) : std::nullopt;
+  const auto list = first.is_reachable ? members_of(first, timeout) : std::nullopt;
   if (!list) {
     return Error{ErrorCode::kUnavailable,
                  "no node tells the members at " + address +
@@ -220,11 +207,11 @@ Result<Diagnosis> examine_cluster(const std::string& address) {
   }
   std::vector<Patient> patients;
   for (const net::MemberLine& each : list->members) patients.push_back({each});
-  look(patients, *list, first);
+  look(patients, *list, first, timeout);
   // An election is no problem: it is over at the next look.
   for (int looks = 1; looks < 2 || (looks < 4 && !has_same_leader(patients)); ++looks) {
     std::this_thread::sleep_for(kBetweenLooks);
-    look(patients, *list, first);
+    look(patients, *list, first, timeout);
   }
   mark_foreign_callers(patients);
   return Examination(address, std::move(patients)).run();

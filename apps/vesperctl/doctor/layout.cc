@@ -15,8 +15,8 @@ bool begins_branch(std::string_view word) {
   return std::ranges::count(kFirstWords, word) > 0;
 }
 
-// The length of the command with which `text` begins, or 0. A command ends with its clause. The dots
-// of "DIR..." belong to it.
+// The length of the command with which `text` begins, or 0. A command ends with its clause. The
+// dots of "DIR..." belong to it.
 std::size_t length_of_command(std::string_view text) {
   constexpr std::array kPrograms{"vesperctl ", "vesperd ", "etcdctl ", "etcdutl "};
   if (std::ranges::none_of(kPrograms, [&](const char* name) { return text.starts_with(name); }))

@@ -223,10 +223,15 @@ int run_watch(const WatchOptions& options) {
     add_key_range(json.object("create_request"), options.key, options.is_prefix);
     const std::string body =
         json.add("start_revision", printer.next).add("progress_notify", true).finish();
-    Api::stream(options.address, "/v3/watch", body, kSilence, [&](const std::string& line) {
-      printer.take(line);
-      return !printer.status;
-    });
+    // A stream may be silent for long, so a short request first shows that the node answers at all.
+    if (Api(std::max<std::chrono::milliseconds>(options.timeout, kReconnectPause))
+            .send(options.address, "GET", "/version", {})
+            .delivery == Delivery::kAnswered) {
+      Api::stream(options.address, "/v3/watch", body, kSilence, [&](const std::string& line) {
+        printer.take(line);
+        return !printer.status;
+      });
+    }
     if (printer.status) return *printer.status;
     if (std::exchange(printer.is_heard, false)) gives_up = SteadyClock::now() + options.timeout;
     if (SteadyClock::now() >= gives_up) break;

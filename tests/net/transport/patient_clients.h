@@ -1,7 +1,7 @@
 // Clients that make no mistake, at a server in trouble: steady slow readers under a small budget
-// for replies, a client that fills an open body at once, and a client whose only member is sick. The
-// seed gives the same clients with any number of I/O threads, so two runs can be compared call by
-// call.
+// for replies, a client that fills an open body at once, and a client whose only member is sick.
+// The seed gives the same clients with any number of I/O threads, so two runs can be compared call
+// by call.
 #pragma once
 
 #include "tests/net/transport/bench.h"
