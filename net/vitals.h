@@ -54,7 +54,7 @@ class Vitals {
   std::uint64_t grpc_bytes_received = 0;
   std::uint64_t refused_connections = 0;
   std::uint64_t audit_lines_dropped = 0;
-  // The HELP texts in net/api/metrics.cc define these.
+  // The HELP texts in net/api/monitor/metrics.cc define these.
   std::uint64_t health_successes = 0;
   std::uint64_t health_failures = 0;
   std::uint64_t timed_out_reads = 0;
@@ -66,7 +66,7 @@ class Vitals {
   std::uint64_t leases_revoked = 0;
   std::uint64_t leases_expired = 0;
 
-  // Set by net/api/backup_schedule.h.
+  // Set by net/api/backup/backup_schedule.h.
   struct LastBackup {
     std::int64_t time = 0;               // in seconds since 1970; 0: no backup was reported
     std::uint32_t interval_seconds = 0;  // 0: no further backup is expected

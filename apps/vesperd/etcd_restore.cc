@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 #include <sys/file.h>
 
-#include "net/api/etcd/database.h"
-#include "net/api/etcd/database_loader.h"
 #include "net/disk/file_io.h"
+#include "net/etcd_database/database.h"
+#include "net/etcd_database/database_loader.h"
 
 namespace vesper {
 

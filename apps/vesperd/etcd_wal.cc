@@ -4,7 +4,7 @@
 
 #include "core/base/hash.h"
 #include "net/address/urls.h"
-#include "net/api/etcd/fields.h"
+#include "net/etcd_messages/fields.h"
 
 namespace vesper {
 

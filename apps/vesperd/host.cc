@@ -10,7 +10,7 @@
 
 #include "apps/vesperd/foreign_directory.h"
 #include "apps/vesperd/peer_answers.h"
-#include "net/api/replace_member.h"
+#include "net/api/members/replace_member.h"
 #include "net/disk/file_io.h"
 #include "net/disk/last_writes.h"
 

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "core/service/service.h"
-#include "net/api/health.h"
+#include "net/api/monitor/health.h"
 
 namespace vesper::net {
 

@@ -4,10 +4,10 @@
 #include <array>
 
 #include "core/base/check.h"
-#include "net/api/backup_schedule.h"
+#include "net/api/backup/backup_schedule.h"
 #include "net/api/etcd/requests.h"
-#include "net/api/health.h"
-#include "net/api/replace_member.h"
+#include "net/api/members/replace_member.h"
+#include "net/api/monitor/health.h"
 #include "net/api/top/top.h"
 
 namespace vesper::net::api {

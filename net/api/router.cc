@@ -2,11 +2,11 @@
 
 #include <utility>
 
-#include "net/api/debug_vars.h"
 #include "net/api/etcd/counted_reply.h"
 #include "net/api/etcd/snapshot_form.h"
-#include "net/api/metrics.h"
-#include "net/api/status.h"
+#include "net/api/monitor/debug_vars.h"
+#include "net/api/monitor/metrics.h"
+#include "net/api/monitor/status.h"
 #include "net/auth/authorization.h"
 #include "net/page/page.h"
 #include "net/peers/links.h"

@@ -3,15 +3,15 @@
 // network. The HTTP server calls Router on the event loop's thread.
 #pragma once
 
-#include "net/api/backup_schedule.h"
+#include "net/api/backup/backup_schedule.h"
 #include "net/api/client_api.h"
-#include "net/api/operator_relay.h"
+#include "net/api/log/request_log.h"
+#include "net/api/members/operator_relay.h"
+#include "net/api/members/peer_access.h"
+#include "net/api/members/relay.h"
+#include "net/api/monitor/survey.h"
 #include "net/api/own_names.h"
-#include "net/api/peer_access.h"
-#include "net/api/relay.h"
-#include "net/api/request_log.h"
 #include "net/api/router_options.h"
-#include "net/api/survey.h"
 #include "net/api/top/top.h"
 #include "net/auth/cryptography.h"
 #include "net/auth/hasher.h"

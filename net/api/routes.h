@@ -4,15 +4,15 @@
 
 #include <variant>
 
-#include "net/api/health.h"
-#include "net/api/members.h"
-#include "net/api/move_leader.h"
-#include "net/api/raise_version.h"
-#include "net/api/replace_member.h"
-#include "net/api/request.h"
+#include "net/api/backup/snapshot.h"
+#include "net/api/members/members.h"
+#include "net/api/members/move_leader.h"
+#include "net/api/members/raise_version.h"
+#include "net/api/members/replace_member.h"
+#include "net/api/monitor/health.h"
+#include "net/api/rest/request.h"
+#include "net/api/rest/session.h"
 #include "net/api/route_table.h"
-#include "net/api/session.h"
-#include "net/api/snapshot.h"
 
 namespace vesper::net::api {
 

@@ -70,7 +70,7 @@ class Secret {
   // The answerer's proof. `nonce`: the answerer's, also below.
   std::string proof(const PeerCall& call, std::string_view nonce) const;
   bool is_proof(std::string_view proof, const PeerCall& call, std::string_view nonce) const;
-  // For a request outside a link (net/api/peer_access.h).
+  // For a request outside a link (net/api/members/peer_access.h).
   std::string proof(std::string_view claim) const;
   bool is_proof(std::string_view proof, std::string_view claim) const;
   // The seal of the caller's frames, for each secret. A caller uses the first.

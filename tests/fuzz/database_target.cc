@@ -3,9 +3,9 @@
 // database files, and reading such a file must give the original state.
 #include "core/snapshot/loader.h"
 #include "core/snapshot/writer.h"
-#include "net/api/etcd/database_converter.h"
-#include "net/api/etcd/database_reader.h"
 #include "net/bolt/format.h"
+#include "net/etcd_database/database_converter.h"
+#include "net/etcd_database/database_reader.h"
 #include "tests/fuzz/targets.h"
 
 namespace vesper::fuzz {

@@ -7,13 +7,13 @@
 #include <utility>
 
 #include "core/base/limits.h"
-#include "net/api/etcd/auth_messages.h"
-#include "net/api/etcd/fields.h"
+#include "net/api/backup/snapshot.h"
 #include "net/api/etcd/requests.h"
-#include "net/api/members.h"
-#include "net/api/move_leader.h"
-#include "net/api/request.h"
-#include "net/api/snapshot.h"
+#include "net/api/members/members.h"
+#include "net/api/members/move_leader.h"
+#include "net/api/rest/request.h"
+#include "net/etcd_messages/auth_messages.h"
+#include "net/etcd_messages/fields.h"
 #include "tests/fuzz/targets.h"
 
 namespace vesper::fuzz {

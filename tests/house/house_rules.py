@@ -14,8 +14,8 @@ CORE_LAYERS = ("base", "raft", "store", "storage", "snapshot", "node", "offline"
 NODE_LAYERS = ("api", "log", "flow", "members", "health", "driver")  # the files of core/node itself are on top
 SIM_LAYERS = ("world", "service", "check", "clients", "faults", "scenario", "run", "picture", "replay", "shrink",
               "explore", "planner", "remarks", "serve", "property")
-NET_LAYERS = ("buffers.", "histogram.", "bolt/", "json/", "loop/", "logger.", "log/", "peer_vitals.", "vitals.",
-              "disk/", "address/", "tls/", "io/", "http/",
+NET_LAYERS = ("buffers.", "histogram.", "bolt/", "json/", "etcd_messages/", "etcd_database/", "loop/", "logger.",
+              "log/", "peer_vitals.", "vitals.", "disk/", "address/", "tls/", "io/", "http/",
               "http1/", "grpc/", "websocket/", "server/", "auth/", "peers/", "page/", "runtime.", "api/")
 # Which includes are allowed: for each folder, the prefixes of the paths in quotes.
 ARROWS = {

@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "net/api/client_numbers.h"
+#include "net/api/rest/client_numbers.h"
 
 namespace vesper::net_test::client_numbers_test {
 

@@ -1,7 +1,7 @@
 #include <doctest/doctest.h>
 
-#include "net/api/etcd/database_reader.h"
-#include "net/api/etcd/database_writer.h"
+#include "net/etcd_database/database_reader.h"
+#include "net/etcd_database/database_writer.h"
 
 namespace vesper::net::etcd::database::database_test {
 namespace {

@@ -9,7 +9,7 @@
 #include "core/base/hash.h"
 #include "core/base/limits.h"
 #include "net/address/ip_list.h"
-#include "net/api/members.h"
+#include "net/api/members/members.h"
 #include "net/peers/member_list.h"
 
 namespace vesper::net_test::rest_members_test {

@@ -9,9 +9,9 @@
 
 #include "apps/vesperctl/backup/pipe.h"
 #include "apps/vesperctl/progress.h"
-#include "net/api/etcd/database_loader.h"
 #include "net/api/etcd/saved_snapshot.h"
 #include "net/disk/posix_disk.h"
+#include "net/etcd_database/database_loader.h"
 
 namespace vesper::ctl {
 

@@ -11,12 +11,12 @@
 #include "apps/vesperctl/keys/request.h"
 #include "apps/vesperctl/progress.h"
 #include "core/base/text.h"
-#include "net/api/etcd/database_reader.h"
-#include "net/api/etcd/database_writer.h"
 #include "net/api/etcd/saved_snapshot.h"
 #include "net/api/router_options.h"
 #include "net/auth/cryptography.h"
 #include "net/disk/input_file.h"
+#include "net/etcd_database/database_reader.h"
+#include "net/etcd_database/database_writer.h"
 
 namespace vesper::ctl {
 

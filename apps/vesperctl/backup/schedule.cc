@@ -6,7 +6,7 @@
 
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/client/own_cluster.h"
-#include "net/api/backup_schedule.h"
+#include "net/api/backup/backup_schedule.h"
 #include "net/json/fields.h"
 
 namespace vesper::ctl {

@@ -1,5 +1,5 @@
 // Tells the members that a scheduled backup has succeeded, and asks a member about the last
-// scheduled backup (net/api/backup_schedule.h).
+// scheduled backup (net/api/backup/backup_schedule.h).
 #pragma once
 
 #include <chrono>

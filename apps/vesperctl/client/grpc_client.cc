@@ -8,8 +8,8 @@
 #include <algorithm>
 
 #include "net/address/host_lookup.h"
-#include "net/api/etcd/auth_messages.h"
-#include "net/api/etcd/fields.h"
+#include "net/etcd_messages/auth_messages.h"
+#include "net/etcd_messages/fields.h"
 
 namespace vesper::ctl {
 

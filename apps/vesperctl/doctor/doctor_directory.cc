@@ -16,7 +16,7 @@
 #include "core/node/log/stored_state.h"
 #include "core/start/directory.h"
 #include "core/storage/notes.h"
-#include "net/api/status.h"
+#include "net/api/monitor/status.h"
 #include "net/disk/last_writes.h"
 #include "net/disk/posix_disk.h"
 

@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "core/store/operation.h"
-#include "net/api/etcd/fields.h"
+#include "net/etcd_messages/fields.h"
 
 namespace vesper::ctl::importing {
 

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "apps/vesperctl/import/import_messages.h"
-#include "net/api/etcd/auth_messages.h"
-#include "net/api/etcd/database.h"
+#include "net/etcd_database/database.h"
+#include "net/etcd_messages/auth_messages.h"
 
 namespace vesper::ctl::importing {
 

@@ -1,9 +1,9 @@
 // Reads the requests of the service Auth.
 #include "core/base/limits.h"
-#include "net/api/etcd/auth_messages.h"
-#include "net/api/etcd/database.h"
-#include "net/api/etcd/fields.h"
 #include "net/api/etcd/requests.h"
+#include "net/etcd_database/database.h"
+#include "net/etcd_messages/auth_messages.h"
+#include "net/etcd_messages/fields.h"
 
 namespace vesper::net::etcd {
 

@@ -7,7 +7,7 @@
 #include "net/api/backend.h"
 #include "net/api/etcd/replies.h"
 #include "net/api/etcd/requests.h"
-#include "net/api/observed_responder.h"
+#include "net/api/log/observed_responder.h"
 #include "net/server/server.h"
 #include "net/vitals.h"
 

@@ -1,7 +1,7 @@
 // Reads the requests of the services Cluster, Maintenance and Health.
 #include "core/base/limits.h"
-#include "net/api/etcd/fields.h"
 #include "net/api/etcd/requests.h"
+#include "net/etcd_messages/fields.h"
 
 namespace vesper::net::etcd {
 

@@ -1,6 +1,6 @@
 // Reads the requests of the services Watch, Lease, Lock and Election.
-#include "net/api/etcd/fields.h"
 #include "net/api/etcd/requests.h"
+#include "net/etcd_messages/fields.h"
 
 namespace vesper::net::etcd {
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "core/store/change_reader.h"
-#include "net/api/etcd/fields.h"
+#include "net/etcd_messages/fields.h"
 #include "net/io/output.h"
 
 namespace vesper::net::etcd {

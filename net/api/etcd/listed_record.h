@@ -7,7 +7,7 @@
 
 #include <bit>
 
-#include "net/api/etcd/fields.h"
+#include "net/etcd_messages/fields.h"
 #include "net/io/output.h"
 
 namespace vesper::net::etcd {

@@ -5,11 +5,11 @@
 #include <functional>
 
 #include "core/store/store.h"
-#include "net/api/etcd/auth_messages.h"
 #include "net/api/etcd/event_list.h"
 #include "net/api/etcd/range_stream.h"
 #include "net/api/etcd/response.h"
 #include "net/auth/authorization.h"
+#include "net/etcd_messages/auth_messages.h"
 
 namespace vesper::net::etcd {
 

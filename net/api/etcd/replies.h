@@ -3,7 +3,7 @@
 
 #include "core/service/replies.h"
 #include "net/api/etcd/event_list.h"
-#include "net/api/etcd/fields.h"
+#include "net/etcd_messages/fields.h"
 #include "net/http/long_reply.h"
 
 namespace vesper::net::etcd {

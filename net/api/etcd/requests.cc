@@ -1,7 +1,7 @@
 #include "net/api/etcd/requests.h"
 
 #include "core/base/limits.h"
-#include "net/api/etcd/fields.h"
+#include "net/etcd_messages/fields.h"
 
 namespace vesper::net::etcd {
 

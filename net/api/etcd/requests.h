@@ -6,7 +6,7 @@
 
 #include "core/service/answers.h"
 #include "core/service/requests.h"
-#include "net/api/etcd/messages.h"
+#include "net/etcd_messages/messages.h"
 
 namespace vesper::net::etcd {
 

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "net/api/etcd/database_converter.h"
-#include "net/api/etcd/database_reader.h"
+#include "net/etcd_database/database_converter.h"
+#include "net/etcd_database/database_reader.h"
 
 namespace vesper::net::etcd {
 

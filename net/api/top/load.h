@@ -5,7 +5,7 @@
 // new connection for each call also shows up with its total load.
 #pragma once
 
-#include "net/api/finished_call.h"
+#include "net/api/log/finished_call.h"
 #include "net/api/top/heaviest.h"
 #include "net/api/top/report.h"
 #include "net/loop/event_loop.h"

@@ -2,7 +2,7 @@
 
 #include "core/store/first_keys.h"
 #include "core/store/store.h"
-#include "net/api/peer_access.h"
+#include "net/api/members/peer_access.h"
 #include "net/json/json.h"
 #include "net/runtime.h"
 

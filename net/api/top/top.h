@@ -3,7 +3,7 @@
 // thread calls Top.
 #pragma once
 
-#include "net/api/survey.h"
+#include "net/api/monitor/survey.h"
 #include "net/api/top/load.h"
 #include "net/api/top/room.h"
 #include "net/http/message.h"
