@@ -28,7 +28,7 @@ core_sources = files(
   # A node: the health of its disk, state and leader.
   'node/log/consistency.cc', 'node/flow/disk_budget.cc', 'node/flow/disk_health.cc', 'node/flow/disk_limits.cc',
   'node/log/divergence_note.cc', 'node/health/health.cc', 'node/health/commit_latency.cc', 'node/health/succession.cc',
-  'node/health/trial.cc', 'node/health/uplink.cc',
+  'node/health/speed_check.cc', 'node/health/uplink.cc',
   # A node: the requests of clients.
   'node/log/freshness.cc', 'node/log/waiters.cc',
   'node/driver/auto_compactor.cc', 'node/driver/backups.cc', 'node/flow/fair_queue.cc', 'node/driver/forwards.cc',

@@ -26,7 +26,7 @@ sim_world_sources = files(
 )
 sim_check_sources = files(
   # Safety of Raft and its disks.
-  'check/safety/altered.cc', 'check/safety/applied.cc', 'check/safety/lineages.cc', 'check/safety/logs.cc',
+  'check/safety/altered.cc', 'check/safety/applied.cc', 'check/safety/timelines.cc', 'check/safety/logs.cc',
   'check/safety/replacements.cc', 'check/liveness/replacement.cc', 'check/liveness/stability.cc',
   'check/safety/memberships.cc', 'check/safety/promotions.cc', 'check/liveness/recovery.cc', 'check/safety/room.cc',
   'check/safety/safety.cc', 'check/safety/terms.cc',
@@ -50,7 +50,7 @@ sim_check_sources = files(
   'check/service/watch_judge.cc',
   # Liveness, and the causes of a node's actions.
   'check/liveness/blame.cc', 'check/liveness/capacity.cc', 'check/liveness/ledger.cc',
-  'check/liveness/lineage_groups.cc', 'check/liveness/liveness.cc', 'check/liveness/load.cc',
+  'check/liveness/timeline_groups.cc', 'check/liveness/liveness.cc', 'check/liveness/load.cc',
   'check/liveness/progress.cc', 'check/liveness/quorums.cc', 'check/liveness/rate.cc', 'check/liveness/reach.cc',
   'check/node/admission.cc', 'check/node/answers.cc', 'check/node/backups.cc', 'check/node/checker.cc',
   'check/node/compaction.cc', 'check/node/disk.cc', 'check/node/facts.cc', 'check/node/forwarding.cc',

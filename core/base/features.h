@@ -24,12 +24,12 @@ struct Features {
   bool has_fences = false;       // the WAL records the commit index
   bool has_lease_checkpoints = false;
   bool has_quota_in_puts = false;  // log entries of `PUT /request` carry the store's quota
-  bool has_trials = false;         // a slow leader can ask whether another voter is faster
+  bool has_speed_checks = false;   // a slow leader can ask whether another voter is faster
 
   bool has_follower_probes = false;  // a follower can find out that it is sick
   bool has_json_values = false;      // puts in transactions may have JSON values
-  // A trial (a voter's speed test) can carry a payload, and can require answers from all voters.
-  bool has_loaded_trials = false;
+  // A voter's speed check can carry a payload, and can require answers from all voters.
+  bool has_loaded_speed_checks = false;
 };
 
 constexpr Features features_of(ClusterVersion version) {
@@ -44,10 +44,10 @@ constexpr Features features_of(ClusterVersion version) {
           .has_fences = version >= kVersion4,
           .has_lease_checkpoints = version >= kVersion4,
           .has_quota_in_puts = version >= kVersion4,
-          .has_trials = version >= kVersion4,
+          .has_speed_checks = version >= kVersion4,
           .has_follower_probes = version >= kVersion5,
           .has_json_values = version >= kVersion5,
-          .has_loaded_trials = version >= kVersion5};
+          .has_loaded_speed_checks = version >= kVersion5};
 }
 
 }  // namespace vesper

@@ -1,5 +1,5 @@
 // Handles one call, from its request to its end. This base class does the work that all calls
-// share: admission, the deadline, authentication, and tracking whether the call may have taken
+// share: the budgets, the deadline, authentication, and tracking whether the call may have taken
 // effect. Each kind of request has a subclass, which sends requests to the node and continues in
 // callbacks.
 #pragma once
@@ -7,8 +7,8 @@
 #include <memory>
 
 #include "core/node/api/store_options.h"
-#include "core/service/admission.h"
 #include "core/service/authenticator.h"
+#include "core/service/call_budgets.h"
 #include "core/service/fitness.h"
 #include "core/service/node_client.h"
 #include "core/service/replies.h"
@@ -36,7 +36,7 @@ struct Context {
   Peers& peers;
   Cryptography& crypto;
   Timers& timers;
-  Admission& admission;
+  CallBudgets& budgets;
   Authenticator& authenticator;
   Fitness& fitness;
   Winners& winners;
@@ -195,7 +195,7 @@ class Handler : public std::enable_shared_from_this<Handler> {
   const std::unique_ptr<Responder> responder_;
   const Step on_over_;
   const bool awaits_events_;
-  Admission::Ticket ticket_{context_.admission, options_.credentials.client};
+  CallBudgets::Ticket ticket_{context_.budgets, options_.credentials.client};
   Timers::Timer deadline_{context_.timers};
   Timers::Timer next_step_{context_.timers};
   Timers::Timer patience_{context_.timers};  // sends the client away from an unproven member

@@ -52,8 +52,8 @@ class HashQueue {
 
  private:
   // The queue's capacity. Hashing a full queue takes a minute or two. While the queue is full, only
-  // a client without a waiting job may add one. Admission limits these extra jobs, because each job
-  // belongs to a call.
+  // a client without a waiting job may add one. CallBudgets limits these extra jobs, because each
+  // job belongs to a call.
   static constexpr std::size_t kBytes = std::size_t{1024} * 1024;
 
   struct Job {

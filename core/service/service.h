@@ -65,11 +65,9 @@ class Service {
     std::size_t clients = 0;
     bool operator==(const Usage&) const = default;
   };
-  Usage usage() const {
-    return {calls_.size(), node_.size(), timers_.size(), admission_.clients()};
-  }
+  Usage usage() const { return {calls_.size(), node_.size(), timers_.size(), budgets_.clients()}; }
   // Memory use in bytes. stream_memory includes the streams' watchers and cached events.
-  std::uint64_t stream_memory() const { return admission_.bytes() + context_.event_cache->bytes; }
+  std::uint64_t stream_memory() const { return budgets_.bytes() + context_.event_cache->bytes; }
   std::uint64_t memory_of(CallId id) const { return find(id) ? find(id)->memory() : 0; }
   std::uint64_t result_memory() const { return results_.memory(freed()); }
 
@@ -92,9 +90,9 @@ class Service {
   Instant led_at_;
   bool is_prepared_ = false;  // the node was asked to prepare the stop
   // The order matters: node_ and authenticator_ hold handlers, whose destructors use timers_ and
-  // admission_.
+  // budgets_.
   Timers timers_;
-  Admission admission_;
+  CallBudgets budgets_;
   NodeClient node_;
   Authenticator authenticator_;
   Fitness fitness_;

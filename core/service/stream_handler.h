@@ -95,7 +95,7 @@ class StreamHandler : public Handler {
   State state_ = State::kWaiting;
   std::list<Message> queue_;
   std::size_t queued_bytes_ = 0;
-  Admission::Ticket queued_{context_.admission, options_.credentials.client};
+  CallBudgets::Ticket queued_{context_.budgets, options_.credentials.client};
   bool is_taken_again_ = false;
   bool is_half_closed_ = false;
 };

@@ -11,7 +11,7 @@ namespace vesper::service {
 
 void Service::verify() const {
   timers_.verify();
-  admission_.verify();
+  budgets_.verify();
   node_.verify();
   authenticator_.verify();
   fitness_.verify();
@@ -48,7 +48,7 @@ void StreamHandler::verify() const {
   VESPER_CHECK(state_ == State::kWaiting || (queue_.empty() && !is_taken_again_));
 }
 
-void Admission::verify() const {
+void CallBudgets::verify() const {
   std::size_t all_requests = 0;
   std::size_t all_bytes = 0;
   for (const auto& [name, client] : clients_) {

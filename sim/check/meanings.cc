@@ -273,7 +273,7 @@ constexpr Meaning kMeanings[] = {
      "later boot, it could revive an empty cluster beside the real one, or a removed member."},
     {Area::kDisaster, "lineages-mix",
      "A directory may accept entries or votes only within its cluster id, from one directory of "
-     "each node, and must stay in its lineage. Two histories have mixed."},
+     "each node, and must stay in its timeline. Two timelines have mixed."},
     {Area::kDisaster, "restored-state",
      "A restored or forced cluster must have the contents of its backup or disk, the revision plus "
      "any bump, the members that were asked for, the newest version and no alarm. The recovery has "

@@ -56,7 +56,7 @@ FullChecks::FullChecks(const Scenario& scenario)
 Observers FullChecks::observers() {
   Observers all = histories_.observers();
   all.add(revisions_);
-  if (histories_.may_branch()) all.add(lineages_);
+  if (histories_.may_branch()) all.add(timelines_);
   all.add_all(liveness_.observers(histories_.may_branch()));
   return all;
 }
@@ -64,7 +64,7 @@ Observers FullChecks::observers() {
 Marks FullChecks::marks() const {
   Marks marks = times_;
   for (const Histories::History& each : histories_.all()) marks.add(each.checks.marks());
-  marks.add(lineages_.marks());
+  marks.add(timelines_.marks());
   marks.add(liveness_.marks());
   return marks;
 }

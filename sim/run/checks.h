@@ -50,7 +50,7 @@ class FullChecks final : public Checks {
     is_checked_ = histories_.is_checked() && !world.has_hidden_member();
     HistoryChecks* const only = histories_.only_running(world);
     liveness_.observe(world, scenario_.at_end.progress, only ? &only->under_load() : nullptr);
-    if (lineages_.violation()) return &*lineages_.violation();
+    if (timelines_.violation()) return &*timelines_.violation();
     if (const Violation* const found = histories_.violation()) return found;
     if (revisions_.violation()) return &*revisions_.violation();
     if (scenario_.at_end.recovery && world.now() >= next_lease_check_ && !late_lease_) {
@@ -78,8 +78,8 @@ class FullChecks final : public Checks {
   const LeaseChecker* awaited_leases(const World& world, Instant since) const;
 
   RevisionChecker revisions_;
-  LineageChecker lineages_{scenario_.cluster.machines()};
-  Liveness liveness_{config_, lineages_, scenario_.at_end.recovery, scenario_.at_end.deadlines};
+  TimelineChecker timelines_{scenario_.cluster.machines()};
+  Liveness liveness_{config_, timelines_, scenario_.at_end.recovery, scenario_.at_end.deadlines};
   Instant unswamped_at_;  // leases are due from then on: from the start, or once the load has ended
   Instant next_lease_check_;
   std::optional<Violation> late_lease_;

@@ -231,7 +231,7 @@ Probed probe_progress(World& world, Crowd& crowd, const ProgressProbe& probe) {
   std::erase_if(
       groups, [&](const Group& each) { return !has_quorum(each, at_least(world, Reach::kDead)); });
   if (groups.empty()) {
-    if (world.had_disaster()) return {.stuck = "no lineage has a connected quorum"};
+    if (world.had_disaster()) return {.stuck = "no timeline has a connected quorum"};
     const Blame blame = find_blame(world, probe.liveness.faults(), whole_cluster(world));
     if (blame.is_proved) return {.stuck = blame.text};
     return {.missing = "no majority works, and no fault explains it: " + blame.text};

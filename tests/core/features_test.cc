@@ -9,14 +9,21 @@ namespace vesper::features_test {
 
 TEST_CASE("a feature begins with its version, and stays") {
   const std::pair<bool Features::*, ClusterVersion> rows[] = {
-      {&Features::has_revisions, kVersion2},       {&Features::has_alarms, kVersion3},
-      {&Features::has_bcrypt, kVersion3},          {&Features::has_large_requests, kVersion3},
-      {&Features::has_memory_limits, kVersion3},   {&Features::has_profiles, kVersion3},
-      {&Features::has_work_limits, kVersion3},     {&Features::has_disk_limits, kVersion4},
-      {&Features::has_fences, kVersion4},          {&Features::has_lease_checkpoints, kVersion4},
-      {&Features::has_quota_in_puts, kVersion4},   {&Features::has_trials, kVersion4},
-      {&Features::has_follower_probes, kVersion5}, {&Features::has_json_values, kVersion5},
-      {&Features::has_loaded_trials, kVersion5}};
+      {&Features::has_revisions, kVersion2},
+      {&Features::has_alarms, kVersion3},
+      {&Features::has_bcrypt, kVersion3},
+      {&Features::has_large_requests, kVersion3},
+      {&Features::has_memory_limits, kVersion3},
+      {&Features::has_profiles, kVersion3},
+      {&Features::has_work_limits, kVersion3},
+      {&Features::has_disk_limits, kVersion4},
+      {&Features::has_fences, kVersion4},
+      {&Features::has_lease_checkpoints, kVersion4},
+      {&Features::has_quota_in_puts, kVersion4},
+      {&Features::has_speed_checks, kVersion4},
+      {&Features::has_follower_probes, kVersion5},
+      {&Features::has_json_values, kVersion5},
+      {&Features::has_loaded_speed_checks, kVersion5}};
   static_assert(sizeof(Features) == sizeof(rows) / sizeof(rows[0]), "each feature needs a row");
   for (const auto& row : rows) {
     CAPTURE(&row - rows);

@@ -3,10 +3,10 @@
 #include <doctest/doctest.h>
 
 #include "sim/check/clients/revisions.h"
-#include "sim/check/liveness/lineage_groups.h"
+#include "sim/check/liveness/timeline_groups.h"
 #include "tests/sim/fed_checker.h"
 
-namespace vesper::sim::check_lineages_test {
+namespace vesper::sim::check_timelines_test {
 namespace {
 
 constexpr ClusterId kRestored(7);
@@ -26,10 +26,10 @@ class Machines {
   void restore(std::uint32_t node, ClusterId cluster = kRestored, StoreContents found = kBackup) {
     const Incarnation incarnation(++incarnations_);
     crash(node);
-    lineages.on_directory_restored(
+    timelines.on_directory_restored(
         {}, {.node = NodeId(node), .incarnation = incarnation, .cluster = cluster}, kBackup);
     views[node] = {.id = NodeId(node), .cluster = cluster, .incarnation = incarnation};
-    lineages.on_recovered({}, views[node], found);
+    timelines.on_recovered({}, views[node], found);
     quorums.on_configuration({}, views[node], Index(),
                              raft::Configuration::of_founders(std::vector<Incarnation>(3)));
   }
@@ -48,7 +48,7 @@ class Machines {
   }
   void apply(std::uint32_t node, std::string_view value = "1") {
     views[node].last = Index(1);
-    lineages.on_applied({}, views[node], testing::entry(1, 1, value), {});
+    timelines.on_applied({}, views[node], testing::entry(1, 1, value), {});
     ready(node, {});
   }
   // Makes `leader` lead term 1 with `follower`, and lets both apply an entry with `value`.
@@ -65,13 +65,13 @@ class Machines {
   bool are_connected = true;
   bool has_disk_error = false;
   const Works works = [this](NodeId a, NodeId b) { return a == b || are_connected; };
-  LineageChecker lineages{3};
-  LineageGroups quorums{lineages};
+  TimelineChecker timelines{3};
+  TimelineGroups quorums{timelines};
   std::array<node::NodeView, 3> views;
 
  private:
   void ready(std::uint32_t node, const raft::Ready& ready) {
-    lineages.on_ready({}, views[node], ready);
+    timelines.on_ready({}, views[node], ready);
   }
 
   std::uint64_t incarnations_ = 0;
@@ -113,11 +113,11 @@ TEST_CASE("two restores of one backup may go different ways, but not mix") {
   all.restore(0);
   all.restore(1);
   all.work(1, 0, "second");
-  CHECK(broken(all.lineages) == "none");
+  CHECK(broken(all.timelines) == "none");
 
   all.follow(2, 1);
 
-  CHECK(broken(all.lineages) == "lineages-mix");
+  CHECK(broken(all.timelines) == "lineages-mix");
 }
 
 TEST_CASE("a directory that has never run may join an earlier restore") {
@@ -128,7 +128,7 @@ TEST_CASE("a directory that has never run may join an earlier restore") {
   all.follow(1, 0);
   all.apply(1);
 
-  CHECK(broken(all.lineages) == "none");
+  CHECK(broken(all.timelines) == "none");
 }
 
 TEST_CASE("a leader takes no second directory of a node, and none of another cluster") {
@@ -142,14 +142,14 @@ TEST_CASE("a leader takes no second directory of a node, and none of another clu
     all.restore(1, ClusterId(8));
     all.follow(1, 0);
   }
-  CHECK(broken(all.lineages) == "lineages-mix");
+  CHECK(broken(all.timelines) == "lineages-mix");
 }
 
 TEST_CASE("a restored directory begins with the backup's contents and the bumped revision") {
   for (const StoreContents found : {StoreContents{10, 98}, StoreContents{9, 99}}) {
     Machines all;
     all.restore(0, kRestored, found);
-    CHECK(broken(all.lineages) == "restored-state");
+    CHECK(broken(all.timelines) == "restored-state");
   }
 }
 
@@ -168,7 +168,7 @@ TEST_CASE("a member of a quorum does not stop, and a stale one may") {
     all.stop(0);
     expected = "quorum-stops";
   }
-  SUBCASE("one that believes in a removal that its lineage has not made") {
+  SUBCASE("one that believes in a removal that its timeline has not made") {
     all.stop(0, ErrorCode::kRemoved);
     expected = "quorum-stops";
   }
@@ -204,4 +204,4 @@ TEST_CASE("a restored directory that has had no leader waits, unless its token w
 }
 
 }  // namespace
-}  // namespace vesper::sim::check_lineages_test
+}  // namespace vesper::sim::check_timelines_test

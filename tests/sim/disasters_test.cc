@@ -53,7 +53,7 @@ TEST_CASE("a run without a quorum after a disaster says so") {
       run_text(kThreeNodes + kSave + kRestore + step_at("6s", "do = 'crash'\nnode = ['n0', 'n1']"));
 
   CHECK(result.passed);
-  CHECK(result.stuck == "no lineage has a connected quorum");
+  CHECK(result.stuck == "no timeline has a connected quorum");
   CHECK(result.marks["directory restored"] == 3);
 }
 

@@ -151,8 +151,8 @@ TEST_CASE("a node outside of the healthy quorum owes nothing") {
 
 TEST_CASE("a node may stop for a disk error only if its disk gave one in this life") {
   const WorldConfig config = three_nodes();
-  const LineageChecker lineages(3);
-  Liveness liveness(config, lineages, false);
+  const TimelineChecker timelines(3);
+  Liveness liveness(config, timelines, false);
   World world(config, liveness.observers(false));
   world.start();
   const auto stop = [&] {

@@ -132,11 +132,11 @@ inline constexpr std::int64_t kSevereWeight = 4;
 inline constexpr RelativeWait kHandoverTime{WaitKind::kProbation, kElections, {16}};
 inline constexpr std::int64_t kProbationFactor = 8;
 inline constexpr RelativeWait kProbation{WaitKind::kProbation, kElections, {4}};
-// How long a leader counts a follower's complaint about a slow link. This exceeds kTrialPause, so
-// the follower can repeat the complaint before it expires.
+// How long a leader counts a follower's complaint about a slow link. This exceeds kSpeedCheckPause,
+// so the follower can repeat the complaint before it expires.
 inline constexpr RelativeWait kComplaintLifetime{WaitKind::kFollowerProbe, kElections, {3, 2}};
-// A leader whose turns are long because it serves many clients is not sick. So the trial (speed
-// test) of a possible successor must include an equal load. These constants convert the leader's
+// A leader whose turns are long because it serves many clients is not sick. So the speed check
+// of a possible successor must include an equal load. These constants convert the leader's
 // answers and kv::Work to a number of bytes that takes about as much processor time to send.
 inline constexpr std::uint64_t kBytesOfAnswer = 1024;
 inline constexpr std::uint64_t kBytesOfWork = 64;
@@ -144,23 +144,24 @@ inline constexpr std::uint64_t kTurnsOfCommit = 4;
 // The leader's links count as idle if they carried less than this during a latency sample.
 inline constexpr std::uint64_t kLightTrafficBytes = std::uint64_t{64} * 1024;
 
-// --- Replacing a sick leader (health/succession.h, health/trial.h) ---
+// --- Replacing a sick leader (health/succession.h, health/speed_check.h) ---
 
-// To pass a trial, a voter must send the leader's amount of traffic this many times as fast as the
-// leader. If all members are equally slow, or the load is too high, no voter passes.
+// To pass a speed check, a voter must send the leader's amount of traffic this many times as fast
+// as the leader. If all members are equally slow, or the load is too high, no voter passes.
 inline constexpr std::int64_t kFarBetterFactor = 4;
-// The pings of a trial begin small and double, so a trial fails before it fills a narrow link.
-inline constexpr unsigned kTrialPings = 5;
-// A trial resends at most this many lost pings, and only while the leader commits nothing.
+// The pings of a speed check begin small and double, so a speed check fails before it fills a
+// narrow link.
+inline constexpr unsigned kSpeedCheckPings = 5;
+// A speed check resends at most this many lost pings, and only while the leader commits nothing.
 inline constexpr unsigned kLostPings = 8;
 // A ping of this many bytes shows whether a link loses long packets.
 inline constexpr std::uint64_t kSeveralPackets = 4096;
-// A slow leader sends the voters a **question**: a request to run a trial. The pause between
+// A slow leader sends the voters a **question**: a request to run a speed check. The pause between
 // questions begins at kFirstRest, and doubles up to kLongestRest.
 inline constexpr RelativeWait kFirstRest{WaitKind::kQuestion, kElections, {3}};
 inline constexpr RelativeWait kLongestRest{WaitKind::kQuestion, kElections, {48}};
-// A voter that passes the trial offers to take over. Offers are valid until the question is this
-// old.
+// A voter that passes the speed check offers to take over. Offers are valid until the question is
+// this old.
 inline constexpr RelativeWait kOfferLifetime{WaitKind::kQuestion, kElections, {16}};
 // The leader resends its current question at this interval, because a sick link may lose frames.
 inline constexpr RelativeWait kQuestionRepeat{WaitKind::kQuestion, kElections, {1, 4}};
@@ -194,9 +195,10 @@ inline constexpr RelativeWait kTellLaggards{WaitKind::kFollowerProbe, kElections
 // At this interval a follower pings its leader while forwarded writes take long. An answer within
 // the interval shows that the link has room for larger pings.
 inline constexpr RelativeWait kPingInterval{WaitKind::kFollowerProbe, kElections, {1, 4}};
-// The pause between two trials of a follower's own links, and the longer pause after a failed one.
-inline constexpr RelativeWait kTrialPause{WaitKind::kFollowerProbe, kElections};
-inline constexpr RelativeWait kFailedTrialPause{WaitKind::kFollowerProbe, kElections, {8}};
+// The pause between two speed checks of a follower's own links, and the longer pause after a failed
+// one.
+inline constexpr RelativeWait kSpeedCheckPause{WaitKind::kFollowerProbe, kElections};
+inline constexpr RelativeWait kFailedSpeedCheckPause{WaitKind::kFollowerProbe, kElections, {8}};
 // For this time after complaining to the leader about a slow link, a follower assumes that the
 // leader's end of the link is faulty.
 inline constexpr RelativeWait kBlameLeader{WaitKind::kFollowerProbe, kElections, {2}};

@@ -77,15 +77,16 @@ void CommitLatency::run_turn(Instant now) {
   }
 }
 
-// Below cluster version 5, a voter's trial (trial.h) carries no payload. To be comparable with such
-// a trial, a sample then times only a round of heartbeats, and does not wait for entries.
+// Below cluster version 5, a voter's speed check (speed_check.h) carries no payload. To be
+// comparable with such a speed check, a sample then times only a round of heartbeats, and does not
+// wait for entries.
 void CommitLatency::begin_sample() {
   const auto& leader = std::get<raft::Leader>(in_.raft.role());
   sample_ = {
       .term = in_.raft.term(), .round = leader.last_round.next(), .commit = in_.raft.commit()};
   for (auto& [peer, sent] : sent_to_) sent = {};
   sample_.began_idle = in_.raft.commit() == in_.raft.log().last_index();
-  if (in_.features().has_loaded_trials) sample_.last = in_.raft.log().last_index();
+  if (in_.features().has_loaded_speed_checks) sample_.last = in_.raft.log().last_index();
   const raft::PeerView peers(in_.raft.config(), last_turn_);
   const auto is_heard = [&](std::size_t i) {
     return peers.is_heard(leader.progress[i], raft::Silence::kElection);
@@ -109,8 +110,8 @@ bool CommitLatency::is_complete() const {
 }
 
 Workload CommitLatency::measured() const {
-  // Divides the bytes among the receivers of a trial: all members except the voter that runs the
-  // trial, and this leader.
+  // Divides the bytes among the receivers of a speed check: all members except the voter that runs
+  // the speed check, and this leader.
   const std::size_t peers = std::max<std::size_t>(in_.raft.configuration().members().size(), 3) - 2;
   const auto windows =
       static_cast<std::uint32_t>(sample_.commits / in_.raft.config().inflight_appends_max);
@@ -120,7 +121,7 @@ Workload CommitLatency::measured() const {
 }
 
 bool CommitLatency::is_slow(Workload workload) const {
-  if (!in_.features().has_loaded_trials) return is_severe(workload);
+  if (!in_.features().has_loaded_speed_checks) return is_severe(workload);
   return workload.time > std::max(policy::kNoticeableDelay, in_.raft.config().heartbeat_interval);
 }
 

@@ -57,14 +57,15 @@ void Health::on_probe(NodeId from, const LinkProbe& probe, Instant now) {
       return;
     case kPing:
     case kBulkPing:
-      if (probe.id == Trial::kBallast) return;
+      if (probe.id == SpeedCheck::kBallast) return;
       if (probe.within == Duration() || can_store_within(probe.within, now))
         pings_.emplace_back(from, probe.id);
       return;
     case kPong:
       if (!following_) return;
       following_->uplink.on_pong(from, probe.id, now);
-      if (!is_of_leader && following_->trial && following_->trial->on_pong(from, probe.id, now))
+      if (!is_of_leader && following_->speed_check &&
+          following_->speed_check->on_pong(from, probe.id, now))
         offer(now);
       return;
     case kOffer:
@@ -77,19 +78,19 @@ void Health::on_probe(NodeId from, const LinkProbe& probe, Instant now) {
   }
 }
 
-// --- Running a trial (trial.h) at the leader's request ---
+// --- Running a speed check (speed_check.h) at the leader's request ---
 
 void Health::on_question(const LinkProbe& question, Instant now) {
-  std::optional<Trial>& trial = following_->trial;
+  std::optional<SpeedCheck>& speed_check = following_->speed_check;
   if (std::exchange(following_->question, question.id) == question.id) {
-    if (trial) trial->has_passed() ? offer(now) : trial->repeat_lost_ping(now);
+    if (speed_check) speed_check->has_passed() ? offer(now) : speed_check->repeat_lost_ping(now);
     return;
   }
-  trial.reset();
+  speed_check.reset();
   const auto needs =
-      question.step == LinkProbe::Step::kAsk ? Trial::Needs::kQuorum : Trial::Needs::kAll;
+      question.step == LinkProbe::Step::kAsk ? SpeedCheck::Needs::kQuorum : SpeedCheck::Needs::kAll;
   if (can_store_within(question.within, now))
-    trial.emplace(in_.raft, in_.peers, Workload{question.within, question.bytes}, now, needs);
+    speed_check.emplace(in_.raft, in_.peers, Workload{question.within, question.bytes}, now, needs);
 }
 
 void Health::offer(Instant now) {
@@ -98,8 +99,8 @@ void Health::offer(Instant now) {
                        LinkProbe{LinkProbe::Step::kOffer, following_->question});
 }
 
-// A voter takes part in a trial only if its disk is fast enough, because a commit needs the disks
-// of a quorum as well as the links.
+// A voter takes part in a speed check only if its disk is fast enough, because a commit needs the
+// disks of a quorum as well as the links.
 bool Health::can_store_within(Duration time, Instant now) const {
   return !in_.raft.doubt() && in_.disk_health.writes_within(time, now);
 }
@@ -142,7 +143,7 @@ void Health::verify() const {
   if (!following_) return;
   following_->uplink.verify();
   following_->commits.verify();
-  if (following_->trial) following_->trial->verify();
+  if (following_->speed_check) following_->speed_check->verify();
 }
 
 }  // namespace vesper::node

@@ -44,8 +44,8 @@ class Health {
   struct Following {
     Term term;
     Uplink uplink;
-    std::uint64_t question = 0;  // the id of the leader's last request for a trial
-    std::optional<Trial> trial;  // the trial for that request
+    std::uint64_t question = 0;             // the id of the leader's last request for a speed check
+    std::optional<SpeedCheck> speed_check;  // the speed check for that request
     // The leader's commit indexes that this node has not applied yet, and how long each has waited.
     IndexLag commits{policy::kTimedCommits};
     std::optional<Ailment> ailment;

@@ -26,17 +26,17 @@ void Succession::run_turn(Instant now) {
       return give_way(Ailment::kSlow, now);
     rests_until_ = now + policy::kLongestRest.in(in_.raft.config());
   } else if (const auto symptom = in_.commit_latency.symptom()) {
-    if (in_.features().has_trials && now >= rests_until_) ask(*symptom, now);
+    if (in_.features().has_speed_checks && now >= rests_until_) ask(*symptom, now);
   }
-  // A voter runs only one trial at a time. So the leader asks for no trial about its links
-  // (`challenge_`) while it accepts offers for a trial about its latency (`question_`).
+  // A voter runs only one speed check at a time. So the leader asks for no speed check about its
+  // links (`challenge_`) while it accepts offers for a speed check about its latency (`question_`).
   if (!is_cut_off(now) || is_open(now) || !carries_bytes()) return challenge_.reset();
   seek_successor(Ailment::kCutOff, now);
 }
 
 bool Succession::is_better(NodeId voter, Ailment ailment, Instant now) const {
   if (ailment == Ailment::kSlow) return question_->offers.contains(voter);
-  if (!in_.features().has_trials || challenge_->offers.contains(voter)) return true;
+  if (!in_.features().has_speed_checks || challenge_->offers.contains(voter)) return true;
   // Even without an offer, the other disks evidently work if an entry was appended and committed
   // while this node's WAL hangs. This evidence counts only after twice kHungDisk: if all disks hung
   // together, this node's disk may just be the last to recover.
@@ -54,25 +54,25 @@ bool Succession::is_cut_off(Instant now) const {
   return std::ranges::count_if(std::get<raft::Leader>(in_.raft.role()).progress, is_silent) > 1;
 }
 
-// Asks the voters for a trial, and hands over to a voter that passes. If this leader is cut off,
-// the voter must reach all other voters. If this leader's disk has failed, the voter must reach a
-// quorum whose disks are fast enough.
+// Asks the voters for a speed check, and hands over to a voter that passes. If this leader is cut
+// off, the voter must reach all other voters. If this leader's disk has failed, the voter must
+// reach a quorum whose disks are fast enough.
 void Succession::seek_successor(Ailment ailment, Instant now) {
   const bool is_about_links = ailment == Ailment::kCutOff;
   const auto step = is_about_links ? LinkProbe::Step::kAskForAll : LinkProbe::Step::kAsk;
   if (!challenge_ || challenge_->probe.step != step ||
       now >= challenge_->asked_at + challenge_->rest) {
     const Duration within = is_about_links ? election_ * policy::kReachAllOfElection : election_;
-    const Duration longest_trial = within * (policy::kTrialPings + 1);
+    const Duration longest_speed_check = within * (policy::kSpeedCheckPings + 1);
     const auto lifetime = is_about_links ? policy::kOfferLifetime : policy::kFirstRest;
     challenge_ = Question{.probe = {step, LinkProbe::id_at(now), within},
                           .asked_at = now,
                           .repeat_at = now,
-                          .rest = std::max(lifetime.in(in_.raft.config()), longest_trial)};
+                          .rest = std::max(lifetime.in(in_.raft.config()), longest_speed_check)};
   }
-  if (in_.features().has_trials) repeat(*challenge_, now);
-  // Waits one election timeout before handing over. The trial may have passed only because the
-  // silent voters have just returned, and then this leader will hear them too.
+  if (in_.features().has_speed_checks) repeat(*challenge_, now);
+  // Waits one election timeout before handing over. The speed check may have passed only because
+  // the silent voters have just returned, and then this leader will hear them too.
   if (is_about_links && now - challenge_->asked_at < election_) return;
   if (now >= next_try_) give_way(ailment, now);
 }
@@ -100,7 +100,7 @@ void Succession::ask(Workload symptom, Instant now) {
 void Succession::repeat(Question& question, Instant now) {
   if (now < question.repeat_at) return;
   // Below cluster version 5 the question is sent only once, because a member of release 0.3.0 would
-  // restart its trial at each repetition.
+  // restart its speed check at each repetition.
   question.repeat_at =
       carries_bytes() ? now + policy::kQuestionRepeat.in(in_.raft.config()) : Instant::never();
   tell_other_voters(in_.raft, in_.peers, question.probe);
@@ -115,7 +115,7 @@ bool Succession::is_open(Instant now) const {
   return question_ && now - question_->ages_from < policy::kOfferLifetime.in(in_.raft.config());
 }
 
-// Whether enough voters have proved faster than this leader. The trials may have passed only
+// Whether enough voters have proved faster than this leader. The speed checks may have passed only
 // because a fault of all members has just ended. So offers count only after an election timeout,
 // and only while the leader's latency is still at least half of the latency that caused the
 // question.
@@ -163,7 +163,7 @@ std::optional<NodeId> Succession::next_successor(Ailment ailment, bool resigns, 
 
 // Whether this node's disk has failed, a transfer was tried without success, and no possible
 // successor has the whole log yet. This node's disk or links then evidently cannot deliver the
-// missing entries. At a cluster version without trials, the cause could also be that the
+// missing entries. At a cluster version without speed checks, the cause could also be that the
 // successors' disks are full. There, the result is true only if this node's background I/O hangs
 // too.
 bool Succession::cannot_feed_successor(Instant now) const {
@@ -171,7 +171,7 @@ bool Succession::cannot_feed_successor(Instant now) const {
     return in_.raft.may_succeed(each, now) && each.match() == in_.raft.log().last_index();
   };
   return failed_after_ && !tried_.empty() && now < next_try_ + challenge_->rest &&
-         (in_.features().has_trials || in_.disk_health.background_hangs(now)) &&
+         (in_.features().has_speed_checks || in_.disk_health.background_hangs(now)) &&
          std::ranges::none_of(std::get<raft::Leader>(in_.raft.role()).progress, is_ready);
 }
 

@@ -1,28 +1,29 @@
 // Makes a sick leader transfer leadership if another voter could serve clients far better. Such a
 // leader's heartbeats still arrive, so no election would replace it.
 //
-// - A slow leader (commit_latency.h) asks the voters to prove that they are faster (trial.h). It
-//   transfers leadership once a quorum has passed this trial. If at least one voter has passed,
+// - A slow leader (commit_latency.h) asks the voters to prove that they are faster (speed_check.h).
+// It
+//   transfers leadership once a quorum has passed this speed check. If at least one voter has passed,
 //   voters that cannot answer also count towards that quorum. If all voters are equally slow, or
-//   the load is too high, no voter passes the trial.
+//   the load is too high, no voter passes the speed check.
 // - If the leader has long been cut off from several voters, those voters cannot serve their
 //   clients. The leader hands over to a voter that reaches all voters. A single cut link causes no
 //   handover, because nobody can tell which end is sick.
 // - If the leader's disk is full or hangs (disk_health.h), the leader hands over once a quorum of
-//   the others has shown that their disks work: by a trial, or by committing an entry without the
+//   the others has shown that their disks work: by a speed check, or by committing an entry without the
 //   leader's disk. So storage that fails for all members causes no election.
 //
 // The leader tries one successor after another. A transfer succeeds only if the successor has the
 // leader's whole log, and a bad link may prevent that. So if a transfer fails although a quorum has
 // proved faster, the leader steps down.
 //
-// At cluster version 4 a trial carries no payload. To make the comparison fair, the leader holds
-// writes back once voters have passed the trial, and hands over only if it is still slow without
-// that load.
+// At cluster version 4 a speed check carries no payload. To make the comparison fair, the leader
+// holds writes back once voters have passed the speed check, and hands over only if it is still
+// slow without that load.
 #pragma once
 
 #include "core/node/flow/disk_health.h"
-#include "core/node/health/trial.h"
+#include "core/node/health/speed_check.h"
 
 namespace vesper::node {
 
@@ -48,7 +49,7 @@ class Succession {
   void verify() const;
 
  private:
-  // A request to the voters to run a trial. Each voter that passes answers with an offer.
+  // A request to the voters to run a speed check. Each voter that passes answers with an offer.
   struct Question {
     LinkProbe probe;
     Duration took;  // the commit latency that caused the question
@@ -69,7 +70,7 @@ class Succession {
   bool is_better(NodeId voter, Ailment ailment, Instant now) const;
   void seek_successor(Ailment ailment, Instant now);
   bool is_open(Instant now) const;
-  bool carries_bytes() const { return in_.features().has_loaded_trials; }
+  bool carries_bytes() const { return in_.features().has_loaded_speed_checks; }
   bool is_outdone(Instant now) const;
   std::optional<NodeId> next_successor(Ailment ailment, bool resigns, Instant now);
   bool cannot_feed_successor(Instant now) const;

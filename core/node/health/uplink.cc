@@ -17,11 +17,12 @@ void Uplink::run_turn(Workload forwarded, Instant now) {
                                 was_quick_ ? std::min(bytes_, policy::kSeveralPackets) : 0});
   }
   const Duration rest =
-      (trial_ && !trial_->has_passed() ? policy::kFailedTrialPause : policy::kTrialPause)
+      (speed_check_ && !speed_check_->has_passed() ? policy::kFailedSpeedCheckPause
+                                                   : policy::kSpeedCheckPause)
           .in(raft_.config());
   if (delay(now) < election_ || now < tried_at_ + rest) return;
   tried_at_ = now;
-  trial_.emplace(raft_, peers_, far_better_than({delay(now), bytes_}, raft_.config()), now);
+  speed_check_.emplace(raft_, peers_, far_better_than({delay(now), bytes_}, raft_.config()), now);
 }
 
 bool Uplink::is_slower_than(Duration time, Instant now) const {
@@ -33,7 +34,7 @@ void Uplink::on_pong(NodeId from, std::uint64_t id, Instant now) {
   if (from == raft_.leader()) {
     was_quick_ = delay(now) < policy::kPingInterval.in(raft_.config());
     while (!pings_.empty() && LinkProbe::id_at(pings_.front()) <= id) pings_.pop_front();
-  } else if (trial_ && trial_->on_pong(from, id, now)) {
+  } else if (speed_check_ && speed_check_->on_pong(from, id, now)) {
     complains_until_ = now + policy::kBlameLeader.in(raft_.config());
     peers_.send_frame(*raft_.leader(),
                       LinkProbe{LinkProbe::Step::kComplaint, id, delay(now), bytes_});
@@ -42,7 +43,7 @@ void Uplink::on_pong(NodeId from, std::uint64_t id, Instant now) {
 
 void Uplink::verify() const {
   VESPER_CHECK(pings_.size() <= policy::kTimedPings && std::ranges::is_sorted(pings_));
-  if (trial_) trial_->verify();
+  if (speed_check_) speed_check_->verify();
 }
 
 }  // namespace vesper::node

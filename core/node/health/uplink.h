@@ -1,10 +1,11 @@
 // Detects a slow link from a follower to its leader. While forwarded writes take long, the follower
 // pings the leader on the same connection, to learn whether the writes wait in the link or at the
-// leader. If they wait in the link, the follower tests its links to the other voters (trial.h). If
-// those links are fast, the fault is at the leader's end, and the follower tells the leader so.
+// leader. If they wait in the link, the follower tests its links to the other voters
+// (speed_check.h). If those links are fast, the fault is at the leader's end, and the follower
+// tells the leader so.
 #pragma once
 
-#include "core/node/health/trial.h"
+#include "core/node/health/speed_check.h"
 
 namespace vesper::node {
 
@@ -34,7 +35,7 @@ class Uplink {
   Instant next_ping_;
   bool was_quick_ = false;   // the last answer was fast, so the link has room for larger pings
   std::uint64_t bytes_ = 0;  // the peak bytes of forwarded writes while pings were unanswered
-  std::optional<Trial> trial_;
+  std::optional<SpeedCheck> speed_check_;
   Instant tried_at_;
   Instant complains_until_;
 };

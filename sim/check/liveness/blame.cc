@@ -99,7 +99,7 @@ std::optional<Mark> why_sick_may_stay(const World& world) {
 }
 
 bool must_give_way(const World& world, const Group& group, NodeId leader) {
-  // Without a trial it relies on a transfer, which needs links that carry its log.
+  // Without a speed check it relies on a transfer, which needs links that carry its log.
   const Works carries = [&](NodeId a, NodeId b) {
     return (a == leader && b == leader) || at_least(world, Reach::kImpaired)(a, b);
   };
@@ -120,7 +120,7 @@ Blame find_blame(const World& world, const FaultLedger& faults, const Group& gro
   for (const NodeId node : voters) {
     const std::optional<Absence> reason = raft::has(group.nodes, node)
                                               ? reason_of(world, faults, node)
-                                              : Absence{"it does not run in this lineage", true};
+                                              : Absence{"it does not run in this timeline", true};
     if (!reason) {
       working.push_back(node);
       continue;

@@ -67,7 +67,7 @@ bool FaultLedger::explains_stop(const World& world, NodeId node) const {
     case ErrorCode::kLimit:
       return world.config().extra_memory(of.life) < world.config().memory_swing;
     case ErrorCode::kRemoved:
-      // After a disaster, LineageGroups knows the members of each lineage.
+      // After a disaster, TimelineGroups knows the members of each timeline.
       return world.had_disaster() || (!is_member && node < world.members().next_id());
     case ErrorCode::kUnavailable:
       // An empty node may give up joining, or start again to look for its id. A member needs a

@@ -34,22 +34,22 @@ Duration aftermath_of(const World& world, const Capacity& capacity) {
 
 }  // namespace
 
-Liveness::Liveness(const WorldConfig& config, const LineageChecker& lineages, bool demands_recovery,
-                   Deadlines deadlines)
+Liveness::Liveness(const WorldConfig& config, const TimelineChecker& timelines,
+                   bool demands_recovery, Deadlines deadlines)
     : config_(config),
       demands_recovery_(demands_recovery),
       deadlines_(std::move(deadlines)),
-      lineage_groups_(lineages) {}
+      timeline_groups_(timelines) {}
 
 Observers Liveness::observers(bool may_have_disaster) {
   Observers all{&faults_, &progress_, this};
   if (checks_rate_) all.add(rate_);
-  if (may_have_disaster) all.add(lineage_groups_);
+  if (may_have_disaster) all.add(timeline_groups_);
   return all;
 }
 
 const Violation* Liveness::first_violation() const {
-  const std::array<const Checker*, 4> checkers{this, &lineage_groups_, &progress_, &rate_};
+  const std::array<const Checker*, 4> checkers{this, &timeline_groups_, &progress_, &rate_};
   for (const Checker* const each : checkers) {
     if (each->violation() && (each != &rate_ || times_progress_)) return &*each->violation();
   }
@@ -60,7 +60,7 @@ const Violation* Liveness::first_violation() const {
 
 Marks Liveness::marks() const {
   Marks marks = marks_;
-  marks.add(lineage_groups_.marks());
+  marks.add(timeline_groups_.marks());
   marks.add(rate_.marks());
   return marks;
 }
@@ -87,7 +87,7 @@ void Liveness::observe(const World& world, bool owes_progress, LoadRules* under_
   under_load_ = under_load;
   if (!is_calm_) calm_since_ = now;
   const std::tuple state(world.counts().faults + world.members_version() + world.roles_version() +
-                             lineage_groups_.version() + changes_of_nodes_,
+                             timeline_groups_.version() + changes_of_nodes_,
                          world.is_intercepting(), world.held() > 0);
   owes_progress_ = owes_progress;
   if (std::exchange(surveyed_, state) != state || now >= next_survey_) survey(world);
@@ -113,7 +113,7 @@ void Liveness::survey(const World& world) {
   // Survey periodically too, because the state of queues and disks changes without notice.
   next_survey_ = world.now() + election_deadline() / 4;
   judge_stops(world);
-  groups_ = world.had_disaster() ? lineage_groups_.groups() : std::vector{whole_cluster(world)};
+  groups_ = world.had_disaster() ? timeline_groups_.groups() : std::vector{whole_cluster(world)};
   for (const NodeId node : all_machines(config_)) progress_.allow(longest_request(world, node));
 
   const Instant fault_at = world.last_fault_at();
@@ -198,10 +198,10 @@ void Liveness::judge_stops(const World& world) {
                 stop->at - faults_.node(a).changed_at > config_.node.raft.election_timeout_min);
       };
       if (!world.is_wiped(node))  // otherwise the process has not run on the known directory
-        lineage_groups_.judge_stop(node, *stop, is_explained, is_known);
+        timeline_groups_.judge_stop(node, *stop, is_explained, is_known);
       continue;
     }
-    lineage_groups_.on_crash(stop->at, node);
+    timeline_groups_.on_crash(stop->at, node);
     if (is_explained) continue;
     if (demands_recovery_ || stop->reason.code == ErrorCode::kIo) {
       violations_.report("explained-stop",

@@ -8,17 +8,17 @@
 
 #include "sim/check/liveness/blame.h"
 #include "sim/check/liveness/deadlines.h"
-#include "sim/check/liveness/lineage_groups.h"
 #include "sim/check/liveness/load_rules.h"
 #include "sim/check/liveness/progress.h"
 #include "sim/check/liveness/rate.h"
+#include "sim/check/liveness/timeline_groups.h"
 
 namespace vesper::sim {
 
 class Liveness final : public Checker {
  public:
-  // `demands_recovery`: see FinalSpec::recovery. `config` and `lineages` must outlive this object.
-  Liveness(const WorldConfig& config, const LineageChecker& lineages, bool demands_recovery,
+  // `demands_recovery`: see FinalSpec::recovery. `config` and `timelines` must outlive this object.
+  Liveness(const WorldConfig& config, const TimelineChecker& timelines, bool demands_recovery,
            Deadlines deadlines = {});
 
   Observers observers(bool may_have_disaster);
@@ -62,7 +62,7 @@ class Liveness final : public Checker {
   const bool times_progress_ = deadlines_.has(Deadline::kProgress);
   const bool checks_rate_ = times_progress_ || deadlines_.has(Deadline::kServiceRate);
   FaultLedger faults_{config_.all_nodes()};
-  LineageGroups lineage_groups_;
+  TimelineGroups timeline_groups_;
   ProgressChecker progress_{config_.all_nodes(), {.elect = election_deadline()}};
   RateChecker rate_{config_};
   LoadRules* under_load_ = nullptr;

@@ -10,7 +10,7 @@
 namespace vesper::sim {
 
 // The nodes that share one history of the log. A world has several groups only after a disaster,
-// which is a restore or a forced new cluster (lineage_groups.h).
+// which is a restore or a forced new cluster (timeline_groups.h).
 struct Group {
   std::vector<NodeId> nodes;
   // The voters of each configuration in force. A quorum has a majority of each of these lists.

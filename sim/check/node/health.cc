@@ -53,7 +53,8 @@ class HealthInvariants final : public NodeInvariants {
         handover->why == node::Ailment::kSlow || handover->why == node::Ailment::kCutOff;
     facts_.require(is_of_links || is_true(*handover->why, event.view), "handover",
                    "hands over because {}, which is not true", describe(*handover->why));
-    // Other disks work if a voter has passed a trial, or if they commit without this node's disk.
+    // Other disks work if a voter has passed a speed check, or if they commit without this node's
+    // disk.
     facts_.require(is_of_links || !probes().offers.empty() || event.view.commit > rested_last_ ||
                        facts_.machine.version() < kVersion4,
                    "handover", "hands over without evidence that other disks work");
@@ -65,7 +66,7 @@ class HealthInvariants final : public NodeInvariants {
 
   // What the node has exchanged with the other members since its term or its leader last changed.
   struct Probes {
-    // A leader's request for a trial, and the voters that have answered a ping in time since.
+    // A leader's request for a speed check, and the voters that have answered a ping in time since.
     struct Question {
       bool needs_all = false;
       Duration within;

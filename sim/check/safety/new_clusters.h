@@ -1,5 +1,5 @@
 // Checks what a restore or a forced new cluster leaves behind, at the first start of the new
-// cluster's member (apps/manual/operate/recover.md). LineageChecker owns this class.
+// cluster's member (apps/manual/operate/recover.md). TimelineChecker owns this class.
 //   restored-state  the new cluster has the newest version and no alarm, and its leases have their
 //                   whole time to live. A restored cluster has exactly the initial members. A
 //                   forced cluster has one voter, which keeps its URLs and its store, and uses no

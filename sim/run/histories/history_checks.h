@@ -33,7 +33,7 @@ class HistoryChecks {
   explicit HistoryChecks(const Setup& setup);
 
   Observers observers();
-  // Takes the node's state as the first state of the history. LineageChecker compares its live
+  // Takes the node's state as the first state of the history. TimelineChecker compares its live
   // keys, leases and users with the backup; past revisions and sessions are taken on trust.
   // Requires: the node has just loaded a snapshot, and has applied nothing else.
   void begin_with(Instant at, const node::Node& node);

@@ -1,4 +1,4 @@
-#include "sim/check/safety/lineages.h"
+#include "sim/check/safety/timelines.h"
 
 #include <fmt/format.h>
 
@@ -8,27 +8,27 @@
 
 namespace vesper::sim {
 
-LineageChecker::LineageChecker(std::size_t nodes) : new_clusters_(nodes, violations_) {
+TimelineChecker::TimelineChecker(std::size_t nodes) : new_clusters_(nodes, violations_) {
   for (std::uint32_t id = 0; id < nodes; ++id) machines_.push_back({.volume = VolumeId(id)});
 }
 
 // --- Directories ---
 
-const LineageChecker::Directory* LineageChecker::find(NodeId node, ClusterId cluster,
-                                                      Incarnation incarnation) const {
+const TimelineChecker::Directory* TimelineChecker::find(NodeId node, ClusterId cluster,
+                                                        Incarnation incarnation) const {
   const auto found = std::ranges::find_if(directories_, [&](const Directory& each) {
     return each.node == node && each.cluster == cluster && each.incarnation == incarnation;
   });
   return found == directories_.end() ? nullptr : &*found;
 }
 
-bool LineageChecker::is_restored_again(ClusterId cluster) const {
+bool TimelineChecker::is_restored_again(ClusterId cluster) const {
   return std::ranges::any_of(directories_, [&](const Directory& each) {
     return each.cluster == cluster && each.restore > 1;
   });
 }
 
-LineageChecker::Directory& LineageChecker::directory_in(const node::NodeView& view) {
+TimelineChecker::Directory& TimelineChecker::directory_in(const node::NodeView& view) {
   Directory*& own = machines_[view.id.value()].directory;
   if (own != nullptr && own->cluster == view.cluster && own->incarnation == view.incarnation)
     return *own;
@@ -42,8 +42,8 @@ LineageChecker::Directory& LineageChecker::directory_in(const node::NodeView& vi
   return *own;
 }
 
-void LineageChecker::on_directory_restored(Instant at, const storage::Identity& identity,
-                                           const StoreContents& promised) {
+void TimelineChecker::on_directory_restored(Instant at, const storage::Identity& identity,
+                                            const StoreContents& promised) {
   on_wipe(at, identity.node);
   std::uint32_t restore = 1;
   for (const Directory& each : directories_) {
@@ -66,12 +66,12 @@ void LineageChecker::on_directory_restored(Instant at, const storage::Identity& 
                                            .promised = promised});
 }
 
-void LineageChecker::on_damage(Instant /*at*/, NodeId node) {
+void TimelineChecker::on_damage(Instant /*at*/, NodeId node) {
   if (Directory* const own = machines_[node.value()].directory) own->is_damaged = true;
   new_clusters_.on_damage(node);
 }
 
-void LineageChecker::on_fault(Instant /*at*/, const Fault& fault) {
+void TimelineChecker::on_fault(Instant /*at*/, const Fault& fault) {
   using enum ProcessFault::Kind;
   const auto* const struck = std::get_if<ProcessFault>(&fault);
   if (struck == nullptr) return;
@@ -84,24 +84,24 @@ void LineageChecker::on_fault(Instant /*at*/, const Fault& fault) {
   if (machine.process != nullptr) new_clusters_.on_ending(*machine.process);
 }
 
-void LineageChecker::on_wipe(Instant /*at*/, NodeId node) {
+void TimelineChecker::on_wipe(Instant /*at*/, NodeId node) {
   const VolumeId volume = machines_[node.value()].volume;
   machines_[node.value()] = {.volume = volume};
   for (Directory& each : directories_) each.is_wiped |= each.volume == volume;
 }
 
-void LineageChecker::on_volume(Instant /*at*/, NodeId node, VolumeId volume) {
+void TimelineChecker::on_volume(Instant /*at*/, NodeId node, VolumeId volume) {
   Machine& machine = machines_[node.value()] = {.volume = volume};
   for (Directory& each : directories_) {
     if (each.volume == volume && each.node == node && !each.is_wiped) machine.directory = &each;
   }
 }
 
-void LineageChecker::on_stopped(Instant /*at*/, NodeId node, const Error& reason) {
+void TimelineChecker::on_stopped(Instant /*at*/, NodeId node, const Error& reason) {
   machines_[node.value()].is_leaving = reason.code == ErrorCode::kCovered;
 }
 
-void LineageChecker::on_opened(Instant at, const node::Node& node) {
+void TimelineChecker::on_opened(Instant at, const node::Node& node) {
   machines_[node.view().id.value()].process = &node;
   machines_[node.view().id.value()].opened_at = node.now();
   violations_.set_now(at);
@@ -114,8 +114,8 @@ void LineageChecker::on_opened(Instant at, const node::Node& node) {
     on_recovered(at, node.view(), contents_of(node.machine()->store()));
 }
 
-void LineageChecker::on_recovered(Instant at, const node::NodeView& view,
-                                  const StoreContents& contents) {
+void TimelineChecker::on_recovered(Instant at, const node::NodeView& view,
+                                   const StoreContents& contents) {
   violations_.set_now(at);
   Directory& own = directory_in(view);
   const std::optional<StoreContents> promised = std::exchange(own.promised, std::nullopt);
@@ -134,7 +134,7 @@ void LineageChecker::on_recovered(Instant at, const node::NodeView& view,
 
 // --- Who follows whom ---
 
-void LineageChecker::on_node_event(Instant at, const node::NodeEvent& event) {
+void TimelineChecker::on_node_event(Instant at, const node::NodeEvent& event) {
   violations_.set_now(at);
   if (const auto* const formed = std::get_if<node::Formed>(&event.body)) {
     directory_in(event.view);
@@ -146,7 +146,7 @@ void LineageChecker::on_node_event(Instant at, const node::NodeEvent& event) {
 
 // The members of an existing cluster may be silent for an election timeout. The first processes of
 // a run do not listen, because the run begins when they have done so.
-void LineageChecker::check_listening(NodeId founder) {
+void TimelineChecker::check_listening(NodeId founder) {
   const Machine& machine = machines_[founder.value()];
   if (machine.process == nullptr || machine.process->config().listen_intervals == 0) return;
   const Duration listened = machine.process->now() - machine.opened_at;
@@ -157,7 +157,7 @@ void LineageChecker::check_listening(NodeId founder) {
                     listened.nanoseconds() / 1'000'000);
 }
 
-void LineageChecker::on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) {
+void TimelineChecker::on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) {
   violations_.set_now(at);
   Directory& own = directory_in(view);
   if (view.vote == view.id) own.campaigns.insert(view.term);
@@ -166,16 +166,16 @@ void LineageChecker::on_ready(Instant at, const node::NodeView& view, const raft
   for (const raft::Message& each : ready.send_after_durable) on_reply_of(own, each);
 }
 
-void LineageChecker::on_leader(Directory& leader, const node::NodeView& view) {
+void TimelineChecker::on_leader(Directory& leader, const node::NodeView& view) {
   leader.campaigns.insert(view.term);
-  if (leader.lineage) return;
+  if (leader.timeline) return;
   for (const auto& [node, voter] : leader.partners) {
-    if (voter->has_applied) leader.lineage = voter->lineage;
+    if (voter->has_applied) leader.timeline = voter->timeline;
   }
-  if (!leader.lineage) leader.lineage = std::exchange(next_lineage_, next_lineage_.next());
+  if (!leader.timeline) leader.timeline = std::exchange(next_timeline_, next_timeline_.next());
 }
 
-void LineageChecker::on_frame(Instant /*at*/, const FrameStep& step) {
+void TimelineChecker::on_frame(Instant /*at*/, const FrameStep& step) {
   if (step.kind != FrameStep::Kind::kArrived ||
       std::ranges::count(directories_, step.from, &Directory::node) < 2)
     return;
@@ -192,15 +192,15 @@ void LineageChecker::on_frame(Instant /*at*/, const FrameStep& step) {
   }
 }
 
-void LineageChecker::on_turn_end(Instant /*at*/, const node::Node& node, const SimDisk& /*disk*/) {
+void TimelineChecker::on_turn_end(Instant /*at*/, const node::Node& node, const SimDisk& /*disk*/) {
   machines_[node.config().id.value()].late_senders.clear();
 }
 
 // Returns the directory whose request `reply` answers. Several directories of one node may have
 // campaigned in the reply's term. The function then prefers a directory that `sender` has heard
 // from or worked with, and otherwise the newest directory with the sender's cluster id.
-LineageChecker::Directory* LineageChecker::addressee(const Directory& sender,
-                                                     const raft::Message& reply) {
+TimelineChecker::Directory* TimelineChecker::addressee(const Directory& sender,
+                                                       const raft::Message& reply) {
   const auto has_asked = [&](const Directory& each) {
     return each.node == reply.to && each.campaigns.contains(reply.term);
   };
@@ -222,17 +222,17 @@ LineageChecker::Directory* LineageChecker::addressee(const Directory& sender,
   return found;
 }
 
-void LineageChecker::on_reply_of(Directory& sender, const raft::Message& reply) {
+void TimelineChecker::on_reply_of(Directory& sender, const raft::Message& reply) {
   const auto* vote = std::get_if<raft::VoteReply>(&reply.body);
   const auto* append = std::get_if<raft::AppendReply>(&reply.body);
   if (!(vote != nullptr && vote->granted) && !(append != nullptr && append->accepted)) return;
   Directory* const asker = addressee(sender, reply);
   if (asker == nullptr || unseen_.contains(sender.cluster)) return;
   meet(sender, *asker, append != nullptr);
-  if (append != nullptr && asker->lineage) sender.lineage = asker->lineage;
+  if (append != nullptr && asker->timeline) sender.timeline = asker->timeline;
 }
 
-void LineageChecker::meet(Directory& one, Directory& other, bool takes_entries) {
+void TimelineChecker::meet(Directory& one, Directory& other, bool takes_entries) {
   const auto [of_one, is_new] = one.partners.try_emplace(other.node, &other);
   const auto of_other = other.partners.try_emplace(one.node, &one).first;
   if (is_new && one.restore != other.restore && std::min(one.restore, other.restore) > 0)
@@ -243,8 +243,8 @@ void LineageChecker::meet(Directory& one, Directory& other, bool takes_entries) 
   } else if (of_one->second != &other || of_other->second != &one) {
     why = "although one of them has worked with another directory of the other";
   } else if (one.has_applied && (other.has_applied || takes_entries) &&
-             one.lineage != other.lineage) {
-    why = "which belongs to another lineage";
+             one.timeline != other.timeline) {
+    why = "which belongs to another timeline";
   }
   if (why == nullptr) return;
   violations_.report(
@@ -254,12 +254,12 @@ void LineageChecker::meet(Directory& one, Directory& other, bool takes_entries) 
       {.nodes = {one.node, other.node}});
 }
 
-void LineageChecker::on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
-                                const node::Applied& /*applied*/) {
+void TimelineChecker::on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
+                                 const node::Applied& /*applied*/) {
   violations_.set_now(at);
   Directory& own = directory_in(view);
   const node::Node* const process = machines_[view.id.value()].process;
-  if (!own.lineage) return;
+  if (!own.timeline) return;
   own.has_applied = true;
   if (process != nullptr && entry.index() <= view.durable) {
     own.durable_revision =

@@ -1,7 +1,7 @@
 // Divides the running nodes into groups after a disaster (a restore or a forced new cluster), so
 // that quorums can be counted within each group. There are two kinds of group:
-// - the nodes that have applied entries of one lineage, which is one history of the Raft log
-//   (sim/check/safety/lineages.h);
+// - the nodes that have applied entries of one timeline, which is one history of the Raft log
+//   (sim/check/safety/timelines.h);
 // - the nodes that were restored together, which this file calls one restore. A node leaves this
 //   group when it gets a frame from a node of another restore with the same cluster id, because the
 //   receiver may then have joined the other restore.
@@ -9,7 +9,7 @@
 // This class also checks the nodes that stop themselves:
 //   quorum-stops    no member of a quorum stops itself; nor does a node that was restored with a
 //                   new cluster id and has had no leader. A node is exempt if its disk had a
-//                   fault, or if it was removed from its lineage
+//                   fault, or if it was removed from its timeline
 //   explained-stop  a node can start from its data directory, also after a forced new cluster.
 //                   The exemptions of quorum-stops apply
 #pragma once
@@ -19,14 +19,14 @@
 
 #include "sim/check/liveness/ledger.h"
 #include "sim/check/liveness/quorums.h"
-#include "sim/check/safety/lineages.h"
+#include "sim/check/safety/timelines.h"
 
 namespace vesper::sim {
 
-class LineageGroups final : public Checker {
+class TimelineGroups final : public Checker {
  public:
-  // `lineages` must outlive this checker, and must get each event before this checker does.
-  explicit LineageGroups(const LineageChecker& lineages) : lineages_(lineages) {}
+  // `timelines` must outlive this checker, and must get each event before this checker does.
+  explicit TimelineGroups(const TimelineChecker& timelines) : timelines_(timelines) {}
 
   std::vector<Group> groups() const;
   // A counter that grows when a node applies the first entry in its data directory, or first hears
@@ -47,11 +47,11 @@ class LineageGroups final : public Checker {
   void on_frame(Instant at, const FrameStep& step) override;
 
  private:
-  using Directory = LineageChecker::Directory;
+  using Directory = TimelineChecker::Directory;
 
   bool was_removed(const Directory& directory) const;
 
-  const LineageChecker& lineages_;
+  const TimelineChecker& timelines_;
   std::map<NodeId, raft::Configuration> configurations_;  // for each running node
   std::set<const Directory*> have_applied_;
   std::set<const Directory*> exposed_;  // directories that have heard from another restore

@@ -9,7 +9,7 @@
 
 namespace vesper::service {
 
-class Admission {
+class CallBudgets {
   struct Client {
     std::size_t tickets = 0;
     Budget::Account requests;
@@ -18,8 +18,8 @@ class Admission {
   using Clients = std::map<std::uint64_t, Client>;
 
  public:
-  Admission(std::size_t requests, std::size_t bytes) : requests_(requests), bytes_(bytes) {}
-  ~Admission() { VESPER_CHECK(clients_.empty()); }
+  CallBudgets(std::size_t requests, std::size_t bytes) : requests_(requests), bytes_(bytes) {}
+  ~CallBudgets() { VESPER_CHECK(clients_.empty()); }
 
   // One call's shares of the two budgets. They are held until the call's work is done, even if the
   // client has left.
@@ -37,7 +37,7 @@ class Admission {
     } entry_;
 
    public:
-    Ticket(Admission& of, std::uint64_t client)
+    Ticket(CallBudgets& of, std::uint64_t client)
         : entry_{of.clients_, of.clients_.try_emplace(client).first},
           requests(of.requests_, entry_.own->second.requests),
           bytes(of.bytes_, entry_.own->second.bytes) {

@@ -1,10 +1,10 @@
-// Checks the safety of a world with several clusters. A lineage is one history of the Raft log,
-// begun by one leader. A data directory joins a lineage by taking entries from a leader of that
-// lineage. Two restores of one backup have the same cluster id, so this checker goes by who votes
+// Checks the safety of a world with several clusters. A timeline is one history of the Raft log,
+// begun by one leader. A data directory joins a timeline by taking entries from a leader of that
+// timeline. Two restores of one backup have the same cluster id, so this checker goes by who votes
 // for whom and who takes whose entries, and not by what nodes say about themselves.
 //   lineages-mix          a directory takes entries or votes only within its cluster id, from only
 //                         one directory of each node, and once it has applied an entry, only within
-//                         its lineage
+//                         its timeline
 //   restored-state        a restored directory begins with the backup's contents, and a forced
 //                         cluster with at least the revision that its node had on its disk;
 //                         new_clusters.h has the other rules of this name
@@ -26,9 +26,9 @@
 
 namespace vesper::sim {
 
-class LineageChecker final : public Checker {
+class TimelineChecker final : public Checker {
  public:
-  using LineageId = StrongId<struct LineageIdTag>;
+  using TimelineId = StrongId<struct TimelineIdTag>;
   // A node's data directory within one cluster id.
   struct Directory {
     NodeId node;
@@ -39,7 +39,7 @@ class LineageChecker final : public Checker {
     // directory was not restored. A new round begins when a node of the current round is restored
     // again.
     std::uint32_t restore = 0;
-    std::optional<LineageId> lineage;
+    std::optional<TimelineId> timeline;
     bool has_applied = false;
     bool is_damaged = false;
     bool is_wiped = false;
@@ -51,7 +51,7 @@ class LineageChecker final : public Checker {
     std::map<NodeId, Directory*> partners;
   };
 
-  explicit LineageChecker(std::size_t nodes);
+  explicit TimelineChecker(std::size_t nodes);
 
   // The node's current directory, or nullptr if the node is in no cluster.
   const Directory* directory_of(NodeId node) const { return machines_[node.value()].directory; }
@@ -115,7 +115,7 @@ class LineageChecker final : public Checker {
   std::deque<Directory> directories_;
   std::vector<Machine> machines_;
   std::set<ClusterId> unseen_;  // clusters with a member of which this checker learns nothing
-  LineageId next_lineage_;
+  TimelineId next_timeline_;
   NewClusters new_clusters_;
   Marks marks_;
 };

@@ -1,4 +1,4 @@
-#include "core/node/health/trial.h"
+#include "core/node/health/speed_check.h"
 
 #include <algorithm>
 
@@ -7,7 +7,7 @@ namespace vesper::node {
 Workload far_better_than(Workload measured, const raft::RaftConfig& config) {
   Workload goal{measured.time / policy::kFarBetterFactor / measured.round_trips,
                 measured.bytes / measured.round_trips};
-  // Scales a long or large trial down. The required rate stays the same.
+  // Scales a long or large speed check down. The required rate stays the same.
   while (goal.time > config.election_timeout_min || goal.bytes > LinkProbe::kBytesMax)
     goal = {goal.time * 3 / 4, goal.bytes / 4 * 3};
   goal.bytes = std::max(goal.bytes, policy::kSeveralPackets);
@@ -27,12 +27,13 @@ bool is_quorum(const raft::Raft& raft, const std::set<NodeId>& nodes) {
   return raft::has_quorum(all, [&](std::size_t i) { return nodes.contains(all.members()[i].id); });
 }
 
-Trial::Trial(const raft::Raft& raft, FrameSink& peers, Workload goal, Instant now, Needs needs)
+SpeedCheck::SpeedCheck(const raft::Raft& raft, FrameSink& peers, Workload goal, Instant now,
+                       Needs needs)
     : raft_(raft), peers_(peers), goal_(goal), needs_(needs) {
   ping(now);
 }
 
-void Trial::ping(Instant now) {
+void SpeedCheck::ping(Instant now) {
   pinged_at_ = now;
   answered_ = {raft_.id()};
   const auto step = goal_.bytes == 0 ? LinkProbe::Step::kPing : LinkProbe::Step::kBulkPing;
@@ -42,13 +43,13 @@ void Trial::ping(Instant now) {
   tell_other_voters(raft_, peers_, {step, LinkProbe::id_at(now), goal_.time, bytes});
 }
 
-void Trial::repeat_lost_ping(Instant now) {
+void SpeedCheck::repeat_lost_ping(Instant now) {
   if (repeats_left_ == 0 || raft_.commit() != commit_ || now - pinged_at_ <= goal_.time * 2) return;
   --repeats_left_;
   ping(now);
 }
 
-bool Trial::on_pong(NodeId from, std::uint64_t id, Instant now) {
+bool SpeedCheck::on_pong(NodeId from, std::uint64_t id, Instant now) {
   if (has_passed() || id != LinkProbe::id_at(pinged_at_)) return false;
   if (now - pinged_at_ > goal_.time) {
     repeats_left_ = 0;  // the ping was slow, and not lost
@@ -66,8 +67,8 @@ bool Trial::on_pong(NodeId from, std::uint64_t id, Instant now) {
   return has_passed();
 }
 
-void Trial::verify() const {
-  VESPER_CHECK(pings_left_ <= policy::kTrialPings);
+void SpeedCheck::verify() const {
+  VESPER_CHECK(pings_left_ <= policy::kSpeedCheckPings);
   VESPER_CHECK(answered_.contains(raft_.id()));
   VESPER_CHECK(goal_.bytes <= LinkProbe::kBytesMax);
 }
