@@ -252,8 +252,9 @@ void Forming::on_hello(const Frame& frame, const Hello& hello) {
   if (frame.cluster != ClusterId()) return;  // a member of an existing cluster forms no new one
   if (!formation_ || hello.cluster_size == 0 || frame.from.value() >= hello.cluster_size) return;
   if (hello.initial_cluster != node_->config().initial_cluster.digest()) {
-    return node_->ignore(name_of(frame.from) +
-                         " has another initial cluster or token: give all founders the same");
+    return node_->ignore(
+        name_of(frame.from) +
+        " has another initial cluster or token: give all initial members the same");
   }
   version_ = std::min(version_, frame.version);
   formation_->on_hello(

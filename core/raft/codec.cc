@@ -277,7 +277,8 @@ class Decoder {
     const Round round(in_.u64());
     const Term doubt(in_.u64());
     if (doubt == Term(0) || doubt > term_) {
-      fail(ErrorCode::kInvalid, "a doubt with term 0, or a term above the message's");
+      fail(ErrorCode::kInvalid,
+           "a member is in doubt since term 0, or since a term above the message's");
     }
     put(HeartbeatReply{.round = round, .doubt = doubt});
   }

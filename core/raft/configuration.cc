@@ -308,7 +308,7 @@ Result<Configuration> Configuration::decode(ByteView bytes) {
     const ByteView address = in.bytes(length);
     if (!in.ok()) return invalid("an address cut short");
     if (standing > static_cast<std::uint8_t>(Standing::kOutgoing)) {
-      return invalid("an unknown standing");
+      return invalid("an unknown kind of member");
     }
     if (member.id >= configuration.next_id_) return invalid("an id that was never issued");
     if (!configuration.members_.empty() && configuration.members_.back().id >= member.id) {
@@ -316,7 +316,8 @@ Result<Configuration> Configuration::decode(ByteView bytes) {
     }
     member.standing = static_cast<Standing>(standing);
     member.address = as_text(address);
-    if (has_profile && !decode_urls_and_profile(in, member)) return invalid("an invalid profile");
+    if (has_profile && !decode_urls_and_profile(in, member))
+      return invalid("an invalid name or URL");
     configuration.members_.push_back(std::move(member));
   }
   if (in.remaining() != 0) return invalid("bytes left over");

@@ -39,7 +39,7 @@ Result<Doubt> decode(ByteView bytes, Incarnation incarnation) {
     return corrupt("the checksum differs");
   }
   ByteReader in(summed);
-  if (in.u64() != kMagic) return corrupt("the file is not a doubt");
+  if (in.u64() != kMagic) return corrupt("the file is no record of lost entries");
   const std::uint32_t version = in.u32();
   if (version != 1 && version != kVersion) {
     return Error{

@@ -58,7 +58,7 @@ Result<std::size_t> PeerStream::take(std::string_view text) {
     if (!is_proven_)
       VESPER_TRY(take_proof(rest.first(size)));
     else if (!seals_.front().opens(rest.first(size)))
-      return invalid("a wrong seal");
+      return invalid("a wrong authentication tag");
     VESPER_TRY(take_frames(rest.subspan(FrameSeal::kBytes, size - FrameSeal::kBytes)));
     taken += size;
   }

@@ -232,10 +232,10 @@ Task<> Client::compact(Revision oldest) {
 Task<Lease> Process::grant(Time time_to_live) {
   require_time("the time to live of a lease", time_to_live);
   const std::int64_t seconds = (time_to_live + 999ms) / 1s;
-  shared_.timeline.relies_on(time_to_live);
+  shared_.timing.relies_on(time_to_live);
   const auto remember = [this](const sim::Response& response) {
     const kv::Granted& granted = *response.part<kv::Granted>();
-    shared_.timeline.add(Lease{granted.lease}, {granted.seconds, world_.now()});
+    shared_.timing.add(Lease{granted.lease}, {granted.seconds, world_.now()});
     return Lease{granted.lease};
   };
   return ask<Lease>(
@@ -351,7 +351,7 @@ Task<> Process::sleep(Time time) {
   // After a fault, a sleep may be a backoff that has grown during the fault. Such a sleep must not
   // make the case count as stuck.
   if (shared_.history.faults > 0)
-    shared_.timeline.allow_for(world_.now(), world_.now() + to_duration(time));
+    shared_.timing.allow_for(world_.now(), world_.now() + to_duration(time));
   return call(fmt::format("sleep {} ms", time.count()), CallKind::kWait,
               wait(time, [] { return false; }));
 }

@@ -93,7 +93,7 @@ class PlanDriver final : public sim::Driver {
         judge_(judge),
         report_(report),
         shared_{cluster, report.history, {settings_.timeout, settings_.long_fault}},
-        faults_(cluster, model, shared_.timeline, report.history) {}
+        faults_(cluster, model, shared_.timing, report.history) {}
 
   bool is_done() const override { return phase_ == Phase::kDone; }
 
@@ -112,7 +112,7 @@ class PlanDriver final : public sim::Driver {
     if (phase_ == Phase::kElection && world_.leader()) begin_setup();
     if (phase_ == Phase::kSetup && processes_.front().is_done()) begin_plan();
     if (phase_ != Phase::kPlan) return std::nullopt;
-    if (!faults_.are_over()) shared_.timeline.changes_at(world_.now());
+    if (!faults_.are_over()) shared_.timing.changes_at(world_.now());
     faults_.run_due();
     pace_heartbeats();
     try {
@@ -135,7 +135,7 @@ class PlanDriver final : public sim::Driver {
     phase_ = Phase::kPlan;
     report_.history = History();
     checked_ = model_.now().revision;
-    shared_.timeline.changes_at(world_.now());
+    shared_.timing.changes_at(world_.now());
     shared_.cluster.faults.set_chooser([this](const sim::Target& target) {
       const auto process = std::ranges::find(processes_, target.client, &Process::name);
       const auto own = process == processes_.end() ? std::nullopt : process->fault_for(target);
@@ -157,7 +157,7 @@ class PlanDriver final : public sim::Driver {
   }
 
   void tick() {
-    shared_.timeline.allow_for_leases(model_, world_.now());
+    shared_.timing.allow_for_leases(model_, world_.now());
     if (!is_done()) world_.after(is_idle_ ? kTick * 5 : kTick, [this] { tick(); });
   }
 
@@ -218,9 +218,9 @@ class PlanDriver final : public sim::Driver {
   }
 
   std::optional<sim::Violation> check_end() {
-    const Instant last_change = shared_.timeline.last_change();
+    const Instant last_change = shared_.timing.last_change();
     if (!faults_.are_over() || world_.now() < last_change) return std::nullopt;
-    const bool is_late = shared_.timeline.is_late(world_.now());
+    const bool is_late = shared_.timing.is_late(world_.now());
     for (const Process& process : processes_) {
       if (process.is_done()) continue;
       if (!is_late) return std::nullopt;
@@ -241,7 +241,7 @@ class PlanDriver final : public sim::Driver {
       return std::nullopt;
     if (!is_late && judge_.has_suspicion()) return std::nullopt;
     phase_ = Phase::kDone;
-    report_.history.long_fault = shared_.timeline.length_of(Fault::kLong);
+    report_.history.long_fault = shared_.timing.length_of(Fault::kLong);
     for (Process& process : processes_) process.stop();
     return std::nullopt;
   }

@@ -5,7 +5,7 @@
 #include <map>
 
 #include "sim/clients/lease_keeper.h"
-#include "sim/property/timeline.h"
+#include "sim/property/case_timing.h"
 
 namespace vesper::property {
 
@@ -13,11 +13,11 @@ class KeptLeases {
  public:
   // This object must live until its client crashes, because `library` holds callbacks into it.
   // `on_news` is called when is_lost() may have changed.
-  KeptLeases(sim::Client& library, Timeline& timeline, std::function<void()> on_news)
-      : library_(library), timeline_(timeline), on_news_(std::move(on_news)) {}
+  KeptLeases(sim::Client& library, CaseTiming& timing, std::function<void()> on_news)
+      : library_(library), timing_(timing), on_news_(std::move(on_news)) {}
 
   void add(Lease lease) {
-    Timeline::Granted* const granted = timeline_.find(lease);
+    CaseTiming::Granted* const granted = timing_.find(lease);
     if (granted == nullptr) throw std::invalid_argument("keep_alive needs a lease from grant()");
     if (!deadlines_.try_emplace(lease).second) return;
     lost_.erase(lease);
@@ -50,13 +50,13 @@ class KeptLeases {
   }
   void give_up(Lease lease) {
     keeper_.remove(kv::LeaseId(lease));
-    --timeline_.find(lease)->keepers;
+    --timing_.find(lease)->keepers;
     deadlines_.erase(lease);
     lost_.insert(lease);
   }
 
   sim::Client& library_;
-  Timeline& timeline_;
+  CaseTiming& timing_;
   const std::function<void()> on_news_;
   sim::LeaseKeeper keeper_{library_, /*needs_leader=*/true,
                            [this](const service::LeaseRenewed& renewed) {

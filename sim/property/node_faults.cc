@@ -25,7 +25,7 @@ void NodeFaults::run_due() {
 }
 
 void NodeFaults::begin(const Fault& fault) {
-  const Time length = timeline_.length_of(fault.length);
+  const Time length = timing_.length_of(fault.length);
   if (fault.kind == Fault::kCompact) {
     ++history_.faults;
     compacts_until_ = std::max(compacts_until_, world_.now() + to_duration(length));

@@ -5,20 +5,20 @@
 #include <map>
 #include <set>
 
+#include "sim/property/case_timing.h"
 #include "sim/property/history.h"
-#include "sim/property/timeline.h"
 #include "sim/service/cluster.h"
 
 namespace vesper::property {
 
 class NodeFaults {
  public:
-  NodeFaults(sim::Cluster& cluster, const sim::StoreModel& model, const Timeline& timeline,
+  NodeFaults(sim::Cluster& cluster, const sim::StoreModel& model, const CaseTiming& timing,
              History& history)
       : world_(cluster.world),
         injector_(cluster.faults),
         model_(model),
-        timeline_(timeline),
+        timing_(timing),
         history_(history) {}
 
   // Schedules the fault. Fault::at counts from now.
@@ -41,7 +41,7 @@ class NodeFaults {
   sim::World& world_;
   sim::Injector& injector_;
   const sim::StoreModel& model_;
-  const Timeline& timeline_;
+  const CaseTiming& timing_;
   History& history_;
   Instant compacts_until_;
   // For each client, the number of batches of watch events during faults of the kind kCompact.

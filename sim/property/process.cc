@@ -56,7 +56,7 @@ Process& Process::of(Client& client) {
 }
 
 void Process::start_library() {
-  leases_.emplace(library_, shared_.timeline, [this] { poll(); });
+  leases_.emplace(library_, shared_.timing, [this] { poll(); });
   watchers_.emplace(library_, [this] { poll(); });
 }
 
@@ -78,7 +78,7 @@ void Process::plan_operation(Duration delay) {
   if (operations_.empty()) return;
   const Instant at =
       std::max(started_ + to_duration(operations_.front()->at), world_.now() + delay);
-  if (!is_background_) shared_.timeline.changes_at(at);
+  if (!is_background_) shared_.timing.changes_at(at);
   library_.after(at - world_.now(), [this] { begin_operation(); });
 }
 
@@ -144,7 +144,7 @@ void Process::end_operation(std::optional<Duration> delay) {
     world_.audience().tell<&sim::WorldObserver::on_client_step>(
         world_.now(), sim::ClientStep{name_, sim::ClientStep::Left()});
   failed_call_.clear();
-  if (!is_background_) shared_.timeline.changes_at(world_.now());
+  if (!is_background_) shared_.timing.changes_at(world_.now());
   if (!is_background_ || !delay) operations_.pop_front();
   plan_operation(delay.value_or(Duration()));
 }
@@ -221,7 +221,7 @@ Task<sim::Response> Process::send(const Request& request) {
 }
 
 Task<> Process::wait(std::optional<Time> timeout, std::function<bool()> has_come) {
-  if (timeout) shared_.timeline.relies_on(*timeout);
+  if (timeout) shared_.timing.relies_on(*timeout);
   // Suspend even if the condition already holds, so that a loop of waits cannot block the
   // simulation.
   if (has_come()) timeout = 0ms;
@@ -259,20 +259,20 @@ std::optional<Time> Process::take_fault(ClientFault::Kind kind) {
   if (due == end) return std::nullopt;
   ++shared_.history.faults;
   shared_.history.strikes.emplace(site_, kind);
-  shared_.timeline.changes_at(world_.now());
-  return shared_.timeline.length_of(faults_.extract(due).mapped().length);
+  shared_.timing.changes_at(world_.now());
+  return shared_.timing.length_of(faults_.extract(due).mapped().length);
 }
 
 Task<> Process::interrupt(ClientFault::Kind pause, ClientFault::Kind crash) {
   if (const std::optional<Time> length = take_fault(pause)) {
     note(fmt::format("pauses for {} ms", length->count()));
-    shared_.timeline.changes_at(world_.now() + to_duration(*length));
+    shared_.timing.changes_at(world_.now() + to_duration(*length));
     library_.pause(to_duration(*length));
     library_.after({}, [this] { wake(); });
   } else if (const std::optional<Time> down = take_fault(crash)) {
     note("crashes");
     recovers_until_ = calls_ + kRecoveryCalls;
-    if (is_background_) shared_.timeline.changes_at(world_.now() + to_duration(*down));
+    if (is_background_) shared_.timing.changes_at(world_.now() + to_duration(*down));
     library_.after({}, [this, down] {
       library_.crash({});
       end_operation(to_duration(*down));
@@ -288,7 +288,7 @@ void Process::disconnect_if_due() {
   if (const std::optional<Time> length = take_fault(ClientFault::kCutOff)) {
     note(fmt::format("is cut off for {} ms", length->count()));
     shared_.cluster.faults.cut_off(name_, sim::ClientLink::Fault::kCut, to_duration(*length));
-    shared_.timeline.changes_at(world_.now() + to_duration(*length));
+    shared_.timing.changes_at(world_.now() + to_duration(*length));
   }
   if (const std::optional<Time> length = take_fault(ClientFault::kSilence)) {
     note(fmt::format("its watches and renewals are silent for {} ms", length->count()));
@@ -318,12 +318,12 @@ std::optional<sim::FaultChoice> Process::fault_for(const sim::Target& target) {
   using Kind = sim::CallFault::Kind;
   if (target.method.starts_with("Watch") || target.method == "LeaseKeepAlive") {
     if (world_.now() >= silent_until_) return std::nullopt;
-    shared_.timeline.changes_at(silent_until_);
+    shared_.timing.changes_at(silent_until_);
     return {{Kind::kSilence, silent_until_ - world_.now()}};
   }
   if (!request_fault_) return std::nullopt;
   const std::optional<Duration> delay = request_fault_->length;
-  if (delay) shared_.timeline.changes_at(world_.now() + *delay + kCallTimeout);
+  if (delay) shared_.timing.changes_at(world_.now() + *delay + kCallTimeout);
   if (request_fault_->kind == Kind::kLateRequest) {
     note("its request is delayed: " + last_call_);
     world_.after(*delay,

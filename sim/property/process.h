@@ -20,7 +20,7 @@ class Process;
 struct Shared {
   sim::Cluster& cluster;
   History& history;
-  Timeline timeline;
+  CaseTiming timing;
   std::vector<Process*> background;
   const Client* running = nullptr;  // the client whose program is running now
 };

@@ -152,7 +152,7 @@ Status decode_body(ByteReader in, MemoryLimit& limit) {
 
 Status decode_body(ByteReader in, Publish& publish) {
   if (!raft::decode_profile(in, publish.profile) || in.remaining() > 0)
-    return invalid("a Publish with an invalid profile");
+    return invalid("a Publish with an invalid name or URL");
   return {};
 }
 
@@ -180,7 +180,7 @@ Status decode_body(ByteReader in, LeaseRequest& request) {
   while (in.ok() && in.remaining() > 0 && request.questions.size() < limits::kLeaseBatch) {
     const auto lease = static_cast<kv::LeaseId>(in.u64());
     const std::uint8_t renews = in.u8();
-    if (renews > 1) return invalid("a LeaseRequest with an unknown question");
+    if (renews > 1) return invalid("a LeaseRequest of an unknown kind");
     request.questions.push_back({lease, renews == 1});
   }
   if (!in.ok() || in.remaining() > 0) return invalid("a LeaseRequest of the wrong length");

@@ -11,7 +11,7 @@
 
 namespace vesper::property {
 
-class Timeline {
+class CaseTiming {
  public:
   struct Granted {
     std::int64_t seconds = 0;
@@ -19,7 +19,7 @@ class Timeline {
     int keepers = 0;  // how many clients renew the lease
   };
 
-  Timeline(Time timeout, std::optional<Time> long_fault)
+  CaseTiming(Time timeout, std::optional<Time> long_fault)
       : timeout_(to_duration(timeout)), long_fault_(long_fault) {}
 
   // Records that a program uses a lease, a timeout or a sleep of this length.
