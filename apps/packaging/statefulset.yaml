@@ -66,7 +66,7 @@ spec:
                   matchLabels: {app: vesper}
       containers:
         - name: vesper
-          image: localhost/vesper:0.6.0
+          image: localhost/vesper:0.7.0
           command:
             - vesperd
             - --name=$(POD)
