@@ -3,7 +3,8 @@ core_sources = files(
   'base/bytes.cc', 'base/check.cc', 'base/hash.cc', 'base/text.cc', 'base/units.cc',
   # Consensus.
   'raft/codec.cc', 'raft/configuration.cc', 'raft/doubt.cc', 'raft/durability.cc', 'raft/election.cc', 'raft/entry.cc',
-  'raft/follower_reads.cc', 'raft/lease.cc', 'raft/log.cc', 'raft/membership.cc', 'raft/profile.cc', 'raft/progress.cc',
+  'raft/follower_reads.cc', 'raft/followers.cc', 'raft/lease.cc', 'raft/log.cc', 'raft/membership.cc',
+  'raft/profile.cc', 'raft/progress.cc',
   'raft/raft.cc', 'raft/read_index.cc', 'raft/replication.cc', 'raft/snapshot.cc', 'raft/snapshot_sender.cc',
   'raft/state_bytes.cc', 'raft/transfer.cc', 'raft/verify.cc', 'raft/window.cc',
   # The WAL and snapshots.
@@ -23,7 +24,7 @@ core_sources = files(
   # A node: its identity, members and cluster version.
   'start/census.cc', 'start/decide.cc', 'start/directory.cc', 'start/facts.cc', 'start/place.cc', 'start/process.cc',
   'start/search.cc', 'node/forming.cc',
-  'node/members/initial_cluster.cc', 'node/members/lineage.cc', 'node/members/membership.cc',
+  'node/members/changes.cc', 'node/members/initial_cluster.cc', 'node/members/lineage.cc', 'node/members/membership.cc',
   'node/members/own_line.cc', 'node/members/publisher.cc', 'node/members/replacements.cc', 'node/members/roster.cc', 'node/log/stored_state.cc', 'node/members/upgrade.cc',
   # A node: the health of its disk, state and leader.
   'node/log/consistency.cc', 'node/flow/disk_budget.cc', 'node/flow/disk_health.cc', 'node/flow/disk_limits.cc',

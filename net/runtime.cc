@@ -10,6 +10,7 @@
 
 #include "core/base/version.h"
 #include "core/node/members/own_line.h"
+#include "core/raft/raft.h"
 #include "core/service/service.h"
 #include "net/peers/address_formats.h"
 

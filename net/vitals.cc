@@ -1,5 +1,7 @@
 #include "net/vitals.h"
 
+#include "core/raft/raft.h"
+
 namespace vesper::net {
 
 constexpr std::chrono::milliseconds kSlowApplyTime{100};

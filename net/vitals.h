@@ -4,7 +4,7 @@
 
 #include <deque>
 
-#include "core/raft/raft.h"
+#include "core/raft/config.h"
 #include "net/histogram.h"
 #include "net/loop/event_loop.h"
 #include "net/peer_vitals.h"

@@ -21,6 +21,7 @@
 #include "apps/vesperd/port.h"
 #include "apps/vesperd/stop.h"
 #include "core/base/version.h"
+#include "core/raft/raft.h"
 #include "core/storage/notes.h"
 #include "net/api/router.h"
 #include "net/io/threads.h"

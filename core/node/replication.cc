@@ -206,17 +206,17 @@ void Replication::read_snapshot(RequestId id, const ReadSnapshot& request) {
 void Replication::take(RequestId id, const MoveLeader& request) {
   const Instant now = node_.now();
   // A request may still wait for an earlier transfer, if this node was elected again since.
-  if (waiters_.has(Pending::kTransfer) && !raft_.transfer_target())
+  if (waiters_.has(Pending::kTransfer) && !raft::transfer_target(raft_))
     waiters_.end(Pending::kTransfer, Unknown());
   if (const Status begun = raft_.transfer(now, request.to); !begun.ok()) {
     return node_.answers().add(id, Impossible{.why = begun.error().message});
   }
   waiters_.add(Pending::kTransfer, id, now + config_.request_timeout);
-  node_.emit(HandsOver{*raft_.transfer_target()});
+  node_.emit(HandsOver{*raft::transfer_target(raft_)});
 }
 
 void Replication::follow_transfer() {
-  if (raft_.transfer_target()) return;
+  if (raft::transfer_target(raft_)) return;
   if (raft_.is_leader()) {
     // A TimeoutNow may still arrive, so the result is unknown.
     node_.emit(HandOverFailed());

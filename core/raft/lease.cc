@@ -64,7 +64,7 @@ bool Raft::holds_lease(Instant now) const {
 bool Raft::read_by_lease(Instant now, RequestId request) {
   now_ = std::max(now_, now);
   if (!holds_lease(now_)) return false;
-  VESPER_CHECK(log_.term_at(commit_) == term() && !transfer_target());
+  VESPER_CHECK(log_.term_at(commit_) == term() && !transfer_target(*this));
   read_results_.grant(request, commit_);
   return true;
 }

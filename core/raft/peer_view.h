@@ -4,7 +4,8 @@
 
 #include <algorithm>
 
-#include "core/raft/raft.h"
+#include "core/raft/config.h"
+#include "core/raft/role.h"
 
 namespace vesper::raft {
 

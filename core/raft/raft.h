@@ -2,116 +2,25 @@
 // role. It uses no clock, network or disk, does nothing by itself and makes no callbacks. Node
 // passes inputs to it and carries out what collect returns (ready.h has that contract). Each file
 // implements one concern; the private part of the class is in their order. Durability, AskedReads,
-// ReadResults and SnapshotTransfer own their state.
+// ReadResults and SnapshotTransfer own their state. followers.h answers questions about a leader's
+// followers.
 #pragma once
 
-#include <deque>
 #include <optional>
 #include <span>
 #include <utility>
 #include <variant>
 #include <vector>
 
-#include "core/base/random.h"
-#include "core/base/waits.h"
+#include "core/raft/config.h"
 #include "core/raft/durability.h"
-#include "core/raft/progress.h"
+#include "core/raft/followers.h"
 #include "core/raft/quorum.h"
 #include "core/raft/reads.h"
+#include "core/raft/role.h"
 #include "core/raft/snapshot_transfer.h"
 
 namespace vesper::raft {
-
-// All times are measured by the node's own clock.
-struct RaftConfig {
-  NodeId id;
-  // The members at the snapshot's last entry, or before the first entry of the log.
-  Configuration configuration;
-
-  // A follower campaigns if it hears no leader for a random time in [min, max). The range widens
-  // while terms pass without a leader (Raft::reset_election_deadline).
-  // Requires: heartbeat_interval < election_timeout_min < election_timeout_max.
-  Duration election_timeout_min = Duration::milliseconds(500);
-  Duration election_timeout_max = Duration::milliseconds(1000);
-  Duration heartbeat_interval = Duration::milliseconds(50);
-
-  // The leader answers reads by its lease, without a round of heartbeats. Safe only if no node's
-  // clock runs faster or slower than real time by more than lease_drift_ppm (parts per million),
-  // and if all nodes have the same setting (lease.cc).
-  // Requires: lease_drift_ppm < 1'000'000.
-  bool lease_reads = false;
-  std::int64_t lease_drift_ppm = 10'000;
-
-  std::size_t append_entries_max = limits::kAppendEntries;
-  std::size_t append_bytes_max = limits::kAppendBytes;
-  std::size_t inflight_appends_max = limits::kInflightAppends;
-  std::size_t uncommitted_bytes_max = limits::kUncommittedBytes;
-  std::size_t waiting_reads_max = limits::kWaitingReads;
-  std::size_t barred_messages_max = limits::kBarredMessages;
-
-  // For the election timeouts and the first read batch. Use a new seed for every start of the node.
-  Random random{0};
-
-  // For all parts of the node, whose waits mostly derive from the timeouts above.
-  WaitScales waits = {};
-};
-
-// The state of each role. A follower cannot touch leader state, because it has none.
-struct Follower {
-  std::optional<NodeId> leader;
-};
-struct Candidate {
-  bool pre_vote = true;  // false: the election itself
-  std::vector<NodeId> granted;
-  std::vector<NodeId> refused;
-  // Pre-vote round only: the votes of this term's own election, which timed out. Late votes are
-  // still added (count_late_vote). Empty if there was no such election.
-  std::vector<NodeId> votes = {};
-  // It led the previous term and campaigns again to repair voters in doubt (doubt.cc).
-  bool leads_anew = false;
-};
-struct Leader {
-  // One for each member of the latest configuration, in its order. This node may be one of them.
-  std::vector<Progress> progress;
-  // The no-op that begins this term: reads wait until it is committed.
-  Index first_of_term;
-  Round last_round;  // the last heartbeat round that was sent
-  Instant next_heartbeat;
-  struct WaitingRead {
-    RequestId request;
-    Round round;  // 0: no round was sent since the read arrived
-    Index index;  // the commit index when that round was sent
-    // Set: this is a follower's batch, not this node's own request.
-    std::optional<NodeId> asker;
-    ReadBatch batch;
-  };
-  std::deque<WaitingRead> reads;  // oldest first
-  std::size_t own_reads = 0;      // those without an asker
-  std::size_t uncommitted_bytes = 0;
-  struct Transfer {
-    NodeId target;
-    Instant ends_at;    // then this leader accepts proposals again
-    Instant next_tell;  // when to send TimeoutNow again, because it may be lost
-  };
-  std::optional<Transfer> transfer;  // in progress
-  // True from the start of a transfer to the end of the term. Its TimeoutNow may arrive late and
-  // let another node be elected while this one is still heard.
-  bool has_begun_transfer = false;
-  // Whether some voter is in doubt that only a leader of a later term can repair.
-  bool has_voters_in_doubt = false;
-  // Heartbeat rounds that no majority has acknowledged yet, oldest first. Only with leases.
-  struct SentRound {
-    Round round;
-    Instant sent_at;
-  };
-  std::deque<SentRound> sent_rounds;
-  Instant lease_until;
-};
-using RoleState = std::variant<Follower, Candidate, Leader>;
-
-// nullptr if `member` is not a member.
-Progress* progress_of(Leader& leader, NodeId member);
-const Progress* progress_of(const Leader& leader, NodeId member);
 
 // The state of a node whose disk lost part of its log (doubt.cc).
 struct Doubt {
@@ -166,38 +75,18 @@ class Raft {
   // the log that it has, and does not campaign itself for a while. Requires: this node is the
   // leader.
   void resign(NodeId successor);
-  // Whether this member is another voter that is intact and was heard recently.
-  bool may_succeed(const Progress& progress, Instant now) const;
-  // Membership changes, one at a time. Each returns the position of the entry that starts the
-  // change. The change is complete when a configuration that is not joint is committed at or after
-  // it. Errors: kUnavailable (not the leader, a transfer or another change is in progress, nothing
-  // of this term is committed, members are silent or behind), kInvalid and kLimit (the change is
-  // impossible; the message says why). `addresses` is the list that the cluster was started from,
-  // by node id; it becomes part of the configuration.
-  Result<LogPosition> add_learner(Instant now, std::string_view address,
-                                  const std::vector<std::string>& addresses,
-                                  bool becomes_voter = false);
-  Result<LogPosition> move_member(Instant now, NodeId id, std::string_view address,
-                                  const std::vector<std::string>& addresses);
-  Result<LogPosition> add_substitute(Instant now, NodeId lost, std::string_view url,
-                                     const std::vector<std::string>& addresses);
-  Result<LogPosition> set_incarnation(Instant now, NodeId learner, Incarnation incarnation);
-  Result<LogPosition> change_members(Instant now, const Configuration::Change& change,
-                                     const std::vector<std::string>& addresses);
-  // Errors: kUnavailable.
+  // Whether a membership change may begin: one at a time, and only after an entry of this leader's
+  // term is committed. Errors: kUnavailable.
   Status may_change_members() const;
-  // Whether this leader has not heard from the member for the maximum election timeout.
-  bool is_silent(NodeId member) const;
-  // The configuration that change_members would append. Errors: the same.
-  Result<Configuration> plan_change(const Configuration::Change& change) const;
+  // Appends `next`, which is in force at once. The change is complete when a configuration that is
+  // not joint is committed at or after the returned position. `absent` is a member that is about to
+  // be unreachable, so that its earlier replies count for no later change. Requires: `next` may
+  // follow configuration(). Errors: those of may_change_members, and for a joint configuration
+  // those of may_switch_to (followers.h).
+  Result<LogPosition> propose_configuration(Instant now, Configuration next,
+                                            std::optional<NodeId> absent = std::nullopt);
   // Sends a round of heartbeats now. Requires: this node is the leader.
   Round begin_heartbeat_round();
-  // Whether a quorum of `members` has answered this round or a later one. Requires: this node is
-  // the leader and has sent it; all of them are in its configuration.
-  // Only those count that have the entries up to `held`.
-  bool is_confirmed_by(const Configuration& members, Round round, Index held = {}) const;
-  // Requires: may_change_members(); `next` has the same members with the same standings.
-  void describe_members(Instant now, Configuration next);
   // Every write up to `write` is on disk, whatever the current term. Advances the durable index,
   // except over entries truncated since; counts this node's own vote and match index; lowers the
   // hard-state barrier.
@@ -209,12 +98,6 @@ class Raft {
   // entries up to newest.last were handed out as committed and are durable; newest.last.index never
   // decreases and is at least `to`.
   void compact(const SnapshotId& newest, Index to);
-  // Whether this snapshot is being sent to a follower, so that it must be kept.
-  bool sends_snapshot(const SnapshotId& snapshot) const;
-  // Members that needed a snapshot catch up with the entries after this index; the last index if
-  // there are none. Those that need entries up to `floor` do not count: once these are removed,
-  // they start over with the newest snapshot.
-  Index needed_after(Index floor) const;
   // Of the received pieces that wait for the one before them.
   std::uint64_t chunk_memory() const { return snapshots_.memory(); }
   // A piece that Ready::chunks_wanted asked for.
@@ -250,6 +133,8 @@ class Raft {
 
   // When tick must be called next. Never Instant::never(): every role has a timeout.
   Instant next_deadline() const;
+  // The latest time that an input has given.
+  Instant now() const { return now_; }
   const RoleState& role() const { return role_; }
   bool is_leader() const { return std::holds_alternative<Leader>(role_); }
   std::optional<NodeId> leader() const {
@@ -270,10 +155,6 @@ class Raft {
     NodeId leader;
   };
   const std::optional<Contradiction>& contradiction() const { return contradiction_; }
-  // The target of the transfer in progress.
-  std::optional<NodeId> transfer_target() const;
-  // Whether this leader started a transfer in its term, even if it has ended.
-  bool has_begun_transfer() const;
   // Whether no other node can be leader at `now`, by this leader's clock. False without leases.
   bool holds_lease(Instant now) const;
   NodeId id() const { return config_.id; }
@@ -401,10 +282,6 @@ class Raft {
   // membership.cc
   void follow_catch_up(Progress& progress);
   void begin_round(Progress& progress);
-  Status may_promote(const std::vector<NodeId>& learners) const;
-  Status can_commit_by(const Configuration& next) const;
-  Status may_move(NodeId id) const;
-  bool answers(NodeId id) const;
   LogPosition append_configuration(Configuration configuration);
   void rebuild_progress();
   void continue_membership();

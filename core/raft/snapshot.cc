@@ -16,26 +16,6 @@ void Raft::compact(const SnapshotId& newest, Index to) {
   configurations_.compact(to);
 }
 
-bool Raft::sends_snapshot(const SnapshotId& snapshot) const {
-  const auto* leader = std::get_if<Leader>(&role_);
-  if (leader == nullptr) return false;
-  return std::any_of(leader->progress.begin(), leader->progress.end(), [&](const Progress& each) {
-    return each.sending && each.sending->snapshot() == snapshot;
-  });
-}
-
-Index Raft::needed_after(Index floor) const {
-  Index lowest = log_.last_index();
-  const auto* leader = std::get_if<Leader>(&role_);
-  if (leader == nullptr) return lowest;
-  for (const Progress& each : leader->progress) {
-    if (!each.holds_log) continue;
-    const Index has = each.sending ? each.sending->snapshot().last.index : each.match();
-    if (has >= std::max(floor, log_.base().index)) lowest = std::min(lowest, has);
-  }
-  return lowest;
-}
-
 // --- Leader ---
 
 void Raft::begin_snapshot(Progress& progress) {

@@ -46,17 +46,11 @@ void Raft::resign(NodeId successor) {
   election_deadline_ = now_ + config_.election_timeout_max * 3;
 }
 
-bool Raft::may_succeed(const Progress& progress, Instant now) const {
-  return progress.member() != config_.id && progress.is_intact() &&
-         is_new_voter(configuration().find(progress.member())->standing) &&
-         PeerView(config_, now).is_heard(progress, Silence::kElection);
-}
-
 // The other voter with the highest match index, among those that were heard recently.
 std::optional<NodeId> Raft::most_caught_up() const {
   const Progress* best = nullptr;
   for (const Progress& progress : std::get<Leader>(role_).progress) {
-    if (!may_succeed(progress, now_)) continue;
+    if (!may_succeed(*this, progress, now_)) continue;
     if (best == nullptr || progress.match() > best->match()) best = &progress;
   }
   return best == nullptr ? std::nullopt : std::optional(best->member());
@@ -86,17 +80,6 @@ void Raft::end_overdue_transfer() {
 void Raft::on_timeout_now(const Message& message) {
   if (!follow_leader(message.from) || doubt_ || !may_campaign()) return;
   start_election(Cause::kTransfer);
-}
-
-std::optional<NodeId> Raft::transfer_target() const {
-  const auto* leader = std::get_if<Leader>(&role_);
-  if (leader == nullptr || !leader->transfer) return std::nullopt;
-  return leader->transfer->target;
-}
-
-bool Raft::has_begun_transfer() const {
-  const auto* leader = std::get_if<Leader>(&role_);
-  return leader != nullptr && leader->has_begun_transfer;
 }
 
 }  // namespace vesper::raft

@@ -6,7 +6,7 @@
 
 #include "core/node/api/environment.h"
 #include "core/node/api/memory_use.h"
-#include "core/raft/raft.h"
+#include "core/raft/config.h"
 #include "core/service/passwords.h"
 #include "core/store/store.h"
 

@@ -1,5 +1,6 @@
 #include "core/service/service.h"
 
+#include "core/raft/raft.h"
 #include "core/service/handlers.h"
 
 namespace vesper::service {

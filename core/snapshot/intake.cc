@@ -1,5 +1,7 @@
 #include "core/snapshot/intake.h"
 
+#include "core/raft/raft.h"
+
 namespace vesper::node {
 
 Status SnapshotIntake::take(const raft::ChunkReceived& chunk, ClusterId cluster, Load how) {

@@ -1,6 +1,7 @@
 #include "core/snapshot/snapshots.h"
 
 #include "core/raft/peer_view.h"
+#include "core/raft/raft.h"
 #include "core/snapshot/loader.h"
 
 namespace vesper::node {
@@ -305,8 +306,8 @@ void Snapshots::turn(Instant now, raft::Raft& raft, kv::StateMachine& machine,
     trail_ = trail_of(newest().last.index, log);
     peak_memory_ = std::max(peak_memory_, keys_and_history(machine));  // it may be a leader's
   }
-  if (const Index needed = raft.needed_after(Index(0)); needed < newest().last.index) {
-    const auto is_sent = [&](const File& file) { return raft.sends_snapshot(file.id); };
+  if (const Index needed = raft::needed_after(raft, Index(0)); needed < newest().last.index) {
+    const auto is_sent = [&](const File& file) { return raft::sends_snapshot(raft, file.id); };
     std::uint64_t kept = newest().bytes + limits::kSendingLogFactor * options_.bytes;
     // A member that lags so far after its snapshot is better off with another one.
     if (std::ranges::none_of(files_, is_sent)) kept = std::min(kept, 8 * newest().bytes);
@@ -333,12 +334,16 @@ std::uint64_t Snapshots::memory() const {
   return sum;
 }
 
+bool Snapshots::has_more(const raft::Raft& raft) const {
+  return !files_.empty() && cut(raft) > raft.log().base().index;
+}
+
 Index Snapshots::cut(const raft::Raft& raft) const {
   if (!trail_) return Index(0);
   const Index last = newest().last.index;
   // A follower that has installed a snapshot needs the entries after it, or it never catches up.
   const Index floor = std::max(sending_floor_, std::min(served_from_, last));
-  return std::min({last, std::max(*trail_, trail_min_), raft.needed_after(floor)});
+  return std::min({last, std::max(*trail_, trail_min_), raft::needed_after(raft, floor)});
 }
 
 std::uint64_t Snapshots::file_bytes() const {
@@ -356,7 +361,8 @@ void Snapshots::remove_unused(Instant now, const raft::Raft& raft) {
     });
     // Raft gives up a snapshot that its log no longer follows.
     const bool is_abandoned = id.last.index < std::min(served_from_, raft.log().base().index);
-    if (is_read || (!is_abandoned && (now < files_[i].kept_until || raft.sends_snapshot(id)))) {
+    if (is_read ||
+        (!is_abandoned && (now < files_[i].kept_until || raft::sends_snapshot(raft, id)))) {
       ++i;
       continue;
     }

@@ -20,7 +20,9 @@
 #include <utility>
 #include <vector>
 
-#include "core/raft/raft.h"
+#include "core/raft/config.h"
+#include "core/raft/log.h"
+#include "core/raft/ready.h"
 #include "core/snapshot/cause.h"
 #include "core/snapshot/writer.h"
 #include "core/storage/wal_index.h"
@@ -152,9 +154,7 @@ class Snapshots {
   // One begins as soon as the state machine is settled.
   bool is_postponed() const { return is_postponed_; }
   // Whether the next turn is due at once.
-  bool has_more(const raft::Raft& raft) const {
-    return !files_.empty() && cut(raft) > raft.log().base().index;
-  }
+  bool has_more(const raft::Raft& raft) const;
   // The log may be cut up to here.
   Index cut(const raft::Raft& raft) const;
 

@@ -2,6 +2,7 @@
 // hold after each turn. Only the simulator and tests check them.
 #include <algorithm>
 
+#include "core/raft/raft.h"
 #include "core/snapshot/backup.h"
 #include "core/snapshot/intake.h"
 #include "core/snapshot/snapshots.h"

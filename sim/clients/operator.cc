@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "core/raft/raft.h"
 #include "sim/world/named.h"
 
 namespace vesper::sim {
@@ -24,7 +25,8 @@ void Operator::transfer(NodeId leader, std::optional<NodeId> target) {
     ++world_.counts().transfers;
     if (*chosen && *chosen != moved->leader) ++world_.counts().missed_transfers;
   });
-  if (const raft::Raft* const raft = world_.node(leader).raft()) *chosen = raft->transfer_target();
+  if (const raft::Raft* const raft = world_.node(leader).raft())
+    *chosen = raft::transfer_target(*raft);
 }
 
 bool Operator::raise_version(std::uint64_t to) {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/raft/raft.h"
+
 namespace vesper::sim::actions {
 
 namespace {

@@ -10,6 +10,7 @@
 #include "core/base/json_object.h"
 #include "core/base/text.h"
 #include "core/node/api/wire.h"
+#include "core/raft/raft.h"
 #include "sim/check/coverage/guarantees.h"
 #include "sim/check/meanings.h"
 #include "sim/picture/story_json.h"

@@ -9,6 +9,7 @@
 #include <set>
 #include <span>
 
+#include "core/raft/raft.h"
 #include "sim/check/clients/store_model.h"
 #include "sim/property/values.h"
 #include "sim/world/world.h"

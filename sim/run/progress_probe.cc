@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "core/raft/raft.h"
 #include "core/storage/snapshot_format.h"
 #include "sim/run/finite_disks.h"
 

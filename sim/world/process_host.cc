@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "core/raft/raft.h"
 #include "core/storage/notes.h"
 #include "sim/world/named.h"
 #include "sim/world/world_impl.h"

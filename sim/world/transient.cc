@@ -1,5 +1,6 @@
 #include "sim/world/transient.h"
 
+#include "core/raft/raft.h"
 #include "core/storage/snapshot_format.h"
 #include "sim/world/world.h"
 
@@ -20,7 +21,7 @@ bool is_in(const World& world, NodeId node, Transient state) {
     case Transient::kTakeover:
       return raft->is_leader() && raft->log().term_at(raft->commit()) != raft->term();
     case Transient::kHandover:
-      return raft->transfer_target().has_value();
+      return raft::transfer_target(*raft).has_value();
     case Transient::kCatchUp: {
       const std::optional<NodeId> leader = world.leader();
       return leader && raft->leader() == leader && world.is_connected(node, *leader) &&

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/raft/raft.h"
 #include "core/store/command.h"
 
 namespace vesper::sim {

@@ -3,6 +3,7 @@
 #include <iterator>
 
 #include "core/offline/restoration.h"
+#include "core/raft/raft.h"
 #include "core/snapshot/loader.h"
 #include "sim/world/named.h"
 #include "sim/world/world.h"

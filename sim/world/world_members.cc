@@ -7,6 +7,7 @@
 // again, and an empty node that gets no answer may guess wrongly. The id then names the machine at
 // which the newest cluster lists the id. The other process runs too, but is hidden: observers see
 // its frames, and otherwise a process that is still starting.
+#include "core/raft/raft.h"
 #include "sim/world/named.h"
 #include "sim/world/world.h"
 

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "core/raft/raft.h"
 #include "core/storage/small_file.h"
 #include "core/store/command.h"
 #include "sim/world/acting_node.h"

@@ -1,6 +1,7 @@
 // The part of World that follows a machine's process (process_host.h): from a start to its node,
 // and from the node's stop to the next start or the exit. It also plays the supervisor and the
 // operator, where a process exits and says what to do.
+#include "core/raft/raft.h"
 #include "core/storage/notes.h"
 #include "sim/world/acting_node.h"
 #include "sim/world/world.h"

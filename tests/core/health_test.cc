@@ -115,7 +115,7 @@ TEST_CASE("a leader gives way to a quorum of faster voters, or if its disk hangs
                     }
                     succession.verify();
                   }
-                  REQUIRE(node.raft.transfer_target().has_value() == row.ailment.has_value());
+                  REQUIRE(raft::transfer_target(node.raft).has_value() == row.ailment.has_value());
                   if (row.ailment) CHECK(std::get<HandsOver>(node.events.at(0)).why == row.ailment);
                 });
 }

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "core/node/members/changes.h"
 #include "tests/core/node_bench.h"
 
 namespace vesper::node::replacements_test {
@@ -69,7 +70,7 @@ struct Replacing : Node {
   Replacing() {
     elect();
     lead({kOther}, {kOther});
-    REQUIRE(raft.add_substitute(time, kLost, "a1", addresses()).ok());
+    REQUIRE(changes::add_substitute(raft, time, kLost, "a1", addresses()).ok());
     settle();
   }
   // Leads for more than the longest election timeout. The members in `heard` answer heartbeats,
@@ -241,11 +242,12 @@ TEST_CASE("a leader completes a replacement, unless the lost member is really ba
       [](const Row& row) {
         Replacing node;
         node.lead({kOther}, {kOther});
-        REQUIRE(node.raft.set_incarnation(node.time, kSubstitute, Incarnation(4)).ok());
+        REQUIRE(changes::set_incarnation(node.raft, node.time, kSubstitute, Incarnation(4)).ok());
         node.lead({kOther, kSubstitute}, {kOther, kSubstitute});
         if (row.is_substitute_voter) {
           REQUIRE(
-              node.raft.change_members(node.time, {.promote = {kSubstitute}}, addresses()).ok());
+              changes::change_members(node.raft, node.time, {.promote = {kSubstitute}}, addresses())
+                  .ok());
           node.lead({kOther, kSubstitute}, {kOther, kSubstitute});
         }
         node.lead(row.heard, row.storing);

@@ -165,7 +165,7 @@ void ClusterModel::propose(Node& node) {
   if (!node.raft) return;
   const std::string command = "c" + std::to_string(++counter_);
   const auto position = node.raft->propose(as_bytes(command));
-  require(!position.ok() || !node.raft->transfer_target(), "who hands over takes no proposal", 0);
+  require(!position.ok() || !transfer_target(*node.raft), "who hands over takes no proposal", 0);
   if (position.ok()) node.proposals[position.value().index] = position.value().term;
 }
 

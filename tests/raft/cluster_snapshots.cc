@@ -60,7 +60,7 @@ void ClusterModel::finish_piece(std::uint32_t id, bool is_refused) {
   const SnapshotId& snapshot = piece.snapshot;
   if (piece.wanted) {
     // An older snapshot is kept only while it is being sent.
-    if (snapshot != node.newest && !node.raft->sends_snapshot(snapshot)) return;
+    if (snapshot != node.newest && !sends_snapshot(*node.raft, snapshot)) return;
     const std::byte byte = byte_at(snapshot, piece.wanted->offset);
     node.raft->chunk_read(node.now, *piece.wanted, SharedBytes::copy_of({&byte, 1}));
     return;

@@ -57,7 +57,10 @@ Bench leader_of(Configuration configuration) {
 }
 
 Result<LogPosition> change(Bench& node, Configuration::Change change) {
-  return node.raft().change_members(node.now(), change, {});
+  VESPER_TRY(node.raft().may_change_members());
+  const auto next = node.raft().configuration().with_change(change);
+  if (!next.ok()) return next.error();
+  return node.raft().propose_configuration(node.now(), next.value());
 }
 
 SENTENCE(
@@ -111,7 +114,8 @@ SENTENCE(
 
 TEST_CASE("4.1: the next membership change begins only when the previous one is committed") {
   Bench leader = leader_of(with_learners(3, 2));
-  REQUIRE(leader.raft().add_learner(leader.now(), "", {}).ok());
+  const Configuration larger = leader.raft().configuration().with_learner("").value();
+  REQUIRE(leader.raft().propose_configuration(leader.now(), larger).ok());
   leader.settle();
   CHECK(change(leader, {.promote = {}, .remove = {NodeId(4)}}).error().message ==
         "another membership change is in progress");
@@ -483,7 +487,7 @@ TEST_CASE("a membership change ends the lease") {
   node.receive(1, 1, HeartbeatReply{find<HeartbeatRequest>(sent, 1)->round});
   CHECK(node.raft().holds_lease(node.now()));
   node.receive(3, 1, HeartbeatReply{find<HeartbeatRequest>(sent, 3)->round});
-  REQUIRE(node.raft().change_members(node.now(), {.promote = {NodeId(3)}, .remove = {}}, {}).ok());
+  REQUIRE(change(node, {.promote = {NodeId(3)}, .remove = {}}).ok());
   CHECK_FALSE(node.raft().holds_lease(node.now()));
 }
 

@@ -180,14 +180,14 @@ TEST_CASE("the entries after a snapshot are needed until its receiver has caught
   while (pair.stored == 0) pair.step();
   const Index last = raft.log().last_index();
   raft.compact({raft.log().last(), kPiece, 2}, Index(4));
-  CHECK(raft.needed_after(Index(4)) == Index(4));
-  CHECK(raft.needed_after(Index(5)) == last);
+  CHECK(needed_after(raft, Index(4)) == Index(4));
+  CHECK(needed_after(raft, Index(5)) == last);
 
-  while (raft.sends_snapshot(pair.snapshot)) pair.step();
-  CHECK(raft.needed_after(Index(0)) == Index(4));
+  while (sends_snapshot(raft, pair.snapshot)) pair.step();
+  CHECK(needed_after(raft, Index(0)) == Index(4));
   pair.run(Duration::milliseconds(400));
-  CHECK(raft.needed_after(Index(0)) > Index(4));
-  CHECK(raft.needed_after(Index(0)) < last);
+  CHECK(needed_after(raft, Index(0)) > Index(4));
+  CHECK(needed_after(raft, Index(0)) < last);
 
   SUBCASE("it catches up") {}
   SUBCASE("it falls silent") {
@@ -195,7 +195,7 @@ TEST_CASE("the entries after a snapshot are needed until its receiver has caught
   }
   pair.run(Duration::seconds(2));
   REQUIRE(pair.leader.propose());
-  CHECK(raft.needed_after(Index(0)) == last.next());
+  CHECK(needed_after(raft, Index(0)) == last.next());
 }
 
 TEST_CASE("a read does not wait for the round trip of an earlier round") {

@@ -399,7 +399,7 @@ TEST_CASE("a transfer to a voter in doubt is refused, and the leader does not ch
   CHECK_FALSE(to_it.ok());
   CHECK(to_it.error().message == "n1 lost a part of its log");
   REQUIRE(node.raft().transfer(node.now(), std::nullopt).ok());
-  CHECK(node.raft().transfer_target() == NodeId(2));
+  CHECK(transfer_target(node.raft()) == NodeId(2));
 }
 
 }  // namespace

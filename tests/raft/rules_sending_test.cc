@@ -75,7 +75,7 @@ TEST_CASE("leaders: a voter gets a snapshot only if it lacks entries below the l
 
     CHECK(node.chunks_wanted().size() == (row.gets ? 1 : 0));
     CHECK((find<AppendRequest>(sent, 1) == nullptr) == row.gets);
-    CHECK(node.raft().sends_snapshot(node.snapshot) == row.gets);
+    CHECK(sends_snapshot(node.raft(), node.snapshot) == row.gets);
     if (!row.gets) return;
     CHECK(node.last_wanted().to == NodeId(1));
     CHECK(node.last_wanted().snapshot == node.snapshot);
@@ -101,7 +101,7 @@ TEST_CASE("leaders: the next piece is sent when the previous one has arrived") {
   node.receive(1, 3, accepted(4));
   const auto sent = node.settle();
 
-  CHECK_FALSE(node.raft().sends_snapshot(node.snapshot));
+  CHECK_FALSE(sends_snapshot(node.raft(), node.snapshot));
   REQUIRE(find<AppendRequest>(sent, 1) != nullptr);
   CHECK(find<AppendRequest>(sent, 1)->previous == at(2, 4));
   CHECK(find<AppendRequest>(sent, 1)->entries.size() == 2);
@@ -143,7 +143,7 @@ TEST_CASE("leaders: a late acknowledgement from below the base does not restart 
   node.settle();
   CHECK(node.chunks_wanted().size() == 2);
   CHECK(node.last_wanted().offset == kPiece);
-  CHECK(node.raft().sends_snapshot(node.snapshot));
+  CHECK(sends_snapshot(node.raft(), node.snapshot));
 }
 
 TEST_CASE("leaders: a follower that has a part from another leader gets only the rest") {
@@ -191,14 +191,14 @@ TEST_CASE("leaders: if the last answer is lost, an empty request asks for it") {
 
   node.receive(1, 3, accepted(4));
   node.settle();
-  CHECK_FALSE(node.raft().sends_snapshot(node.snapshot));
+  CHECK_FALSE(sends_snapshot(node.raft(), node.snapshot));
 }
 
 TEST_CASE("leaders: the transfer to a silent voter ends, and begins again when it is heard") {
   Sender node;
   node.lose_voter();
   const Instant begin = node.now();
-  while (node.raft().sends_snapshot(node.snapshot)) {
+  while (sends_snapshot(node.raft(), node.snapshot)) {
     REQUIRE(node.now() - begin < Duration::milliseconds(2000));
     node.time_out();
     node.settle();
@@ -213,7 +213,7 @@ TEST_CASE("leaders: the transfer to a silent voter ends, and begins again when i
 
   CHECK(node.chunks_wanted().size() == before + 1);
   CHECK(node.last_wanted().offset == 0);
-  CHECK(node.raft().sends_snapshot(node.snapshot));
+  CHECK(sends_snapshot(node.raft(), node.snapshot));
 }
 
 // The leader cuts more of its log while it sends the first snapshot.
@@ -222,7 +222,7 @@ TEST_CASE("leaders: the newest snapshot replaces one that ends below the new bas
   node.lose_voter();
   const SnapshotId newer = snapshot_to(3, 6);
   node.raft().compact(newer, Index(6));
-  CHECK(node.raft().sends_snapshot(node.snapshot));
+  CHECK(sends_snapshot(node.raft(), node.snapshot));
 
   // The follower has installed the first snapshot, which is no longer enough.
   node.receive(1, 3, accepted(4));
@@ -231,7 +231,7 @@ TEST_CASE("leaders: the newest snapshot replaces one that ends below the new bas
 
   CHECK(node.last_wanted().snapshot == newer);
   CHECK(node.last_wanted().offset == 0);
-  CHECK_FALSE(node.raft().sends_snapshot(node.snapshot));
+  CHECK_FALSE(sends_snapshot(node.raft(), node.snapshot));
   node.receive(1, 3, accepted(6));
   node.settle();
   REQUIRE(node.propose());

@@ -7,6 +7,11 @@
 namespace vesper::raft::testing::rules_transfer_test {
 namespace {
 
+bool has_begun_transfer(const Bench& node) {
+  const auto* leader = std::get_if<Leader>(&node.raft().role());
+  return leader != nullptr && leader->has_begun_transfer;
+}
+
 constexpr Duration kBound = Duration::milliseconds(500);  // one minimum election timeout
 
 // A leader of term 1. Its no-op, entry 1, is in every log.
@@ -65,7 +70,7 @@ TEST_CASE("transfer: an impossible transfer is refused with the reason") {
     REQUIRE_FALSE(begun.ok());
     CHECK(begun.error().code == row.code);
     CHECK(begun.error().message == row.message);
-    CHECK(node.raft().has_begun_transfer() == (row.state == kUnderWay));
+    CHECK(has_begun_transfer(node) == (row.state == kUnderWay));
     CHECK(find<TimeoutNow>(node.settle(), 0) == nullptr);
   });
 }
@@ -99,7 +104,7 @@ TEST_CASE("transfer: without a target, the leader chooses the most caught-up vot
 
     REQUIRE(begin(node).ok());
 
-    CHECK(node.raft().transfer_target() == NodeId(row.chosen));
+    CHECK(transfer_target(node.raft()) == NodeId(row.chosen));
   });
 }
 
@@ -208,8 +213,8 @@ TEST_CASE("transfer: the old leader accepts proposals again exactly when the tra
     }
 
     CHECK(node.propose() == row.serves);
-    CHECK((node.raft().transfer_target() == std::nullopt) == row.serves);
-    CHECK(node.raft().has_begun_transfer());  // for the rest of the term
+    CHECK((transfer_target(node.raft()) == std::nullopt) == row.serves);
+    CHECK(has_begun_transfer(node));  // for the rest of the term
     CHECK(begin(node, 1).ok() == row.serves);
   });
 }
@@ -233,11 +238,11 @@ TEST_CASE("transfer: a leader that steps down forgets it, and its next term begi
     node.settle();
 
     CHECK(node.is_follower());
-    CHECK(node.raft().transfer_target() == std::nullopt);
-    CHECK_FALSE(node.raft().has_begun_transfer());
+    CHECK(transfer_target(node.raft()) == std::nullopt);
+    CHECK_FALSE(has_begun_transfer(node));
     node.elapse(Duration::milliseconds(1000));
     node.elect();
-    CHECK_FALSE(node.raft().has_begun_transfer());
+    CHECK_FALSE(has_begun_transfer(node));
     CHECK(node.propose());
   });
 }

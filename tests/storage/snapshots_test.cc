@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/raft/raft.h"
 #include "core/snapshot/snapshots.h"
 #include "core/store/command.h"
 #include "tests/storage/memory_disk.h"

@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "core/offline/survivor.h"
+#include "core/raft/raft.h"
 #include "core/store/version_1.h"
 #include "tests/storage/fixture.h"
 

@@ -10,7 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "core/raft/raft.h"
+#include "core/raft/config.h"
 
 namespace vesper::node::policy {
 

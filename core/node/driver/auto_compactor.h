@@ -8,7 +8,7 @@
 #include "core/node/api/ports.h"
 #include "core/node/api/store_options.h"
 #include "core/node/flow/memory_budget.h"
-#include "core/raft/raft.h"
+#include "core/raft/config.h"
 #include "core/store/store.h"
 
 namespace vesper::node {

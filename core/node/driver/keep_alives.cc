@@ -1,6 +1,7 @@
 #include "core/node/driver/keep_alives.h"
 
 #include "core/node/api/policy.h"
+#include "core/raft/raft.h"
 
 namespace vesper::node {
 

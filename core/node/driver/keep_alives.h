@@ -7,7 +7,7 @@
 
 #include "core/node/api/ports.h"
 #include "core/node/api/store_options.h"
-#include "core/raft/raft.h"
+#include "core/raft/config.h"
 
 namespace vesper::node {
 

@@ -14,7 +14,7 @@
 #include "core/node/flow/memory_budget.h"
 #include "core/node/flow/write_window.h"
 #include "core/node/health/commit_latency.h"
-#include "core/raft/raft.h"
+#include "core/raft/config.h"
 #include "core/store/state_machine.h"
 
 namespace vesper::node {

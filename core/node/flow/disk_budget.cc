@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/node/api/policy.h"
+#include "core/raft/raft.h"
 
 namespace vesper::node {
 
@@ -181,7 +182,7 @@ void DiskBudget::relieve(Relief relief) {
     }
     case Relief::kSnapshot:
       if (early_snapshot_ > covered) return;
-      if (in_.raft.sends_snapshot(snapshots.newest()) && !is_blocked()) return;
+      if (raft::sends_snapshot(in_.raft, snapshots.newest()) && !is_blocked()) return;
       ++use_.early_snapshots;
       early_snapshot_ = in_.applied;
       return snapshots.want(early_snapshot_, SnapshotCause::kDiskSpace);

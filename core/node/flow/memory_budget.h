@@ -13,7 +13,7 @@
 #include "core/node/api/ports.h"
 #include "core/node/api/store_options.h"
 #include "core/node/flow/peer_limits.h"
-#include "core/raft/raft.h"
+#include "core/raft/config.h"
 #include "core/store/state_machine.h"
 
 namespace vesper::node {

@@ -106,7 +106,7 @@ bool CommitLatency::is_complete() const {
   const raft::Raft& raft = in_.raft;
   return std::get<raft::Leader>(raft.role()).last_round >= sample_.round &&
          raft.commit() >= sample_.last && in_.freshness.may_apply(sample_.last) &&
-         raft.is_confirmed_by(raft.configuration(), sample_.round);
+         raft::is_confirmed_by(raft, raft.configuration(), sample_.round);
 }
 
 Workload CommitLatency::measured() const {

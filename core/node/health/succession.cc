@@ -8,11 +8,11 @@ namespace vesper::node {
 
 void Succession::run_turn(Instant now) {
   raft::Raft& raft = in_.raft;
-  if (!raft.is_leader() || raft.transfer_target()) return;
+  if (!raft.is_leader() || raft::transfer_target(raft)) return;
   const bool is_new_term = std::exchange(term_, raft.term()) != raft.term();
   if (is_new_term) tried_.clear();
   if (is_new_term || in_.commit_latency.has_no_slow_time()) question_.reset();
-  if (question_ && !raft.is_confirmed_by(raft.configuration(), question_->round))
+  if (question_ && !raft::is_confirmed_by(raft, raft.configuration(), question_->round))
     question_->ages_from = now;
   const std::optional<Ailment> of_disk = in_.disk_health.ailment(now);
   if (is_new_term || !of_disk) failed_after_.reset();
@@ -152,7 +152,7 @@ std::optional<NodeId> Succession::next_successor(Ailment ailment, bool resigns, 
   };
   const raft::Progress* best = nullptr;
   for (const raft::Progress& each : std::get<raft::Leader>(in_.raft.role()).progress) {
-    if (!in_.raft.may_succeed(each, now)) continue;
+    if (!raft::may_succeed(in_.raft, each, now)) continue;
     if (!is_better(each.member(), ailment, now)) continue;
     if (best == nullptr || rank(each) > rank(*best)) best = &each;
   }
@@ -168,7 +168,7 @@ std::optional<NodeId> Succession::next_successor(Ailment ailment, bool resigns, 
 // too.
 bool Succession::cannot_feed_successor(Instant now) const {
   const auto is_ready = [&](const raft::Progress& each) {
-    return in_.raft.may_succeed(each, now) && each.match() == in_.raft.log().last_index();
+    return raft::may_succeed(in_.raft, each, now) && each.match() == in_.raft.log().last_index();
   };
   return failed_after_ && !tried_.empty() && now < next_try_ + challenge_->rest &&
          (in_.features().has_speed_checks || in_.disk_health.background_hangs(now)) &&

@@ -1,6 +1,7 @@
 #include "core/node/members/membership.h"
 
 #include "core/node/api/advice.h"
+#include "core/node/members/changes.h"
 #include "core/node/members/own_line.h"
 
 namespace vesper::node {
@@ -103,10 +104,10 @@ void Membership::take(RequestId id, const AddMember& request) {
   if (!addresses.ok()) return await_change(id, addresses.error(), {});
   raft::Raft& raft = in_.raft;
   const NodeId next = raft.configuration().next_id();
-  await_change(
-      id,
-      raft.add_learner(in_.clock.now(), request.address, addresses.value(), request.becomes_voter),
-      next);
+  await_change(id,
+               changes::add_learner(raft, in_.clock.now(), request.address, addresses.value(),
+                                    request.becomes_voter),
+               next);
 }
 
 void Membership::take(RequestId id, const MoveMember& request) {
@@ -117,7 +118,9 @@ void Membership::take(RequestId id, const MoveMember& request) {
       request.id == raft.id() ? in_.addresses : addresses_to_record({request.id});
   if (!addresses.ok()) return await_change(id, addresses.error(), {});
   await_change(
-      id, raft.move_member(in_.clock.now(), request.id, request.address, addresses.value()), {});
+      id,
+      changes::move_member(raft, in_.clock.now(), request.id, request.address, addresses.value()),
+      {});
 }
 
 void Membership::take(RequestId id, const ChangeMembers& request) {
@@ -126,7 +129,7 @@ void Membership::take(RequestId id, const ChangeMembers& request) {
     return await_change(
         id, Error{ErrorCode::kUnavailable, "another membership change is in progress"}, {});
   }
-  const auto planned = in_.raft.plan_change(request.change);
+  const auto planned = changes::plan_change(in_.raft, request.change);
   planned.ok() ? confirm(request.change, id) : await_change(id, planned.error(), {});
 }
 
@@ -158,19 +161,19 @@ Result<LogPosition> Membership::add_substitute(const ReplaceMember& request) {
     VESPER_TRY(replacements_.check_backoff(now, *lost));
   const auto addresses = addresses_to_record({request.lost});
   if (!addresses.ok()) return addresses.error();
-  return raft.add_substitute(now, request.lost, request.url, addresses.value());
+  return changes::add_substitute(raft, now, request.lost, request.url, addresses.value());
 }
 
 Result<LogPosition> Membership::begin_change(Instant now,
                                              const raft::Configuration::Change& change) {
   const auto addresses = addresses_to_record(change.remove);
   if (!addresses.ok()) return addresses.error();
-  return in_.raft.change_members(now, change, addresses.value());
+  return changes::change_members(in_.raft, now, change, addresses.value());
 }
 
 void Membership::confirm(raft::Configuration::Change change, std::optional<RequestId> request) {
   raft::Raft& raft = in_.raft;
-  raft::Configuration next = raft.plan_change(change).value();
+  raft::Configuration next = changes::plan_change(raft, change).value();
   if (next.is_joint()) next = next.settled();
   const Index reached = raft::reached_by_quorum(next, [&](std::size_t i) {
     return progress_of(std::get<raft::Leader>(raft.role()), next.members()[i].id)->match();
@@ -187,10 +190,10 @@ void Membership::begin_confirmed_change(Instant now) {
   if (!unconfirmed_) return;
   raft::Raft& raft = in_.raft;
   const auto& [change, request, term, round, awaited, began] = *unconfirmed_;
-  auto planned = raft.plan_change(change);
+  auto planned = changes::plan_change(raft, change);
   if (raft.term() != term) planned = Error{ErrorCode::kUnavailable, "the leader has changed"};
   const auto is_confirmed = [&, since = round, held = awaited](const raft::Configuration& next) {
-    return raft.is_confirmed_by(next.is_joint() ? next.settled() : next, since, held);
+    return raft::is_confirmed_by(raft, next.is_joint() ? next.settled() : next, since, held);
   };
   if (planned.ok() && !is_confirmed(planned.value())) {
     // Slow links may need all of this time. The request's answer then says that the outcome is
@@ -265,12 +268,12 @@ void Membership::promote_learners() {
     return;
   const std::optional<raft::Replacement> replacement = members.replacement();
   if (const auto change = replacement ? replacements_.final_change(*replacement) : std::nullopt) {
-    if (raft.plan_change(*change).ok()) return confirm(*change, std::nullopt);
+    if (changes::plan_change(raft, *change).ok()) return confirm(*change, std::nullopt);
   }
   for (const raft::Member& member : members.members()) {
     if (replacement && member.id == replacement->substitute) continue;
     if (!member.becomes_voter || member.incarnation == Incarnation()) continue;
-    if (raft.plan_change({.promote = {member.id}}).ok())
+    if (changes::plan_change(raft, {.promote = {member.id}}).ok())
       return confirm({.promote = {member.id}}, std::nullopt);
   }
 }
@@ -412,7 +415,8 @@ void Membership::on_hello(const Frame& frame, const Hello& hello) {
   // If this fails now, the node's next Hello tries again.
   raft::Raft& raft = in_.raft;
   if (raft.is_leader() && frame.incarnation != Incarnation()) {
-    static_cast<void>(raft.set_incarnation(in_.clock.now(), frame.from, frame.incarnation).ok());
+    static_cast<void>(
+        changes::set_incarnation(raft, in_.clock.now(), frame.from, frame.incarnation).ok());
   }
 }
 

@@ -1,5 +1,5 @@
 // Handles membership in a running node: operators' changes, Hellos from new nodes, and messages
-// from former members. The rules for changes are in core/raft/membership.cc.
+// from former members. The rules for changes are in changes.h.
 //
 // How a node joins. An operator adds a learner with an address, and the cluster gives it a new id.
 // The new node starts with this id and an empty directory, and sends Hellos. The leader writes the

@@ -1,6 +1,7 @@
 #include "core/node/members/publisher.h"
 
 #include "core/node/api/policy.h"
+#include "core/raft/raft.h"
 
 namespace vesper::node {
 
@@ -28,7 +29,9 @@ void Publisher::append(Instant now) {
   name_initial_members(next);
   for (const auto& [id, told] : std::exchange(waiting_, {}))
     next.publish(id, told.incarnation, told.profile);
-  if (next != in_.raft.configuration()) in_.raft.describe_members(now, std::move(next));
+  if (next == in_.raft.configuration()) return;
+  const auto begun = in_.raft.propose_configuration(now, std::move(next));
+  VESPER_CHECK(begun.ok());
 }
 
 void Publisher::name_initial_members(raft::Configuration& members) const {

@@ -10,7 +10,7 @@
 #include "core/base/features.h"
 #include "core/node/api/ports.h"
 #include "core/node/members/initial_cluster.h"
-#include "core/raft/raft.h"
+#include "core/raft/config.h"
 #include "core/store/state_machine.h"
 
 namespace vesper::node {

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "core/node/api/policy.h"
+#include "core/node/members/changes.h"
 
 namespace vesper::node {
 
@@ -81,7 +82,7 @@ void Replacements::forget_old_refusals(Instant now) {
 std::optional<raft::Configuration::Change> Replacements::final_change(
     raft::Replacement replacement) const {
   const auto [lost, substitute] = replacement;
-  if (raft_.is_silent(lost)) {
+  if (changes::is_missed(raft_, lost, raft_.now())) {
     raft::Configuration::Change change{.remove = {lost}};
     // An operator may have promoted the substitute already.
     if (!raft_.configuration().is_voter(substitute)) change.promote = {substitute};
@@ -91,7 +92,7 @@ std::optional<raft::Configuration::Change> Replacements::final_change(
   // counts as back only once it has stored the latest configuration.
   const bool is_back = progress_of(std::get<raft::Leader>(raft_.role()), lost)->match() >=
                        raft_.configurations().latest_index();
-  if (!is_back || !raft_.is_silent(substitute)) return std::nullopt;
+  if (!is_back || !changes::is_missed(raft_, substitute, raft_.now())) return std::nullopt;
   return raft::Configuration::Change{.remove = {substitute}};
 }
 

@@ -35,8 +35,8 @@ class Replacements {
   // Call this whenever the committed configuration may have changed.
   void follow(Instant now, const raft::Configuration& committed);
 
-  // Checks the backoff at the address of `lost`. Raft::add_substitute checks the other conditions
-  // of step 2. Errors: kUnavailable.
+  // Checks the backoff at the address of `lost`. changes::add_substitute checks the other
+  // conditions of step 2. Errors: kUnavailable.
   Status check_backoff(Instant now, const raft::Member& lost) const;
   // Remembers for report() why the empty node at the address of `lost` has to wait.
   void note_refusal(Instant now, NodeId lost, std::string why);

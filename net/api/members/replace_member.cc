@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "core/raft/raft.h"
 #include "net/api/members/members.h"
 #include "net/json/fields.h"
 #include "net/peers/client.h"

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/raft/raft.h"
 #include "net/api/members/peer_access.h"
 #include "net/json/fields.h"
 #include "net/json/json.h"

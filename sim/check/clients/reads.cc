@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "core/raft/quorum.h"
+#include "core/raft/raft.h"
 #include "sim/check/phrases.h"
 #include "sim/world/answers.h"
 

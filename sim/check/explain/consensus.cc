@@ -287,7 +287,7 @@ Clauses commit(const Scene& scene) {
   if (!leader) return {};
   const raft::Raft& raft = *raft_of(world, *leader);
   Clauses clauses;
-  if (const std::optional<NodeId> target = raft.transfer_target()) {
+  if (const std::optional<NodeId> target = raft::transfer_target(raft)) {
     clauses.push_back(fmt::format("the leader {} takes no writes while it hands over to {}",
                                   name_of(*leader), name_of(*target)));
   }

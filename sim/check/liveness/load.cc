@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "core/node/api/disk_use.h"
+#include "core/raft/raft.h"
 #include "core/store/command.h"
 #include "sim/check/liveness/reach.h"
 #include "sim/world/world.h"

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "core/node/api/disk_use.h"
+#include "core/raft/raft.h"
 #include "sim/check/phrases.h"
 #include "sim/world/draws.h"
 #include "sim/world/world.h"

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "core/raft/raft.h"
+
 namespace vesper::sim {
 
 namespace {

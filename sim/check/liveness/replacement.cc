@@ -1,6 +1,7 @@
 #include "sim/check/liveness/replacement.h"
 
 #include "core/node/api/policy.h"
+#include "core/raft/raft.h"
 #include "sim/check/liveness/quorums.h"
 #include "sim/world/named.h"
 

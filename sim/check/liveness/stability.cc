@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "core/raft/raft.h"
 #include "sim/check/liveness/reach.h"
 
 namespace vesper::sim {

@@ -12,7 +12,7 @@ void TimelineGroups::on_start(Instant /*at*/, NodeId node, std::uint64_t /*life*
   for (const auto& [peer, configuration] : configurations_) {
     const Directory* const other = timelines_.directory_of(peer);
     if (other != nullptr && other->has_applied && other->timeline > own->timeline)
-      return marks_.hit("member of an old timeline returned");
+      return marks_.hit("member of an old lineage returned");
   }
 }
 

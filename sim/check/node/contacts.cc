@@ -1,5 +1,7 @@
 #include "sim/check/node/contacts.h"
 
+#include "core/raft/raft.h"
+
 namespace vesper::sim {
 
 void Contacts::on_message(const RawMessage& message, ClusterId cluster) {

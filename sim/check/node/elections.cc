@@ -1,6 +1,7 @@
 #include "sim/check/node/elections.h"
 
 #include "core/raft/quorum.h"
+#include "core/raft/raft.h"
 #include "sim/world/disk.h"
 
 namespace vesper::sim {

@@ -28,8 +28,8 @@ bool NodeFacts::can_append() const {
 }
 
 bool NodeFacts::is_active_leader() const {
-  return raft.is_leader() && !raft.transfer_target() && raft.configuration().is_voter(config.id) &&
-         !may_hold_back;
+  return raft.is_leader() && !raft::transfer_target(raft) &&
+         raft.configuration().is_voter(config.id) && !may_hold_back;
 }
 
 void NodeFacts::report(const char* invariant, const std::string& what,

@@ -7,6 +7,7 @@
 #include <bitset>
 
 #include "core/node/api/disk_use.h"
+#include "core/raft/raft.h"
 #include "sim/check/violation.h"
 #include "sim/world/disk.h"
 #include "sim/world/marks.h"

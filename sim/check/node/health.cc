@@ -201,9 +201,9 @@ class HealthInvariants final : public NodeInvariants {
     const auto has_offered = [&](const raft::Progress& each) {
       const auto offer = probes().offers.find(each.member());
       return offer != probes_.offers.end() && offer->second == probes_.asked &&
-             facts_.raft.may_succeed(each, facts_.now());
+             raft::may_succeed(facts_.raft, each, facts_.now());
     };
-    const bool is_free = !facts_.raft.transfer_target();
+    const bool is_free = !raft::transfer_target(facts_.raft);
     const Duration pause = node::policy::kTransferPause.in(facts_.config.raft);
     search_.check(
         {must_leave && std::ranges::any_of(facts_.raft.configuration().members(), is_other_voter),
@@ -236,7 +236,7 @@ class HealthInvariants final : public NodeInvariants {
     }
     if (!facts_.disk.is_idle() || is_told_full_) return;
     rested_at_ = facts_.last_turn;
-    if (!facts_.raft.transfer_target()) rested_last_ = facts_.raft.log().last_index();
+    if (!raft::transfer_target(facts_.raft)) rested_last_ = facts_.raft.log().last_index();
     const bool has_work = facts_.applied < facts_.raft.commit() || facts_.table().is_sweeping();
     if (!has_work || appended_at_ == facts_.last_turn || facts_.is_short_of_memory() ||
         is_stopping_)

@@ -77,7 +77,7 @@ bool Leadership::has_whole_log(NodeId member) const {
 void Leadership::on_ready(const raft::Ready& ready) {
   const raft::Raft& raft = *node_.raft();
   leads_ = true;
-  const std::optional<NodeId> successor = raft.transfer_target();
+  const std::optional<NodeId> successor = raft::transfer_target(raft);
   if (!successor && raft.configuration().is_voter(id_)) return;
   for (const raft::Entry& entry : ready.entries) {
     const bool is_leaving = (successor && entry.index() > transfer_end_) ||
@@ -109,10 +109,10 @@ void Leadership::on_sample(Instant now) const {
                       longest.nanoseconds() / 1'000'000);
 
   const Duration transfer = config_.waits.of(WaitKind::kTransfer, config_.election_timeout_min);
-  if (raft.transfer_target() && (!transfer_began_ || now - *transfer_began_ > transfer))
+  if (raft::transfer_target(raft) && (!transfer_began_ || now - *transfer_began_ > transfer))
     violations_.blame({id_}, "handover", " refuses writes for a transfer that has timed out");
   const Duration repeat = config_.waits.of(WaitKind::kTransfer, config_.heartbeat_interval);
-  if (raft.transfer_target() && has_whole_log(*raft.transfer_target()) &&
+  if (raft::transfer_target(raft) && has_whole_log(*raft::transfer_target(raft)) &&
       (!told_at_ || now - *told_at_ > repeat))
     violations_.blame({id_}, "handover", " does not ask its successor to campaign");
 

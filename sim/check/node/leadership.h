@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 
+#include "core/raft/raft.h"
 #include "sim/check/node/contacts.h"
 #include "sim/check/violation.h"
 

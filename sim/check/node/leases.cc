@@ -146,7 +146,7 @@ class LeaseInvariants final : public NodeInvariants {
     const Round earlier = std::exchange(leadership_.round, facts_.as_leader()->last_round);
     const bool commits =
         facts_.applied >= std::exchange(leadership_.last, facts_.raft.log().last_index());
-    if (!commits || !facts_.raft.is_confirmed_by(facts_.raft.configuration(), earlier) ||
+    if (!commits || !raft::is_confirmed_by(facts_.raft, facts_.raft.configuration(), earlier) ||
         !facts_.is_active_leader() || facts_.may_lack_space() ||
         ++leadership_.samples <= kSamplesToSettle)
       return;

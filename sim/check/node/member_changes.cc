@@ -4,6 +4,7 @@
 
 #include "core/node/api/policy.h"
 #include "core/node/members/own_line.h"
+#include "core/raft/raft.h"
 
 namespace vesper::sim {
 
@@ -58,7 +59,7 @@ void MemberChanges::on_request(RequestId id, const node::Request& request) {
 // Whether the node leads, and is busy with no other change and no transfer.
 bool MemberChanges::is_free() const {
   const raft::Raft& raft = *node_.raft();
-  return open_.empty() && raft.is_leader() && !raft.transfer_target() &&
+  return open_.empty() && raft.is_leader() && !raft::transfer_target(raft) &&
          raft.term() == contacts_.led() && raft.log().term_at(raft.commit()) == raft.term() &&
          raft.configurations().latest_index() <= raft.commit() &&
          !raft.configuration().is_joint() && raft.configuration().is_voter(config_.id);

@@ -100,7 +100,7 @@ class SnapshotInvariants final : public NodeInvariants {
                        });
     const Index trail(view.snapshot.value() -
                       std::min(view.snapshot.value(), options_.trailing_entries));
-    cutting_.check({view.base < trail && facts_.raft.needed_after(view.base) >= trail, rests,
+    cutting_.check({view.base < trail && raft::needed_after(facts_.raft, view.base) >= trail, rests,
                     view.base.value()});
     // Check the files only at every fourth idle sample, because listing them is expensive.
     if (rests && ++rests_ % 4 == 0)

@@ -141,10 +141,11 @@ class UpkeepInvariants final : public NodeInvariants {
     profile_.check({view.leader && is_unpublished(),
                     !leads || (can_change && has_room && !can_promote),
                     profiles_ + view.configuration.value()});
-    promotion_.check({can_promote,
-                      can_promote && facts_.raft.is_confirmed_by(
-                                         members, facts_.as_leader()->last_round, view.commit),
-                      view.configuration.value()});
+    promotion_.check(
+        {can_promote,
+         can_promote && raft::is_confirmed_by(facts_.raft, members, facts_.as_leader()->last_round,
+                                              view.commit),
+         view.configuration.value()});
     search_.check({!view.leader && (!view.is_voter || view.doubt) && members.members().size() > 1,
                    true, hellos_});
     comparison_.check({facts_.config.check_interval != Duration() &&

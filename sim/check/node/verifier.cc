@@ -1,5 +1,7 @@
 #include "sim/check/node/verifier.h"
 
+#include "core/raft/raft.h"
+
 namespace vesper::sim {
 
 namespace {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/raft/quorum.h"
+#include "core/raft/raft.h"
 
 namespace vesper::sim {
 

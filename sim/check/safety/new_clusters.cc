@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/offline/restoration.h"
+#include "core/raft/raft.h"
 #include "sim/world/disasters.h"
 #include "sim/world/named.h"
 

@@ -2,6 +2,7 @@
 
 #include "core/node/api/policy.h"
 #include "core/node/node.h"
+#include "core/raft/raft.h"
 
 namespace vesper::sim {
 

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "core/raft/raft.h"
+
 namespace vesper::sim {
 
 namespace {

@@ -14,6 +14,7 @@
 //   watch-resume   across all its streams, a program gets each change once and in order
 #include "sim/check/service/checker.h"
 
+#include "core/raft/raft.h"
 #include "sim/check/coverage/inputs.h"
 #include "sim/check/service/effects.h"
 #include "sim/check/service/judge.h"

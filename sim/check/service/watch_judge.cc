@@ -16,6 +16,7 @@
 //   watch-account   A stream is charged memory for exactly the watchers that it has.
 //   watch-position  Rereading unsent events from their position in the history gives equal events.
 //   watch-steady    A steady client loses no event and no previous value to compaction.
+#include "core/raft/raft.h"
 #include "sim/check/service/judge.h"
 
 namespace vesper::sim {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/raft/raft.h"
 #include "sim/run/finite_disks.h"
 
 namespace vesper::sim {
