@@ -79,7 +79,7 @@ class Progress {
   // The snapshot being sent to the member. Unset while the member is silent, so that no snapshot is
   // kept for a dead node.
   std::optional<SnapshotSender> sending;
-  // It needed a snapshot, and has neither caught up nor fallen silent since (Raft::needed_after).
+  // It needed a snapshot, and has neither caught up nor fallen silent since (followers.h).
   bool holds_log = false;
 
   void verify() const;

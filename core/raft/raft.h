@@ -81,8 +81,8 @@ class Raft {
   // Appends `next`, which is in force at once. The change is complete when a configuration that is
   // not joint is committed at or after the returned position. `absent` is a member that is about to
   // be unreachable, so that its earlier replies count for no later change. Requires: `next` may
-  // follow configuration(). Errors: those of may_change_members, and for a joint configuration
-  // those of may_switch_to (followers.h).
+  // follow configuration(); `absent` and each incoming voter are members already. Errors: those of
+  // may_change_members, and for a joint configuration those of may_switch_to (followers.h).
   Result<LogPosition> propose_configuration(Instant now, Configuration next,
                                             std::optional<NodeId> absent = std::nullopt);
   // Sends a round of heartbeats now. Requires: this node is the leader.

@@ -30,6 +30,7 @@ void Publisher::append(Instant now) {
   for (const auto& [id, told] : std::exchange(waiting_, {}))
     next.publish(id, told.incarnation, told.profile);
   if (next == in_.raft.configuration()) return;
+  VESPER_CHECK(next.members().size() == in_.raft.configuration().members().size());
   const auto begun = in_.raft.propose_configuration(now, std::move(next));
   VESPER_CHECK(begun.ok());
 }

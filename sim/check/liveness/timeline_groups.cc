@@ -47,8 +47,8 @@ void TimelineGroups::on_frame(Instant /*at*/, const FrameStep& step) {
     with_outdated_peer_.insert(own);
   if (!shares_token) return;
   if (sender == nullptr || (sender->restore == own->restore && !exposed_.contains(sender))) return;
-  const bool is_welcome = form != nullptr && own->node.value() < form->timeline.size() &&
-                          form->timeline[own->node.value()] == Incarnation();
+  const bool is_welcome = form != nullptr && own->node.value() < form->lineage.size() &&
+                          form->lineage[own->node.value()] == Incarnation();
   if (is_welcome && own->has_applied && !own->partners.contains(sender->node))
     with_outdated_peer_.insert(own);
   // The sender cannot draw the receiver into another restore if the sender has worked with a

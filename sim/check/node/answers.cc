@@ -3,6 +3,7 @@
 //            a leader refuses new puts while its earlier ones time out
 //   wakeup   a node asks for a turn at the timeout of each request
 //   status   a node counts its streams and its failed writes correctly
+#include "core/node/members/changes.h"
 #include "sim/check/node/facts.h"
 
 namespace vesper::sim {
@@ -60,8 +61,8 @@ class AnswerInvariants final : public NodeInvariants {
       asked.met_full_disk |= facts_.directory.was_limited && facts_.node.view().log_full;
       asked.met_obstacle |= !asked.access && !facts_.is_active_leader();
     } else if (const auto* change = std::get_if<node::ChangeMembers>(&asked.request)) {
-      asked.met_obstacle |=
-          !facts_.raft.plan_change(change->change).ok() || facts_.has_open<node::ChangeMembers>();
+      asked.met_obstacle |= !node::changes::plan_change(facts_.raft, change->change).ok() ||
+                            facts_.has_open<node::ChangeMembers>();
     } else if (is_any_of<node::OpenStream, node::MakeSnapshot>(asked.request)) {
       asked.met_obstacle |= !facts_.node.view().is_current;
     }

@@ -6,6 +6,7 @@
 //                     second revocation of a lease
 //   upkeep            profiles are published, learners promoted and states compared in time
 //   status            the node's NodeView agrees with its Raft state and its state machine
+#include "core/node/members/changes.h"
 #include "sim/check/node/facts.h"
 
 namespace vesper::sim {
@@ -135,7 +136,8 @@ class UpkeepInvariants final : public NodeInvariants {
     const bool can_change = leads && !view.disk_full && facts_.raft.may_change_members().ok() &&
                             !facts_.has_open<node::ChangeMembers>();
     const auto is_ready = [&](const raft::Member& each) {
-      return each.becomes_voter && facts_.raft.plan_change({.promote = {each.id}}).ok();
+      return each.becomes_voter &&
+             node::changes::plan_change(facts_.raft, {.promote = {each.id}}).ok();
     };
     const bool can_promote = can_change && std::ranges::any_of(members.members(), is_ready);
     profile_.check({view.leader && is_unpublished(),
