@@ -19,3 +19,8 @@ test('raft_cluster',
     'cluster_property_test.cc', 'cluster_model.cc', 'cluster_snapshots.cc', 'cluster_checks.cc',
     dependencies: [core, test_main]),
   suite: ['raft', 'short'], timeout: 60, env: property_env, priority: 1)
+
+# Scripts with their whole expected output.
+play_script = executable('play_script', 'scripts/cluster.cc', 'scripts/play.cc', 'scripts/text.cc',
+  dependencies: [core], override_options: cold)
+test('raft_scripts', find_program('scripts/run'), args: ['--player', play_script], suite: ['raft', 'short'])
