@@ -3,15 +3,15 @@
 //
 // - A slow leader (commit_latency.h) asks the voters to prove that they are faster (speed_check.h).
 // It
-//   transfers leadership once a quorum has passed this speed check. If at least one voter has passed,
-//   voters that cannot answer also count towards that quorum. If all voters are equally slow, or
-//   the load is too high, no voter passes the speed check.
+//   transfers leadership once a quorum has passed this speed check. If at least one voter has
+//   passed, voters that cannot answer also count towards that quorum. If all voters are equally
+//   slow, or the load is too high, no voter passes the speed check.
 // - If the leader has long been cut off from several voters, those voters cannot serve their
 //   clients. The leader hands over to a voter that reaches all voters. A single cut link causes no
 //   handover, because nobody can tell which end is sick.
 // - If the leader's disk is full or hangs (disk_health.h), the leader hands over once a quorum of
-//   the others has shown that their disks work: by a speed check, or by committing an entry without the
-//   leader's disk. So storage that fails for all members causes no election.
+//   the others has shown that their disks work: by a speed check, or by committing an entry without
+//   the leader's disk. So storage that fails for all members causes no election.
 //
 // The leader tries one successor after another. A transfer succeeds only if the successor has the
 // leader's whole log, and a bad link may prevent that. So if a transfer fails although a quorum has
