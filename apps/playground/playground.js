@@ -105,6 +105,8 @@ function goTo(milliseconds) {
   refresh();
 }
 
+// Each move of the cursor draws the ring anew, which would swallow a click on a node or close its menu.
+$("ring").addEventListener("pointerdown", endPlaying);
 addEventListener("cursor", () => {
   shown.now = Math.ceil(run.times[cursor] / 1000);
   refresh();

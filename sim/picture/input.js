@@ -96,6 +96,7 @@ function listen() {
     $(name).onchange = () => {
       const from = momentAt(measured.left), to = momentAt(measured.left + width());
       switches[name] = $(name).checked;
+      if (name === "led") endPlaying();  // this switch decides where the playing ends
       layOut();
       tell();
       show(xs[from] - 1, xs[to] + 1);

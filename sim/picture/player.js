@@ -2,15 +2,18 @@
 // time line shows only what has happened so far, so that messages travel and logs grow.
 /* global $, run, causes, switches, xs, view, cursor, measured, FIRST_LOSS, arrows, px, pxOf, laneY, colour, departureOf,
    countWhile, isLineShown, moveCursor, select, show, showAll, showEnd, draw, label, momentWords */
-/* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(checkPlayer|togglePlayer|hideFuture|drawTravellers|playheadPx)$"}] */
+/* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(checkPlayer|endPlaying|togglePlayer|hideFuture|drawTravellers|playheadPx)$"}] */
 
 // In milliseconds of the reader's time.
 const TRAVEL_PER_INSTANT = 350, TRAVEL_LEAST = 500, TRAVEL_MOST = 6000;
 const REST_PER_LETTER = 40, REST_LEAST = 700, REST_MOST = 8000;
 const FRAME_MOST = 100;  // a hidden tab gets no frames, and must not skip ahead afterwards
 
-// Null unless the run plays or is paused. The player is on a leg `from` one place `to` another, which takes `travel`
-// after a `rest`. `spent` counts both. `m` is where the player has put the cursor.
+// Null unless the run plays or is paused. The player goes from one moment to the next in a leg. Its fields:
+//   from, to, end   cursor positions: the two ends of this leg, and the end of the playing
+//   m               the position to which the player has last moved the cursor
+//   rest, travel    milliseconds: the pause at the start of the leg, and the movement that follows
+//   spent           milliseconds since the start of the leg
 let player = null;
 
 // Whoever else moves the cursor, or opens another run, ends the playing.
@@ -18,6 +21,11 @@ function checkPlayer() {
   if (player && (player.run !== run || player.m !== cursor)) player = null;
   $("player").textContent = player?.isRunning ? "❚❚ pause" : "▶ play";
   $("viewer").classList.toggle("playing", Boolean(player));
+}
+
+function endPlaying() {
+  player = null;
+  checkPlayer();
 }
 
 function beginLeg() {

@@ -58,7 +58,8 @@ class Run {
     // Of each pattern: what the picture must know about such messages.
     this.kinds = data.patterns.map(words => ({hasTerm: words.includes(" term \t"), isBeat: words.startsWith("Heartbeat"),
                                               isReply: words.includes("Reply"), isRoutine: ROUTINE.test(words),
-                                              isOfRead: words.startsWith("ReadIndex")}));
+                                              isOfRead: words.startsWith("ReadIndex"),
+                                              isOfWrite: /^(Append|Forward)/.test(words)}));
     for (const record of data.records) readers[record[0]].call(this, record);
     delete this.records;
     if (!this.events.length) this.event([0, 0, 0]);
@@ -83,7 +84,7 @@ class Run {
     const firstReads = new Map(all.filter(each => !each.isPut && !each.isProbe).reverse().map(each => [each.node, each.start]));
     for (const frame of this.frames) {
       const {kind, from, to, sent} = frame;
-      frame.isRoutine = kind.isRoutine || sent > this.probeStart ||
+      frame.isRoutine = kind.isRoutine || (kind.isOfWrite || kind.isOfRead) && sent > this.probeStart ||
           kind.isOfRead && this.recorded === undefined && sent < (firstReads.get(kind.isReply ? to : from) ?? Infinity);
     }
   }

@@ -57,8 +57,12 @@ function faultsText(run, faults) {
       }).join(" ") + (faults.some(fault => /^(partition|cut|clog) n\d/.test(fault.text)) ? leaderReachText(run, faults.at(-1).m) : "");
 }
 
-const requestOfStep = (run, step) => [...run.asked.values()].find(each => each.time === step.time && each.topic === step.action &&
-                                                                           step.nodes.includes(each.node));
+// Steps that ask one node at the same time make their requests in the order of the steps.
+function requestOfStep(run, step) {
+  const isAlike = (time, action, node) => time === step.time && action === step.action && step.nodes.includes(node);
+  const steps = run.story.steps.filter(each => !each.client && each.nodes.some(node => isAlike(each.time, each.action, node)));
+  return [...run.asked.values()].filter(each => isAlike(each.time, each.topic, each.node))[steps.indexOf(step)];
+}
 
 // A step's words, unless a fault or a named client's operation at the same time already says them.
 function stepText(run, step, hasFaults) {
@@ -102,6 +106,8 @@ function refusedReadFacts(run) {
     const {node, start, end} = read, {role, term, members} = run.stateAt(node, start);
     const isUp = run.states[node].every(state => state.m < start || state.m > end || isRunning(state));
     if (role !== LEADER || !isUp || !isRunning(run.stateAt(node, start))) return [];
+    // A leader that sends no heartbeat has refused the read for another reason.
+    if (!run.frames.some(({kind, from, sent}) => kind.isBeat && from === node && sent >= start && sent <= end)) return [];
     const replies = run.heardDuring(read).filter(frame => frame.kind.isBeat && frame.kind.isReply && frame.term === term);
     if (isMajority([node, ...replies.map(frame => frame.from)], members)) return [];
     const states = statesAt(run, end), [newer] = nodesWhere(states, state => isRunning(state) && state.role === LEADER && state.term > term);

@@ -71,7 +71,8 @@ function moveCursor(m) {
 }
 function select(m, isFar = false) {
   moveCursor(m);  // first, because the tables decide how much room is left for the lanes
-  history.replaceState(null, "", "#event=" + run.events[cursor]);
+  // The place where the page opens is no choice of the reader, and must not outlive a reload.
+  history.replaceState(null, "", cursor === run.opening ? "#" : "#event=" + run.events[cursor]);
   const x = xs[cursor], size = view.to - view.from;
   if (isFar || x < view.from || x > view.to) show(x - size * 0.6, x + size * 0.4); else draw();
 }

@@ -77,6 +77,7 @@ def planted(build, report):
     report.add(output.splitlines()[-1] if output else "incidents: FAILED")
     output = step(report, run([ROOT / "tests" / "planted_bugs" / "lesson", "--build", build.folder], "lessons"))
     report.add(output.splitlines()[-1] if output else "lessons: FAILED")
+    step(report, run([ROOT / "tests" / "sim" / "broken_lessons_test.py"], "the failing pictures of the lessons"))
     report.add(f"pictures of runs: {'opened in Chromium' if shutil.which('chromium') else 'NOT opened: no chromium'}")
 
 

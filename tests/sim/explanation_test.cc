@@ -143,7 +143,7 @@ TEST_CASE("a follower that gets no long message is stale") {
 
   CHECK(failure.line("links") ==
         "from {n0, n1} to n2: every message above 400 bytes lost since 3.000 s");
-  failure.says("stale", "^n2: lacks the committed entries");
+  failure.says("stale", "^n2: lacks the committed entr");
   CHECK(failure.line("commit").empty());
 }
 
@@ -191,7 +191,7 @@ TEST_CASE("a learner that cannot catch up is named as one") {
       "nodes = 3, spares = 1");
 
   failure.says("members", R"(^voters \{n0, n1, n2\}; learners \{n3\}$)");
-  failure.says("stale", "^n3: lacks the committed entries");
+  failure.says("stale", "^n3: lacks the committed entr");
 }
 
 TEST_CASE("a read of a compacted revision names the limit of the history") {

@@ -185,8 +185,17 @@ class Pictures(unittest.TestCase):
                 self.open(self.draw(scenario))
                 self.assertRegex(self.tab.text("#moments"), wanted)
 
+    def test_tells_two_requests_of_one_instant_apart(self):
+        scenario = self.folder / "twins.toml"
+        put = '[[step]]\nat = "2s"\ndo = "put"\nnode = "n0"\nkey = "{}"\nvalue = "1"\n'
+        scenario.write_text('version = 1\nname = "twins"\nduration = "3s"\n' + put.format("a") + put.format("b"))
+        self.open(self.draw(scenario))
+        self.assertRegex(self.tab.text("#moments"), '(?s)put "a".*put "b"')
+
     def test_plays_a_lesson_from_its_start_to_its_end(self):
-        self.open(self.draw("lesson_first_write"))
+        page = self.draw("lesson_first_write")
+        self.open(page)
+        self.tab.open(page, self.tab.value("location.hash"))  # a reload
         self.tab.click("#player")
         browser.wait_until(lambda: self.tab.text("#place").startswith("at moment 1 "))
         self.tab.click("#player")

@@ -77,8 +77,11 @@ std::string lag_of(const Scene& scene, NodeId id, NodeId best) {
       log.last_index() >= due)
     return fmt::format("has an entry {} of another term than the committed one", due.value());
   if (log.last_index() < due) {
-    return fmt::format("lacks the committed entries {} to {}{}", log.last_index().next().value(),
-                       committed.value(),
+    const Index first = log.last_index().next();
+    return fmt::format("lacks the committed {}{}",
+                       first == committed
+                           ? fmt::format("entry {}", first.value())
+                           : fmt::format("entries {} to {}", first.value(), committed.value()),
                        log.last_index() < best_log.base().index
                            ? fmt::format(", which {} can send only as a snapshot", name_of(best))
                            : "");
