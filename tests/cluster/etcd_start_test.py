@@ -196,12 +196,14 @@ def plain_ports_are_no_way_around_the_tls_of_clients(programs):
         leader = cluster.wait_settled()
         peer, monitor = cluster.peers[leader], cluster.monitors[leader]
         for url in peer, monitor:
-            for path in "/v3/kv/range", "/request", "/snapshot", "/move-leader", "/cluster", "/", "/livez/../request":
+            for path in "/v3/kv/range", "/request", "/snapshot", "/cluster", "/", "/livez/../request":
                 check(status_at(url, path, method="POST", body={"key": "YQ=="}) in (404, 405), url + path)
             with socket.create_connection(url[7:].split(":"), PATIENCE) as grpc:
                 grpc.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
                 check_equal(grpc.recv(9), b"", "gRPC")
-        for path, method in ("/members", "POST"), ("/status", "GET"):
+        # Only a member that proves itself may use these paths at the peer port.
+        for path, method in (("/members", "POST"), ("/move-leader", "POST"), ("/move-leader?relayed", "POST"),
+                             ("/raise-version", "POST"), ("/status", "GET")):
             found = [status_at(url, path, None, method, CHANGE, {"Vesper-Proof": "0" * 64}) for url in (peer, monitor)]
             check_equal(found, [403, 404], path)
         check_equal(status_at(monitor, "/metrics", headers={"Host": "any.example"}), 200, "metrics")

@@ -298,7 +298,7 @@ def a_failed_disk_ends_a_node_that_waits_for_it(programs):
             put(cluster.addresses[0], "lost", "not on disk")
         status = wait_until(lambda: cluster.processes[0].poll(), "the node ends by itself")
         check_equal(status, 1, "the exit status of a failure")
-        check("ended: sync segment" in cluster.log(0), f"it says why: {cluster.log(0)}")
+        check("stopped: sync segment" in cluster.log(0), f"it says why: {cluster.log(0)}")
 
 
 def ends_by_sigterm(cluster, what):

@@ -114,6 +114,9 @@ def a_follower_refuses_a_snapshot_until_it_fits(programs):
         make_snapshot(cluster, 0)
         cluster.start(members.add(cluster, start=False))
         members.caught_up(cluster, 1)
+        # Until n1 has acknowledged every entry after its first snapshot, the leader keeps the log for n1.
+        wait_until(lambda: len({line["match"] for line in ask(cluster.addresses[0], "GET", "/members").json["members"]})
+                   == 1, "n1 has acknowledged the whole log")
         cluster.kill(1)
         own = cluster.files(1, ".snap")
         values = fill(client, 52, 1_000_000)
