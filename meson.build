@@ -93,6 +93,8 @@ foreach folder : ['apps/engines', 'scenarios', 'tests/property/examples', 'tests
   install_subdir(folder, install_dir: data_dir / folder, strip_directory: true, install_tag: 'runtime')
 endforeach
 install_subdir('apps/manual', install_dir: data_dir / 'apps', install_tag: 'doc')
+install_subdir('tests/raft/scripts', install_dir: data_dir / 'tests/raft', install_tag: 'doc',
+  exclude_files: ['cluster.cc', 'cluster.h', 'play.cc', 'run', 'text.cc', 'text.h'])
 install_data('README.md',
   'apps/packaging/backup-cronjob.yaml', 'apps/packaging/etc/backup.conf',
   'apps/packaging/etc/alerts.yml', 'apps/packaging/etc/vesperd.conf', 'apps/packaging/statefulset.yaml',
