@@ -78,7 +78,7 @@ void Trials::show_progress() {
   if (now - shown_at_ < 5s) return;
   shown_at_ = now;
   fmt::print(
-      stderr, "{}: {} cases{} so far\n", quote(name_), cases_,
+      stderr, "{}: {} random and planned cases{} so far\n", quote(name_), cases_,
       shrinking_.empty() ? "" : fmt::format(" and {} runs to shrink a failure", shrinking_runs_));
 }
 

@@ -155,6 +155,8 @@ function checkedFact(run) {
   return {title: tested.map(each => `${each.name}: ${each.count.toLocaleString("en")} ${each.of}`).join("\n"),
           text: ["The run has passed.", tested.length > 0 && `Checked: ${names(tested)}.`,
                  untested.length > 0 && `Not tested: ${names(untested)}.`,
+                 untested.some(each => each.name === "Leader Completeness") && !run.hadDisaster && !run.uncheckedMs &&
+                     "No entry was committed before a later election, so no new leader could lack one.",
                  run.uncheckedMs > 0 && `Safety was not checked for ${run.uncheckedMs.toLocaleString("en")} ms.`].filter(Boolean).join(" ")};
 }
 

@@ -41,7 +41,7 @@ def is_stale(output: Path, source: str) -> bool:
 
 
 class Builder:
-    def __init__(self, build: Path) -> None:
+    def __init__(self, build: Path, shows_progress: bool = False) -> None:
         """Ensures: PROGRAM has no bug."""
         self.linker = Linker(build, PROGRAM)
         self.sources = sorted(path.relative_to(COPY).as_posix() for path in (COPY / "core").rglob("*.cc"))
@@ -53,8 +53,11 @@ class Builder:
             self.compile([f"-O{level}", *early, "-x", "c++-header"], header, header.with_suffix(".h.gch"))
         stale = [source for source in self.sources if is_stale(object_of(source), source)]
         with concurrent.futures.ThreadPoolExecutor(int(planted_runs.JOBS)) as pool:
-            list(pool.map(lambda source: self.compile(["-O1", "-include", "O1.h"], COPY / source, object_of(source)),
-                          stale))
+            done = pool.map(lambda source: self.compile(["-O1", "-include", "O1.h"], COPY / source, object_of(source)),
+                            stale)
+            for count, _ in enumerate(done, 1):
+                if shows_progress and count % 20 == 0:
+                    print(f"  compiled {count} of the core's {len(stale)} files", flush=True)
         self.linker.link([object_of(source) for source in self.sources], *QUICK_LINKER)
 
     def compile(self, flags: list[str], source: Path, output: Path) -> float:

@@ -201,6 +201,7 @@ KINDS: dict[str, Callable[..., bool]] = {
     r"The run has passed": lambda t: t.now == t.lines[-1][0],
     r"Checked: (.*)": lambda t, names: ("Leader Completeness" in names) == has_committed_before_election(t),
     r"Not tested: Leader Completeness": lambda t: not has_committed_before_election(t),
+    r"No entry was committed before a later election, .*": lambda t: not has_committed_before_election(t),
     r"At the end, the simulator has tested the cluster with a write of its own":
         lambda t: bool(t.find(r"c\d+ asks n\d: put progress ")),
     r"All (\d) running nodes have committed up to entry (\d+)":
