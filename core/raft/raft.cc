@@ -61,9 +61,11 @@ Raft::Raft(RaftConfig config, HardState hard_state, Log log, Instant now,
   reset_election_deadline();
 }
 
-// The only voter has nobody to wait for.
+// The only voter has nobody to wait for. But until its configuration is committed, an outgoing
+// leader may hold a lease that relies on this node's promise (lease.cc).
 void Raft::resume(Index commit) {
   commit_to(commit);
+  if (config_.lease_reads && configurations_.latest_index() > commit_) return;
   const auto is_own = [this](std::size_t i) { return configuration().members()[i].id == id(); };
   if (has_quorum(configuration(), is_own)) election_deadline_ = now_;
 }

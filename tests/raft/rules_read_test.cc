@@ -355,5 +355,31 @@ TEST_CASE("lease: a node that acknowledged a round withholds its vote, even in a
   });
 }
 
+TEST_CASE("lease: a restarted only voter waits while its configuration may be uncommitted") {
+  struct {
+    bool leases;
+    std::uint64_t commit;
+    bool waits;
+    const char* why;
+  } const rows[] = {
+      {true, 1, true, "an outgoing leader may hold a lease"},
+      {true, 2, false, "every earlier leader has stepped down"},
+      {false, 1, false, "where leases are off nothing was promised"},
+  };
+  table(rows, [](const auto& row) {
+    Bench node({.nodes = 1}, row.leases ? with_lease() : RaftConfig());
+    node.time_out();
+    node.settle();
+    Raft& before = node.raft();
+    const Configuration next = before.configuration().with_learner("").value();
+    REQUIRE(before.propose_configuration(node.now(), next).value().index == Index(2));
+
+    Raft restarted(before.config(), before.hard_state(), before.log(), node.now());
+    restarted.resume(Index(row.commit));
+
+    CHECK((restarted.next_deadline() > node.now()) == row.waits);
+  });
+}
+
 }  // namespace
 }  // namespace vesper::raft::testing::rules_read_test
