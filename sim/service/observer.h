@@ -28,6 +28,8 @@ class ServiceObserver {
 
   // --- An attempt ---
   virtual void on_open(const Attempt& /*attempt*/) {}
+  // An attempt opens at a member of which this observer hears nothing else, and may take effect.
+  virtual void on_unseen_open(const Attempt& /*attempt*/) {}
   virtual void on_message(const Attempt& /*attempt*/, const service::Message& /*message*/) {}
   virtual void on_half_close(const Attempt& /*attempt*/) {}
   virtual void on_long_lived(const Attempt& /*attempt*/) {}

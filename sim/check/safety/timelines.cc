@@ -140,7 +140,7 @@ void TimelineChecker::on_node_event(Instant at, const node::NodeEvent& event) {
     directory_in(event.view);
     if (!formed->told_by) check_listening(event.view.id);
   }
-  if (!std::holds_alternative<node::StateDiffers>(event.body)) return;
+  if (was_altered_ || !std::holds_alternative<node::StateDiffers>(event.body)) return;
   violations_.blame({event.view.id}, "lineages-mix", " finds that a peer has another state");
 }
 

@@ -387,6 +387,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
 
   // --- An attempt ---
 
+  void on_unseen_open(const Attempt& attempt) override { note_possible_effects(attempt); }
+
   void on_open(const Attempt& attempt) override {
     Life& life = life_of(attempt.member);
     mark_inputs(attempt.call->request, facts_.marks);
@@ -399,8 +401,12 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     }
     VESPER_CHECK(judge != nullptr);
     life.judges.emplace(attempt.id, std::move(judge));
+    note_possible_effects(attempt);
+  }
+
+  void note_possible_effects(const Attempt& attempt) {
     effects_.on_open(attempt);
-    if (attempt.call->decoded) locks_.on_execute(attempt.call->decoded->operation);
+    locks_.on_open(*attempt.call);
   }
 
   void on_message(const Attempt& attempt, const service::Message& message) override {

@@ -80,10 +80,9 @@ class CampaignJudge final : public Judge {
 // Checks the calls Unlock and Resign.
 class ReleaseJudge final : public Judge {
  public:
-  ReleaseJudge(const Case& of, LockChecker& locks, const std::string& key, kv::Revision created)
+  ReleaseJudge(const Case& of, const std::string& key, kv::Revision created)
       : Judge(of), key_(key), created_(created) {
     needs_ = {kv::Delete{{key_, {}}, created != 0}};
-    locks.on_release(key, created);
   }
 
  private:
@@ -189,9 +188,9 @@ std::unique_ptr<Judge> election_judge(const Case& of, LockChecker& locks) {
   const ClientCall& call = *of.attempt.call;
   if (call.as<service::Campaign>()) return std::make_unique<CampaignJudge>(of, locks);
   if (const auto* unlock = call.as<service::Unlock>())
-    return std::make_unique<ReleaseJudge>(of, locks, unlock->key, 0);
+    return std::make_unique<ReleaseJudge>(of, unlock->key, 0);
   if (const auto* resign = call.as<service::Resign>())
-    return std::make_unique<ReleaseJudge>(of, locks, resign->key, resign->created);
+    return std::make_unique<ReleaseJudge>(of, resign->key, resign->created);
   if (call.as<service::Proclaim>()) return std::make_unique<ProclaimJudge>(of);
   if (call.as<service::GetLeader>()) return std::make_unique<LeaderJudge>(of);
   return nullptr;

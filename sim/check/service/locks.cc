@@ -20,6 +20,13 @@ Witnesses LockChecker::owner_of(const kv::KeyValue& first) const {
   return {{owner, "is the first in the queue"}};
 }
 
+void LockChecker::on_open(const ClientCall& call) {
+  if (call.decoded) on_execute(call.decoded->operation);
+  if (const auto* unlock = call.as<service::Unlock>()) released_.emplace(unlock->key, 0);
+  if (const auto* resign = call.as<service::Resign>())
+    released_.emplace(resign->key, resign->created);
+}
+
 void LockChecker::on_execute(const kv::Operation& operation) {
   if (const auto* erase = std::get_if<kv::Delete>(&operation.what))
     deleted_.emplace(erase->keys.key, erase->keys.end);

@@ -25,10 +25,8 @@ class LockChecker {
   void on_won(const std::string& name, const kv::KeyValue& winner, CallRef call) {
     winners_[std::string(winner.key)] = {name, winner.created, call};
   }
-  // A client has sent an Unlock (`created` is 0) or a Resign.
-  void on_release(const std::string& key, kv::Revision created) { released_.emplace(key, created); }
-  // A client has sent this operation, which may delete the key of a lock like any other key.
-  void on_execute(const kv::Operation& operation);
+  // A client has sent this call, which may release a lock, or delete its key like any other key.
+  void on_open(const ClientCall& call);
   // The attempt has ended without a win, but may have left its candidate's key in the queue.
   void on_abandoned(const Attempt& attempt, const Arrival& opened, bool has_waited);
   void on_start(NodeId member) { abandoned_.erase(member); }
@@ -50,11 +48,13 @@ class LockChecker {
     CallRef call;
   };
 
+  void on_execute(const kv::Operation& operation);
+
   const Facts& facts_;
-  std::map<std::string, Winner, std::less<>> winners_;  // by key
-  std::map<std::string, CallRef> campaigns_;            // the latest call for each key
-  std::set<std::pair<std::string, kv::Revision>> released_;
-  std::set<std::pair<std::string, std::string>> deleted_;  // key ranges of clients' deletes
+  std::map<std::string, Winner, std::less<>> winners_;       // by key
+  std::map<std::string, CallRef> campaigns_;                 // the latest call for each key
+  std::set<std::pair<std::string, kv::Revision>> released_;  // revision 0 after an Unlock
+  std::set<std::pair<std::string, std::string>> deleted_;    // key ranges of clients' deletes
   std::map<NodeId, std::vector<Abandoned>> abandoned_;
 };
 

@@ -34,7 +34,11 @@ class ServiceRouter final : public ServiceObserver {
   }
   ServiceObserver& of(NodeId member) { return of(history_of(member)); }
 
-  void on_open(const Attempt& attempt) override { of(attempt.member).on_open(attempt); }
+  void on_open(const Attempt& attempt) override {
+    if (histories_.has_moved(attempt.member))
+      return of(&histories_.history_of(attempt.member)).on_unseen_open(attempt);
+    of(attempt.member).on_open(attempt);
+  }
   void on_watched(const kv::Interest& interest, kv::Revision after,
                   const std::vector<kv::Event>& events, std::uint64_t call,
                   node::WatchId watcher) override {
