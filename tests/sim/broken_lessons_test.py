@@ -12,6 +12,7 @@ from support import browser  # noqa: E402
 PICTURES = pathlib.Path(__file__).resolve().parents[2] / "build-lessons"
 
 
+@unittest.skipUnless(browser.PROGRAM, "there is no chromium: apps/install-packages browser")
 class BrokenLessons(unittest.TestCase):
     def setUp(self) -> None:
         self.tab = self.enterContext(browser.Browser())
