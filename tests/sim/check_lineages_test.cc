@@ -145,6 +145,21 @@ TEST_CASE("a leader takes no second directory of a node, and none of another clu
   CHECK(broken(all.timelines) == "lineages-mix");
 }
 
+TEST_CASE("an altered store excuses different states only in its own cluster") {
+  Machines all;
+  const auto finds_difference = [&](std::uint32_t node) {
+    all.timelines.on_node_event({}, {.body = node::StateDiffers{}, .view = all.views[node]});
+    return broken(all.timelines);
+  };
+  all.restore(2, ClusterId(8));
+  all.timelines.on_altered({}, NodeId(0));
+  CHECK(finds_difference(1) == "none");
+  all.views[0].cluster = ClusterId(9);  // forced, so the new cluster keeps the altered store
+  all.timelines.on_recovered({}, all.views[0], kBackup);
+  CHECK(finds_difference(0) == "none");
+  CHECK(finds_difference(2) == "lineages-mix");
+}
+
 TEST_CASE("a restored directory begins with the backup's contents and the bumped revision") {
   for (const StoreContents found : {StoreContents{10, 98}, StoreContents{9, 99}}) {
     Machines all;

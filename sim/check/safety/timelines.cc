@@ -37,6 +37,7 @@ TimelineChecker::Directory& TimelineChecker::directory_in(const node::NodeView& 
     marks_.hit("new cluster forced");
     next.is_damaged = own->is_damaged;
     next.durable_revision = own->durable_revision;
+    if (altered_.contains(own->cluster)) altered_.insert(view.cluster);
   }
   own = &directories_.emplace_back(std::move(next));
   return *own;
@@ -68,6 +69,11 @@ void TimelineChecker::on_directory_restored(Instant at, const storage::Identity&
 
 void TimelineChecker::on_damage(Instant /*at*/, NodeId node) {
   if (Directory* const own = machines_[node.value()].directory) own->is_damaged = true;
+  new_clusters_.on_damage(node);
+}
+
+void TimelineChecker::on_altered(Instant /*at*/, NodeId node) {
+  if (const Directory* const own = directory_of(node)) altered_.insert(own->cluster);
   new_clusters_.on_damage(node);
 }
 
@@ -140,7 +146,8 @@ void TimelineChecker::on_node_event(Instant at, const node::NodeEvent& event) {
     directory_in(event.view);
     if (!formed->told_by) check_listening(event.view.id);
   }
-  if (was_altered_ || !std::holds_alternative<node::StateDiffers>(event.body)) return;
+  if (!std::holds_alternative<node::StateDiffers>(event.body)) return;
+  if (altered_.contains(event.view.cluster)) return;
   violations_.blame({event.view.id}, "lineages-mix", " finds that a peer has another state");
 }
 

@@ -83,10 +83,7 @@ class TimelineChecker final : public Checker {
   void on_crash(Instant /*at*/, NodeId node) override { machines_[node.value()].process = nullptr; }
   void on_wipe(Instant at, NodeId node) override;
   void on_damage(Instant at, NodeId node) override;
-  void on_altered(Instant /*at*/, NodeId node) override {
-    new_clusters_.on_damage(node);
-    was_altered_ = true;
-  }
+  void on_altered(Instant at, NodeId node) override;
   void on_fault(Instant at, const Fault& fault) override;
   void on_frame(Instant at, const FrameStep& step) override;
   void on_turn_end(Instant at, const node::Node& node, const SimDisk& disk) override;
@@ -118,8 +115,9 @@ class TimelineChecker final : public Checker {
   std::deque<Directory> directories_;
   std::vector<Machine> machines_;
   std::set<ClusterId> unseen_;  // clusters with a member of which this checker learns nothing
+  // Clusters in which a fault has changed a store, so that states differ within one timeline.
+  std::set<ClusterId> altered_;
   TimelineId next_timeline_;
-  bool was_altered_ = false;  // a fault has changed a store, so states differ within one timeline
   NewClusters new_clusters_;
   Marks marks_;
 };
