@@ -115,7 +115,6 @@ void ProcessHost::start(node::NodeConfig config, Random random) {
   random_ = random;
   draws_ = RandomStream(random, {Purpose::kPeerAnswer});
   has_heard_ = has_abandoned_ = false;
-  has_begun_empty_ = !has_data(machine_.disk);
   answer_.reset();
   answer_at_ = Instant::never();
   caller_.reset();
@@ -179,6 +178,10 @@ Status ProcessHost::check_choice(const node::Place& place) const {
     return invalid("takes an initial member's id, although a member has answered");
   }
   return {};
+}
+
+void ProcessHost::on_opening() {
+  has_begun_empty_ = !has_data(machine_.disk);
 }
 
 Result<node::NodeConfig> ProcessHost::node_config() const {

@@ -40,6 +40,8 @@ class ProcessHost final : private node::Host {
   bool awaits_answer() const { return answer_at_ != Instant::never(); }
   // The node's complete configuration, or why it cannot run. Requires: the phase is kRunning.
   Result<node::NodeConfig> node_config() const;
+  // The start has completed any restore or forced cluster, and the node is about to open.
+  void on_opening();
   // A frame of this machine has made the empty node stop (Node::was_called).
   void on_called(MachineId by) { caller_ = caller_.value_or(by); }
   // Why the process has stopped its node since the last call.

@@ -89,6 +89,7 @@ void WorldImpl::go_on_starting(Machine& machine) {
   }
   machine.is_starting = false;
   if (process.phase() == Phase::kRunning) {
+    machine.host->on_opening();
     const Result<node::NodeConfig> found = machine.host->node_config();
     const Status opened = found.ok() ? open_node(machine, found.value()) : found.error();
     if (opened.ok()) return;

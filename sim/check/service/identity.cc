@@ -12,8 +12,9 @@ Identity::Identity(const Facts& facts, Tokens& tokens, const Attempt& attempt)
       user_(attempt.options.credentials.certificate) {
   if (const auto* given = std::get_if<service::Password>(&said_)) user_ = given->user;
   const auto* token = std::get_if<service::Token>(&said_);
-  is_invalid_ = token ? !tokens.verifiers.contains(*token) && !attempt.is_relayed
-                      : is_any_of<service::Garbled>(said_);
+  const bool is_issued =
+      token && (tokens.verifiers.contains(*token) || tokens.unjudged.contains(*token));
+  is_invalid_ = token ? !is_issued && !attempt.is_relayed : is_any_of<service::Garbled>(said_);
   is_invalid_ |= !facts.spec.accepts_passwords(member_) && !is_any_of<std::monostate>(said_);
   if (token == nullptr) return;
   user_ = token->user;
@@ -52,7 +53,7 @@ bool Identity::may(const kv::Operation& operation, Moment at) const {
 }
 
 bool Identity::is_proved_since(Index entry) const {
-  // A token that came from no login is forged, or was made by a member to relay a call.
+  // A token from no judged login is unjudged, forged, or made by a member to relay a call.
   if (life_ != nullptr && !verifier_) return false;
   const Moment first = facts_.calls.state_after(entry);
   for (Moment at = first; at.rules <= facts_.model.now().rules; ++at.rules) {

@@ -3,6 +3,8 @@
 // of tokens.
 #pragma once
 
+#include <set>
+
 #include "sim/check/service/facts.h"
 
 namespace vesper::sim {
@@ -30,6 +32,8 @@ struct Tokens {
   std::map<service::Token, Epoch> epochs;
   std::map<service::Token, std::string> verifiers;  // the user's password verifier at the login
   std::map<service::Token, CallRef> logins;
+  // Issued by members that no checker follows, so the password verifier at the login is unknown.
+  std::set<service::Token> unjudged;
   std::map<NodeId, std::map<service::Token, Life>> lives;
 };
 

@@ -14,12 +14,12 @@ class ServiceRouter final : public ServiceObserver {
   ServiceRouter(const World& world, const ServiceSpec& spec, Histories& histories,
                 Violations& violations, Marks& marks)
       : histories_(histories) {
-    const auto add = [&, tokens = std::make_shared<Tokens>()](History& history) {
+    const auto add = [&](History& history) {
       const auto knows_members = [&](NodeId member) {
         return world.is_in_newest_cluster(member) && !histories.has_twin(history);
       };
       checkers_[&history] = make_service_checker(world, spec, history.checks.calls(), violations,
-                                                 marks, tokens, knows_members);
+                                                 marks, tokens_, knows_members);
     };
     add(histories.all().front());
     histories.on_each_new(add);
@@ -85,6 +85,8 @@ class ServiceRouter final : public ServiceObserver {
   void on_reply(const Attempt& attempt, const service::Reply& reply) override {
     if (attempt.call->as<service::OpenWatchStream>())
       streams_[attempt.call->id] = history_of(attempt.member);
+    const auto* token = std::get_if<service::Token>(&reply.body);
+    if (token != nullptr && &of(attempt.member) == &nobody_) tokens_->unjudged.insert(*token);
     of(attempt.member).on_reply(attempt, reply);
   }
   void on_end(const Attempt& attempt, const service::Ending& ending) override {
@@ -93,6 +95,7 @@ class ServiceRouter final : public ServiceObserver {
   void on_cancel(const Attempt& attempt) override { of(attempt.member).on_cancel(attempt); }
 
   const Histories& histories_;
+  const std::shared_ptr<Tokens> tokens_ = std::make_shared<Tokens>();
   std::map<const History*, std::unique_ptr<ServiceObserver>> checkers_;
   // The history that has sent the latest reply of each watch stream, by the call's id. The
   // member may be in another history by the time that the last events reach the client.
