@@ -238,8 +238,12 @@ std::optional<ClusterId> RealHost::covering_cluster() {
   return net::identity_in(options_.data_directory).cluster;
 }
 
-Status RealHost::run_in_own_directory(std::vector<storage::DiskOp> ops) {
+void RealHost::stop_disk() {
   runtime_->disk().stop();
+}
+
+Status RealHost::run_in_own_directory(std::vector<storage::DiskOp> ops) {
+  stop_disk();
   return runtime_->disk().run(std::move(ops));
 }
 

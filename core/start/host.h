@@ -84,6 +84,9 @@ class Host : public StartLog {
   // If a mount hides the node's directory: the cluster of the directory that the path shows
   // instead, or 0 if that has none.
   virtual std::optional<ClusterId> covering_cluster() = 0;
+  // Waits for the disk batches that have begun, and drops the others. Requires: the node has
+  // stopped.
+  virtual void stop_disk() = 0;
   // Carries out the operations in the node's directory, wherever that is now. Requires: the node
   // has stopped.
   virtual Status run_in_own_directory(std::vector<storage::DiskOp> ops) = 0;

@@ -286,6 +286,8 @@ void Process::end_removal(const Census& census) {
 }
 
 bool Process::retire() {
+  // A batch that is still running could create a file, which the plan would leave behind.
+  host_.stop_disk();
   auto plan = storage::plan_retirement(host_.disk());
   if (plan.ok() && plan.value().ops.empty()) return true;
   const Status done =

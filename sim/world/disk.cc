@@ -297,6 +297,18 @@ void SimDisk::preset(std::vector<storage::DiskOp> ops) {
   VESPER_CHECK(name_changes_.empty());
 }
 
+void SimDisk::stop() {
+  for (Lane& each : lanes_) {
+    if (each.batches.empty()) continue;
+    storage::DiskBatch& begun = each.batches.front();
+    for (storage::DiskOp& op : begun.ops) {
+      if (!carry_out(op, begun.lane).ok()) break;
+    }
+    each.batches.clear();
+  }
+  close();
+}
+
 Status SimDisk::run_beneath_cover(std::vector<storage::DiskOp> ops) {
   const bool was_covered = std::exchange(is_covered_, false);
   Status status;

@@ -104,6 +104,10 @@ class SimDisk final : public storage::Disk {
   RandomStream& damages() { return damages_; }
   // Ignores everything that is submitted before the next crash.
   void close() { is_closed_ = true; }
+  // Carries out the batches that have begun, drops the others, and closes the disk. No completion
+  // follows.
+  void stop();
+  bool has_batch(storage::DiskLane where) { return !lane(where).batches.empty(); }
   // Limits the free space from now on; nullopt: no limit. A new file that does not fit is shorter
   // than requested. With is_in_place, a write inside a file that does not fit is cut short.
   struct Room {

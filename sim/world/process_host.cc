@@ -238,6 +238,10 @@ std::optional<ClusterId> ProcessHost::covering_cluster() {
   return machine_.absent->own.volume.cluster;
 }
 
+void ProcessHost::stop_disk() {
+  machine_.disk.stop();
+}
+
 Status ProcessHost::run_in_own_directory(std::vector<storage::DiskOp> ops) {
   Status status = machine_.disk.run_beneath_cover(std::move(ops));
   if (machine_.volume.cluster != ClusterId() && !machine_.disk.has_file(storage::kIdentityFile)) {

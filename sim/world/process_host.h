@@ -74,6 +74,7 @@ class ProcessHost final : private node::Host {
   node::ForeignRestore* foreign_restore() override { return nullptr; }
   std::uint64_t path_changes() override;
   std::optional<ClusterId> covering_cluster() override;
+  void stop_disk() override;
   Status run_in_own_directory(std::vector<storage::DiskOp> ops) override;
   void ask(const std::string& url) override;
   void ask_to_replace(const std::string& url, const node::PeerAnswer& members,

@@ -332,6 +332,7 @@ bool WorldImpl::stops_at_disk(Machine& machine, storage::DiskLane lane) {
 void WorldImpl::on_disk_done(const Event& event) {
   Machine& machine = *machines[event.who];
   if (machine.life != event.generation) return;
+  if (!machine.disk.has_batch(static_cast<storage::DiskLane>(event.what))) return;  // stopped
   if (machine.disk.has_to_wait(static_cast<storage::DiskLane>(event.what))) return;
   if (stops_at_disk(machine, static_cast<storage::DiskLane>(event.what))) return;
   ++counts.completions;

@@ -87,6 +87,7 @@ class Start final : Clock, Host {
   ForeignRestore* foreign_restore() override { return nullptr; }
   std::uint64_t path_changes() override { return changes; }
   std::optional<ClusterId> covering_cluster() override { VESPER_UNREACHABLE(); }
+  void stop_disk() override {}
   Status run_in_own_directory(std::vector<storage::DiskOp> /*ops*/) override {
     VESPER_UNREACHABLE();
   }
