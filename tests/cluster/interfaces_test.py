@@ -1,4 +1,4 @@
-"""A script that was written for a release keeps working: interfaces/ lists what each release offers."""
+"""A script that was written for the last release keeps working: interfaces.txt lists what that release offers."""
 
 import json
 import pathlib
@@ -12,18 +12,18 @@ from support.certificates import SecureCluster, must
 from support.harness import CALM, PATIENCE, Cluster, ask, check, check_equal, main, put, run
 from users_test import add_users, b64, basic, post, request
 
+RECORD = pathlib.Path(__file__).with_name("interfaces.txt")
 SCENARIO_KEYS = pathlib.Path(__file__).resolve().parents[2] / "apps/manual/reference/scenario-keys.md"
 
 
 def released(*kinds):
-    """Reads the lines "SUBJECT: ITEMS" of all releases in interfaces/. Returns each subject whose first word is in
-    `kinds` with all its items, such as a command with its flags."""
+    """Reads the lines "SUBJECT: ITEMS" of interfaces.txt. Returns each subject whose first word is in `kinds` with
+    all its items, such as a command with its flags."""
     found = {}
-    for file in pathlib.Path(__file__).with_name("interfaces").iterdir():
-        for subject, items in re.findall(r"^([\w /-]+):(.*)$", file.read_text(), re.MULTILINE):
-            if subject.split()[0] in kinds:
-                found.setdefault(subject, set()).update(items.split())
-    check(found, f"no release has {kinds}")
+    for subject, items in re.findall(r"^([\w /-]+):(.*)$", RECORD.read_text(), re.MULTILINE):
+        if subject.split()[0] in kinds:
+            found.setdefault(subject, set()).update(items.split())
+    check(found, f"{RECORD.name} has no {kinds}")
     return found.items()
 
 

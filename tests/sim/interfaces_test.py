@@ -1,12 +1,11 @@
 #!/usr/bin/env python3
-"""A script that reads the simulator's output or files keeps working. For each release, interfaces/ has shell commands,
-and below each its exit status, its machine-read lines, the fields of its JSON, and the files that it wrote.
+"""A script that reads the simulator's output or files keeps working. interfaces.txt has shell commands, and below
+each what the last release gave: its exit status, its machine-read lines, the fields of its JSON, and its files.
 
 A later build must still have all of them. It may add lines, files and JSON fields, and fields at the end of a line.
 Numbers and hashes depend on the version, so only their form is compared.
 
-To record a release, copy the newest file, add commands for what is new, and run that release's program with
---record FILE."""
+To record a release, add commands for what is new, and run that release's program with --record."""
 
 import argparse
 import json
@@ -20,7 +19,7 @@ import textwrap
 
 from support.harness import run
 
-RECORDS = pathlib.Path(__file__).resolve().with_name("interfaces")
+RECORD = pathlib.Path(__file__).resolve().with_name("interfaces.txt")
 # Each command starts in a new folder with these files. A title differs from its file's name, so a mix-up shows.
 SCENARIO = 'version = 1\nname = "a title"\n'
 OPERATION = {"client": 1, "op": "get", "key": "a", "value": None, "start": 1, "end": 2, "outcome": "ok"}
@@ -125,14 +124,13 @@ def record(program: pathlib.Path, file: pathlib.Path) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("program", type=pathlib.Path, help="vesper-sim")
-    parser.add_argument("--record", type=pathlib.Path, metavar="FILE", help="write the results of its commands into it")
+    parser.add_argument("--record", action="store_true", help="write the program's results into interfaces.txt")
     arguments = parser.parse_args()
     program = arguments.program.resolve()
     if arguments.record:
-        record(program, arguments.record)
+        record(program, RECORD)
         return 0
-    changed = [check_record(program, file) for file in sorted(RECORDS.iterdir())]
-    return 1 if any(changed) or not changed else 0
+    return 1 if check_record(program, RECORD) else 0
 
 
 if __name__ == "__main__":
