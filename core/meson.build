@@ -1,6 +1,8 @@
 core_sources = files(
   # Bytes, hashes and assertions.
   'base/bytes.cc', 'base/check.cc', 'base/hash.cc', 'base/text.cc', 'base/units.cc',
+  # Data of earlier formats.
+  'migration/old_groups.cc', 'migration/plain_pairs.cc',
   # Consensus.
   'raft/codec.cc', 'raft/configuration.cc', 'raft/doubt.cc', 'raft/durability.cc', 'raft/election.cc', 'raft/entry.cc',
   'raft/follower_reads.cc', 'raft/followers.cc', 'raft/lease.cc', 'raft/log.cc', 'raft/membership.cc',
@@ -19,7 +21,7 @@ core_sources = files(
   'store/count_history.cc', 'store/expiry_order.cc', 'store/key_counts.cc',
   'store/key_tree.cc', 'store/operation.cc', 'store/operation_bytes.cc', 'store/operation_words.cc', 'store/origins.cc',
   'store/record.cc', 'store/rights.cc', 'store/sessions.cc', 'store/state_machine.cc', 'store/store.cc',
-  'store/table.cc', 'store/table_image.cc', 'store/users.cc', 'store/verifier.cc', 'store/version_1.cc',
+  'store/table.cc', 'store/table_image.cc', 'store/users.cc', 'store/verifier.cc',
   'store/verify_state.cc', 'store/verify_table.cc',
   # A node: its identity, members and cluster version.
   'start/census.cc', 'start/decide.cc', 'start/directory.cc', 'start/facts.cc', 'start/place.cc', 'start/process.cc',

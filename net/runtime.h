@@ -113,7 +113,6 @@ class Runtime final : public service::Replica,
   Logger& logger() const { return logger_; }
   // Null until the cluster is formed.
   const raft::Raft* raft() const override { return node_->raft(); }
-  ClusterVersion version() const override { return versions().cluster.value_or(kVersion2); }
   node::MemoryUse memory() const override { return node_->memory(); }
   node::DiskUse disk_use() const { return node_->disk_use(); }
   std::optional<node::BackupOpened> offered_backup() const { return node_->offered_backup(); }

@@ -16,9 +16,6 @@ struct RequestLimits {
   static constexpr RequestLimits widest() {
     return {limits::kRequestBytesMax, limits::kTransactionOperationsMax};
   }
-  constexpr RequestLimits within(RequestLimits other) const {
-    return {std::min(bytes, other.bytes), std::min(operations, other.operations)};
-  }
 
   // The limit on the total number of compares and operations in a transaction. It always allows a
   // transaction whose compare, success and failure lists each have `operations` elements.

@@ -61,13 +61,12 @@ Status Forming::begin(bool has_identity) {
   next_hello_ = node_->now();
   next_look_ = node_->now() + config.hello_interval * kLookIntervals;
   is_stored_ = has_identity;
-  version_ = config.highest_version;
   if (!has_identity) {
     node_->identity() = {.node = config.id, .incarnation = Incarnation(draw_identity())};
     to_write_ = node_->identity();
   }
   if (config.is_joining()) {
-    version_ = kVersion2;  // every cluster reads it
+    version_ = kOldestLiveVersion;  // every cluster reads it
     if (!config.join_by.empty()) return {};
     return Error{ErrorCode::kMismatch,
                  "the data directory is empty, and there is no other member that could "
@@ -323,7 +322,6 @@ void Forming::on_refusal(const Frame& frame, const Refusal& refusal) {
 }
 
 void Forming::verify() const {
-  VESPER_CHECK(version_ <= node_->config().highest_version);
   VESPER_CHECK(!(is_looking_ && in_flight_));  // a completion must belong to one of them
   for (const auto* next : {&to_write_, &in_flight_}) {
     if (!*next) continue;

@@ -65,9 +65,6 @@ struct NodeConfig {
   InitialCluster initial_cluster;
   // It runs at the URLs of this empty founder, but with another token. Its frames do not count.
   ClusterId other_cluster;
-  // What it announces as the highest version that it reads. With a lower one, it bootstraps and
-  // answers a raise as an older release does.
-  ClusterVersion highest_version = kNewestVersion;
   // vesperd --auto-replace: an empty node that the cluster refuses looks for its id again.
   bool auto_replaces = false;
 

@@ -1,5 +1,7 @@
 #include "core/node/replication.h"
 
+#include <fmt/format.h>
+
 namespace vesper::node {
 
 namespace {
@@ -55,39 +57,35 @@ Replication::Replication(Node& node, AppliedState& state, StoredState& stored)
       raft_(raft_config(config_, node.environment().random, std::move(stored.members)),
             stored.log.hard_state, stored.log.whole(), node.now(), snapshots_.newest(),
             raft_doubt(doubt_), stored.log.unmarked_after),
-      freshness_({raft_, wal_, state_.applied, read_index_, waiters_}, stored.log.commit),
-      members_(
-          {.addresses = config_.addresses,
-           .is_joining = config_.is_joining(),
-           .request_timeout = config_.request_timeout,
-           .hello_interval = config_.hello_interval,
-           .identity = node.identity(),
-           .clock = node.environment().clock,
-           .raft = raft_,
-           .network = node.environment().network,
-           .disk = node.environment().disk,
-           .peers = node,
-           .reporter = node,
-           .waiters = waiters_,
-           .answers = node_.answers()},
-          {config_.profile, config_.initial_cluster, node.identity(), state_.machine, raft_, node},
-          std::move(stored.lineage)),
+      freshness_({raft_, wal_, state_.applied, state_.machine, read_index_, waiters_},
+                 stored.log.commit),
+      members_({.addresses = config_.addresses,
+                .is_joining = config_.is_joining(),
+                .request_timeout = config_.request_timeout,
+                .hello_interval = config_.hello_interval,
+                .identity = node.identity(),
+                .clock = node.environment().clock,
+                .raft = raft_,
+                .network = node.environment().network,
+                .disk = node.environment().disk,
+                .peers = node,
+                .reporter = node,
+                .waiters = waiters_,
+                .answers = node_.answers()},
+               {config_.profile, config_.initial_cluster, node.identity(), raft_, node},
+               std::move(stored.lineage)),
       disk_budget_({config_.wal.segment_bytes, config_.sessions, node.environment().disk, raft_,
                     wal_, snapshots_, intake_, state_.machine, state_.applied}),
       disk_limits_({disk_budget_, raft_, state_.machine, state_.applied, snapshots_, node}),
       disk_health_({raft_, wal_, snapshots_, intake_, disk_budget_, node}),
-      health_({raft_, [this] { return features_of(state_.machine.version()); }, state_.applied,
-               wal_, freshness_, disk_health_, node, node}),
+      health_({raft_, state_.applied, wal_, freshness_, disk_health_, node, node}),
       state_check_({config_.check_interval, config_.scrub_pairs, config_.unwritten_bytes_max, raft_,
                     wal_, state_.machine, state_.applied, node, node}),
       admission_({config_.request_timeout, config_.store.call_timeout, config_.unwritten_bytes_max,
                   raft_, wal_, state_.applied, disk_budget_, store_limits(), disk_health_,
-                  [this](ByteView command, Instant now) {
-                    return health_.succession().holds_back(command, now);
-                  },
-                  [this](Instant now) { return upgrade_.append_raise(now); }}),
-      upgrade_({config_.highest_version, config_.request_timeout, raft_, wal_, state_.machine,
-                admission_, node, waiters_}),
+                  state_.machine}),
+      upgrade_(
+          {kNewestVersion, config_.request_timeout, raft_, wal_, state_.machine, node, waiters_}),
       reported_{.role = Role::kFollower, .term = raft_.term(), .leader = {}},
       reported_snapshot_(state_.applied),
       counts_{.torn_tails = stored.log.torn_tails} {
@@ -99,11 +97,9 @@ Replication::Replication(Node& node, AppliedState& state, StoredState& stored)
 }
 
 void Replication::begin(std::vector<std::string> notes, bool is_doubt_new) {
-  if (format() == kVersion1) {
-    // The migration does not rewrite the existing data, so after a crash the directory is valid in
-    // either the old or the new format.
-    upgrade_.raise_format(kVersion3);
-    notes.emplace_back("the data directory is migrated from format 1 to format 3");
+  if (wal_.format_version() < format()) {
+    notes.push_back(fmt::format("the data directory is migrated from format {} to format {}",
+                                wal_.format_version().value(), format().value()));
   }
   upgrade_.raise_format_for({});
   const raft::Log& log = raft_.log();

@@ -77,19 +77,10 @@ void StoreDriver::send_frame(NodeId to, FrameBody body) {
 void StoreDriver::take(RequestId id, const Call& call) {
   const ByteView bytes = as_bytes(call.operation);
   kv::Operation operation;
-  // At cluster version 2, members cannot decode a request that exceeds the default limits.
-  const RequestLimits most = options_.request_limits().within(
-      features().has_large_requests ? RequestLimits::widest() : RequestLimits());
-  std::optional<kv::Failure> failure = kv::decode_operation(bytes, operation, most);
+  std::optional<kv::Failure> failure =
+      kv::decode_operation(bytes, operation, options_.request_limits());
   if (!failure && kv::has_duplicate_key(operation)) failure = kv::Failure::kDuplicateKey;
-  if (!failure) failure = budget_.early_refusal(operation);
   if (failure) return answers_.add(id, Failed{*failure, applied_});
-  if (std::holds_alternative<kv::SetAlarm>(operation.what) && !features().has_alarms)
-    return answers_.add(id,
-                        Impossible{"alarms need cluster version 3: run vesperctl raise-version"});
-  if (!features().has_json_values && kv::has_json_put(operation))
-    return answers_.add(
-        id, Impossible{"JSON values need cluster version 5: run vesperctl raise-version"});
   // A follower itself refuses a write that is too large for the disks, because the leader would
   // drop the forwarded write without an answer.
   const std::uint64_t room = replication_.store_limits().put;
@@ -101,10 +92,7 @@ void StoreDriver::take(RequestId id, const Call& call) {
     return writes_.add(
         id, {Writes::Kind::kCall, bytes, options_.call_timeout, kv::has_put(operation), call.caller,
              call.requester, kv::scan_cost(operation, machine_.store().keys())});
-  // At cluster version 1, a revision does not identify a state of the store. So serializable reads
-  // are handled as linearizable reads.
-  const bool has_revisions = features().has_revisions;
-  reads_.add(id, bytes, has_revisions ? access : kv::Access::kRead, call.caller, call.requester);
+  reads_.add(id, bytes, access, call.caller, call.requester);
 }
 
 void StoreDriver::take(RequestId id, const Cancel& cancel) {
@@ -142,7 +130,8 @@ void StoreDriver::take(RequestId id, const ReadSnapshot& request) {
 }
 
 void StoreDriver::take(RequestId id, const OpenBackup& request) {
-  if (!node_.view().is_current || !features().has_revisions) return answers_.add(id, Rejected());
+  if (!node_.view().is_current || !machine_.rules().has_revisions)
+    return answers_.add(id, Rejected());
   backups_.take(id, request);
 }
 
@@ -155,7 +144,7 @@ BackupImage StoreDriver::capture(BackupImage::Form form) const {
 
 StoreDriver::Urgency StoreDriver::serve_backups(Instant now) {
   if (promised_ && node_.view().snapshot >= *promised_) promised_.reset();
-  if (promised_ && node_.view().disk_full && features().has_revisions) {
+  if (promised_ && node_.view().disk_full) {
     promised_.reset();
     backups_.offer();
   }
@@ -192,18 +181,10 @@ void StoreDriver::take(RequestId id, const Get& get) {
 
 void StoreDriver::take(RequestId id, const Put& put) {
   const kv::Store& store = machine_.store();
-  std::uint64_t quota = budget_.keys_max();
-  if (!features().has_quota_in_puts) {
-    // At older cluster versions the command cannot carry a quota, so the leader checks the quota
-    // before it proposes the put.
-    if (store.check_quota(quota, put.key, put.value.size()) == kv::Quota::kExceeded)
-      return answers_.add(id, Failed{kv::Failure::kNoSpace, applied_});
-    quota = 0;
-  }
   scratch_.clear();
   kv::encode_put(as_bytes(put.key), as_bytes(put.value), scratch_, put.once,
                  put.is_json ? kv::Form::kJson : kv::Form::kText, store.users().for_log(put.caller),
-                 quota);
+                 budget_.keys_max());
   writes_.add(id, {Writes::Kind::kPut,
                    scratch_,
                    node_.config().request_timeout,

@@ -3,7 +3,6 @@
 // into short slices, one per turn, so that no request delays a heartbeat.
 #pragma once
 
-#include "core/base/features.h"
 #include "core/node/driver/auto_compactor.h"
 #include "core/node/driver/backups.h"
 #include "core/node/driver/forwards.h"
@@ -73,7 +72,6 @@ class StoreDriver final : private Proposer, private FrameSink {
   }
 
  private:
-  Features features() const { return features_of(machine_.version()); }
   std::uint64_t all_work() const { return work_ + reads_.work() + watches_.work(); }
   std::optional<Answer> propose(Proposal proposal, Instant now) override;
   // Also delivers frames that are addressed to this node, because a leader sends keep-alives to

@@ -47,7 +47,7 @@ struct Member {
   std::string address;
   // Of a learner: the leader promotes it by itself, as soon as it has caught up.
   bool becomes_voter = false;
-  // From cluster version 3 on. Peers try these if they do not reach it at `address`.
+  // Peers try these if they do not reach it at `address`.
   Urls more_addresses;
   Profile profile;
 

@@ -1,5 +1,5 @@
-// A member's profile: the name and the client URLs that it publishes to the cluster, from cluster
-// version 3 on. Raft replicates profiles, but does not use them.
+// A member's profile: the name and the client URLs that it publishes to the cluster. Raft
+// replicates profiles, but does not use them.
 #pragma once
 
 #include <string>

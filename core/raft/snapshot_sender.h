@@ -5,8 +5,7 @@
 // request without having acknowledged the pieces, the pieces were lost.
 //
 // After a loss, only one piece is in flight at a time for a while, and this period grows with each
-// further loss. That also suits a member of release 0.2.0, which drops the pieces that arrive while
-// it stores one.
+// further loss.
 #pragma once
 
 #include <optional>

@@ -134,7 +134,7 @@ class Reader {
   }
   void field(ClusterVersion& version) {
     version = ClusterVersion(in_.u8());
-    is_good_ = is_good_ && version >= kVersion2 && version <= kNewestVersion;
+    is_good_ = is_good_ && version >= migration::kOldestFormat && version <= kNewestVersion;
   }
 
   bool is_good() const { return is_good_ && in_.ok(); }
@@ -166,8 +166,7 @@ template <class Fields, class Config>
 void config_fields(Fields& to, Config& config) {
   auto& [id, cluster_size, addresses, join_by, raft, wal, snapshots, store, request_timeout,
          waiting, unwritten, sessions, check_interval, scrub_pairs, hello_interval, form,
-         listen_intervals, profile, initial_cluster, other_cluster, highest_version,
-         auto_replaces] = config;
+         listen_intervals, profile, initial_cluster, other_cluster, auto_replaces] = config;
   fields(to, id, cluster_size, addresses, join_by);
   raft_fields(to, raft);
   auto& [segment_bytes, cache_bytes] = wal;
@@ -187,8 +186,7 @@ void config_fields(Fields& to, Config& config) {
   fields(to, listen_intervals, memory_limit, cache_bytes, request_bytes, operations,
          history_revisions, progress_interval, checkpoint_interval, quota);
   fields(to, count_interval, unapplied, writes, forwarded, keep_alives, lease_batch, long_reads);
-  fields(to, profile.name, profile.client_urls, initial_cluster, other_cluster, highest_version,
-         auto_replaces);
+  fields(to, profile.name, profile.client_urls, initial_cluster, other_cluster, auto_replaces);
 }
 
 template <class Value, class Of>

@@ -1,6 +1,5 @@
 // Handles logins, setting passwords, and reading users and roles. All other RBAC changes need no
 // password hash, and are plain store operations (kv.cc).
-#include "core/base/features.h"
 #include "core/service/handlers.h"
 #include "core/store/verifier.h"
 
@@ -68,10 +67,7 @@ class SetPasswordHandler final : public HandlerOf<SetPassword> {
           "etcdserver: hashedPassword must be a bcrypt hash in base64, with a cost of at most " +
               std::to_string(kv::kBcryptCostMax)};
     }
-    if (features_of(context_.replica.version()).has_bcrypt) return *request_.password;
-    return RpcError{Code::kFailedPrecondition,
-                    "etcdserver: hashedPassword needs cluster version 3: run vesperctl "
-                    "raise-version, or send the password"};
+    return *request_.password;
   }
 };
 

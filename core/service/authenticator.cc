@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "core/base/features.h"
 #include "core/base/hash.h"
 #include "core/store/verifier.h"
 
@@ -239,7 +238,7 @@ void Authenticator::make_verifier(const std::string& password, std::uint64_t cli
   const std::string salt = scheme_.new_salt();
   hash(salt, [=, this](const Key& key) {
     const std::string own = scheme_.verifier_of(key, salt);
-    if (bcrypt_cost_ == 0 || !features_of(replica_.version()).has_bcrypt) return then(own);
+    if (bcrypt_cost_ == 0) return then(own);
     const std::string setting = scheme_.new_bcrypt_setting(bcrypt_cost_);
     hash(setting, [=](const Key& sum) { then(own + PasswordScheme::bcrypt_of(sum, setting)); });
   });

@@ -13,10 +13,9 @@
 namespace vesper::service {
 
 class SnapshotConverter;  // snapshot_converter.h
-struct SnapshotToSave;
 // Chooses the file format of a backup. If the result is null, the client gets the snapshot
 // unconverted.
-using ChooseConverter = std::function<std::unique_ptr<SnapshotConverter>(const SnapshotToSave&)>;
+using ChooseConverter = std::function<std::unique_ptr<SnapshotConverter>(const kv::Users&)>;
 
 struct Config {
   std::uint64_t token_seconds = std::uint64_t{24} * 3600;
@@ -59,8 +58,6 @@ class Replica {
   // Both are null until the cluster is formed.
   virtual const kv::Store* store() const = 0;
   virtual const raft::Raft* raft() const = 0;
-  // The cluster version, as far as this node has applied its log.
-  virtual ClusterVersion version() const = 0;
   // Whether the node has stopped because its files are gone, and only serves backups from memory.
   // The default suits owners that end the process whenever the node stops.
   virtual bool is_stranded() const { return false; }

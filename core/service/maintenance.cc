@@ -1,8 +1,6 @@
 // Handles an operator's maintenance calls: HashKeys, Defragment and MoveLeader.
 #include "core/service/handlers.h"
 
-#include "core/base/features.h"
-
 namespace vesper::service {
 
 namespace {
@@ -47,8 +45,6 @@ class DefragmentHandler final : public Handler {
   static constexpr FixedWait kPoll{WaitKind::kPoll, Duration::milliseconds(20)};
 
   void run() override {
-    if (!features_of(context_.replica.version()).has_revisions)
-      return reply(revision());  // this cluster version makes no snapshots
     ask<node::SnapshotPromised>(node::MakeSnapshot{.is_local = true},
                                 [this](auto promised) { await(promised.index); });
   }

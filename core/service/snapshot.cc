@@ -53,7 +53,7 @@ class SnapshotHandler final : public Handler {
     if (const auto refusal = authenticator().refusal(caller(), Need::kRoot))
       return finish(error_of(*refusal));
     if (const ChooseConverter& choose = context_.config.choose_converter)
-      converter_ = choose({context_.replica.version(), authenticator().users()});
+      converter_ = choose(authenticator().users());
     request.form = converter_ ? node::OpenBackup::Form::kRecords : node::OpenBackup::Form::kBlocks;
     backup_ = ask<node::BackupOpened>(request, [this](node::BackupOpened opened) {
       left_ = total_ = opened.bytes;

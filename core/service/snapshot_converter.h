@@ -20,9 +20,4 @@ class SnapshotConverter {
   virtual std::uint64_t left() const = 0;
 };
 
-struct SnapshotToSave {
-  ClusterVersion version;
-  const kv::Users& users;
-};
-
 }  // namespace vesper::service

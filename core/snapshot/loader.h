@@ -16,14 +16,14 @@ namespace vesper::node {
 class SnapshotLoader {
  public:
   // `file_bytes` is the size of the whole snapshot. If it needs more than `memory_max`, it is only
-  // verified and measured. One of version 1 is always loaded.
+  // verified and measured. One without revisions is always loaded.
   SnapshotLoader(std::uint64_t file_bytes, ClusterId cluster, kv::SessionBounds bounds,
                  std::uint64_t memory_max = UINT64_MAX)
       : decoder_(file_bytes),
         cluster_(cluster),
         bounds_(bounds),
         memory_max_(memory_max),
-        machine_(bounds, kVersion1) {}
+        machine_(bounds, migration::kOldestFormat) {}
 
   // Feeds a whole file, and finishes. Blocking. Errors: those of the file; those of `feed` and
   // `finish`, after `name`.

@@ -16,13 +16,7 @@ Decision restart_by_name(const ByName& named, const OwnFiles& own) {
   if (own.founding_line != founding_line(named.initial_cluster.digest()))
     place.is_in_initial_cluster = false;
   if (own.members) place.members = own.members->members;
-  Decision decision{Decision::Run{std::move(place)}};
-  if (own.identity->format < kVersion3) {
-    decision.warnings.emplace_back(
-        "the other members learn this node's name and client URLs only after vesperctl "
-        "raise-version");
-  }
-  return decision;
+  return {Decision::Run{std::move(place)}};
 }
 
 // The id is normally the number of the node's line in the ip list. But if the data directory

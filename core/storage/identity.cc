@@ -6,7 +6,7 @@
 
 #include "core/base/hash.h"
 #include "core/base/limits.h"
-#include "core/base/version.h"
+#include "core/migration/versions.h"
 #include "core/storage/small_file.h"
 #include "core/storage/wal_format.h"
 
@@ -42,7 +42,7 @@ Result<Identity> decode_identity(ByteView bytes) {
   if (crc32c(summed) != load_little<std::uint32_t>(bytes.data() + summed.size())) {
     return corrupt_identity("the checksum differs");
   }
-  if (identity.format < kVersion1 || identity.format > kNewestVersion) {
+  if (identity.format < migration::kOldestFormat || identity.format > kNewestVersion) {
     return Error{ErrorCode::kMismatch,
                  fmt::format("{}: format version {}, this program reads 1 to {}", kIdentityFile,
                              identity.format.value(), kNewestVersion.value())};

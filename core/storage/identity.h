@@ -22,9 +22,9 @@ struct Identity {
   // with --form). Empty until the cluster is formed.
   std::vector<Incarnation> founders;
   // The directory may hold anything of this version, so older programs refuse it. It never falls.
-  ClusterVersion format = kVersion2;
+  ClusterVersion format = kOldestLiveVersion;
   // The cluster's version before its first entry; at most `format`. All members have the same.
-  ClusterVersion founding_version = kVersion2;
+  ClusterVersion founding_version = kOldestLiveVersion;
 
   bool formed() const { return cluster != ClusterId(); }
   bool operator==(const Identity&) const = default;

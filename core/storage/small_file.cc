@@ -5,9 +5,15 @@
 #include <algorithm>
 
 #include "core/base/hash.h"
-#include "core/base/version.h"
 
 namespace vesper::storage {
+
+namespace {
+
+// Every sealed file has this number after its magic, whatever the cluster version.
+constexpr std::uint32_t kSealedLayout = 4;
+
+}  // namespace
 
 std::vector<DiskOp> replace_file(const std::string& name, std::vector<std::byte> bytes) {
   const std::string temporary = name + ".tmp";
@@ -42,7 +48,7 @@ std::vector<std::byte> sealed(std::uint64_t magic, ByteView body) {
   std::vector<std::byte> bytes;
   ByteWriter out(bytes);
   out.u64(magic);
-  out.u32(kVersion4.value());
+  out.u32(kSealedLayout);
   out.bytes(body);
   out.u32(crc32c(bytes));
   return bytes;
@@ -55,15 +61,15 @@ Result<std::optional<SharedBytes>> read_sealed(Disk& disk, const std::string& na
   const ByteView bytes = file.value()->view();
   ByteReader in(bytes);
   const bool has_magic = in.u64() == magic;
-  const ClusterVersion version(in.u32());
+  const std::uint32_t layout = in.u32();
   const std::size_t begin = in.offset();
   const ByteView body = in.bytes(in.remaining() - std::min(in.remaining(), sizeof(std::uint32_t)));
   const std::uint32_t sum = crc32c(bytes.first(in.offset()));
   if (in.u32() != sum || !in.ok() || !has_magic)
     return Error{ErrorCode::kCorruption, name + " at offset 0: the file does not verify"};
-  if (version != kVersion4) {
+  if (layout != kSealedLayout) {
     return Error{ErrorCode::kMismatch, fmt::format("{}: format version {}, this program reads {}",
-                                                   name, version.value(), kVersion4.value())};
+                                                   name, layout, kSealedLayout)};
   }
   return std::optional(file.value()->slice(begin, body.size()));
 }

@@ -41,7 +41,7 @@ struct SnapshotHeader {
   std::uint64_t configuration_bytes = 0;
   std::uint64_t session_bytes = 0;
   std::uint64_t store_bytes = 0;
-  ClusterVersion version = kVersion2;
+  ClusterVersion version = kNewestVersion;
 
   std::uint64_t file_bytes() const;
 };

@@ -37,7 +37,7 @@ void append_entry(const raft::Entry& entry, ByteWriter& out) {
 
 // Adds head, padding and mark. `group` contains space for the head, then the body.
 void seal(const format::Mark& mark, Incarnation incarnation, std::vector<std::byte>& group) {
-  format::write_head(mark.place, incarnation, group, mark.layout);
+  format::write_head(mark.place, incarnation, group);
   group.resize(format::round_to_sectors(group.size()), format::kPadding);
   format::append_mark(mark, incarnation, group);
 }
@@ -61,8 +61,7 @@ std::vector<DiskOp> Wal::format(const Identity& identity, const WalOptions& opti
   for (const raft::Entry& entry : entries) append_entry(entry, out);
   seal({.place = {.segment = format::kFirstSegment, .sequence = 1},
         .group_offset = format::kGroupsBegin,
-        .hard_state = hard_state,
-        .layout = identity.format},
+        .hard_state = hard_state},
        identity.incarnation, group);
   VESPER_CHECK(format::kGroupsBegin + group.size() <= format::groups_end(options.segment_bytes));
 
@@ -92,7 +91,7 @@ Wal::Group& Wal::open_group(std::size_t record_bytes) {
   const bool is_full = !groups_.empty() && groups_.back().bytes.size() > format::kHeadBytes &&
                        groups_.back().bytes.size() + record_bytes > most;
   if (groups_.empty() || is_full)
-    groups_.push_back({take_buffer(), last_append_, appended_, Index(), ClusterVersion()});
+    groups_.push_back({take_buffer(), last_append_, appended_, Index()});
   return groups_.back();
 }
 
@@ -126,7 +125,7 @@ void Wal::append(const raft::Ready& ready) {
 }
 
 std::uint64_t Wal::append(LogRecord::Commit commit) {
-  VESPER_CHECK(identity_.format >= kVersion4 && commit.index <= appended_.end);
+  VESPER_CHECK(commit.index <= appended_.end);
   Group& group = open_group(kKindBytes + kCommitBytes);
   ByteWriter out(group.bytes);
   append_record(commit.is_fence ? format::RecordKind::kFence : format::RecordKind::kCommit, out);
@@ -201,7 +200,7 @@ void Wal::begin_segment_with(Group& group) const {
 // If the first group does not fit into an empty segment, writes a group with only the state there.
 // A segment must not stay empty before another one: the earlier ones could never be removed.
 void Wal::submit_beginning() {
-  groups_.push_front({take_buffer(), WriteId(), submitted_, Index(), ClusterVersion()});
+  groups_.push_front({take_buffer(), WriteId(), submitted_, Index()});
   if (dropping_sequence_ != 0) ++dropping_sequence_;
   begin_segment_with(groups_.front());
   submit_group({});
@@ -345,8 +344,7 @@ void Wal::submit_group(DiskBatch batch) {
   groups_.pop_front();
   seal({.place = {at_.segment, at_.sequence},
         .group_offset = at_.offset,
-        .hard_state = group.state.hard_state,
-        .layout = identity_.format},
+        .hard_state = group.state.hard_state},
        identity_.incarnation, group.bytes);
   submitted_ = group.state;
   spans_.back().last_entry = std::max(spans_.back().last_entry, group.last_entry);

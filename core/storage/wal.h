@@ -20,14 +20,14 @@
 //       body    records: a hard state; a truncation ("drop every entry from this index on"); a
 //               restart ("drop every entry and continue after this position", when a snapshot has
 //               replaced the log); an entry in the encoding that nodes also send
-//               (core/raft/entry.h); or, from format 4 on, the commit index. After segment 1, the
-//               first group of each segment begins with a hard state and the index of the log's
-//               last entry, so that earlier segments can be removed and a lost one is noticed.
+//               (core/raft/entry.h); or the commit index. After segment 1, the first group of each
+//               segment begins with a hard state and the index of the log's last entry, so that
+//               earlier segments can be removed and a lost one is noticed.
 //       0xff    padding of the last sector. With zeros, one flipped bit could turn a short last
 //               sector into a sector that looks as if it was never written.
 //       mark    separate sectors in the same write and sync: magic, its own CRC-32C, segment
 //               number, sequence, offset and length of the group, the hard state after the group (a
-//               second copy), and a CRC-32C of each sector of the group.
+//               second copy), and a sum of each sector of the group.
 //     zeros     up to the last sector.
 //     closing   the last sector. Zeros until the log continues in the next segment; then magic,
 //               segment number, sequence of the next group, CRC-32C. It is synced before that group
@@ -35,9 +35,8 @@
 // The checksums of heads, bodies, marks and closings start from the incarnation. So the log never
 // accepts old bytes of another data directory.
 //
-// That is layout 2. Formats 3 and 4 have groups of layout 3, in which no value can make a
-// torn write look like anything else. The magic of a head or mark names its layout, so the layout
-// can change between any two groups. Sizes are the same, and three things differ:
+// Three rules ensure that no value can make a torn write look like anything else. (Groups of the
+// oldest formats lack them: core/migration/old_groups.h.)
 //   - For a sector of zeros, or with a single 1 bit, the mark has the content instead of a CRC: 1,
 //     or 2 plus the bit's number. For any other sector it has the CRC-32C with the top bit set.
 //   - The top 16 bits of the head's sequence count the sectors in which the body has only zeros. A
@@ -53,14 +52,13 @@
 // Recovery reads the groups in sequence. Where they end, it distinguishes these cases:
 //   - Zeros to the end, no closing, and nothing in a later segment: the end of the log. An
 //     incomplete closing does not count: the disk was full.
-//   - A group of layout 3 lacks only single bits that its mark names: the group is valid. If it is
-//     the last one, it is written again before the node relies on it.
+//   - A group lacks only single bits that its mark names: the group is valid. If it is the last
+//     one, it is written again before the node relies on it.
 //   - A group does not verify, but a later group or mark does, in this or a later segment: damage,
 //     because group N+1 is only submitted after group N was synced.
 //   - The last group does not verify, but its mark does: the mark shows which sectors are wrong. If
 //     all of them are zeros, they were never written: a torn tail. If one contains anything else,
-//     it has changed after it was written: damage. (In layout 2, a single wrong sector of zeros is
-//     damage too if it may have contained only one 1 bit: a flipped bit looks the same there.)
+//     it has changed after it was written: damage.
 //   - Neither the last group nor its mark verifies: a torn tail. (Two faults at once look the
 //     same.)
 //   - The last group verifies, but its mark does not: the group is valid. The mark is written again
@@ -193,8 +191,8 @@ class Wal {
   // Buffers the write of this Ready: hard state, truncation, entries. Requires: ready.write is
   // higher than in all earlier calls.
   void append(const raft::Ready& ready);
-  // Buffers the record, and returns its number in this run. Requires: format 4; the entries up to
-  // its index were appended.
+  // Buffers the record, and returns its number in this run. Requires: the entries up to its index
+  // were appended.
   std::uint64_t append(LogRecord::Commit commit);
   // The number of the last such record that is durable.
   std::uint64_t durable_commits() const { return durable_commits_; }
@@ -206,9 +204,12 @@ class Wal {
   // segments that contain no later entry, once an earlier removal is done.
   void compact(Index to);
   // Raises the format of the directory, unless it is that high already. The next flush replaces the
-  // identity; later groups have the new layout. Ensures: no entry or restart that is appended
-  // after this call is written before that file is durable. If the disk has no space, the log
-  // is full until `try_again` succeeds. Requires: at most kNewestVersion.
+  // identity. Ensures: no entry or restart that is appended after this call is written before that
+  // file is durable. If the disk has no space, the log is full until `try_again` succeeds.
+  // Requires: at most kNewestVersion.
+  //
+  // A directory below kOldestLiveVersion is raised to that format without this call, and gets no
+  // group at all before then: the release that wrote the directory may misread the group.
   void raise_format(ClusterVersion version);
   // The format in the durable identity.
   ClusterVersion format_version() const { return identity_.format; }
@@ -288,10 +289,11 @@ class Wal {
   // A group that is being filled. Its buffer begins with space for the head.
   struct Group {
     std::vector<std::byte> bytes;
-    WriteId last;           // the last write that ends in this group or an earlier one
-    State state;            // after it
-    Index last_entry;       // the highest index in it
-    ClusterVersion format;  // that the directory must have before this group is written
+    WriteId last;      // the last write that ends in this group or an earlier one
+    State state;       // after it
+    Index last_entry;  // the highest index in it
+    // The format that the directory must have before this group is written.
+    ClusterVersion format = kOldestLiveVersion;
     WalIndex::Extent extent = {};
     bool begins_segment = false;
   };
@@ -349,7 +351,7 @@ class Wal {
 
   // The replacement of the identity with one of a higher format.
   struct Raise {
-    ClusterVersion wanted;
+    ClusterVersion wanted = kOldestLiveVersion;
     std::optional<ClusterVersion> in_flight;
     bool is_refused = false;  // the disk was full, and no retry has succeeded
     bool waits = false;       // until try_again

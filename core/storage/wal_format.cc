@@ -9,16 +9,18 @@
 
 #include "core/base/hash.h"
 #include "core/base/limits.h"
+#include "core/migration/old_groups.h"
 
 namespace vesper::storage::format {
 
 namespace {
 
+using migration::kOldGroupMagic;
+using migration::kOldMarkMagic;
+
 constexpr std::uint64_t kHeaderMagic = 0x314745535253'5056ULL;  // "VPSRSEG1"
-constexpr std::uint32_t kGroupMagic = 0x50524756;               // "VGRP"
-constexpr std::uint32_t kMarkMagic = 0x4b524d56;                // "VMRK"
-constexpr std::uint32_t kGroupMagic3 = 0x33524756;              // "VGR3"
-constexpr std::uint32_t kMarkMagic3 = 0x33524d56;               // "VMR3"
+constexpr std::uint32_t kGroupMagic = 0x33524756;               // "VGR3"
+constexpr std::uint32_t kMarkMagic = 0x33524d56;                // "VMR3"
 constexpr std::uint32_t kClosingMagic = 0x534c4356;             // "VCLS"
 constexpr std::size_t kHeaderBytes = 64;
 constexpr std::size_t kClosingSumOffset = 24;
@@ -26,17 +28,17 @@ constexpr std::string_view kNamePrefix = "segment-";
 constexpr std::string_view kTemporarySuffix = ".tmp";
 
 // Recovery looks for these at the start of every sector.
-constexpr std::uint32_t kSoughtMagics[] = {kGroupMagic, kMarkMagic, kGroupMagic3, kMarkMagic3};
+constexpr std::uint32_t kSoughtMagics[] = {kOldGroupMagic, kOldMarkMagic, kGroupMagic, kMarkMagic};
 // Where the second sector of a group begins in its body.
 constexpr std::size_t kSecondSector = kSectorBytes - kHeadBytes;
-// In a head of layout 3, segment number and sequence have 48 bits.
+// In a head, segment number and sequence have 48 bits.
 constexpr std::uint64_t kPlaceMax = (std::uint64_t{1} << 48) - 1;
 // A sector rules out one mask for each magic that has its upper 16 bits; at most two magics have
 // the same. A long entry has a group of its own. So a mask of 16 bits is always left.
-static_assert(kGroupMagic >> 16 != kGroupMagic3 >> 16 && kMarkMagic >> 16 != kMarkMagic3 >> 16);
+static_assert(kOldGroupMagic >> 16 != kGroupMagic >> 16 && kOldMarkMagic >> 16 != kMarkMagic >> 16);
 static_assert(2 * (limits::kEntryPayloadBytes / kSectorBytes + 2) < 0xffff);
 
-// The sums of layout 3. None is 0 and none is a magic, so a sector of a mark never looks unwritten,
+// The sums in a mark. None is 0 and none is a magic, so a sector of a mark never looks unwritten,
 // or like the start of something else.
 constexpr std::uint32_t kSumOfZeros = 1;
 constexpr std::uint32_t kSumOfFirstBit = 2;  // plus the number of the only 1 bit
@@ -77,18 +79,6 @@ void toggle_mask(std::uint32_t mask, std::span<std::byte> body) {
 
 std::uint32_t seed_of(Incarnation incarnation) {
   return static_cast<std::uint32_t>(mix64(0, incarnation.value()));
-}
-
-bool is_sum_of_one_bit(std::uint32_t sum) {
-  std::vector<std::byte> sector(kSectorBytes);
-  for (std::byte& byte : sector) {
-    for (unsigned bit = 0; bit < 8; ++bit) {
-      byte = std::byte{1} << bit;
-      if (crc32c(sector) == sum) return true;
-    }
-    byte = std::byte{0};
-  }
-  return false;
 }
 
 }  // namespace
@@ -176,21 +166,18 @@ void add_create_segment(const Identity& identity, std::uint64_t segment,
 
 // --- Groups ---
 
-void write_head(const Place& place, Incarnation incarnation, std::vector<std::byte>& group,
-                ClusterVersion layout) {
+void write_head(const Place& place, Incarnation incarnation, std::vector<std::byte>& group) {
   VESPER_CHECK(group.size() >= kHeadBytes);
   const std::span<std::byte> body = std::span(group).subspan(kHeadBytes);
   std::byte* const head = group.data();
-  store_little(head + 0, layout >= kVersion3 ? kGroupMagic3 : kGroupMagic);
+  VESPER_CHECK(std::max(place.segment, place.sequence) <= kPlaceMax);
+  const std::uint16_t mask = choose_mask(body);
+  if (mask != 0) toggle_mask(mask, body);
+  store_little(head + 0, kGroupMagic);
   store_little(head + 8, place.segment);
   store_little(head + 16, place.sequence);
-  if (layout >= kVersion3) {
-    VESPER_CHECK(std::max(place.segment, place.sequence) <= kPlaceMax);
-    const std::uint16_t mask = choose_mask(body);
-    if (mask != 0) toggle_mask(mask, body);
-    store_little(head + 14, mask);
-    store_little(head + 22, count_zero_sectors(body));
-  }
+  store_little(head + 14, mask);
+  store_little(head + 22, count_zero_sectors(body));
   store_little(head + 4, body_sum(body, incarnation));
   store_little(head + 24, static_cast<std::uint32_t>(body.size()));
   store_little(head + 28, crc32c({head, 28}, seed_of(incarnation)));
@@ -199,7 +186,7 @@ void write_head(const Place& place, Incarnation incarnation, std::vector<std::by
 std::optional<GroupHead> decode_head(ByteView at, Incarnation incarnation) {
   const std::byte* const head = at.data();
   const auto magic = load_little<std::uint32_t>(head);
-  if (magic != kGroupMagic && magic != kGroupMagic3) return std::nullopt;
+  if (magic != kOldGroupMagic && magic != kGroupMagic) return std::nullopt;
   if (load_little<std::uint32_t>(head + 28) != crc32c(at.first(28), seed_of(incarnation))) {
     return std::nullopt;
   }
@@ -207,8 +194,8 @@ std::optional<GroupHead> decode_head(ByteView at, Incarnation incarnation) {
                               .sequence = load_little<std::uint64_t>(head + 16)},
                     .body_bytes = load_little<std::uint32_t>(head + 24),
                     .body_sum = load_little<std::uint32_t>(head + 4)};
-  if (magic == kGroupMagic3) {
-    decoded.layout = kVersion3;
+  decoded.is_old = magic == kOldGroupMagic;
+  if (!decoded.is_old) {
     decoded.place.segment &= kPlaceMax;
     decoded.place.sequence &= kPlaceMax;
     decoded.mask = load_little<std::uint16_t>(head + 14);
@@ -222,7 +209,7 @@ std::uint32_t body_sum(ByteView body, Incarnation incarnation) {
 }
 
 bool is_body_of(const GroupHead& head, ByteView body, Incarnation incarnation) {
-  if (head.layout >= kVersion3 && count_zero_sectors(body) != head.zero_sectors) return false;
+  if (!head.is_old && count_zero_sectors(body) != head.zero_sectors) return false;
   return body_sum(body, incarnation) == head.body_sum;
 }
 
@@ -235,8 +222,8 @@ ByteView unmask(const GroupHead& head, ByteView body, std::vector<std::byte>& bu
 
 // --- Marks ---
 
-std::uint32_t sector_sum(ByteView sector, ClusterVersion layout) {
-  if (layout < kVersion3) return crc32c(sector);
+std::uint32_t sector_sum(const Mark& mark, ByteView sector) {
+  if (mark.is_old) return migration::old_sector_sum(sector);
   std::uint32_t sum = kSumOfZeros;
   for (std::uint32_t at = 0; at < kSectorBytes; at += 8) {
     const auto word = load_little<std::uint64_t>(sector.data() + at);
@@ -248,7 +235,7 @@ std::uint32_t sector_sum(ByteView sector, ClusterVersion layout) {
 }
 
 void restore_bits(const Mark& mark, std::span<std::byte> group) {
-  VESPER_CHECK(mark.layout >= kVersion3);
+  VESPER_CHECK(!mark.is_old);
   VESPER_CHECK(group.size() >= mark.group_bytes);
   for (std::size_t i = 0; i < mark.sector_sums.size(); ++i) {
     const std::span<std::byte> sector = group.subspan(i * kSectorBytes, kSectorBytes);
@@ -258,12 +245,12 @@ void restore_bits(const Mark& mark, std::span<std::byte> group) {
 }
 
 // The head is in the first sector, and padding may be in the last: these contain more than one 1
-// bit. Of the other sectors, one in a million has the checksum of a single bit by chance.
+// bit.
 bool may_hold_one_bit(const Mark& mark, std::size_t sector, std::uint32_t body_bytes) {
-  if (mark.layout >= kVersion3) return bit_named_by(mark.sector_sums[sector]).has_value();
+  if (!mark.is_old) return bit_named_by(mark.sector_sums[sector]).has_value();
   const bool is_padded = (kHeadBytes + body_bytes) % kSectorBytes != 0;
   if (sector == 0 || (is_padded && sector + 1 == mark.sector_sums.size())) return false;
-  return is_sum_of_one_bit(mark.sector_sums[sector]);
+  return migration::is_old_sum_of_one_bit(mark.sector_sums[sector], kSectorBytes);
 }
 
 void append_mark(const Mark& mark, Incarnation incarnation, std::vector<std::byte>& group) {
@@ -272,7 +259,7 @@ void append_mark(const Mark& mark, Incarnation incarnation, std::vector<std::byt
   const std::size_t end = group_bytes + mark_bytes(group_bytes);
   group.reserve(end);
   ByteWriter out(group);
-  out.u32(mark.layout >= kVersion3 ? kMarkMagic3 : kMarkMagic);
+  out.u32(mark.is_old ? kOldMarkMagic : kMarkMagic);
   out.u32(0);  // the checksum, written below
   out.u64(mark.place.segment);
   out.u64(mark.place.sequence);
@@ -281,7 +268,7 @@ void append_mark(const Mark& mark, Incarnation incarnation, std::vector<std::byt
   append_hard_state(mark.hard_state, out);
   out.zeros(group_bytes + kMarkFixedBytes - group.size());
   for (std::size_t sector = 0; sector < group_bytes; sector += kSectorBytes) {
-    out.u32(sector_sum(ByteView(group).subspan(sector, kSectorBytes), mark.layout));
+    out.u32(sector_sum(mark, ByteView(group).subspan(sector, kSectorBytes)));
   }
   out.zeros(end - group.size());
   out.patch_u32(group_bytes + 4,
@@ -291,10 +278,10 @@ void append_mark(const Mark& mark, Incarnation incarnation, std::vector<std::byt
 std::optional<Mark> decode_mark(ByteView at, Incarnation incarnation) {
   ByteReader in(at);
   const std::uint32_t magic = in.u32();
-  if (magic != kMarkMagic && magic != kMarkMagic3) return std::nullopt;
+  if (magic != kOldMarkMagic && magic != kMarkMagic) return std::nullopt;
   const std::uint32_t sum = in.u32();
   Mark mark;
-  mark.layout = magic == kMarkMagic3 ? kVersion3 : kVersion2;
+  mark.is_old = magic == kOldMarkMagic;
   mark.place.segment = in.u64();
   mark.place.sequence = in.u64();
   mark.group_offset = in.u64();
@@ -313,8 +300,7 @@ std::optional<Mark> decode_mark(ByteView at, Incarnation incarnation) {
   for (std::size_t i = 0; i < sectors; ++i) mark.sector_sums.push_back(in.u32());
   // A client can choose sums whose loss does not change the mark's checksum.
   const auto& sums = mark.sector_sums;
-  if (mark.layout >= kVersion3 && std::find(sums.begin(), sums.end(), 0U) != sums.end())
-    return std::nullopt;
+  if (!mark.is_old && std::find(sums.begin(), sums.end(), 0U) != sums.end()) return std::nullopt;
   return mark;
 }
 
@@ -329,7 +315,7 @@ std::optional<Group> decode_group(ByteView at, Incarnation incarnation) {
   // after a torn write and after a flipped bit.
   const std::uint64_t group_bytes = round_to_sectors(kHeadBytes + head->body_bytes);
   const auto mark = decode_mark(framed.subspan(group_bytes), incarnation);
-  if (!mark || mark->layout < kVersion3) return std::nullopt;
+  if (!mark || mark->is_old) return std::nullopt;
   if (mark->place != head->place || mark->group_bytes != group_bytes) return std::nullopt;
   std::vector<std::byte> bytes(framed.begin(), framed.end());
   restore_bits(*mark, bytes);

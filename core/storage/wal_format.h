@@ -13,7 +13,7 @@
 
 namespace vesper::storage::format {
 
-// The highest version in a header. Version 1 had no kLogEnd records. It can still be read.
+// The highest version in a header.
 inline constexpr std::uint32_t kVersion = kNewestVersion.value();
 inline constexpr std::uint64_t kFirstSegment = 1;
 // Two header sectors come before the groups, one closing sector after them.
@@ -53,7 +53,7 @@ struct SegmentHeader {
   ClusterId cluster;
   Incarnation incarnation;
   // Of the directory when the segment was created. Each group names its own layout.
-  ClusterVersion format = kVersion2;
+  ClusterVersion format = kNewestVersion;
   bool operator==(const SegmentHeader&) const = default;
 };
 // Both copies. Their checksums do not start from the incarnation, because readers learn it here.
@@ -77,14 +77,13 @@ struct GroupHead {
   Place place;
   std::uint32_t body_bytes = 0;
   std::uint32_t body_sum = 0;
-  ClusterVersion layout = kVersion2;
-  // The next two are 0 in layout 2.
+  // The layout is that of core/migration/old_groups.h. The next two are then 0.
+  bool is_old = false;
   std::uint16_t zero_sectors = 0;
   std::uint16_t mask = 0;
 };
 // Overwrites the first kHeadBytes of `group`; the body follows them. Masks the body if necessary.
-void write_head(const Place& place, Incarnation incarnation, std::vector<std::byte>& group,
-                ClusterVersion layout = kVersion2);
+void write_head(const Place& place, Incarnation incarnation, std::vector<std::byte>& group);
 // nullopt if the head's own checksum fails. Requires: at least kHeadBytes.
 std::optional<GroupHead> decode_head(ByteView at, Incarnation incarnation);
 std::uint32_t body_sum(ByteView body, Incarnation incarnation);
@@ -99,10 +98,10 @@ struct Mark {
   std::uint32_t group_bytes = 0;  // head, body and padding
   raft::HardState hard_state;
   std::vector<std::uint32_t> sector_sums;
-  ClusterVersion layout = kVersion2;
+  bool is_old = false;  // as in GroupHead
 };
 // What a mark stores about one sector of its group.
-std::uint32_t sector_sum(ByteView sector, ClusterVersion layout);
+std::uint32_t sector_sum(const Mark& mark, ByteView sector);
 // Appends the mark of `group` to it, with the place, offset, hard state and layout of `mark`.
 // Requires: `group` consists of whole sectors.
 void append_mark(const Mark& mark, Incarnation incarnation, std::vector<std::byte>& group);
@@ -111,7 +110,7 @@ std::optional<Mark> decode_mark(ByteView at, Incarnation incarnation);
 // Whether this sector of a group may have contained only a single 1 bit, according to its mark.
 bool may_hold_one_bit(const Mark& mark, std::size_t sector, std::uint32_t body_bytes);
 // Sets the bit again in each sector of zeros for which the mark names a single 1 bit. Requires:
-// layout 3, and `group` has at least mark.group_bytes.
+// the mark is not old, and `group` has at least mark.group_bytes.
 void restore_bits(const Mark& mark, std::span<std::byte> group);
 
 struct Group {

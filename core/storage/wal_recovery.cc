@@ -277,7 +277,7 @@ Status WalRecovery::judge_by_mark(const Segment& segment, std::uint64_t at,
     const std::uint64_t offset = offset_ + i * kSectorBytes;
     const SharedBytes found = segment.bytes.sector(offset);
     const ByteView sector = found.view();
-    if (format::sector_sum(sector, mark.layout) == mark.sector_sums[i]) continue;
+    if (format::sector_sum(mark, sector) == mark.sector_sums[i]) continue;
     wrong.push_back(i);
     if (!is_zero(sector)) return changed_sector(segment, offset);
   }
@@ -316,7 +316,7 @@ void WalRecovery::plan_repair(const Segment& segment) {
     format::append_mark({.place = {segment.number, sequence_ - 1},
                          .group_offset = unmarked_->offset,
                          .hard_state = recovered_.hard_state,
-                         .layout = unmarked_->head.layout},
+                         .is_old = unmarked_->head.is_old},
                         identity_.incarnation, bytes);
     bytes.erase(bytes.begin(), bytes.begin() + static_cast<std::ptrdiff_t>(group.size()));
   }

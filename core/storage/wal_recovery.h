@@ -117,7 +117,7 @@ class WalRecovery {
   std::uint64_t offset_ = format::kGroupsBegin;   // where the next group begins
   std::uint64_t sequence_ = 1;                    // of the next group
   // The index before the log's first entry. Unknown if segments were removed, until the first group
-  // says it (in format 1, until the first entry).
+  // says it (in a log without kLogEnd records, until the first entry).
   std::optional<Index> begin_ = Index(0);
   bool was_restarted_ = false;
   Index before_group_;               // the last entry that is from an earlier group

@@ -2,6 +2,7 @@
 
 #include "core/base/hash.h"
 #include "core/base/limits.h"
+#include "core/migration/versions.h"
 
 namespace vesper::kv {
 
@@ -90,7 +91,8 @@ std::optional<ClusterVersion> raises_to(ByteView payload) {
   ByteReader in(payload);
   if (in.u8() != kRaise) return std::nullopt;
   const ClusterVersion to(in.u32());
-  return in.ok() && in.remaining() == 0 && to >= kVersion3 ? std::optional(to) : std::nullopt;
+  const bool is_valid = in.ok() && in.remaining() == 0 && to >= migration::kLowestRaise;
+  return is_valid ? std::optional(to) : std::nullopt;
 }
 
 void encode_lease_checkpoint(const LeaseCheckpoint& checkpoint, std::vector<std::byte>& out) {

@@ -11,9 +11,9 @@
 //                               to the end (operation.h)
 //   u8 9  a put by a user:      the caller as above, then a command 1, 2, 6 or 7
 //   u8 10 raises the cluster version: u32 the version, 3 or more
-//   u8 11 a call, from version 3 on: varint history_max, then as 8 without its first byte
-//   u8 12 a put, from version 4 on: varint memory_max, not 0, then a command 1, 2, 6, 7 or 9
-//   u8 13 a lease checkpoint, from version 4 on: varint clock; to the end, for each deadline:
+//   u8 11 a call: varint history_max, then as 8 without its first byte
+//   u8 12 a put: varint memory_max, not 0, then a command 1, 2, 6, 7 or 9
+//   u8 13 a lease checkpoint: varint clock; to the end, for each deadline:
 //                               u64 lease, varint serial, varint time. Times are in nanoseconds
 // Logs hold these bytes: a number keeps its meaning for ever (core/FORMATS.md).
 #pragma once

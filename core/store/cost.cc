@@ -56,21 +56,6 @@ std::uint64_t scan_cost(const Operation& write, const Table& keys) {
   return cost > scan_allowance(keys) ? 0 : cost;
 }
 
-std::uint64_t copy_cost(const Operation& operation, const Table& keys) {
-  if (const auto* put = std::get_if<Put>(&operation.what)) {
-    const Record* const kept = put->keeps_value ? keys.get(put->key, keys.newest()) : nullptr;
-    return kept == nullptr ? 0 : kept->value().size();
-  }
-  const auto* transaction = std::get_if<Transaction>(&operation.what);
-  if (transaction == nullptr) return 0;
-  const auto sum_of = [&](const std::vector<Operation>& branch) {
-    std::uint64_t sum = 0;
-    for (const Operation& each : branch) sum += copy_cost(each, keys);
-    return sum;
-  };
-  return std::max(sum_of(transaction->success), sum_of(transaction->failure));
-}
-
 std::optional<Failure> copy_refusal(std::uint64_t copied, const Table& keys,
                                     std::uint64_t history_max) {
   // Such a short copy is never refused, because it costs no more than handling one key.

@@ -19,12 +19,9 @@ std::uint64_t scan_cost(const Transaction& transaction, const Table& keys);
 // without a scan.
 std::uint64_t scan_cost(const Operation& write, const Table& keys);
 
-// The bytes that the operation copies from existing values. A put with `keeps_value` (etcd's
-// ignore_value) copies the key's current value. For a transaction, the more expensive branch
-// counts.
-std::uint64_t copy_cost(const Operation& operation, const Table& keys);
-// Decides whether to refuse a write whose copy_cost() is `copied`. Without this limit, short log
-// entries that copy long values could grow the history faster than the leader compacts it.
+// Decides whether to refuse a write that copies `copied` bytes from existing values, as a put with
+// `keeps_value` (etcd's ignore_value) does. Without this limit, short log entries that copy long
+// values could grow the history faster than the leader compacts it.
 std::optional<Failure> copy_refusal(std::uint64_t copied, const Table& keys,
                                     std::uint64_t history_max);
 

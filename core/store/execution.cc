@@ -241,7 +241,7 @@ std::optional<Failure> Execution::check(const Step& step, const Store& store) co
   if (const auto* put = std::get_if<Put>(&step)) {
     const bool needs_key = put->keeps_value || put->keeps_lease;
     if (needs_key && store.get(put->key) == nullptr) return Failure::kKeyNotFound;
-    // The rule of cluster version 2 in place of check_copies.
+    // For stored entries without work limits (migration::Rules), in place of check_copies.
     const std::uint64_t history_max = std::max(memory_max_, 4 * limits::kHistoryMemory);
     if (put->keeps_value && !history_max_ && store.keys().history_memory() > history_max)
       return Failure::kNoSpace;

@@ -19,7 +19,7 @@ class Execution {
   // Call it right after begin, unless the operation is the node's own. It also checks the alarms.
   void check_rights(Caller caller, const Store& store);
   // Bounds what it scans and copies. `history_max` is where the leader compacts. Call it before
-  // run, except for a write before cluster version 3.
+  // run, except for a stored entry without work limits (migration::Rules).
   void limit_cost(const Store& store, std::uint64_t history_max = 0);
   // True: it is done.
   bool run(Store& store, Work& work);

@@ -186,13 +186,6 @@ bool has_put(const Operation& operation) {
          std::ranges::any_of(transaction->failure, has_put);
 }
 
-bool has_json_put(const Operation& operation) {
-  if (const auto* put = std::get_if<Put>(&operation.what)) return put->is_json;
-  const auto* transaction = std::get_if<Transaction>(&operation.what);
-  return transaction != nullptr && (std::ranges::any_of(transaction->success, has_json_put) ||
-                                    std::ranges::any_of(transaction->failure, has_json_put));
-}
-
 Access access_of(const Operation& operation) {
   if (std::holds_alternative<List>(operation.what)) return Access::kRead;
   if (const auto* range = std::get_if<Range>(&operation.what)) {

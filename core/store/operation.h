@@ -122,7 +122,7 @@ struct Alarm {
   AlarmKind kind = AlarmKind::kNone;
   constexpr auto operator<=>(const Alarm&) const = default;
 };
-// From cluster version 3 on (alarms.h).
+// See alarms.h.
 struct SetAlarm {
   Alarm alarm;
   bool is_raised = true;
@@ -277,7 +277,6 @@ enum class Access : std::uint8_t { kLocalRead, kRead, kWrite };
 Access access_of(const Operation& operation);
 // In any branch.
 bool has_put(const Operation& operation);
-bool has_json_put(const Operation& operation);
 
 // Appends the tag of its type, then its fields as varints and as bytes after their length.
 void encode_operation(const Operation& operation, std::vector<std::byte>& out);

@@ -1,8 +1,8 @@
 #include "core/store/state_machine.h"
 
 #include "core/base/limits.h"
+#include "core/migration/plain_pairs.h"
 #include "core/store/rights.h"
-#include "core/store/version_1.h"
 
 namespace vesper::kv {
 
@@ -51,16 +51,17 @@ Result<Verdict> StateMachine::begin_command(const Entry& /*entry*/, RaiseCommand
 
 Result<Verdict> StateMachine::begin_command(const Entry& /*entry*/,
                                             const LeaseCheckpoint& checkpoint) {
-  if (version_ < kVersion4)
-    return Error{ErrorCode::kInvalid, "command: a lease checkpoint before version 4"};
+  if (!rules().has_lease_checkpoints)
+    return Error{ErrorCode::kInvalid, "command: a lease checkpoint at too low a version"};
   store_.apply(checkpoint);
   return Verdict::kNone;
 }
 
 Result<Verdict> StateMachine::begin_command(const Entry& entry, PutCommand& put) {
   const auto& [index, payload] = entry;
+  using migration::kPlainSessionBit;
   const bool is_plain =
-      version_ >= kVersion3 && put.once && put.once->session.value() > kPlainSessionBit;
+      rules().has_plain_sessions && put.once && put.once->session.value() > kPlainSessionBit;
   if (is_plain) {
     put.once->session = SessionId(put.once->session.value() - kPlainSessionBit);
     if (sessions_.is_foreign(put.once->session, OwnerId())) return Verdict::kNeverIssued;
@@ -78,16 +79,22 @@ Result<Verdict> StateMachine::begin_command(const Entry& entry, PutCommand& put)
   }
   if (quota == Quota::kExceeded) return Verdict::kNoSpace;
   KeyValue fields{.key = as_text(put.key), .value = as_text(value), .form = put.form};
-  if (version_ == kVersion1) {
-    put_of_version_1(fields.key, fields.value, store_);
+  if (!rules().has_revisions) {
+    put_plain_pair(fields.key, fields.value);
     return Verdict::kApplied;
   }
-  const auto text =
-      is_plain && put.form == Form::kJson ? text_of_json_string(fields.value) : std::nullopt;
+  const auto text = is_plain && put.form == Form::kJson
+                        ? migration::text_of_json_string(fields.value)
+                        : std::nullopt;
   if (text) fields = {.key = fields.key, .value = *text, .form = Form::kText};
   store_.put(fields);
   store_.commit();
   return Verdict::kApplied;
+}
+
+void StateMachine::put_plain_pair(std::string_view key, std::string_view json) {
+  const std::optional<std::string> text = migration::text_of_json_string(json);
+  store_.overwrite(text ? KeyValue{key, *text, Form::kText} : KeyValue{key, json, Form::kJson});
 }
 
 // In another user's session, the caller could use up the numbers of that user's next puts.
@@ -97,7 +104,8 @@ bool StateMachine::is_allowed(const PutCommand& put) const {
 }
 
 Result<Verdict> StateMachine::begin_command(const Entry& entry, DecodedCall& decoded) {
-  if (version_ == kVersion1) return Error{ErrorCode::kInvalid, "command: a call in version 1"};
+  if (!rules().has_revisions)
+    return Error{ErrorCode::kInvalid, "command: a call at too low a version"};
   const auto& [index, payload] = entry;
   auto& [call, operation] = decoded;
   call_.origin = call.origin;
@@ -110,7 +118,7 @@ Result<Verdict> StateMachine::begin_command(const Entry& entry, DecodedCall& dec
   payload_ = payload;
   execution_.begin(std::move(operation), store_, call.memory_max);
   if (call.origin) execution_.check_rights(call.caller, store_);
-  if (version_ >= kVersion3) execution_.limit_cost(store_, call.history_max);
+  if (rules().has_work_limits) execution_.limit_cost(store_, call.history_max);
   return Verdict::kApplied;
 }
 
@@ -118,7 +126,7 @@ void StateMachine::go_on(Work& work) {
   Users& users = store_.users();
   const bool was_enabled = users.is_enabled();
   if (execution_.run(store_, work)) payload_ = {};
-  if (was_enabled && !users.is_enabled() && version_ >= kVersion4) users.end_tokens();
+  if (was_enabled && !users.is_enabled() && rules().ends_tokens) users.end_tokens();
 }
 
 bool StateMachine::scrub(std::uint64_t keys) {
@@ -141,12 +149,21 @@ Status StateMachine::load_sessions(ByteView bytes, SessionBounds bounds, Index a
   return {};
 }
 
+Status StateMachine::load_plain_pairs(ByteView& bytes) {
+  while (true) {
+    const auto taken = migration::take_plain_pair(bytes);
+    if (!taken.ok()) return taken.error();
+    if (!taken.value()) return {};
+    const auto& [key, json] = *taken.value();
+    pairs_hash_ += pair_hash(key, json);
+    put_plain_pair(as_text(key), as_text(json));
+  }
+}
+
 Result<std::size_t> StateMachine::load_store(ByteView bytes) {
   ByteView rest = bytes;
-  if (version_ == kVersion1) {
-    const Result<std::uint64_t> hash = load_pairs_of_version_1(rest, store_);
-    if (!hash.ok()) return hash.error();
-    pairs_hash_ += hash.value();
+  if (!rules().has_revisions) {
+    VESPER_TRY(load_plain_pairs(rest));
     return bytes.size() - rest.size();
   }
   if (!has_origins_) has_origins_ = origins_.load(rest);
@@ -155,7 +172,7 @@ Result<std::size_t> StateMachine::load_store(ByteView bytes) {
 }
 
 bool StateMachine::is_loaded(std::uint64_t hash) const {
-  if (version_ == kVersion1) return sessions_.state_hash() + pairs_hash_ == hash;
+  if (!rules().has_revisions) return sessions_.state_hash() + pairs_hash_ == hash;
   return store_.is_loaded() && state_hash() == hash;
 }
 

@@ -11,6 +11,7 @@
 #include <optional>
 #include <vector>
 
+#include "core/migration/versions.h"
 #include "core/store/execution.h"
 #include "core/store/origins.h"
 
@@ -18,11 +19,11 @@ namespace vesper::kv {
 
 class StateMachine {
  public:
-  explicit StateMachine(SessionBounds bounds = {}, ClusterVersion version = kVersion2)
+  explicit StateMachine(SessionBounds bounds = {}, ClusterVersion version = kNewestVersion)
       : version_(version), sessions_(bounds) {}
   // At the newest version, around a store that no log has made.
   static StateMachine of(Store store) {
-    StateMachine machine({}, kNewestVersion);
+    StateMachine machine;
     machine.store_ = std::move(store);
     return machine;
   }
@@ -40,10 +41,12 @@ class StateMachine {
   void sweep(Work work) { store_.sweep(work); }
   // Nothing is left to do for the entries that were begun.
   bool is_settled() const { return !is_busy() && !store_.keys().is_sweeping(); }
-  // Snapshots of version 1 are only read.
-  bool can_capture() const { return is_settled() && version_ > kVersion1; }
+  bool can_capture() const { return is_settled() && rules().has_revisions; }
   // The cluster version after the entries so far. It decides what the next entry does.
   ClusterVersion version() const { return version_; }
+  migration::Rules rules() const { return migration::rules_of(version_); }
+  // False while the entries so far are of a version that this program only replays.
+  bool is_migrated() const { return version_ >= kOldestLiveVersion; }
   void raise(ClusterVersion to) { version_ = std::max(version_, to); }
   // About the command that was begun last.
   struct LastCall {
@@ -100,6 +103,8 @@ class StateMachine {
 
  private:
   bool is_allowed(const PutCommand& put) const;
+  void put_plain_pair(std::string_view key, std::string_view json);
+  Status load_plain_pairs(ByteView& bytes);
   struct Entry {
     Index index;
     const SharedBytes& payload;
@@ -116,7 +121,7 @@ class StateMachine {
   Sessions sessions_;
   Origins origins_;
   bool has_origins_ = false;      // while it loads
-  std::uint64_t pairs_hash_ = 0;  // while it loads a snapshot of version 1
+  std::uint64_t pairs_hash_ = 0;  // while it loads a snapshot without revisions
   LastCall call_;
   SharedBytes payload_;  // of the call in progress
   Execution execution_;

@@ -63,7 +63,7 @@ class Table {
   void compact(Revision to);
   // Raises the revision, and compacts everything before it.
   void skip(Revision revisions);
-  // Gives a key this value as if it had always had it (version_1.h). Requires: nothing else has
+  // Gives a key this value as if it had always had it (plain_pairs.h). Requires: nothing else has
   // changed or captured the table.
   void overwrite(KeyValue fields);
 

@@ -53,7 +53,7 @@ class Users {
   bool is_enabled() const { return is_enabled_; }
   // Counts the changes. 0: this cluster has never had a rule.
   std::uint64_t revision() const { return revision_; }
-  // A token is valid only in the epoch of its login. Always 0 before cluster version 4.
+  // A token is valid only in the epoch of its login.
   std::uint64_t token_epoch() const { return token_epoch_; }
   const std::map<std::string, User, std::less<>>& users() const { return users_; }
   const std::map<std::string, Role, std::less<>>& roles() const { return roles_; }

@@ -2,7 +2,7 @@
 // (core/service/passwords.h). A verifier has one or both of these parts, in this order:
 //
 //   own     the cost and salt of vesper's slow hash, and a digest of its result; needed for tokens
-//   bcrypt  the hash that etcd would keep, as text; only from cluster version 3 on
+//   bcrypt  the hash that etcd would keep, as text
 //
 // A verifier imported from etcd has only the bcrypt part. The user's first login adds the own part,
 // which **completes** the verifier.

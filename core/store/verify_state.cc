@@ -13,10 +13,8 @@ void StateMachine::verify(Index applied) const {
   store_.verify();
   sessions_.verify(newest);
   origins_.verify(newest);
-  // The lease clock and the token epoch stay 0 before cluster version 4, because members that run
-  // an older release could not load a snapshot with other values.
-  VESPER_CHECK(version_ >= kVersion4 ||
-               (store_.lease_clock() == Duration() && store_.users().token_epoch() == 0));
+  VESPER_CHECK(rules().has_lease_checkpoints || store_.lease_clock() == Duration());
+  VESPER_CHECK(rules().ends_tokens || store_.users().token_epoch() == 0);
   // Once a log entry is fully applied, the table has no unfinished revision.
   VESPER_CHECK(is_busy() || store_.keys().newest() == store_.keys().revision());
   if (is_busy()) execution_.verify();

@@ -12,7 +12,7 @@ namespace vesper::net {
 // Says when `etcdctl snapshot save` gets a snapshot in etcd's file format instead of vesper's
 // (apps/manual/etcd/snapshots.md).
 enum class SnapshotForm : std::uint8_t {
-  kAutomatic,  // from cluster version 3 on, if etcd can check all passwords
+  kAutomatic,  // if etcd can check all passwords
   kEtcd,       // always, unless etcd would lock root out; new passwords also get a bcrypt hash
   kVesper,     // never
 };

@@ -243,8 +243,8 @@ constexpr Meaning kMeanings[] = {
     {Area::kCauses, "memory-bound",
      "A node's store must not grow beyond its share of memory. The process could be killed."},
     {Area::kCauses, "version",
-     "The cluster version must rise when all members confirm it, and never without one of them. An "
-     "upgrade stalls, or an old member gets data that it cannot read."},
+     "A cluster with data of an older format must raise its version before it serves or appends a "
+     "command. Members would apply that command under different rules."},
     {Area::kCauses, "disk-budget",
      "A node must measure its volume and count its files, and announce no more room than it has. "
      "The store could outgrow a disk."},

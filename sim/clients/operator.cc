@@ -88,8 +88,7 @@ void Operator::start_spares() {
 // not: the founder's own machine could then take the new member's place.
 std::string Operator::address_for_next(const raft::Configuration& latest) const {
   const WorldConfig& config = world_.config();
-  for (std::uint32_t id = 0; config.named && !config.node.auto_replaces &&
-                             config.version >= kVersion3 && id < config.nodes;
+  for (std::uint32_t id = 0; config.named && !config.node.auto_replaces && id < config.nodes;
        ++id) {
     const raft::Urls urls = founder_urls(NodeId(id));
     const auto uses = [&](const raft::Member& each) {

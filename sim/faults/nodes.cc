@@ -36,8 +36,7 @@ bool Transfer::is_futile(const Stage& stage, const std::vector<NodeId>& /*on*/) 
 }
 
 bool RaiseVersion::is_futile(const Stage& stage, const std::vector<NodeId>& /*on*/) const {
-  const std::uint64_t wanted = to.value_or(stage.world.config().version.next().value());
-  return wanted <= lowest_version(stage.world).value() || wanted > kNewestVersion.value();
+  return to.value_or(kNewestVersion.value()) <= lowest_version(stage.world).value();
 }
 
 bool Members::is_futile(const Stage& stage, const std::vector<NodeId>& on) const {

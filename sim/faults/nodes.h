@@ -172,21 +172,21 @@ struct Transfer {
 
 struct RaiseVersion {
   static constexpr ActionWord kWord{
-      "raise-version", "an operator asks the leader to raise the cluster version", "to = 4"};
+      "raise-version", "an operator asks the leader to raise the cluster version", "to = 5"};
   static constexpr auto kTraits =
       ActionTraits::fault(Endangers::kTargets, InNemesis::kNever, Sends::kAtOnce, EndedBy());
-  std::optional<std::uint64_t> to;  // nullopt: one above the version at the start
+  std::optional<std::uint64_t> to;  // nullopt: the newest version
 
-  void keys(auto& visitor) {
-    visitor.may(KeyWord{"to", "default: one above the initial version"}, to);
-  }
+  void keys(auto& visitor) { visitor.may(KeyWord{"to", "default: the newest"}, to); }
   std::optional<RuleProblem> check() const {
-    if (!to || (*to >= kVersion3.value() && *to <= kNewestVersion.value())) return std::nullopt;
-    return RuleProblem{"to",
-                       "expected a version from 3 to " + std::to_string(kNewestVersion.value())};
+    if (!to || (*to >= kOldestLiveVersion.value() && *to <= kNewestVersion.value()))
+      return std::nullopt;
+    return RuleProblem{"to", "expected a version from " +
+                                 std::to_string(kOldestLiveVersion.value()) + " to " +
+                                 std::to_string(kNewestVersion.value())};
   }
   bool run(Stage& stage) const {
-    return stage.admin.raise_version(to.value_or(stage.world.config().version.next().value()));
+    return stage.admin.raise_version(to.value_or(kNewestVersion.value()));
   }
   bool is_futile(const Stage& stage, const std::vector<NodeId>& on) const;
   bool operator==(const RaiseVersion&) const = default;

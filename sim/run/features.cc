@@ -84,9 +84,7 @@ constexpr Row kRows[] = {
     // Kinds of start.
     {"bootstrap", [](const Run& run) { return !run.cluster.preformed; }},
     {"etcd's flags", [](const Run& run) { return run.cluster.named; }},
-    {"old cluster version",
-     [](const Run& run) { return run.cluster.version.value() < kNewestVersion.value(); }},
-    {"upgrade", [](const Run& run) { return run.marks["cluster version raised"] > 0; }},
+    {"migration", [](const Run& run) { return run.marks["cluster version raised"] > 0; }},
     // Limits and options.
     {"limited links",
      [](const Run& run) { return run.scenario.network.bandwidth.value().is_limited(); }},

@@ -58,13 +58,11 @@ std::uint64_t hash_of_incoming(const World& world) {
   return hash;
 }
 
-// From version 3 on the leader must have the profile that the node was started with; before, none.
+// The leader must have the profile that the node was started with.
 std::optional<std::string> wrong_profile(const World& world, NodeId leader, NodeId node) {
   const raft::Member* const known = world.node(leader).raft()->configuration().find(node);
   if (known == nullptr) return std::nullopt;
-  const bool has_profiles = world.node(leader).machine()->version() >= kVersion3;
-  if (known->profile == (has_profiles ? world.node(node).config().profile : raft::Profile()))
-    return std::nullopt;
+  if (known->profile == world.node(node).config().profile) return std::nullopt;
   return fmt::format("the leader has the wrong profile of {}: \"{}\" at \"{}\"", name_of(node),
                      known->profile.name, raft::joined(known->profile.client_urls));
 }
@@ -103,9 +101,7 @@ std::optional<std::string> disagreement(const World& world, const Group& group, 
 // If the leader reaches all voters, it must go by the memory of the smallest.
 std::optional<std::string> wrong_memory_limit(const World& world, const Group& group,
                                               NodeId leader) {
-  if (world.config().node.store.memory_limit == 0 ||
-      world.node(leader).machine()->version() < kVersion3)
-    return std::nullopt;
+  if (world.config().node.store.memory_limit == 0) return std::nullopt;
   const Works is_healthy = at_least(world, Reach::kFair);
   std::uint64_t least = UINT64_MAX;
   for (const NodeId voter : group.voters.back()) {

@@ -85,9 +85,6 @@ void ServiceRun::stop_clients() {
 void ServiceRun::probe_way_out(const ProgressProbe& how) {
   if (!parts_ || !has_finite_disk(parts_->scenario)) return;
   World& world = parts_->cluster.world;
-  // Skip the check if the nodes have individual disk settings and the cluster version is below 4.
-  // In those versions, a leader does not know that another member's disk is smaller than its own.
-  if (world.config().version < kVersion4 && !world.config().disks.empty()) return;
   const std::vector<raft::Member> members = world.members().members();
   std::vector<NodeId> order;
   for (const raft::Member& each : members) {

@@ -66,10 +66,7 @@ struct ClusterSpec {
   StoreSpec store;
   bool preformed = false;
   Range<std::uint64_t> version = kNewestVersion.value();
-  Range<std::uint64_t> old_nodes = 0;
-  Range<Duration> upgrade_at;
-  Range<std::uint64_t> old_nodes_ahead = 0;
-  bool old_nodes_bootstrap = false;
+  Range<std::uint64_t> stored_format = kNewestVersion.value();
   // Nodes and spares.
   std::size_t machines() const { return nodes.value() + spares.value(); }
   bool operator==(const ClusterSpec&) const = default;
@@ -223,20 +220,14 @@ WorldConfig visit_cluster_keys(auto& cluster, auto visit) {
          "first start",
          Numbers{0, 1000}},
         cluster.listen_intervals, world.node.listen_intervals);
-  visit({"version", "initial cluster version; an older one implies `preformed`",
-         Numbers{kVersion2.value(), kNewestVersion.value()}},
+  visit({"version", "initial cluster version; for an older one, see `stored_format`",
+         Numbers{kOldestLiveVersion.value(), kNewestVersion.value()}},
         cluster.version, world.version);
-  visit({"old_nodes", "so many initial members, from n0 on, read no later version",
-         Numbers{0, limits::kNodes}},
-        cluster.old_nodes, world.old_nodes);
-  visit({"old_nodes_ahead", "raises the last version that `old_nodes` read by so much",
-         Numbers{0, kNewestVersion.value() - kVersion2.value()}},
-        cluster.old_nodes_ahead, world.old_nodes_ahead);
-  visit({"upgrade_at", "from this time on, a restart upgrades them; 0s: never"}, cluster.upgrade_at,
-        world.upgrade_at);
-  visit({"old_nodes_bootstrap",
-         "an older `version` does not imply `preformed`: the bootstrap must settle on it"},
-        cluster.old_nodes_bootstrap, world.old_nodes_bootstrap);
+  visit({"stored_format",
+         "the format of the initial members' directories, which they migrate; an older one implies "
+         "`preformed`",
+         Numbers{migration::kOldestFormat.value(), kNewestVersion.value()}},
+        cluster.stored_format, world.stored_format);
   return world;
 }
 

@@ -16,9 +16,6 @@ struct ApplyKey {
   void operator()(const ClusterKey&, Numbers drawn, ClusterVersion& setting) const {
     setting = ClusterVersion(static_cast<std::uint32_t>(drawn.value()));
   }
-  void operator()(const ClusterKey&, Durations drawn, Instant& setting) const {
-    setting = drawn.value() == Duration() ? Instant::never() : Instant() + drawn.value();
-  }
 };
 
 WorldConfig settings_of(const ClusterSpec& cluster) {

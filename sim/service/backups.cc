@@ -11,9 +11,7 @@ void FaultBackups::update(const World& world) {
   if (!leader) return;
   const node::Node& source = world.node(*leader);
   const kv::StateMachine* const machine = source.machine();
-  // Take no backup at an older cluster version: a FlatState is always restored at the newest
-  // version, which nodes with an older build would refuse.
-  if (machine == nullptr || !machine->is_settled() || machine->version() != kNewestVersion) return;
+  if (machine == nullptr || !machine->is_settled() || !machine->is_migrated()) return;
   const kv::Revision now = machine->store().keys().revision();
   if (!newer_) {
     first_ = now;

@@ -33,7 +33,7 @@ service::Config service_config_of(const ServiceSpec& spec, const WorldConfig& wo
                          .bcrypt_cost = spec.bcrypt ? 4 : 0,
                          .remembered_max = size_of(spec.tokens_max)};
   if (spec.converts_snapshots) {
-    config.choose_converter = [sessions = world.node.sessions](const service::SnapshotToSave&) {
+    config.choose_converter = [sessions = world.node.sessions](const kv::Users&) {
       return std::make_unique<SimConverter>(sessions);
     };
   }

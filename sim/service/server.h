@@ -63,9 +63,6 @@ class Server final : public Frontend,
   node::MemoryUse memory() const override { return world_.node(id_).memory(); }
   const kv::Store* store() const override;
   const raft::Raft* raft() const override { return world_.node(id_).raft(); }
-  ClusterVersion version() const override {
-    return world_.node(id_).versions().cluster.value_or(kVersion2);
-  }
   std::string address_of(const raft::Member& member) const override;
   Result<std::string> normalize(std::string_view address) const override;
   RequestId relay(NodeId leader, const node::Request& change,

@@ -288,19 +288,15 @@ struct WorldConfig {
   bool has_users = false;  // some client may enable the access rules
   // Whether the cluster is formed before it starts (presets imply this) or forms itself.
   bool preformed = false;
-  // At the start. An older one than the newest implies `preformed`.
-  ClusterVersion version = kNewestVersion;
+  ClusterVersion version = kNewestVersion;  // at the start
+  // Of the initial members' directories. One below `version` implies `preformed`.
+  ClusterVersion stored_format = kNewestVersion;
   std::map<NodeId, Preset> presets;
   // If nodes have a limit of memory, each has so much more than the one before it.
   std::uint64_t memory_step = 0;
   // And so much more after every second start. Every eighth seed then also varies fragmentation.
   std::uint64_t memory_swing = 0;
   std::uint64_t extra_memory(std::uint64_t life) const { return memory_swing * (life / 2 % 2); }
-  // The first so many founders announce `version` as their highest, if they start before the time.
-  std::uint64_t old_nodes = 0;
-  std::uint64_t old_nodes_ahead = 0;  // is added to the version that they announce
-  Instant upgrade_at;
-  bool old_nodes_bootstrap = false;  // otherwise an old `version` implies `preformed`
   // Nodes are started by name, and find their ids (sim/world/named.h).
   bool named = false;
   // In each node's ip list, the node's own line says 0.0.0.0.

@@ -196,7 +196,6 @@ inline constexpr MarkRow kMarkRows[] = {
     {"control run with a dead minority"},
     {"excused: no quorum"},
     {"excused: bootstrap"},
-    {"excused: old cluster version"},
     {"excused: short timeouts"},
     {"excused: full disk"},
     {"excused: frozen member"},
@@ -275,7 +274,7 @@ enum class Rule : std::uint8_t { kSafety, kProgress, kRate, kLoad };
 inline constexpr std::string_view kRuleNames[] = {"safety", "progress", "service-rate", "load"};
 
 // The number of rows in sim/check/coverage/features.cc.
-inline constexpr std::size_t kFeatures = 39;
+inline constexpr std::size_t kFeatures = 38;
 
 inline constexpr std::size_t kCounts = kMarks + kPairs + std::size(kRuleNames) + kFeatures;
 

@@ -29,7 +29,7 @@ WorldImpl::WorldImpl(WorldConfig world_config, Observers world_observers)
 void WorldImpl::start() {
   VESPER_CHECK(!std::exchange(is_started, true));
   observers.tell<&WorldObserver::on_world>(config);
-  const bool is_old = config.version < kNewestVersion && !config.old_nodes_bootstrap;
+  const bool is_old = config.stored_format < config.version;
   if (config.preformed || !config.presets.empty() || is_old) preset_disks();
   for (std::uint32_t id = 0; id < config.nodes; ++id) start_node(*machines[id]);
   if (direct_clients != nullptr) direct_clients->on_start();

@@ -127,7 +127,7 @@ Frontend* Machine::frontend() const {
 void WorldImpl::preset_disks() {
   const Random random(config.seed);
   storage::Identity identity;
-  identity.format = identity.founding_version = config.version;
+  identity.format = identity.founding_version = std::min(config.stored_format, config.version);
   identity.cluster = ClusterId(random.draw(kClusterIdentity, 0) | 1);
   for (std::uint32_t id = 0; id < config.nodes; ++id) {
     identity.founders.emplace_back(random.draw({Purpose::kIdentity, id}, 0) | 1);

@@ -16,11 +16,6 @@ using Phase = node::Process::Phase;
 constexpr Duration kShortestLook = Duration::milliseconds(1);
 constexpr Duration kLongestLook = Duration::seconds(1);
 
-ClusterVersion highest_of_old_node(const WorldConfig& config) {
-  const auto ahead = static_cast<std::uint32_t>(config.old_nodes_ahead);
-  return std::min(ClusterVersion(config.version.value() + ahead), kNewestVersion);
-}
-
 }  // namespace
 
 // --- Up to the node ---
@@ -53,12 +48,8 @@ void WorldImpl::start_node(Machine& machine) {
     node_config.store.memory_limit +=
         config.memory_step * machine.id.value() + config.extra_memory(machine.life);
   if (machine.member.value() < config.nodes) node_config.cluster_size = config.nodes;
-  if (machine.id.value() < config.nodes) {
-    if (machine.id.value() < config.old_nodes && now < config.upgrade_at && !disasters.newest)
-      node_config.highest_version = highest_of_old_node(config);
-    // A run begins when the founders have listened for an older cluster, and heard none.
-    if (machine.life == 1) node_config.listen_intervals = 0;
-  }
+  // A run begins when the founders have listened for an older cluster, and heard none.
+  if (machine.id.value() < config.nodes && machine.life == 1) node_config.listen_intervals = 0;
   machine.node = make_node(machine, node_config);
   note_standing(machine);
   observers.tell<&WorldObserver::on_start>(now, machine.member, machine.life);

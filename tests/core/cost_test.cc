@@ -151,9 +151,8 @@ TEST_CASE("puts that keep their values cannot outrun compaction") {
 }
 
 TEST_CASE("an entry of cluster version 2 keeps its result") {
-  for (const ClusterVersion version : {kVersion2, kVersion3}) {
-    StateMachine machine;
-    machine.raise(version);
+  for (const ClusterVersion version : {migration::kVersion2, migration::kVersion3}) {
+    StateMachine machine({}, version);
     std::uint64_t index = 0;
     const auto apply = [&](const Operation& operation) {
       std::vector<std::byte> bytes;
@@ -164,7 +163,7 @@ TEST_CASE("an entry of cluster version 2 keeps its result") {
     };
     for (std::uint64_t i = 0; i < 8000; ++i) apply({Put{key(i), "v"}});
     apply(put_after(127, kAllExist));
-    CHECK((machine.store().get("z") != nullptr) == (version == kVersion2));
+    CHECK((machine.store().get("z") != nullptr) == (version == migration::kVersion2));
   }
 }
 

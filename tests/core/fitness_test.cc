@@ -52,7 +52,6 @@ struct Member final : node::Clock, Replica {
   node::MemoryUse memory() const override { return {}; }
   const kv::Store* store() const override { return nullptr; }
   const raft::Raft* raft() const override { return nullptr; }
-  ClusterVersion version() const override { return kNewestVersion; }
   bool is_stranded() const override { return has_lost_files; }
 
   Instant time;

@@ -44,8 +44,6 @@ struct Gate : NodeBench {
 
   StoreLimits store_limits;
   std::size_t room_to_apply = kMiB;
-  bool holds_back = false;
-  std::optional<Answer> refusal_of_raise;
   Admission admission{{.request_timeout = ms(400),
                        .call_timeout = ms(4000),
                        .unwritten_bytes_max = kMiB,
@@ -55,8 +53,7 @@ struct Gate : NodeBench {
                        .disk_budget = disk_budget,
                        .store_limits = store_limits,
                        .disk_health = disk_health,
-                       .holds_back = [this](ByteView, Instant) { return holds_back; },
-                       .append_raise = [this](Instant) { return refusal_of_raise; }}};
+                       .machine = machine}};
 };
 
 struct AdmissionRow {
@@ -95,23 +92,15 @@ TEST_CASE("a put is refused once an entry has waited for three quarters of its t
 TEST_CASE("the first check that refuses a command gives the answer") {
   using enum Gate::Kind;
   const auto fill_disks = [](Gate& gate) { gate.store_limits.put = 0; };
-  const auto hold_back = [](Gate& gate) {
+  const auto migrate = [](Gate& gate) {
     gate.store_limits.put = 0;
-    gate.holds_back = true;
+    gate.machine = kv::StateMachine({}, migration::kVersion4);
   };
   const auto fall_behind = [](Gate& gate) {
     gate.leave_uncommitted(ms(1));
     gate.settle();
     gate.accept_entries();
     gate.room_to_apply = 0;
-  };
-  const auto behind_and_held = [&](Gate& gate) {
-    fall_behind(gate);
-    hold_back(gate);
-  };
-  const auto fail_raise = [](Gate& gate) {
-    gate.store_limits.put = 0;
-    gate.refusal_of_raise = Overloaded{Overload::kDisk};
   };
   const auto exceed_uncommitted = [](Gate& gate) {
     gate.store_limits.uncommitted = 1;
@@ -120,9 +109,7 @@ TEST_CASE("the first check that refuses a command gives the answer") {
   each_row<AdmissionRow>(
       {{"the driver is behind", fall_behind, kPut, "apply"},
        {"that does not stop a delete", fall_behind, kDelete, "admitted"},
-       {"the driver comes before the succession", behind_and_held, kPut, "apply"},
-       {"the succession comes before the disks", hold_back, kPut, "rejected"},
-       {"so does a raise of the version", fail_raise, kPut, "disk"},
+       {"a migration has not ended", migrate, kDelete, "rejected"},
        {"full disks take no put", fill_disks, kPut, "full"},
        {"nor a new lease", fill_disks, kGrant, "full"},
        {"but a delete", fill_disks, kDelete, "admitted"},
@@ -203,7 +190,7 @@ TEST_CASE("the budget of a disk keeps room for two snapshots") {
        {"a sixteenth is left", {1024 * kMiB, 64 * kMiB}, {28 * kMiB}, 1, kNow},
        {"less is left", {1024 * kMiB, 32 * kMiB}, {14 * kMiB, true}, 1, kNow}},
       [](const Row& row) {
-        NodeBench node(kNewestVersion, row.volume);
+        NodeBench node(row.volume);
         CHECK(node.disk_budget.limit() == row.limit);
         CHECK(node.disk_budget.claim(DiskBudget::Need::kPut, row.put) == row.room);
         node.disk_budget.verify();
@@ -226,7 +213,7 @@ TEST_CASE("the smallest disk limits the store, unless it has failed and no quoru
                  {"one full disk", {full}, 7 * kMiB},
                  {"the quorum needs a full disk", {full, full}, 0}},
                 [](const Row& row) {
-                  NodeBench node(kNewestVersion, {64 * kMiB, 64 * kMiB});
+                  NodeBench node({64 * kMiB, 64 * kMiB});
                   DiskLimits limits({node.disk_budget, node.raft, node.machine, node.applied,
                                      node.snapshots, node});
                   for (std::uint32_t i = 0; i < row.told.size(); ++i)

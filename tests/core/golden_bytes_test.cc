@@ -113,7 +113,7 @@ TEST_CASE("every command has its bytes") {
                                  out);
        }),
        "0d 02 0300000000000000 04 05"},
-      {bytes_of([](Bytes& out) { encode_raise(kVersion3, out); }), "0a 03000000"},
+      {bytes_of([](Bytes& out) { encode_raise(migration::kVersion3, out); }), "0a 03000000"},
       {bytes_of([](Bytes& out) {
          encode_call({{}, 6, as_bytes("\4\11"), {}, 7}, out);
        }),
@@ -143,16 +143,15 @@ std::string hex_of(const node::FrameBody& body, ClusterVersion version) {
   return hex(bytes);
 }
 
-std::string kind_and_body(const node::FrameBody& body, ClusterVersion version = kVersion2) {
+std::string kind_and_body(const node::FrameBody& body, ClusterVersion version = kVersion5) {
   const std::string all = hex_of(body, version);
   return all.substr(8, 2) + all.substr(2 * node::kFrameHeaderBytes);
 }
 
-TEST_CASE("a frame's header has its bytes in each version") {
+TEST_CASE("a frame's header has its bytes") {
   const node::Forward body{SharedBytes::copy_of(as_bytes("x"))};
   const std::string rest = "c100000000000000 d200000000000000 01000000 02000000 78";
-  CHECK(hex_of(body, kVersion2) == packed("56535032 05000000 01000000 5967b357" + rest));
-  CHECK(hex_of(body, kVersion3) == packed("56535033 05000000 01000000 88ec4729" + rest));
+  CHECK(hex_of(body, kVersion5) == packed("56535035 05000000 01000000 9fa2902a" + rest));
 }
 
 TEST_CASE("every frame has its bytes") {
@@ -167,7 +166,7 @@ TEST_CASE("every frame has its bytes") {
       {LeaseReply{3, {std::nullopt, LeaseTime{5, 4}}},
        "07 0300000000000000 00 01 0500000000000000 0400000000000000"},
       {VersionRequest{7}, "08 0700000000000000"},
-      {VersionReply{7, kVersion3}, "09 0700000000000000 03000000"},
+      {VersionReply{7, migration::kVersion3}, "09 0700000000000000 03000000"},
       {MemoryLimit{512}, "0a 0002000000000000"},
       {DiskLimit{512, false, true}, "0c 0002000000000000 02"},
       {Publish{{"a", {"u"}}}, "0b 0100 61 01 0100 75"},
@@ -183,12 +182,32 @@ TEST_CASE("every frame has its bytes") {
     kinds.insert(row.first.index());
   }
   CHECK(kinds.size() == std::variant_size_v<FrameBody>);
-  CHECK(kind_and_body(Form{{Incarnation(5)}, kVersion3}, kVersion3) ==
-        packed("03 01000000 0500000000000000"));
-  CHECK(kind_and_body(Form{{Incarnation()}, kVersion4, {Incarnation(6)}}, kVersion4) ==
+  CHECK(kind_and_body(Form{{Incarnation()}, kVersion5, {Incarnation(6)}}) ==
         packed("03 01000000 0000000000000000 0600000000000000"));
-  CHECK(kind_and_body(Form{{Incarnation(5)}, kVersion1}, kVersion3) ==
+  CHECK(kind_and_body(Form{{Incarnation(5)}, migration::kVersion1}) ==
         packed("03 01000000 0500000000000000 01000000"));
+}
+
+TEST_CASE("of the frames of older versions, only the greetings of a joining node are read") {
+  using namespace node;
+  const auto decode = [](ClusterId cluster, const FrameBody& body, ClusterVersion version) {
+    const Frame frame{cluster, Incarnation(0xd2), NodeId(1), NodeId(2), body, version};
+    return decode_frame(
+        SharedBytes::copy_of(bytes_of([&](Bytes& out) { encode_frame(frame, out); })));
+  };
+  CHECK(decode({}, Hello(), migration::kVersion2).value().version == kVersion5);
+  CHECK(decode({}, Publish{{"a", {"u"}}}, migration::kVersion2).value().version == kVersion5);
+  for (const auto& refused :
+       {decode({}, Hello{.cluster_size = 3}, migration::kVersion2),
+        decode(ClusterId(1), Hello(), migration::kVersion2),
+        decode(ClusterId(1), Publish{{"a", {"u"}}}, migration::kVersion2),
+        decode({}, Hello(), migration::kVersion4),
+        decode(ClusterId(1), Fingerprint{Index(3), 4}, migration::kVersion2),
+        decode(ClusterId(1), Fingerprint{Index(3), 4}, migration::kVersion4)}) {
+    REQUIRE_FALSE(refused.ok());
+    CHECK(refused.error().code == ErrorCode::kMismatch);
+    CHECK(refused.error().message.find("upgrade the other members") != std::string::npos);
+  }
 }
 
 TEST_CASE("every message of Raft has its bytes") {

@@ -42,9 +42,7 @@ TEST_CASE("each kind of silence has its threshold") {
 
 // A leader whose followers answer heartbeats, but accept entries only if `commits`.
 struct Leading : NodeBench {
-  Leading(ClusterVersion version, bool is_committing) : NodeBench(version), commits(is_committing) {
-    elect();
-  }
+  explicit Leading(bool is_committing) : commits(is_committing) { elect(); }
   void run_turn() {
     elapse(kTurn);
     answer_heartbeats();
@@ -54,26 +52,24 @@ struct Leading : NodeBench {
   }
 
   bool commits;
-  CommitLatency commit_latency{{raft, features(), freshness}};
+  CommitLatency commit_latency{{raft, freshness}};
 };
 
 TEST_CASE("a leader has a symptom if it commits nothing for long") {
   struct Row {
     const char* why;
-    ClusterVersion version;
     bool commits;
     bool is_on_probation;
     Duration time;
     bool has_symptom;
   };
-  each_row<Row>({{"it commits", kVersion5, true, false, ms(20'000), false},
-                 {"a hiccup", kVersion5, false, false, ms(2000), false},
-                 {"a severe fault counts four times", kVersion5, false, false, ms(3000), true},
-                 {"version 4 times only heartbeats", kVersion4, false, false, ms(20'000), false},
-                 {"a successor is patient", kVersion5, false, true, ms(14'000), false},
-                 {"but not for ever", kVersion5, false, true, ms(17'000), true}},
+  each_row<Row>({{"it commits", true, false, ms(20'000), false},
+                 {"a hiccup", false, false, ms(2000), false},
+                 {"a severe fault counts four times", false, false, ms(3000), true},
+                 {"a successor is patient", false, true, ms(14'000), false},
+                 {"but not for ever", false, true, ms(17'000), true}},
                 [](const Row& row) {
-                  Leading node(row.version, row.commits);
+                  Leading node(row.commits);
                   if (row.is_on_probation) node.commit_latency.begin_probation();
                   for (const Instant end = node.time + row.time; node.time < end;) node.run_turn();
                   CHECK(node.commit_latency.symptom().has_value() == row.has_symptom);
@@ -98,9 +94,9 @@ TEST_CASE("a leader gives way to a quorum of faster voters, or if its disk hangs
                  {"all WALs hang", true, false, {}, {}, true},
                  {"a voter shows that its WAL works", true, false, {2}, Ailment::kDiskHangs, true}},
                 [](const Row& row) {
-                  Leading node(kNewestVersion, row.commits);
-                  Succession succession({node.raft, node.features(), node.wal, node.disk_health,
-                                         node.commit_latency, node, node});
+                  Leading node(row.commits);
+                  Succession succession(
+                      {node.raft, node.wal, node.disk_health, node.commit_latency, node, node});
                   if (row.hangs) node.disk_health.on_background_wait(node.time);
                   raft::Ready vote;
                   vote.write = WriteId(1);

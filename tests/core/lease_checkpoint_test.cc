@@ -83,11 +83,11 @@ TEST_CASE("a checkpoint is invalid before version 4, with a lease twice, or with
   const auto is_applied = [](ClusterVersion version, const LeaseCheckpoint& checkpoint) {
     return StateMachine({}, version).apply(Index(1), command_of(checkpoint)).ok();
   };
-  CHECK(is_applied(kVersion4, {kClock, {{1, 2, kDeadline}}}));
-  CHECK_FALSE(is_applied(kVersion3, {kClock, {{1, 2, kDeadline}}}));
-  CHECK_FALSE(is_applied(kVersion4, {kClock, {{1, 2, kDeadline}, {1, 2, {}}}}));
-  CHECK_FALSE(is_applied(kVersion4, {kClock, {{1, 2, Duration::seconds(-1)}}}));
-  CHECK_FALSE(is_applied(kVersion4, {Duration::seconds(-1), {}}));
+  CHECK(is_applied(migration::kVersion4, {kClock, {{1, 2, kDeadline}}}));
+  CHECK_FALSE(is_applied(migration::kVersion3, {kClock, {{1, 2, kDeadline}}}));
+  CHECK_FALSE(is_applied(migration::kVersion4, {kClock, {{1, 2, kDeadline}, {1, 2, {}}}}));
+  CHECK_FALSE(is_applied(migration::kVersion4, {kClock, {{1, 2, Duration::seconds(-1)}}}));
+  CHECK_FALSE(is_applied(migration::kVersion4, {Duration::seconds(-1), {}}));
 }
 
 }  // namespace

@@ -42,8 +42,7 @@ struct MeasuredDisk final : storage::Disk {
 struct NodeBench : Clock, FrameSink, Reporter {
   static constexpr std::uint64_t kSegmentBytes = std::uint64_t{64} * 1024;
 
-  explicit NodeBench(ClusterVersion version = kNewestVersion, storage::Volume volume = {})
-      : machine({}, version), measured(volume) {}
+  explicit NodeBench(storage::Volume volume = {}) : measured(volume) {}
 
   void receive(std::uint32_t from, Term term, raft::MessageBody body) {
     raft.step(time, {NodeId(from), NodeId(0), term, std::move(body)});
@@ -85,9 +84,6 @@ struct NodeBench : Clock, FrameSink, Reporter {
       if (ready.write != WriteId()) raft.persisted(time, ready.write);
     }
   }
-  std::function<Features()> features() const {
-    return [this] { return features_of(machine.version()); };
-  }
   storage::Wal empty_log() {
     const storage::WalOptions small{.segment_bytes = kSegmentBytes};
     const storage::Identity identity{NodeId(0), Incarnation(1), ClusterId(1), {Incarnation(1)}};
@@ -128,7 +124,7 @@ struct NodeBench : Clock, FrameSink, Reporter {
   testing::MemoryDisk disk;
   MeasuredDisk measured;
   storage::Wal wal = empty_log();
-  Freshness freshness{{raft, wal, applied, read_index, waiters}, {}};
+  Freshness freshness{{raft, wal, applied, machine, read_index, waiters}, {}};
   Snapshots snapshots{disk, {}, {}};
   SnapshotIntake intake{disk, {}, {}, 0};
   DiskBudget disk_budget{

@@ -193,11 +193,11 @@ struct ReadPorts : Ports {
   storage::Wal wal = empty_log();
   Waiters waiters{answers};
   ReadIndex read_index{raft};
-  Freshness freshness{{raft, wal, applied, read_index, waiters}, {.is_fence = true}};
+  Freshness freshness{{raft, wal, applied, machine, read_index, waiters}, {.is_fence = true}};
 };
 
 TEST_CASE_FIXTURE(ReadPorts, "without a fence, a local read waits until a read index is applied") {
-  Freshness crashed({raft, wal, applied, read_index, waiters}, {});
+  Freshness crashed({raft, wal, applied, machine, read_index, waiters}, {});
   Reads reads({options, kTimeout, *this, machine, applied, crashed, read_index, answers});
   reads.add(RequestId(1), encoded({kv::Range{{"k", {}}}}), kv::Access::kLocalRead, {});
 

@@ -42,7 +42,6 @@ struct LoneService final : node::Clock, WallClock, Cryptography, PasswordHasher,
   node::MemoryUse memory() const override { return {}; }
   const kv::Store* store() const override { return data; }
   const raft::Raft* raft() const override { return nullptr; }
-  ClusterVersion version() const override { return kNewestVersion; }
   std::string address_of(const raft::Member& member) const override { return member.address; }
   Result<std::string> normalize(std::string_view url) const override { return std::string(url); }
   RequestId relay(NodeId, const node::Request& change, const Authorization&) override {

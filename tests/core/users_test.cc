@@ -172,9 +172,8 @@ TEST_CASE("rules with a changed or a missing byte never load as the same rules")
 }
 
 TEST_CASE("disabling the rules ends tokens only from cluster version 4 on") {
-  for (const ClusterVersion version : {kVersion3, kVersion4}) {
-    StateMachine machine;
-    machine.raise(version);
+  for (const ClusterVersion version : {migration::kVersion3, migration::kVersion4}) {
+    StateMachine machine({}, version);
     std::uint64_t index = 0;
     for (const ChangeRules& each : {ChangeRules{SetUser{kRoot, "v"}},
                                     {Assign{kRoot, kRoot}},
@@ -191,7 +190,7 @@ TEST_CASE("disabling the rules ends tokens only from cluster version 4 on") {
     ByteView bytes = machine.store().users().encoded();
     REQUIRE(loaded.load(bytes).ok());
     CHECK(loaded.revision() == index);
-    CHECK(loaded.token_epoch() == (version == kVersion4 ? 1 : 0));
+    CHECK(loaded.token_epoch() == (version == migration::kVersion4 ? 1 : 0));
   }
 }
 

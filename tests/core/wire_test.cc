@@ -127,7 +127,7 @@ TEST_CASE("a frame has the bytes that wire.h describes") {
   const std::vector<std::byte> hello = small_frame(kFrameKinds - 1);
 
   REQUIRE(hello.size() == 52);
-  CHECK(as_text(ByteView(hello).first(12)) == std::string_view("VSP2\x02\0\0\0\x0c\0\0\0", 12));
+  CHECK(as_text(ByteView(hello).first(12)) == std::string_view("VSP5\x02\0\0\0\x0c\0\0\0", 12));
   CHECK(load_little<std::uint64_t>(hello.data() + 16) == 11);
   CHECK(load_little<std::uint64_t>(hello.data() + 24) == 12);
   CHECK(load_little<std::uint32_t>(hello.data() + 32) == 1);

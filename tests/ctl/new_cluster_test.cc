@@ -21,7 +21,6 @@ Status make_at(const std::string& directory) {
   survivor.identity.cluster = ClusterId(1);
   survivor.last = {Term(1), Index(1)};
   survivor.configuration = raft::Configuration::of_founders({Incarnation(1)});
-  survivor.machine.raise(kVersion2);  // the lowest that can be written
   const SharedBytes file =
       node::whole_snapshot(survivor.end(), survivor.configuration, survivor.machine);
   const auto read = [&](storage::FileRange range) { return file.slice(range.offset, range.size); };

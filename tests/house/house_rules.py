@@ -10,7 +10,7 @@ COLUMNS_MAX = 100
 FUNCTION_LINES_MAX = 70
 
 # From the bottom to the top.
-CORE_LAYERS = ("base", "raft", "store", "storage", "snapshot", "node", "offline", "start", "record", "service")
+CORE_LAYERS = ("base", "migration", "raft", "store", "storage", "snapshot", "node", "offline", "start", "record", "service")
 NODE_LAYERS = ("api", "log", "flow", "members", "health", "driver")  # the files of core/node itself are on top
 SIM_LAYERS = ("world", "service", "check", "clients", "faults", "scenario", "run", "picture", "replay", "shrink",
               "explore", "planner", "remarks", "serve", "property")
@@ -20,10 +20,11 @@ NET_LAYERS = ("buffers.", "histogram.", "bolt/", "json/", "etcd_messages/", "etc
 # Which includes are allowed: for each folder, the prefixes of the paths in quotes.
 ARROWS = {
     "core/base": ("core/base/",),
+    "core/migration": ("core/base/", "core/migration/"),
     "core/raft": ("core/base/", "core/raft/"),
-    "core/store": ("core/base/", "core/store/"),
-    "core/storage": ("core/base/", "core/storage/", "core/raft/entry.h", "core/raft/codec.h", "core/raft/message.h",
-                     "core/raft/ready.h", "core/raft/log.h"),
+    "core/store": ("core/base/", "core/migration/", "core/store/"),
+    "core/storage": ("core/base/", "core/migration/", "core/storage/", "core/raft/entry.h", "core/raft/codec.h",
+                     "core/raft/message.h", "core/raft/ready.h", "core/raft/log.h"),
     **{f"core/node/{layer}": (*(f"core/{lower}/" for lower in CORE_LAYERS[:CORE_LAYERS.index("node")]),
                               *(f"core/node/{lower}/" for lower in NODE_LAYERS[:height + 1]))
        for height, layer in enumerate(NODE_LAYERS)},
@@ -58,6 +59,12 @@ FLOATS = re.compile(r"\b(double|float|long double)\b")
 EXCEPTIONS = {("core/base/check.cc", "cstdio"), ("core/base/check.cc", "stdio.h")}
 # Users write simulated times as 2s or 500ms. That needs the standard durations, but no clock.
 EXCEPTIONS.add(("sim/property/vesper/property.h", "chrono"))
+# The ways to name a cluster version below 5: its constant, its number, a comparison, or words.
+OLD_VERSION = re.compile(
+    r"\bkVersion[1-4]\b|\bClusterVersion\b(\s+\w+)?(\s*=\s*(ClusterVersion)?)?\s*[({]\s*[1-4][uU]?\s*[)}]"
+    r"|(\b(cluster_|founding_|highest_|format_)version_?|(\.|->)(version\(\)|format\b))(\(\))?(\.value\(\))?"
+    r"\s*([<>!=]=|[<>=])\s*[1-4]\b"
+    r"|\b[Cc]luster versions? [1-4]\b")
 # The names through which Python code changes where modules are found.
 SEARCH_PATH = ("sys.path", "site.addsitedir")
 
@@ -131,6 +138,13 @@ def narrow_inputs(root):
     return [f"{name}:{number}: no class may hold a reference or a pointer to Running"
             for path, name in sources(root) if name.startswith("core/")
             for number, line in enumerate(without_comments(path.read_text()).splitlines(), 1) if member.search(line)]
+
+
+def old_versions(root):
+    """Only core/migration, and tests, know the cluster versions that are no longer live."""
+    return [f"{name}:{number}: '{found.group()}': only core/migration may name a cluster version below 5"
+            for path, name in sources(root) if not name.startswith(("core/migration/", "tests/"))
+            for number, line in enumerate(path.read_text().splitlines(), 1) if (found := OLD_VERSION.search(line))]
 
 
 def shape(root):

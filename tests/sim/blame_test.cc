@@ -217,18 +217,5 @@ TEST_CASE("a missing volume is no excuse if the same run recovers without auto_r
   CHECK(run_text("duration = '10s'\n[disk]\nsize = '64MiB'\n" + text).passed);
 }
 
-// Below cluster version 5, a leader whose entries are lost stays, with or without auto_replace.
-TEST_CASE("a sick leader beside a healthy quorum is not blamed on auto_replace") {
-  for (const std::string setting : {"true", "false"}) {
-    const RunResult result = run_text(
-        "duration = '8s'\n[final]\nrecovery = true\n"
-        "[cluster]\nnodes = 3\nspares = 1\npreformed = true\nversion = 4\nauto_replace = " +
-        setting + "\n" +
-        step_at("5s", "do = 'link'\nfrom = 'leader'\nto = 'rest'\ndrop_bulk = 1.0"));
-    CHECK(result.passed);
-    CHECK_FALSE(result.stuck.empty());
-  }
-}
-
 }  // namespace
 }  // namespace vesper::sim::blame_test

@@ -21,11 +21,11 @@ class FieldValues {
  public:
   void add(const node::NodeConfig& config) {
     // The fields that note() does not get say who the node is. A start derives them from its
-    // directory, its peers, and the keys nodes, spares, named, version and old_nodes.
+    // directory, its peers, and the keys nodes, spares and named.
     const auto& [id, cluster_size, addresses, join_by, raft, wal, snapshots, store, request_timeout,
                  waiting_requests, unwritten_bytes, sessions, check_interval, scrub_pairs,
                  hello_interval, form, listen_intervals, profile, initial_cluster, other_cluster,
-                 highest_version, auto_replaces] = config;
+                 auto_replaces] = config;
     const auto& [segment_bytes, cache_bytes] = wal;
     const auto& [sessions_max, numbers_max] = sessions;
     note("NodeConfig", request_timeout, waiting_requests, unwritten_bytes, check_interval,

@@ -91,7 +91,7 @@ IDLE = [
     twice(step("transfer", "to='n1'")),
     twice(step("members", "node=['n0', 'n1']", "after='400ms'")),
     [step("members", "node='n0'"), step("transfer", trigger="when='n0.members == 1'")],
-    twice(step("raise-version", trigger="after='400ms'")),
+    [step("raise-version", trigger="after='400ms'")],
     twice(on("disk", "sync='20ms'")),
     twice(on("disk-full")),
     [on("disk-full"), *twice(on("disk-room"))],
@@ -154,7 +154,7 @@ class Verdicts(unittest.TestCase):
             "{at='50ms', do='timeout', node='n0', name='elect'}, {at='200ms', do='note'},\n"
             + "".join(f"{{{each}}},\n" for each in steps) + "]\n"
             + ("expect = [" + "".join(f"{{{each}}},\n" for each in expectations) + "]\n" if expectations else "")
-            + f"[final]\nprogress = false\n{final}\n[cluster]\nnodes = 3\nversion = 3\n")
+            + f"[final]\nprogress = false\n{final}\n[cluster]\nnodes = 3\npreformed = true\n")
 
     def result(self, *scenario, status=0):
         self.write(*scenario)

@@ -1,7 +1,7 @@
 // Data directories of format 2 (tests/storage/fixtures/format-2), exactly as a node of that format
-// wrote them, and a description of their content, one line per item (expected.txt). make_fixture
-// wrote both, once. fixture_test reads the directories with today's code and compares the result
-// with the description. versions_test changes the version of each of their files.
+// wrote them, and a description of their content, one line per item (expected.txt). fixture_test
+// reads the directories with today's code and compares the result with the description.
+// versions_test changes the version of each of their files.
 //   member    node 1 of three: a log of several segments, the last one not in use yet; a snapshot
 //             from a leader, with sessions and members, replaced the beginning of the log
 //   doubtful  node 2, whose disk lost part of its log

@@ -36,7 +36,6 @@ storage::Identity formed_identity() {
   identity.cluster = ClusterId(0xc105'7e12);
   for (std::uint64_t i = 0; i < 5; ++i) identity.founders.emplace_back(100 + i);
   identity.founders[3] = identity.incarnation;
-  if (std::getenv("VESPER_LOG_FORMAT_3") != nullptr) identity.format = kVersion3;
   return identity;
 }
 

@@ -1,6 +1,6 @@
 storage_testing = declare_dependency(
   link_with: static_library('vesper_storage_testing',
-    'fixture.cc', 'log_history.cc', 'memory_disk.cc', 'sample_log.cc', 'still_world.cc',
+    'fixture.cc', 'log_history.cc', 'memory_disk.cc', 'old_groups.cc', 'sample_log.cc', 'still_world.cc',
     cpp_args: '-DVESPER_FIXTURES="' + meson.current_source_dir() / 'fixtures' / 'format-2' + '"',
     include_directories: root, dependencies: [core]),
   dependencies: [core, test_main])
@@ -21,12 +21,10 @@ foreach name : names
     suite: ['storage', 'short'] + (name in sampled ? ['sampled'] : []), timeout: 600, env: property_env)
 endforeach
 
-# The same crashes and damage in a directory of format 3.
-format_3_env = property_env
-format_3_env.set('VESPER_LOG_FORMAT_3', '1')
-foreach name : ['wal_cut', 'wal_flip', 'wal_random', 'wal_reader', 'wal_repair', 'wal_salvage', 'wal_space']
-  test('storage_' + name + '_format_3', storage_test, args: '--source-file=*/' + name + '_test.cc',
-    suite: ['storage'] + (name in sampled ? ['sampled'] : []), timeout: 600, env: format_3_env)
+# The same torn writes and damage in the groups of formats 1 and 2.
+old_groups_env = property_env
+old_groups_env.set('VESPER_OLD_GROUPS', '1')
+foreach name : ['wal_cut', 'wal_flip', 'wal_salvage']
+  test('storage_' + name + '_old_groups', storage_test, args: '--source-file=*/' + name + '_test.cc',
+    suite: ['storage'] + (name in sampled ? ['sampled'] : []), timeout: 600, env: old_groups_env)
 endforeach
-
-executable('make_fixture', 'make_fixture.cc', dependencies: storage_testing, override_options: cold)

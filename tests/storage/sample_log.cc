@@ -1,5 +1,9 @@
 #include "tests/storage/sample_log.h"
 
+#include <cstdlib>
+
+#include "tests/storage/old_groups.h"
+
 namespace vesper::testing {
 
 namespace {
@@ -55,6 +59,10 @@ std::vector<raft::Ready> sample_readys() {
 
 }  // namespace
 
+bool has_old_groups() {
+  return std::getenv("VESPER_OLD_GROUPS") != nullptr;
+}
+
 std::vector<SampleGroup> sample_log() {
   MemoryDisk disk = formatted_disk(formed_identity(), small_segments());
   History history;
@@ -76,6 +84,7 @@ std::vector<SampleGroup> sample_log() {
     life->settle();
     group.after = history.durable();
     group.disk = disk.after_crash([](std::size_t) { return false; });
+    if (has_old_groups()) make_groups_old(group.disk, formed_identity().incarnation);
     groups.push_back(std::move(group));
   }
   return groups;

@@ -20,6 +20,8 @@ struct SampleGroup {
   MemoryDisk disk;
 };
 
+// Whether the sample log has the groups of formats 1 and 2: VESPER_OLD_GROUPS is set.
+bool has_old_groups();
 std::vector<SampleGroup> sample_log();
 
 }  // namespace vesper::testing

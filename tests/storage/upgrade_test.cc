@@ -2,9 +2,9 @@
 // test plays the other members of the fixtures' cluster (fixture.h).
 #include <doctest/doctest.h>
 
+#include "core/migration/plain_pairs.h"
 #include "core/offline/survivor.h"
 #include "core/raft/raft.h"
-#include "core/store/version_1.h"
 #include "tests/storage/fixture.h"
 
 namespace vesper::storage::upgrade_test {
@@ -73,6 +73,15 @@ class Member final : node::Clock, node::Network, node::Clients, node::Observer {
     hear_in_next_term(raft::VoteReply{true});
     REQUIRE(node.view().role == node::Role::kLeader);
   }
+  // Lets the leader commit up to `match`, and confirms its reads.
+  void acknowledge(Index match) {
+    hear_in_next_term(raft::AppendReply{.accepted = true, .match = match});
+    settle();
+    time_ = time_ + node.config().raft.heartbeat_interval;
+    settle();
+    hear_in_next_term(raft::HeartbeatReply{std::get<raft::Leader>(node.raft()->role()).last_round});
+    settle();
+  }
 
  private:
   Instant now() const override { return time_; }
@@ -92,7 +101,7 @@ void check_whole(const node::Node& node) {
   CHECK_FALSE(node.view().doubt);
   CHECK(node.view().sessions == 2);
   CHECK(node.view().configuration == Index(55));
-  CHECK(node.versions().cluster == kVersion3);
+  CHECK(node.versions().cluster == kOldestLiveVersion);
   for (std::uint64_t index = 58; index < 65; ++index) {
     const kv::Record* record =
         node.machine()->store().get(testing::fixture_key(index % testing::kFixtureKeys));
@@ -102,7 +111,7 @@ void check_whole(const node::Node& node) {
 }
 
 TEST_CASE("a directory of each release is whole after a crash at any step of its upgrade") {
-  const std::vector<Bytes> commands{raise_to(kVersion3), put_of("new", "1")};
+  const std::vector<Bytes> commands{raise_to(kOldestLiveVersion), put_of("new", "1")};
   for (const std::string directory : {"../format-1/member", "member"}) {
     CAPTURE(directory);
     Member first(testing::fixture_directory(directory));
@@ -115,7 +124,7 @@ TEST_CASE("a directory of each release is whole after a crash at any step of its
         Member again(
             first.disk.after_crash([&](std::size_t i) { return (kept >> i % 4 & 1) != 0; }));
         const bool has_raise = again.node.view().last > kFixtureEnd.index;
-        if (has_raise) CHECK(read_identity(again.disk).value()->format == kVersion3);
+        if (has_raise) CHECK(read_identity(again.disk).value()->format == kOldestLiveVersion);
         again.settle();
         again.commit(commands);
         again.settle();
@@ -123,25 +132,31 @@ TEST_CASE("a directory of each release is whole after a crash at any step of its
       }
     } while (first.step());
     check_whole(first.node);
-    CHECK(read_identity(first.disk).value()->format == kVersion3);
+    CHECK(read_identity(first.disk).value()->format == kOldestLiveVersion);
   }
 }
 
-TEST_CASE("a directory of format 2 keeps its format until the raise") {
-  Member member(testing::fixture_directory("member"));
-  member.lead();
-  member.settle();
-  CHECK(read_identity(member.disk).value()->format == kVersion2);
-  CHECK(member.node.view().last == Index(65));
-}
+TEST_CASE("the first leader appends the raise, and serves nobody until that entry is applied") {
+  for (const std::string directory : {"../format-1/member", "member"}) {
+    CAPTURE(directory);
+    Member member(testing::fixture_directory(directory));
+    member.lead();
+    member.node.on_request(RequestId(1), node::Put{"k", "1"});
+    member.settle();
+    REQUIRE(member.node.view().last == Index(66));
+    CHECK(kv::raises_to(member.node.raft()->log().at(Index(66)).payload()) == kOldestLiveVersion);
 
-TEST_CASE("the first leader after format 1 appends the raise before any other command") {
-  Member member(testing::fixture_directory("../format-1/member"));
-  member.lead();
-  member.node.on_request(RequestId(1), node::Put{"k", "1"});
-  member.settle();
-  REQUIRE(member.node.view().last == Index(67));
-  CHECK(kv::raises_to(member.node.raft()->log().at(Index(66)).payload()) == kVersion3);
+    member.acknowledge(Index(65));
+    CHECK(member.node.view().applied == Index(65));
+    CHECK_FALSE(member.node.view().is_current);
+    member.node.on_request(RequestId(2), node::Put{"k", "1"});
+    CHECK(member.node.view().last == Index(66));
+
+    member.acknowledge(Index(66));
+    CHECK(member.node.view().is_current);
+    member.node.on_request(RequestId(3), node::Put{"k", "1"});
+    CHECK(member.node.view().last == Index(67));
+  }
 }
 
 TEST_CASE("a node continues a doubt of format 1") {
@@ -184,6 +199,8 @@ TEST_CASE("recovery from a directory does not skip an entry that cannot be read"
 TEST_CASE("a leader appends no operation that it cannot read, from a client or from a member") {
   Member member(testing::fixture_directory("member"));
   member.lead();
+  member.settle();
+  member.acknowledge(Index(66));
   const auto offer = [&](std::string_view operation, std::uint64_t number) {
     Bytes call;
     kv::encode_call({kv::Origin{NodeId(2), 1, number}, 0, as_bytes(operation)}, call);
@@ -191,13 +208,13 @@ TEST_CASE("a leader appends no operation that it cannot read, from a client or f
     member.hear(node::Forward{SharedBytes::copy_of(call)});
     return member.node.view().last;
   };
-  CHECK(offer("\77", 1) == Index(65));
-  CHECK(offer("\4\2", 2) == Index(67));  // a compaction
+  CHECK(offer("\77", 1) == Index(66));
+  CHECK(offer("\4\2", 2) == Index(68));  // a compaction
 }
 
 TEST_CASE("in version 1, the state depends on the pairs and not on their history") {
   const auto after = [](const std::vector<Bytes>& commands) {
-    kv::StateMachine machine({}, kVersion1);
+    kv::StateMachine machine({}, migration::kVersion1);
     Index index;
     for (const Bytes& each : commands) {
       index = index.next();
@@ -207,7 +224,7 @@ TEST_CASE("in version 1, the state depends on the pairs and not on their history
     return std::tuple(machine.state_hash(), keys.revision(), keys.live_memory(),
                       keys.history_memory(), keys.capture_bytes());
   };
-  const Bytes raise = raise_to(kVersion3);
+  const Bytes raise = raise_to(kOldestLiveVersion);
   const auto direct = after({put_of("b", "2"), put_of("a", "3"), raise, put_of("a", "4")});
   CHECK(after({put_of("a", "100"), put_of("b", "2"), put_of("a", "3"), raise, put_of("a", "4")}) ==
         direct);
@@ -215,12 +232,12 @@ TEST_CASE("in version 1, the state depends on the pairs and not on their history
 }
 
 TEST_CASE("a string of version 1 becomes its text, and other values stay JSON") {
-  CHECK(kv::text_of_json_string(R"("")") == "");
-  CHECK(kv::text_of_json_string(R"("a\"\\\/\b\f\n\r\t")") == "a\"\\/\b\f\n\r\t");
-  CHECK(kv::text_of_json_string(R"("\u0041\u00e9\u20AC\ud83d\ude00")") ==
+  CHECK(migration::text_of_json_string(R"("")") == "");
+  CHECK(migration::text_of_json_string(R"("a\"\\\/\b\f\n\r\t")") == "a\"\\/\b\f\n\r\t");
+  CHECK(migration::text_of_json_string(R"("\u0041\u00e9\u20AC\ud83d\ude00")") ==
         "A\u00e9\u20ac\U0001f600");
   for (const char* other : {"1", "\"", R"(["a"])", R"("\ud83d")", R"("\ude00\ude00")", R"("\x")"})
-    CHECK_FALSE(kv::text_of_json_string(other).has_value());
+    CHECK_FALSE(migration::text_of_json_string(other).has_value());
 }
 
 }  // namespace

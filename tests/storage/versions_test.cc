@@ -162,7 +162,7 @@ TEST_CASE("a frame of another format version is refused; the error names both ve
     Bytes bytes;
     node::encode_frame(frame, bytes);
     REQUIRE(node::decode_frame(SharedBytes::copy_of(bytes)).ok());
-    REQUIRE(as_text(ByteView(bytes).first(4)) == "VSP2");
+    REQUIRE(as_text(ByteView(bytes).first(4)) == "VSP5");
     bytes[3] = std::byte{'6'};
     store_little(bytes.data() + 12,
                  crc32c(ByteView(bytes).subspan(16), crc32c(ByteView(bytes).first(12))));
@@ -171,7 +171,8 @@ TEST_CASE("a frame of another format version is refused; the error names both ve
       const auto decoded = node::decode_frame(SharedBytes::copy_of(ByteView(bytes).first(size)));
       REQUIRE_FALSE(decoded.ok());
       CHECK(decoded.error().code == ErrorCode::kMismatch);
-      CHECK(decoded.error().message == "frame: format version 6, this program reads 2 to 5");
+      CHECK(decoded.error().message ==
+            "frame: format version 6, this program reads 5 to 5; upgrade this node");
     }
   }
 }

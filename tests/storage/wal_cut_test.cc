@@ -157,7 +157,7 @@ TEST_CASE("if only some sectors of the last write arrived, nothing synced is los
         if (!keeps[i]) lost_bits += bits_in(sector);
         if (!keeps[i]) std::fill(sector.begin(), sector.end(), std::byte{0});
       }
-      // In layout 2, a torn write that loses one 1 bit looks like a flipped bit, which is damage.
+      // In an old group, a torn write that loses one 1 bit looks like a flipped bit: damage.
       const bool is_in_doubt = lost_bits == 1;
       const auto recovered = recover(torn.disk);
       if (is_in_doubt && !recovered.ok()) {
@@ -170,7 +170,7 @@ TEST_CASE("if only some sectors of the last write arrived, nothing synced is los
     }
   }
   // Two entries of the sample log have such a sector. A group's padded last sector never is one.
-  CHECK(in_doubt.size() == (testing::formed_identity().format == kVersion2 ? 2 : 0));
+  CHECK(in_doubt.size() == (testing::has_old_groups() ? 2 : 0));
 }
 
 // Checksums of 32 bits collide: one sector in a million has the checksum of a sector with a single
@@ -196,7 +196,8 @@ TEST_CASE("a missing sector that held more than one bit is a torn write, whateve
       marked[lost * kSectorBytes + 7] = std::byte{1};
       format::append_mark({.place = mark->place,
                            .group_offset = mark->group_offset,
-                           .hard_state = mark->hard_state},
+                           .hard_state = mark->hard_state,
+                           .is_old = true},
                           incarnation, marked);
       REQUIRE(marked.size() == torn.bytes.size());
       marked[lost * kSectorBytes + 7] = std::byte{0};

@@ -1,5 +1,5 @@
-// Tests layout 3 of the WAL's groups, and the upgrade from layout 2. A group holds the records of
-// one fsync, between a head and a mark with checksums. core/storage/wal.h describes the layouts.
+// Tests the layout of the WAL's groups, and the migration from the old layout. A group holds the
+// records of one fsync, between a head and a mark with checksums (core/storage/wal.h).
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 
@@ -9,12 +9,16 @@
 #include <vector>
 
 #include "core/base/hash.h"
+#include "core/migration/versions.h"
 #include "core/storage/wal_format.h"
 #include "tests/storage/log_history.h"
+#include "tests/storage/old_groups.h"
 
 namespace vesper::storage::wal_layout_test {
 namespace {
 
+using migration::kVersion2;
+using migration::kVersion3;
 using testing::MemoryDisk;
 using Bytes = std::vector<std::byte>;
 
@@ -44,13 +48,19 @@ bool step(MemoryDisk& disk, Wal& wal) {
 }
 
 struct Log {
-  explicit Log(ClusterVersion version) {
-    Identity identity = testing::formed_identity();
-    identity.format = version;
-    disk = testing::formatted_disk(identity, kOptions);
+  Log() : disk(testing::formatted_disk(testing::formed_identity(), kOptions)) {
     wal.emplace(std::move(recover(disk).value().wal));
     enter(Term(1));
     settle();
+  }
+  // Opens the log again, as a release of format 2 would have left it.
+  void make_old() {
+    settle();
+    Identity identity = testing::formed_identity();
+    identity.format = identity.founding_version = kVersion2;
+    disk.put(kIdentityFile, encode_identity(identity));
+    testing::make_groups_old(disk, identity.incarnation);
+    wal.emplace(std::move(recover(disk).value().wal));
   }
   void enter(Term term) {
     raft::Ready ready;
@@ -79,10 +89,11 @@ struct Log {
   Index last;
 };
 
-MemoryDisk disk_with(const Bytes& payload, ClusterVersion version = kVersion3) {
-  Log log(version);
+MemoryDisk disk_with(const Bytes& payload, bool is_old = false) {
+  Log log;
   log.append(payload);
   log.settle();
+  if (is_old) log.make_old();
   return log.disk;
 }
 
@@ -99,11 +110,12 @@ Bytes sparse(const std::map<std::size_t, std::uint64_t>& words) {
 }
 
 // Returns a payload that imitates the head and the mark of a later group, with valid checksums.
-Bytes forged(ClusterVersion layout) {
+Bytes forged(bool is_old) {
   const Incarnation incarnation = testing::formed_identity().incarnation;
   Bytes group(kSectorBytes);
-  format::write_head({1, 3}, incarnation, group, layout);
-  format::append_mark({.place = {1, 3}, .layout = layout}, incarnation, group);
+  format::write_head({1, 3}, incarnation, group);
+  format::append_mark({.place = {1, 3}}, incarnation, group);
+  if (is_old) group = testing::as_old_group(group, incarnation);
   Bytes payload = sparse({{1, 0xff}});
   std::copy(group.begin(), group.end(), in_sector(payload, 2));
   return payload;
@@ -116,8 +128,8 @@ std::map<std::string, Bytes> hard_payloads() {
           {"two bits", sparse({{2, 0x11}})},
           {"the checksum of zeros", sparse({{2, kPolynomial}, {4, kPolynomial}})},
           {"the checksum of one bit", sparse({{1, 1}, {2, kPolynomial ^ 1}})},
-          {"a group of layout 2", forged(kVersion2)},
-          {"a group of layout 3", forged(kVersion3)},
+          {"an old group", forged(true)},
+          {"a group", forged(false)},
           {"a magic under the first masks", sparse({{1, 0x33524756}, {2, 0x33524757}})}};
 }
 
@@ -187,8 +199,8 @@ TEST_CASE("a restored bit is written again before the node relies on its group")
   CHECK(disk.contents(kFirst) == whole.contents(kFirst));
 }
 
-TEST_CASE("layout 2 restores no bit, because another sector may have the same checksum") {
-  MemoryDisk disk = disk_with(sparse({{2, kPolynomial ^ 1}}), kVersion2);
+TEST_CASE("an old mark restores no bit, because another sector may have the same checksum") {
+  MemoryDisk disk = disk_with(sparse({{2, kPolynomial ^ 1}}), /*is_old=*/true);
   lose_sector(disk, 2);
 
   CHECK_FALSE(recover(disk).ok());
@@ -197,7 +209,7 @@ TEST_CASE("layout 2 restores no bit, because another sector may have the same ch
 TEST_CASE("a mark with an unwritten sector is invalid, even if its checksum matches") {
   const Incarnation incarnation(7);
   Bytes bytes(200 * kSectorBytes);
-  format::append_mark({.layout = kVersion3}, incarnation, bytes);
+  format::append_mark({}, incarnation, bytes);
   const auto mark = std::span(bytes).subspan(200 * kSectorBytes);
   const auto sum_again = [&] {
     store_little(mark.data() + 4, format::body_sum(mark.subspan(8), incarnation));
@@ -247,69 +259,67 @@ TEST_CASE("the bytes of a header and a group never change") {
   };
   for (const auto& row : rows) {
     const Bytes bytes =
-        disk_with(sparse({{1, 0x33524756}, {2, 1}, {3, 0x1001}}), row.version).contents(kFirst);
+        disk_with(sparse({{1, 0x33524756}, {2, 1}, {3, 0x1001}}), row.version == kVersion2)
+            .contents(kFirst);
+    format::SegmentHeader header = format::decode_header(bytes).value();
+    header.format = row.version;
 
-    CHECK(spell(ByteView(bytes).first(kSectorBytes)) == row.header);
+    CHECK(spell(ByteView(format::encode_header(header)).first(kSectorBytes)) == row.header);
     CHECK(spell(ByteView(bytes).subspan(kGroup, 6 * kSectorBytes)) == row.group);
   }
 }
 
 // --- Raising the format ---
 
-TEST_CASE("an idle log raises its format once, and never lowers it") {
-  Log log(kVersion2);
+TEST_CASE("an idle log of an old format raises its format once, and never lowers it") {
+  Log log;
+  log.make_old();
 
   log.wal->raise_format(kVersion3);
-  log.wal->raise_format(kVersion2);
   CHECK(log.wal->format_version() == kVersion2);
   log.settle();
 
-  CHECK(log.wal->format_version() == kVersion3);
-  CHECK(format_of(log.disk) == kVersion3);
+  CHECK(log.wal->format_version() == kOldestLiveVersion);
+  CHECK(format_of(log.disk) == kOldestLiveVersion);
   CHECK(log.disk.unsynced() == 0);
-  log.wal->raise_format(kVersion3);
+  log.wal->raise_format(kOldestLiveVersion);
   CHECK_FALSE(step(log.disk, *log.wal));
 }
 
-TEST_CASE("one log has groups and segments of both layouts") {
-  Log log(kVersion2);
+TEST_CASE("one log has groups of both layouts") {
+  Log log;
   log.append(Bytes(10));
-  log.settle();
+  log.make_old();
 
-  log.wal->raise_format(kVersion3);
   for (int i = 0; i < 6; ++i) log.append(Bytes(100'000));
   log.settle();
 
   CHECK(log.magic_at(kGroup) == "VGRP");
   CHECK(log.magic_at(kGroup + 2 * kSectorBytes) == "VGR3");
-  CHECK(format::decode_header(log.disk.contents(format::segment_name(3))).value().format ==
-        kVersion3);
   CHECK(recover(log.disk).value().entries.size() == 7);
 }
 
-TEST_CASE("after a crash at any point, an entry that follows the raise has a raised directory") {
-  Log log(kVersion2);
-  log.append(Bytes(10));
-  log.wal->flush();
-  log.wal->raise_format(kVersion3);
-  log.append(Bytes(10));
+TEST_CASE("after a crash at any point, a directory with a new group has the new format") {
+  Log log;
+  log.make_old();
+  log.enter(Term(2));
 
   while (step(log.disk, *log.wal)) {
     for (unsigned kept = 0; kept < 1U << log.disk.unsynced(); ++kept) {
       MemoryDisk disk = log.disk.after_crash([&](std::size_t i) { return (kept >> i & 1) != 0; });
       REQUIRE(recover(disk).ok());
       const Bytes bytes = disk.contents(kFirst);
-      if (format_of(disk) == kVersion2)
-        REQUIRE(is_zero(ByteView(bytes).subspan(kGroup + 2 * kSectorBytes)));
+      if (format_of(disk) == kVersion2) REQUIRE(is_zero(ByteView(bytes).subspan(kGroup)));
     }
   }
-  CHECK(recover(log.disk).value().entries.size() == 2);
+  CHECK(recover(log.disk).value().hard_state.term == Term(2));
 }
 
-TEST_CASE("on a full disk, terms are written and entries wait for the raise") {
-  Log log(kVersion2);
+TEST_CASE("on a full disk, a log of an old format stays unchanged until there is room") {
+  Log log;
+  log.make_old();
+  const Bytes before = log.disk.contents(kFirst);
   log.disk.limit_files(true);
-  log.wal->raise_format(kVersion3);
   log.enter(Term(2));
   log.settle();
   log.append(Bytes(10));
@@ -319,16 +329,14 @@ TEST_CASE("on a full disk, terms are written and entries wait for the raise") {
   CHECK(log.wal->is_full());
   CHECK_FALSE(log.wal->has_room(Wal::Use::kProtocolEntry, 1));
   CHECK(format_of(log.disk) == kVersion2);
-  CHECK(log.magic_at(kGroup) == "VGRP");
-  CHECK(recover(log.disk).value().hard_state.term == Term(2));
-  CHECK(recover(log.disk).value().entries.empty());
+  CHECK(log.disk.contents(kFirst) == before);
 
   log.disk.limit_files(false);
   log.wal->try_again();
   log.settle();
 
   CHECK_FALSE(log.wal->is_full());
-  CHECK(format_of(log.disk) == kVersion3);
+  CHECK(format_of(log.disk) == kOldestLiveVersion);
   CHECK(recover(log.disk).value().entries.size() == 1);
 }
 

@@ -141,8 +141,6 @@ inline constexpr RelativeWait kComplaintLifetime{WaitKind::kFollowerProbe, kElec
 inline constexpr std::uint64_t kBytesOfAnswer = 1024;
 inline constexpr std::uint64_t kBytesOfWork = 64;
 inline constexpr std::uint64_t kTurnsOfCommit = 4;
-// The leader's links count as idle if they carried less than this during a latency sample.
-inline constexpr std::uint64_t kLightTrafficBytes = std::uint64_t{64} * 1024;
 
 // --- Replacing a sick leader (health/succession.h, health/speed_check.h) ---
 

@@ -101,8 +101,8 @@ struct Register {
 struct MoveLeader {
   std::optional<NodeId> to;
 };
-// Adds a learner, which the other nodes will reach at this address. From cluster version 3 on it
-// may be several, with commas between them; also in MoveMember.
+// Adds a learner, which the other nodes will reach at this address. The address may be several
+// URLs, with commas between them; also in MoveMember.
 struct AddMember {
   std::string_view address;
   bool becomes_voter = false;  // without a further request, when it has caught up

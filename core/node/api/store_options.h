@@ -21,7 +21,7 @@ struct StoreOptions {
   // Of the whole process, in bytes (core/base/memory_plan.h); 0: none.
   std::uint64_t memory_limit = 0;
   // For the requests that this node takes; from 1 to limits::kRequestBytesMax and
-  // limits::kTransactionOperationsMax. More than the default counts from cluster version 3 on.
+  // limits::kTransactionOperationsMax.
   std::uint64_t request_bytes_max = limits::kRequestBytes;
   std::uint64_t transaction_operations_max = limits::kTransactionOperations;
 

@@ -4,7 +4,7 @@
 
 #include "core/base/hash.h"
 #include "core/base/limits.h"
-#include "core/base/version.h"
+#include "core/migration/versions.h"
 #include "core/node/api/lane.h"
 #include "core/raft/codec.h"
 
@@ -44,18 +44,28 @@ struct Header {
   NodeId to;
 };
 
-// Nullopt: it is not the magic of a version that this program speaks.
-std::optional<ClusterVersion> version_in(std::uint32_t magic) {
+constexpr std::uint32_t magic_of(ClusterVersion version) {
+  return kMagic + (version.value() << 24);
+}
+
+// Nullopt: this program does not speak the frame's version. Requires: `frame` includes the kind.
+std::optional<ClusterVersion> version_of(ByteView frame) {
+  const auto magic = load_little<std::uint32_t>(frame.data());
   const ClusterVersion version((magic - kMagic) >> 24);
-  if (((magic ^ kMagic) & ~kMagicDigits) != 0) return std::nullopt;
-  return version >= kVersion2 && version <= kNewestVersion ? std::optional(version) : std::nullopt;
+  if (magic != magic_of(version)) return std::nullopt;
+  if (version >= kOldestLiveVersion && version <= kNewestVersion) return version;
+  const auto kind = static_cast<Kind>(frame[kKindOffset]);
+  if (version == migration::kVersionOfJoiningGreetings &&
+      (kind == Kind::kHello || kind == Kind::kPublish))
+    return kOldestLiveVersion;
+  return std::nullopt;
 }
 
 // Returns where the frame begins. end_frame adds the length and the checksum after the body.
 std::size_t begin_frame(const Header& header, ByteWriter& out) {
   const std::size_t start = out.size();
   FieldWriter<kFrameHeaderBytes> fields;
-  fields.u32(kMagic + (header.head.version.value() << 24));
+  fields.u32(magic_of(header.head.version));
   fields.u32(static_cast<std::uint32_t>(header.kind));  // with the three zeros
   fields.u32(0);                                        // length
   fields.u32(0);                                        // checksum
@@ -91,9 +101,13 @@ void end_frame(std::size_t start, std::vector<std::byte>& out) {
   if (((magic ^ kMagic) & ~kMagicDigits) != 0 || digit < '0' || digit > '9') {
     return invalid("it does not begin like a frame");
   }
+  const bool is_older = magic < magic_of(kOldestLiveVersion);
   return Error{ErrorCode::kMismatch,
-               fmt::format("frame: format version {}, this program reads 2 to {}{}", digit,
-                           kNewestVersion.value(), digit == '1' ? kWayFromFormat1 : "")};
+               fmt::format("frame: format version {}, this program reads {} to {}; {}", digit,
+                           kOldestLiveVersion.value(), kNewestVersion.value(),
+                           is_older ? "upgrade the other members too: the cluster is migrated when "
+                                      "a majority runs this release"
+                                    : "upgrade this node")};
 }
 
 Status decode_body(ByteReader in, Hello& hello) {
@@ -111,12 +125,13 @@ Status decode_body(ByteReader in, ClusterVersion version, Form& form) {
   const std::uint32_t count = in.u32();
   if (count == 0 || count > limits::kNodes) return invalid("a Form with an invalid cluster size");
   for (std::uint32_t i = 0; i < count; ++i) form.founders.emplace_back(in.u64());
-  const bool was_raised = version > kVersion2 && in.remaining() % sizeof(std::uint64_t) != 0;
+  const bool was_raised = in.remaining() % sizeof(std::uint64_t) != 0;
   form.founding_version = was_raised ? ClusterVersion(in.u32()) : version;
-  const bool has_lineage = version >= kVersion4 && in.remaining() > 0;
+  const bool has_lineage = in.remaining() > 0;
   for (std::uint32_t i = 0; has_lineage && i < count; ++i) form.lineage.emplace_back(in.u64());
   if (!in.ok() || in.remaining() > 0) return invalid("a Form of the wrong length");
-  if (was_raised && (form.founding_version < kVersion1 || form.founding_version >= version)) {
+  if (was_raised &&
+      (form.founding_version < migration::kOldestFormat || form.founding_version >= version)) {
     return invalid("a Form with an invalid version");
   }
   return {};
@@ -367,7 +382,7 @@ Result<std::optional<std::size_t>> frame_size(ByteView bytes) {
   in.u32();
   const std::uint32_t length = in.u32();
   if (!in.ok()) return std::optional<std::size_t>();
-  if (!version_in(magic)) return other_magic(magic);
+  if (!version_of(bytes)) return other_magic(magic);
   if (length > limits::kFrameBytes - kFrameHeaderBytes) {
     return Error{ErrorCode::kLimit,
                  fmt::format("frame: a body of {} bytes is over the limit", length)};
@@ -396,9 +411,13 @@ namespace {
 
 bool is_one_frame(ByteView bytes) {
   if (bytes.size() < kFrameHeaderBytes || bytes.size() > limits::kFrameBytes) return false;
-  return version_in(load_little<std::uint32_t>(bytes.data())) &&
-         load_little<std::uint32_t>(bytes.data() + kLengthOffset) ==
-             bytes.size() - kFrameHeaderBytes;
+  return version_of(bytes) && load_little<std::uint32_t>(bytes.data() + kLengthOffset) ==
+                                  bytes.size() - kFrameHeaderBytes;
+}
+
+bool is_of_joining_node(const Frame& frame) {
+  const auto* const hello = std::get_if<Hello>(&frame.body);
+  return frame.cluster == ClusterId() && (hello == nullptr || hello->cluster_size == 0);
 }
 
 // The reason why it is not exactly one frame.
@@ -419,7 +438,8 @@ Status decode_frame(const SharedBytes& bytes, Frame& frame) {
   if (!is_one_frame(bytes.view())) return not_one_frame(bytes.view());
 
   ByteReader in(bytes.view());
-  frame.version = *version_in(in.u32());  // as is_one_frame verified
+  const std::uint32_t magic = in.u32();
+  frame.version = *version_of(bytes.view());  // as is_one_frame verified
   const std::uint8_t kind = in.u8();
   const ByteView zeros = in.bytes(3);
   in.u32();  // length, as is_one_frame verified
@@ -436,7 +456,9 @@ Status decode_frame(const SharedBytes& bytes, Frame& frame) {
     return invalid("a node id beyond the limit");
   }
   if (kind == static_cast<std::uint8_t>(Kind::kRaft)) return decode_raft(bytes, frame);
-  return decode_other(kind, bytes.slice(kFrameHeaderBytes, in.remaining()), frame);
+  VESPER_TRY(decode_other(kind, bytes.slice(kFrameHeaderBytes, in.remaining()), frame));
+  if (magic != magic_of(frame.version) && !is_of_joining_node(frame)) return other_magic(magic);
+  return {};
 }
 
 }  // namespace vesper::node

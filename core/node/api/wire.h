@@ -1,5 +1,5 @@
 // The frames that nodes send to each other, over their connections or the simulator's network.
-//   0  u32 magic "VSP2" to "VSP5": the digit is the format of the sender's data directory
+//   0  u32 magic "VSP5": the digit is the format of the sender's data directory
 //   4  u8  kind: 1 Raft message, 2 Hello, 3 Form, 4 Refusal, 5 Forward, 6 LeaseRequest,
 //          7 LeaseReply, 8 VersionRequest, 9 VersionReply, 10 MemoryLimit, 11 Publish,
 //          12 DiskLimit, 15 LinkProbe, 16 Fingerprint; 3 zeros
@@ -31,8 +31,8 @@ struct Hello {
 struct Form {
   std::vector<Incarnation> founders;  // by node id
   // As in storage::Identity. It is sent only if it is below the frame's version.
-  ClusterVersion founding_version = kVersion2;
-  // From version 4 on: empty, or as many as `founders` (core/node/members/lineage.h).
+  ClusterVersion founding_version = kOldestLiveVersion;
+  // Empty, or as many as `founders` (core/node/members/lineage.h).
   std::vector<Incarnation> lineage = {};
 };
 
@@ -67,7 +67,7 @@ struct LeaseReply {
   std::vector<std::optional<LeaseTime>> times;  // none: not decided yet, ask again
 };
 
-// "Which versions do you read?", from a leader (core/node/version_poll.h).
+// "Which versions do you read?", from a leader (core/node/members/upgrade.h).
 struct VersionRequest {
   std::uint64_t poll = 0;
 };
@@ -76,12 +76,12 @@ struct VersionReply {
   ClusterVersion highest;
 };
 
-// "My process may use so much memory", from version 3 on (core/node/flow/memory_budget.h).
+// "My process may use so much memory" (core/node/flow/memory_budget.h).
 struct MemoryLimit {
   std::uint64_t bytes = 0;  // not 0
 };
 
-// "My disk has room for a snapshot of this size", from version 4 on (core/node/flow/disk_budget.h).
+// "My disk has room for a snapshot of this size" (core/node/flow/disk_budget.h).
 struct DiskLimit {
   std::uint64_t bytes = 0;
   bool is_crowded = false;  // other files have taken nearly all of the volume
@@ -95,14 +95,13 @@ struct Publish {
   raft::Profile profile;
 };
 
-// Finds out which member is sick, from version 4 on (core/node/health/health.h).
+// Finds out which member is sick (core/node/health/health.h).
 struct LinkProbe {
   enum class Step : std::uint8_t {
-    kAsk = 1,    // from the leader: "do you reach a quorum within this time?"
-    kPing = 2,   // from a voter that was asked
-    kPong = 3,   // the answer to it
-    kOffer = 4,  // to the leader: "I do"
-    // From version 5 on:
+    kAsk = 1,        // from the leader: "do you reach a quorum within this time?"
+    kPing = 2,       // from a voter that was asked
+    kPong = 3,       // the answer to it
+    kOffer = 4,      // to the leader: "I do"
     kBulkPing = 5,   // a ping in the bulk lane, padded with `bytes` zeros
     kComplaint = 6,  // to the leader: "so many bytes take so long to you, but not to the others"
     kCommitted = 7,  // to a follower that lags: "the entry with the index `id` is committed"
@@ -114,7 +113,7 @@ struct LinkProbe {
   Step step = Step::kAsk;
   std::uint64_t id = 0;     // an answer repeats that of its question
   Duration within = {};     // of a ping: answer only if your disk is so fast; 0: in any case
-  std::uint64_t bytes = 0;  // from version 5 on; 0 is not encoded
+  std::uint64_t bytes = 0;  // 0 is not encoded
 };
 
 using FrameBody = std::variant<raft::Message, Hello, Form, Refusal, Fingerprint, Forward,
@@ -126,7 +125,7 @@ struct Frame {
   NodeId from;
   NodeId to;
   FrameBody body;
-  ClusterVersion version = kVersion2;
+  ClusterVersion version = kOldestLiveVersion;
 };
 
 inline constexpr std::size_t kFrameHeaderBytes = 40;
@@ -137,7 +136,7 @@ void encode_frame(const Frame& frame, std::vector<std::byte>& out);
 struct FrameHead {
   ClusterId cluster;
   Incarnation incarnation;
-  ClusterVersion version = kVersion2;
+  ClusterVersion version = kOldestLiveVersion;
 };
 void encode_raft_frame(const FrameHead& head, const raft::Message& message,
                        std::vector<std::byte>& out);

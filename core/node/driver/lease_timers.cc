@@ -1,6 +1,5 @@
 #include "core/node/driver/lease_timers.h"
 
-#include "core/base/features.h"
 #include "core/node/api/policy.h"
 
 namespace vesper::node {
@@ -134,8 +133,7 @@ bool LeaseTimers::serve(Instant now) {
 // For a lease whose time begins now.
 Instant LeaseTimers::checkpoint_time(const kv::Lease& lease, bool is_inherited, Instant now) const {
   const Duration time = Duration::seconds(lease.seconds);
-  if (!features_of(in_.machine.version()).has_lease_checkpoints || time > kv::kLeaseClockMax / 2)
-    return Instant::never();
+  if (time > kv::kLeaseClockMax / 2) return Instant::never();
   // This term may be too short as well. The keep-alives that have waited for a leader come first.
   if (is_inherited && leading_->previous_term / 2 < time)
     return now + in_.raft.config().heartbeat_interval;

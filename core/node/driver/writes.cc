@@ -1,6 +1,5 @@
 #include "core/node/driver/writes.h"
 
-#include "core/base/features.h"
 #include "core/node/api/policy.h"
 
 namespace vesper::node {
@@ -72,10 +71,10 @@ void Writes::admit_backlog(Instant now) {
   window_.on_crowded();
 }
 
-// The quota or the cluster version may have changed while a put has waited.
+// The quota may have changed while a put has waited.
 SharedBytes Writes::with_present_quota(SharedBytes command) {
   const auto decoded = kv::decode_put(command.view());
-  if (!decoded.ok() || !features_of(in_.machine.version()).has_quota_in_puts) return command;
+  if (!decoded.ok()) return command;
   const kv::PutCommand& put = decoded.value();
   const std::uint64_t quota = in_.budget.keys_max();
   if (put.memory_max == quota) return command;

@@ -18,11 +18,10 @@ bool adds_lease_or_session(ByteView bytes) {
 
 }  // namespace
 
-// The order of the steps matters: the claims reserve room, and append_raise may append an entry.
 std::optional<Answer> Admission::admit(Proposal proposal, const Load& load, Instant now) {
+  // Before the entry that ends a migration, the command would be applied under older rules.
+  if (!in_.machine.is_migrated()) return Rejected();  // the client retries
   if (auto refusal = claim_memory(proposal, load)) return refusal;
-  if (in_.holds_back(proposal.command, now)) return Rejected();  // the client retries
-  if (auto refusal = in_.append_raise(now)) return refusal;
   if (auto refusal = claim_disk(proposal)) return refusal;
   return append(proposal, now);
 }
@@ -34,8 +33,6 @@ std::optional<Answer> Admission::claim_memory(const Proposal& proposal, const Lo
                     (load.room_to_apply == 0 || !in_.raft.has_more_committed());
   if (proposal.has_put && lags) return Overloaded{Overload::kApply};
   if (proposal.has_put && load.memory.is_tight()) return Overloaded{Overload::kMemory};
-  if (!load.memory.reserve_copies(proposal.command, in_.applied))
-    return Overloaded{Overload::kMemory};
   return std::nullopt;
 }
 

@@ -4,8 +4,6 @@
 // under "A put". Replication owns this class.
 #pragma once
 
-#include <functional>
-
 #include "core/node/flow/disk_health.h"
 #include "core/node/flow/index_lag.h"
 #include "core/node/flow/memory_budget.h"
@@ -24,8 +22,7 @@ class Admission {
     DiskBudget& disk_budget;
     const StoreLimits& store_limits;
     DiskHealth& disk_health;
-    std::function<bool(ByteView command, Instant now)> holds_back;   // Succession::holds_back
-    std::function<std::optional<Answer>(Instant now)> append_raise;  // Upgrade::append_raise
+    const kv::StateMachine& machine;
   };
   explicit Admission(const Inputs& inputs) : in_(inputs) {}
 
@@ -33,19 +30,17 @@ class Admission {
   struct Load {
     std::size_t unapplied = 0;      // committed entries that the driver has taken from Raft
     std::size_t room_to_apply = 0;  // how many more bytes of entries the driver would take
-    MemoryBudget& memory;
+    const MemoryBudget& memory;
   };
   // Appends the command, or returns why not. Requires: this node is the leader.
   std::optional<Answer> admit(Proposal proposal, const Load& load, Instant now);
-  // The last steps of `admit`, which concern only the Raft log. A command that raises the cluster
-  // version takes only these steps. Requires: this node is the leader.
-  std::optional<Answer> append(Proposal proposal, Instant now);
 
   void verify() const;
 
  private:
   std::optional<Answer> claim_memory(const Proposal& proposal, const Load& load) const;
   std::optional<Answer> claim_disk(const Proposal& proposal) const;
+  std::optional<Answer> append(Proposal proposal, Instant now);
   Duration longest_wait(Instant now);
 
   const Inputs in_;

@@ -121,7 +121,7 @@ void DiskBudget::size_next_snapshot() {
 DiskBudget::Relief DiskBudget::relief_for(const Footprint& log, bool fits) const {
   const Snapshots& snapshots = in_.snapshots;
   const Index covered = snapshots.newest().last.index;
-  // An oversized segment was allocated when the volume had more space, or by an older release.
+  // An oversized segment was allocated when the volume had more space.
   const std::uint64_t oversize = 4 * in_.wal.options().segment_bytes;
   if (log.next > oversize) return Relief::kReplaceNext;
   const bool has_older = use_.snapshots > snapshots.newest().bytes + snapshots.making_bytes();

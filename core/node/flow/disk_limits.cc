@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/features.h"
 #include "core/raft/peer_view.h"
 
 namespace vesper::node {
@@ -44,8 +43,7 @@ void DiskLimits::on_limit(NodeId from, DiskLimit limit) {
 }
 
 void DiskLimits::run_turn(Instant now) {
-  if (in_.budget.is_limited() && features_of(in_.machine.version()).has_disk_limits &&
-      in_.raft.leader()) {
+  if (in_.budget.is_limited() && in_.raft.leader()) {
     const DiskLimit own = in_.budget.limit();
     peers_.tell(own, now, /*is_news=*/std::exchange(told_, own) != own);
   }

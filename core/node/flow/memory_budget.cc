@@ -1,12 +1,11 @@
 #include "core/node/flow/memory_budget.h"
 
 #include "core/node/api/steady.h"
-#include "core/store/cost.h"
 
 namespace vesper::node {
 
 void MemoryBudget::run_turn(Instant now) {
-  if (in_.options.memory_limit != 0 && features().has_memory_limits) limits_.tell({usable()}, now);
+  if (in_.options.memory_limit != 0) limits_.tell({usable()}, now);
 }
 
 std::uint64_t MemoryBudget::usable() const {
@@ -64,30 +63,8 @@ std::uint64_t MemoryBudget::history_max() const {
 kv::CallCommand MemoryBudget::with_limits(kv::CallCommand call) const {
   call.memory_max =
       std::min({call.memory_max, MemoryPlan(cluster_limit()).keys(), keys_within(disk_.keys)});
-  if (features().has_work_limits) call.history_max = history_max();
+  call.history_max = history_max();
   return call;
-}
-
-std::optional<kv::Failure> MemoryBudget::early_refusal(const kv::Operation& operation) const {
-  if (features().has_work_limits) return std::nullopt;
-  const auto* transaction = std::get_if<kv::Transaction>(&operation.what);
-  if (transaction != nullptr && kv::scan_cost(*transaction, table()) > kv::scan_allowance(table()))
-    return kv::Failure::kScansTooMuch;
-  return kv::copy_refusal(kv::copy_cost(operation, table()), table(), history_max());
-}
-
-bool MemoryBudget::reserve_copies(ByteView command, Index applied) {
-  if (features().has_work_limits || !kv::is_call(command)) return true;
-  const Result<kv::Command> call = kv::decode_command(command);
-  const std::uint64_t copied =
-      kv::copy_cost(std::get<kv::DecodedCall>(call.value()).operation, table());
-  if (copied == 0) return true;
-  const Index last = in_.raft.log().last_index();
-  if (applied >= std::min(copies_until_, last)) copies_ = 0;
-  if (kv::copy_refusal(copies_ + copied, table(), history_max())) return false;
-  copies_ += copied;
-  copies_until_ = last.next();
-  return true;
 }
 
 std::uint64_t MemoryBudget::unfreed() const {

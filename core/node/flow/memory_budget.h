@@ -7,7 +7,6 @@
 
 #include <functional>
 
-#include "core/base/features.h"
 #include "core/base/memory_plan.h"
 #include "core/node/api/memory_use.h"
 #include "core/node/api/ports.h"
@@ -40,13 +39,6 @@ class MemoryBudget {
   // Returns the call with the store's current limits filled in, ready for the Raft log.
   kv::CallCommand with_limits(kv::CallCommand call) const;
 
-  // Before cluster version 3, the state machine does not limit how much an entry scans or copies.
-  // These two functions enforce the limits beforehand instead. The member that receives a write
-  // calls early_refusal. The leader calls reserve_copies, which also counts the copies of all
-  // unapplied entries, and returns false if the total is too large.
-  std::optional<kv::Failure> early_refusal(const kv::Operation& operation) const;
-  bool reserve_copies(ByteView command, Index applied);
-
   // Whether the store exceeds its share of memory, and has history that can still be freed. While
   // this is true, a leader accepts no puts.
   bool is_tight() const;
@@ -67,7 +59,6 @@ class MemoryBudget {
 
  private:
   const kv::Table& table() const { return in_.machine.store().keys(); }
-  Features features() const { return features_of(in_.machine.version()); }
   std::uint64_t usable() const;
   std::uint64_t cluster_limit() const;
   std::uint64_t keys_within(std::uint64_t size) const;
@@ -82,8 +73,6 @@ class MemoryBudget {
   Shortage shortage_ = Shortage::kNone;
   Instant short_since_;
   PeerLimits<MemoryLimit> limits_{in_.raft, in_.peers};
-  std::uint64_t copies_ = 0;  // the bytes that reserve_copies has reserved
-  Index copies_until_;        // the last entry that has added to `copies_`
 };
 
 }  // namespace vesper::node

@@ -47,7 +47,6 @@ void CommitLatency::run_turn(Instant now) {
   worst_ = {};
   if (in_.raft.is_leader() && sample_.term != in_.raft.term()) {
     completed_ = {};
-    is_slow_without_load_ = false;
     begin_sample();
   } else if (in_.raft.is_leader()) {
     sample_.age = sample_.age + step;
@@ -55,8 +54,6 @@ void CommitLatency::run_turn(Instant now) {
     if (is_slow(measured())) slow_time_ = slow_time_ + std::exchange(sample_.credit, Duration());
     if (is_complete()) {
       completed_ = measured();
-      is_slow_without_load_ =
-          is_slow(completed_) && sample_.began_idle && sample_.bytes < policy::kLightTrafficBytes;
       begin_sample();
     }
     if (now >= complaint_ends_) complaint_ = {};
@@ -77,16 +74,12 @@ void CommitLatency::run_turn(Instant now) {
   }
 }
 
-// Below cluster version 5, a voter's speed check (speed_check.h) carries no payload. To be
-// comparable with such a speed check, a sample then times only a round of heartbeats, and does not
-// wait for entries.
 void CommitLatency::begin_sample() {
   const auto& leader = std::get<raft::Leader>(in_.raft.role());
   sample_ = {
       .term = in_.raft.term(), .round = leader.last_round.next(), .commit = in_.raft.commit()};
   for (auto& [peer, sent] : sent_to_) sent = {};
-  sample_.began_idle = in_.raft.commit() == in_.raft.log().last_index();
-  if (in_.features().has_loaded_speed_checks) sample_.last = in_.raft.log().last_index();
+  sample_.last = in_.raft.log().last_index();
   const raft::PeerView peers(in_.raft.config(), last_turn_);
   const auto is_heard = [&](std::size_t i) {
     return peers.is_heard(leader.progress[i], raft::Silence::kElection);
@@ -121,7 +114,6 @@ Workload CommitLatency::measured() const {
 }
 
 bool CommitLatency::is_slow(Workload workload) const {
-  if (!in_.features().has_loaded_speed_checks) return is_severe(workload);
   return workload.time > std::max(policy::kNoticeableDelay, in_.raft.config().heartbeat_interval);
 }
 

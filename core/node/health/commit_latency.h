@@ -8,11 +8,9 @@
 // fault. Succession (succession.h) decides whether another voter would do better.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <optional>
 
-#include "core/base/features.h"
 #include "core/node/api/policy.h"
 #include "core/node/log/freshness.h"
 
@@ -31,7 +29,6 @@ class CommitLatency {
  public:
   struct Inputs {
     const raft::Raft& raft;
-    std::function<Features()> features;
     const Freshness& freshness;
   };
   explicit CommitLatency(const Inputs& inputs);
@@ -55,8 +52,6 @@ class CommitLatency {
   bool has_no_slow_time() const { return slow_time_ == Duration(); }
   // Returns the slowest recent measurement, if this leader is slow and has run out of patience().
   std::optional<Workload> symptom() const;
-  // Whether the last sample was slow although the links carried almost no traffic.
-  bool is_slow_without_load() const { return is_slow_without_load_; }
   bool is_severe(Workload workload) const { return workload.time >= election_; }
   void verify() const;
 
@@ -68,7 +63,6 @@ class CommitLatency {
     Duration age;
     // What the slow time gains if this sample turns out slow: its start has counted as fast.
     Duration credit;
-    bool began_idle = false;
     std::uint64_t bytes = 0;        // sent to all peers in the sample, or in flight at its start
     std::uint64_t turn_effort = 0;  // the work for clients in the busiest turn, converted to bytes
     Index commit;
@@ -84,7 +78,6 @@ class CommitLatency {
   Instant last_turn_;
   Sample sample_;
   Workload completed_;  // the last sample
-  bool is_slow_without_load_ = false;
   Workload complaint_;
   Instant complaint_ends_;
   Workload worst_;  // the slowest of the current sample, `completed_` and `complaint_`

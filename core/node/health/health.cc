@@ -4,9 +4,8 @@ namespace vesper::node {
 
 Health::Health(const Inputs& inputs)
     : in_(inputs),
-      commit_latency_({in_.raft, in_.features, in_.freshness}),
-      succession_({in_.raft, in_.features, in_.wal, in_.disk_health, commit_latency_, in_.peers,
-                   in_.reporter}) {}
+      commit_latency_({in_.raft, in_.freshness}),
+      succession_({in_.raft, in_.wal, in_.disk_health, commit_latency_, in_.peers, in_.reporter}) {}
 
 void Health::follow_role(Instant now) {
   const raft::Raft& raft = in_.raft;
@@ -43,7 +42,7 @@ void Health::on_message(const raft::Message& message, Instant now) {
 }
 
 void Health::on_forwarded(Workload forwarded, Instant now) {
-  if (following_ && in_.features().has_follower_probes) following_->uplink.run_turn(forwarded, now);
+  if (following_) following_->uplink.run_turn(forwarded, now);
 }
 
 void Health::on_probe(NodeId from, const LinkProbe& probe, Instant now) {
@@ -109,7 +108,7 @@ bool Health::can_store_within(Duration time, Instant now) const {
 
 void Health::tell_laggards(Instant now) {
   const raft::Raft& raft = in_.raft;
-  if (now < next_telling_ || !in_.features().has_follower_probes) return;
+  if (now < next_telling_) return;
   next_telling_ = now + policy::kTellLaggards.in(in_.raft.config());
   // Silent followers are told too: they may still receive, and must learn that they are behind.
   for (const raft::Progress& each : std::get<raft::Leader>(raft.role()).progress) {

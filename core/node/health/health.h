@@ -12,7 +12,6 @@ class Health {
  public:
   struct Inputs {
     raft::Raft& raft;
-    std::function<Features()> features;
     const Index& applied;
     const storage::Wal& wal;
     const Freshness& freshness;
@@ -23,7 +22,6 @@ class Health {
   explicit Health(const Inputs& inputs);
 
   CommitLatency& commit_latency() { return commit_latency_; }
-  const Succession& succession() const { return succession_; }
   // Call it for each Raft message, after Raft has handled it or the node has dropped it.
   void on_message(const raft::Message& message, Instant now);
   void on_probe(NodeId from, const LinkProbe& probe, Instant now);

@@ -21,22 +21,17 @@ void Succession::run_turn(Instant now) {
     failed_after_ = failed_after_.value_or(raft.log().last_index());
     return seek_successor(*of_disk, now);
   }
-  if (is_outdone(now)) {
-    if (carries_bytes() || in_.commit_latency.is_slow_without_load())
-      return give_way(Ailment::kSlow, now);
-    rests_until_ = now + policy::kLongestRest.in(in_.raft.config());
-  } else if (const auto symptom = in_.commit_latency.symptom()) {
-    if (in_.features().has_speed_checks && now >= rests_until_) ask(*symptom, now);
-  }
+  if (is_outdone(now)) return give_way(Ailment::kSlow, now);
+  if (const auto symptom = in_.commit_latency.symptom()) ask(*symptom, now);
   // A voter runs only one speed check at a time. So the leader asks for no speed check about its
   // links (`challenge_`) while it accepts offers for a speed check about its latency (`question_`).
-  if (!is_cut_off(now) || is_open(now) || !carries_bytes()) return challenge_.reset();
+  if (!is_cut_off(now) || is_open(now)) return challenge_.reset();
   seek_successor(Ailment::kCutOff, now);
 }
 
 bool Succession::is_better(NodeId voter, Ailment ailment, Instant now) const {
   if (ailment == Ailment::kSlow) return question_->offers.contains(voter);
-  if (!in_.features().has_speed_checks || challenge_->offers.contains(voter)) return true;
+  if (challenge_->offers.contains(voter)) return true;
   // Even without an offer, the other disks evidently work if an entry was appended and committed
   // while this node's WAL hangs. This evidence counts only after twice kHungDisk: if all disks hung
   // together, this node's disk may just be the last to recover.
@@ -70,7 +65,7 @@ void Succession::seek_successor(Ailment ailment, Instant now) {
                           .repeat_at = now,
                           .rest = std::max(lifetime.in(in_.raft.config()), longest_speed_check)};
   }
-  if (in_.features().has_speed_checks) repeat(*challenge_, now);
+  repeat(*challenge_, now);
   // Waits one election timeout before handing over. The speed check may have passed only because
   // the silent voters have just returned, and then this leader will hear them too.
   if (is_about_links && now - challenge_->asked_at < election_) return;
@@ -82,27 +77,24 @@ void Succession::ask(Workload symptom, Instant now) {
   const bool is_news = !question_ || (is_severe && !question_->is_severe);
   if (is_news || now >= question_->ages_from + question_->rest) {
     const Workload goal = far_better_than(symptom, in_.raft.config());
-    question_ = Question{.probe = {LinkProbe::Step::kAsk, LinkProbe::id_at(now), goal.time,
-                                   carries_bytes() ? goal.bytes : 0},
-                         .took = symptom.time,
-                         .is_severe = is_severe,
-                         .asked_at = now,
-                         .round = std::get<raft::Leader>(in_.raft.role()).last_round,
-                         .ages_from = now,
-                         .repeat_at = now,
-                         .rest = is_news ? policy::kFirstRest.in(in_.raft.config())
-                                         : std::min(question_->rest * 2,
-                                                    policy::kLongestRest.in(in_.raft.config()))};
+    question_ = Question{
+        .probe = {LinkProbe::Step::kAsk, LinkProbe::id_at(now), goal.time, goal.bytes},
+        .took = symptom.time,
+        .is_severe = is_severe,
+        .asked_at = now,
+        .round = std::get<raft::Leader>(in_.raft.role()).last_round,
+        .ages_from = now,
+        .repeat_at = now,
+        .rest = is_news
+                    ? policy::kFirstRest.in(in_.raft.config())
+                    : std::min(question_->rest * 2, policy::kLongestRest.in(in_.raft.config()))};
   }
   if (is_open(now)) repeat(*question_, now);
 }
 
 void Succession::repeat(Question& question, Instant now) {
   if (now < question.repeat_at) return;
-  // Below cluster version 5 the question is sent only once, because a member of release 0.3.0 would
-  // restart its speed check at each repetition.
-  question.repeat_at =
-      carries_bytes() ? now + policy::kQuestionRepeat.in(in_.raft.config()) : Instant::never();
+  question.repeat_at = now + policy::kQuestionRepeat.in(in_.raft.config());
   tell_other_voters(in_.raft, in_.peers, question.probe);
 }
 
@@ -136,14 +128,6 @@ bool Succession::is_outdone(Instant now) const {
   return is_quorum(in_.raft, against);
 }
 
-// A lease checkpoint that only removes deadlines is never held back, because keep-alives wait for
-// such a checkpoint.
-bool Succession::holds_back(ByteView command, Instant now) const {
-  if (carries_bytes() || !is_outdone(now)) return false;
-  const auto checkpoint = kv::decode_lease_checkpoint(command);
-  return !checkpoint || checkpoint->clock != Duration();
-}
-
 // Chooses the eligible voter with the longest log, and prefers voters that were not tried yet. If
 // the leader `resigns`, only the log's length counts, because the voter must win an election.
 std::optional<NodeId> Succession::next_successor(Ailment ailment, bool resigns, Instant now) {
@@ -163,15 +147,12 @@ std::optional<NodeId> Succession::next_successor(Ailment ailment, bool resigns, 
 
 // Whether this node's disk has failed, a transfer was tried without success, and no possible
 // successor has the whole log yet. This node's disk or links then evidently cannot deliver the
-// missing entries. At a cluster version without speed checks, the cause could also be that the
-// successors' disks are full. There, the result is true only if this node's background I/O hangs
-// too.
+// missing entries.
 bool Succession::cannot_feed_successor(Instant now) const {
   const auto is_ready = [&](const raft::Progress& each) {
     return raft::may_succeed(in_.raft, each, now) && each.match() == in_.raft.log().last_index();
   };
   return failed_after_ && !tried_.empty() && now < next_try_ + challenge_->rest &&
-         (in_.features().has_speed_checks || in_.disk_health.background_hangs(now)) &&
          std::ranges::none_of(std::get<raft::Leader>(in_.raft.role()).progress, is_ready);
 }
 

@@ -2,8 +2,7 @@
 // leader's heartbeats still arrive, so no election would replace it.
 //
 // - A slow leader (commit_latency.h) asks the voters to prove that they are faster (speed_check.h).
-// It
-//   transfers leadership once a quorum has passed this speed check. If at least one voter has
+//   It transfers leadership once a quorum has passed this speed check. If at least one voter has
 //   passed, voters that cannot answer also count towards that quorum. If all voters are equally
 //   slow, or the load is too high, no voter passes the speed check.
 // - If the leader has long been cut off from several voters, those voters cannot serve their
@@ -16,10 +15,6 @@
 // The leader tries one successor after another. A transfer succeeds only if the successor has the
 // leader's whole log, and a bad link may prevent that. So if a transfer fails although a quorum has
 // proved faster, the leader steps down.
-//
-// At cluster version 4 a speed check carries no payload. To make the comparison fair, the leader
-// holds writes back once voters have passed the speed check, and hands over only if it is still
-// slow without that load.
 #pragma once
 
 #include "core/node/flow/disk_health.h"
@@ -31,7 +26,6 @@ class Succession {
  public:
   struct Inputs {
     raft::Raft& raft;
-    std::function<Features()> features;
     const storage::Wal& wal;
     const DiskHealth& disk_health;
     const CommitLatency& commit_latency;
@@ -44,8 +38,6 @@ class Succession {
   void on_offer(NodeId from, std::uint64_t question);
   // Needs no timer, because a leader's heartbeats cause enough turns.
   void run_turn(Instant now);
-  // Whether the leader must not append this command now.
-  bool holds_back(ByteView command, Instant now) const;
   void verify() const;
 
  private:
@@ -70,7 +62,6 @@ class Succession {
   bool is_better(NodeId voter, Ailment ailment, Instant now) const;
   void seek_successor(Ailment ailment, Instant now);
   bool is_open(Instant now) const;
-  bool carries_bytes() const { return in_.features().has_loaded_speed_checks; }
   bool is_outdone(Instant now) const;
   std::optional<NodeId> next_successor(Ailment ailment, bool resigns, Instant now);
   bool cannot_feed_successor(Instant now) const;
@@ -83,7 +74,6 @@ class Succession {
   std::optional<Index> failed_after_;  // the log's last index when the disk's failure was noticed
   std::set<NodeId> tried_;
   Instant next_try_;
-  Instant rests_until_;  // after writes were held back, no question is asked until this time
   Term term_;
 };
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "core/base/features.h"
 #include "core/node/api/policy.h"
 
 namespace vesper::node {
@@ -44,7 +43,7 @@ void Freshness::on_lost(RequestId read) {
 bool Freshness::may_fence() const {
   const raft::Raft& raft = in_.raft;
   if (last_.is_fence || !shown_ || raft.commit() < *shown_ || raft.doubt()) return false;
-  if (!features_of(in_.wal.format_version()).has_fences || in_.wal.is_full()) return false;
+  if (in_.wal.is_full()) return false;
   return std::min(raft.commit(), raft.durable()) == raft.log().last_index() || !raft.leader() ||
          in_.waiters.has(Pending::kStop);
 }
@@ -74,7 +73,7 @@ void Freshness::record(Instant now, bool has_entries) {
   if ((stops || now >= idle_at_) && !fence_ && may_fence()) {
     append(true);
   } else if (last_.is_fence ? !stops && (has_entries || has_news) : has_entries && has_news) {
-    if (features_of(in_.wal.format_version()).has_fences) append(false);
+    append(false);
   }
   if (stops && in_.wal.durable_commits() == last_number_ && !may_fence())
     in_.waiters.end(Pending::kStop, ReadyToStop());

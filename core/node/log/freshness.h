@@ -9,6 +9,8 @@
 //     when it stops. The fence is lifted once a later commit record without `is_fence` is durable.
 //     That later record usually shares its fsync with the next entries.
 //
+// A node with data of an earlier format must also have applied the entry that ends the migration.
+//
 // Replication owns this class.
 #pragma once
 
@@ -17,6 +19,7 @@
 #include "core/node/log/read_index.h"
 #include "core/node/log/waiters.h"
 #include "core/storage/wal.h"
+#include "core/store/state_machine.h"
 
 namespace vesper::node {
 
@@ -26,6 +29,7 @@ class Freshness {
     const raft::Raft& raft;
     storage::Wal& wal;
     const Index& applied;
+    const kv::StateMachine& machine;
     ReadIndex& read_index;
     Waiters& waiters;
   };
@@ -33,7 +37,7 @@ class Freshness {
   Freshness(const Inputs& inputs, storage::LogRecord::Commit found);
 
   // Whether the node has caught up with its state before the restart. Never becomes false again.
-  bool is_current() const { return shown_ && in_.applied >= *shown_; }
+  bool is_current() const { return shown_ && in_.applied >= *shown_ && in_.machine.is_migrated(); }
   bool may_apply(Index entry) const;
 
   // Asks for a read index if the node still needs one. Call it before Raft::collect.

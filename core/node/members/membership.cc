@@ -68,16 +68,11 @@ void Membership::take(RequestId id, const ListMembers& /*request*/) {
   in_.answers.add(id, MembersListed(std::move(seen)));
 }
 
-// False: the request is answered.
-bool Membership::prepare_change(RequestId id, std::string_view address) {
+void Membership::prepare_change() {
   follow_change();  // an earlier input of this turn may have committed the last change
   // The first configuration must have all URLs of the founders, and in_.addresses has one each.
   if (in_.raft.configuration().members().front().address.empty())
     publisher_.append(in_.clock.now());
-  if (publisher_.is_allowed() || raft::split_urls(address).size() <= 1) return true;
-  in_.answers.add(id, Impossible{.why = "a member has only one URL at cluster version 2: run "
-                                        "vesperctl raise-version first"});
-  return false;
 }
 
 // The addresses, by node id, that a change records for the members that have none yet. `leaving`:
@@ -99,7 +94,7 @@ Result<std::vector<std::string>> Membership::addresses_to_record(
 }
 
 void Membership::take(RequestId id, const AddMember& request) {
-  if (!prepare_change(id, request.address)) return;
+  prepare_change();
   const auto addresses = addresses_to_record({});
   if (!addresses.ok()) return await_change(id, addresses.error(), {});
   raft::Raft& raft = in_.raft;
@@ -111,7 +106,7 @@ void Membership::take(RequestId id, const AddMember& request) {
 }
 
 void Membership::take(RequestId id, const MoveMember& request) {
-  if (!prepare_change(id, request.address)) return;
+  prepare_change();
   raft::Raft& raft = in_.raft;
   // If the leader itself moves, the request gives the address to record.
   const auto addresses =
@@ -124,7 +119,7 @@ void Membership::take(RequestId id, const MoveMember& request) {
 }
 
 void Membership::take(RequestId id, const ChangeMembers& request) {
-  if (!prepare_change(id, {})) return;
+  prepare_change();
   if (unconfirmed_ && unconfirmed_->request) {
     return await_change(
         id, Error{ErrorCode::kUnavailable, "another membership change is in progress"}, {});
@@ -139,7 +134,7 @@ void Membership::take(RequestId id, const ReplaceMember& request) {
         id, Impossible{
                 .why = "the empty node lacks the members' secret or a certificate for its host"});
   }
-  if (in_.raft.is_leader() && !prepare_change(id, {})) return;
+  if (in_.raft.is_leader()) prepare_change();
   const NodeId next = in_.raft.configuration().next_id();
   const Result<LogPosition> begun = add_substitute(request);
   if (!begun.ok()) replacements_.note_refusal(in_.clock.now(), request.lost, begun.error().message);

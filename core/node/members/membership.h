@@ -100,7 +100,7 @@ class Membership {
   void verify() const;
 
  private:
-  bool prepare_change(RequestId id, std::string_view address);
+  void prepare_change();
   Result<std::vector<std::string>> addresses_to_record(const std::vector<NodeId>& leaving);
   Result<LogPosition> begin_change(Instant now, const raft::Configuration::Change& change);
   Result<LogPosition> add_substitute(const ReplaceMember& request);

@@ -6,7 +6,7 @@
 namespace vesper::node {
 
 void Publisher::on_publish(NodeId from, Incarnation incarnation, const raft::Profile& profile) {
-  if (is_allowed() && in_.raft.is_leader()) waiting_[from] = {incarnation, profile};
+  if (in_.raft.is_leader()) waiting_[from] = {incarnation, profile};
 }
 
 bool Publisher::is_published() const {
@@ -17,7 +17,7 @@ bool Publisher::is_published() const {
 void Publisher::tell_leader(Instant now) {
   if (in_.raft.is_leader()) return;
   if (!waiting_.empty()) waiting_.clear();
-  if (now < tell_at_ || !is_allowed() || !in_.raft.leader() || is_published()) return;
+  if (now < tell_at_ || !in_.raft.leader() || is_published()) return;
   tell_at_ = now + policy::kMemberRepeat.in(in_.raft.config());
   in_.peers.send_frame(*in_.raft.leader(), Publish{in_.profile});
 }
@@ -42,7 +42,7 @@ void Publisher::name_initial_members(raft::Configuration& members) const {
 }
 
 raft::Configuration Publisher::completed(raft::Configuration members) const {
-  if (is_allowed()) name_initial_members(members);
+  name_initial_members(members);
   if (in_.profile.is_named()) members.publish(in_.raft.id(), in_.identity.incarnation, in_.profile);
   return members;
 }

@@ -1,17 +1,15 @@
-// Publishes each member's profile (its name and client URLs) in the Raft configuration, from
-// cluster version 3 on. A member keeps sending its profile to the leader until the configuration in
-// the member's own log has that profile. So the profile is published even if an entry is lost, or a
-// delayed frame brings back an old profile. An unchanged profile causes no write. Membership owns
-// this class.
+// Publishes each member's profile (its name and client URLs) in the Raft configuration. A member
+// keeps sending its profile to the leader until the configuration in the member's own log has that
+// profile. So the profile is published even if an entry is lost, or a delayed frame brings back an
+// old profile. An unchanged profile causes no write. Membership owns this class.
 #pragma once
 
 #include <map>
 
-#include "core/base/features.h"
 #include "core/node/api/ports.h"
 #include "core/node/members/initial_cluster.h"
 #include "core/raft/config.h"
-#include "core/store/state_machine.h"
+#include "core/storage/identity.h"
 
 namespace vesper::node {
 
@@ -21,7 +19,6 @@ class Publisher {
     const raft::Profile& profile;
     const InitialCluster& initial_cluster;
     const storage::Identity& identity;
-    const kv::StateMachine& machine;
     raft::Raft& raft;
     FrameSink& peers;
   };
@@ -29,8 +26,6 @@ class Publisher {
 
   const InitialCluster& initial_cluster() const { return in_.initial_cluster; }
   bool is_named() const { return in_.profile.is_named(); }
-  // Whether configurations may have profiles, and several addresses for a member.
-  bool is_allowed() const { return features_of(in_.machine.version()).has_profiles; }
   // Queues a member's profile at the leader. Requires: if the configuration has no incarnation for
   // `from` yet, the caller has checked that `incarnation` may be recorded.
   void on_publish(NodeId from, Incarnation incarnation, const raft::Profile& profile);

@@ -86,7 +86,7 @@ raft::Urls Roster::urls_of(NodeId id) const {
   if (const auto found = list_.find(id); found != list_.end()) {
     const ListedAddress& listed = found->second;
     if (urls.empty() || listed.replaces.contains(without_scheme(urls.front()))) urls = {listed.url};
-    // A leader of an earlier release records its own line, even if that says 0.0.0.0 or localhost.
+    // A stored configuration may have a leader's own line, even one with 0.0.0.0 or localhost.
     if (is_local_alias(urls.front(), listed.url) && !has_place(urls, listed.url))
       urls.insert(urls.begin(), listed.url);
     if (listed.is_undated && !has_place(urls, listed.url)) urls.push_back(listed.url);

@@ -26,7 +26,7 @@ void Upgrade::run_turn(Instant now) {
     in_.peers.send_frame(to, VersionReply{poll, in_.highest});
   }
   if (poll_) run_poll(now);
-  if (in_.raft.is_leader()) append_raise(now);
+  if (in_.raft.is_leader()) append_raise();
 }
 
 void Upgrade::run_poll(Instant now) {
@@ -54,16 +54,17 @@ void Upgrade::run_poll(Instant now) {
 }
 
 // If the format of the leader's data directory is newer than the cluster version, the leader
-// appends an entry that raises the version before any other command. An upgrade therefore continues
-// even if an earlier such entry was lost, and the first leader of a migrated cluster raises the
-// version above 1.
-std::optional<Answer> Upgrade::append_raise(Instant now) {
-  if (in_.machine.version() >= format() || raise_term_ == in_.raft.term()) return std::nullopt;
+// appends an entry that raises the version. A raise or a migration therefore continues even if an
+// earlier such entry was lost. The entry may use the WAL's reserve, because a cluster serves no
+// client until its migration has ended.
+void Upgrade::append_raise() {
+  if (in_.machine.version() >= format() || raise_term_ == in_.raft.term()) return;
   std::vector<std::byte> command;
   kv::encode_raise(format(), command);
-  std::optional<Answer> refusal = in_.admission.append({command}, now);
-  if (!refusal) raise_term_ = in_.raft.term();
-  return refusal;
+  if (!in_.wal.has_room(storage::Wal::Use::kEntry, command.size())) return;
+  if (!in_.raft.propose(command).ok()) return;
+  in_.wal.promise(command.size());
+  raise_term_ = in_.raft.term();
 }
 
 void Upgrade::raise_format(ClusterVersion to) {

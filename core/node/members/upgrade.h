@@ -3,13 +3,19 @@
 // The cluster version changes when the state machine applies an entry that raises it. The data
 // directory's format is raised earlier: before the WAL stores that entry, committed or not. So an
 // older release refuses the directory, instead of skipping entries that it does not understand.
+//
+// A migration is a raise that no operator has asked for: the start raises the format to
+// kOldestLiveVersion, and the next leader appends the entry.
 #pragma once
 
 #include <map>
 #include <set>
 
-#include "core/node/flow/admission.h"
+#include "core/node/api/ports.h"
 #include "core/node/log/waiters.h"
+#include "core/raft/raft.h"
+#include "core/storage/wal.h"
+#include "core/store/state_machine.h"
 
 namespace vesper::node {
 
@@ -18,10 +24,9 @@ class Upgrade {
   struct Inputs {
     ClusterVersion highest;
     Duration request_timeout;
-    const raft::Raft& raft;
+    raft::Raft& raft;
     storage::Wal& wal;
     const kv::StateMachine& machine;
-    Admission& admission;
     FrameSink& peers;
     Waiters& waiters;
   };
@@ -33,7 +38,6 @@ class Upgrade {
   void on_reply(NodeId from, const VersionReply& reply);
   // Call it before Raft::collect.
   void run_turn(Instant now);
-  std::optional<Answer> append_raise(Instant now);
   void answer_raise();
 
   // The data directory's format, even if the change to this format is not durable yet. The WAL
@@ -45,8 +49,7 @@ class Upgrade {
 
  private:
   // The leader asks every member, including learners, for the highest cluster version that the
-  // member supports. Each request starts a new poll, because a member may have been downgraded. A
-  // release that supports only version 2 does not answer.
+  // member supports. Each request starts a new poll, because a member may have been downgraded.
   struct Poll {
     std::uint64_t id = 0;
     Instant deadline;
@@ -54,9 +57,10 @@ class Upgrade {
     std::set<NodeId> confirmed;
   };
   void run_poll(Instant now);
+  void append_raise();
 
   const Inputs in_;
-  ClusterVersion format_ = in_.wal.format_version();
+  ClusterVersion format_ = std::max(in_.wal.format_version(), kOldestLiveVersion);
   ClusterVersion raise_to_;  // the version that the last request asked for
   std::optional<Poll> poll_;
   std::map<NodeId, std::uint64_t> asked_;  // polls to answer in the next turn

@@ -11,12 +11,10 @@ namespace vesper::net::etcd {
 
 namespace {
 
-bool gets_database(const service::SnapshotToSave& snapshot, SnapshotForm form, Logger& logger) {
-  const std::vector<std::string> locked = database::locked_users(snapshot.users);
-  // Before cluster version 3, the automatic choice is vesper's form, because the operator may still
-  // downgrade to a release that reads no other form.
-  if (form == SnapshotForm::kAutomatic) return snapshot.version >= kVersion3 && locked.empty();
-  if (database::locks_root_out(snapshot.users)) {
+bool gets_database(const kv::Users& users, SnapshotForm form, Logger& logger) {
+  const std::vector<std::string> locked = database::locked_users(users);
+  if (form == SnapshotForm::kAutomatic) return locked.empty();
+  if (database::locks_root_out(users)) {
     logger.line(LogLevel::kWarning,
                 "a client gets a snapshot that only vesperctl reads, because etcd could not check "
                 "root's password: set it again with etcdctl user passwd");
@@ -35,9 +33,8 @@ bool gets_database(const service::SnapshotToSave& snapshot, SnapshotForm form, L
 
 service::ChooseConverter converter_for(SnapshotForm form, Logger& logger) {
   if (form == SnapshotForm::kVesper) return nullptr;
-  return [form, &logger](const service::SnapshotToSave& snapshot) {
-    return gets_database(snapshot, form, logger) ? std::make_unique<database::Converter>()
-                                                 : nullptr;
+  return [form, &logger](const kv::Users& users) {
+    return gets_database(users, form, logger) ? std::make_unique<database::Converter>() : nullptr;
   };
 }
 

@@ -1,8 +1,8 @@
 // Decides whether a client gets a snapshot as a database of etcd or in vesper's own form
 // (apps/manual/etcd/snapshots.md). etcd's tools refuse vesper's form. etcd cannot check every
 // password that vesper stores. So the automatic choice is etcd's form only if no user would be
-// locked out, and only from cluster version 3 on. If etcd's form is chosen explicitly, locked-out
-// users cause a warning, and the client gets vesper's form only if root would be locked out.
+// locked out. If etcd's form is chosen explicitly, locked-out users cause a warning, and the client
+// gets vesper's form only if root would be locked out.
 #pragma once
 
 #include "core/service/snapshot_converter.h"

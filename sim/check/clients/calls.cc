@@ -176,10 +176,7 @@ void CallChecker::on_request_answered(Instant at, NodeId node, RequestId request
   if (const auto* called = std::get_if<node::Called>(&answer)) {
     judge(node, taken, called->applied, *called->outcome);
   } else if (const auto* failed = std::get_if<node::Failed>(&answer)) {
-    // A node at cluster version 2 goes by the default limits. The service's checker judges that.
-    kv::Operation again;
-    if (taken.entry != Index() || kv::decode_operation(taken.call->encoded, again) != failed->why)
-      judge(node, taken, failed->applied, failed->why);
+    judge(node, taken, failed->applied, failed->why);
   } else if (StoreModel::writes(taken.call->operation)) {
     taken.is_rejected = !std::holds_alternative<node::Unknown>(answer);
     if (taken.entry == Index()) return;

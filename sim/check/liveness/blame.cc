@@ -85,15 +85,6 @@ bool has_lame_leader(const World& world, const FaultLedger& faults, const Group&
 }  // namespace
 
 std::optional<Mark> why_sick_may_stay(const World& world) {
-  // A learner that has not caught up still has the version with which the cluster was founded.
-  const auto is_old = [&](NodeId node) {
-    const bool may_vote = world.had_disaster() || world.members().is_voter(node);
-    const kv::StateMachine* const machine =
-        may_vote && world.is_up(node) ? world.node(node).machine() : nullptr;
-    return machine != nullptr && machine->version() < kVersion5;
-  };
-  if (std::ranges::any_of(all_machines(world.config()), is_old))
-    return Mark("excused: old cluster version");
   if (!Capacity(world.config()).is_prompt()) return Mark("excused: short timeouts");
   return std::nullopt;
 }

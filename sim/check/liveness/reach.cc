@@ -148,8 +148,7 @@ bool has_broken_disk(const World& world, NodeId node) {
   const SimDisk& disk = world.disk(node);
   if (world.is_log_stalled(node) || (disk.is_stalled(kBackground) && !disk.is_idle(kBackground)))
     return true;
-  const kv::StateMachine* const machine = world.node(node).machine();
-  if (machine == nullptr || (!disk.has_limit() && !disk.size())) return false;
+  if (world.node(node).machine() == nullptr || (!disk.has_limit() && !disk.size())) return false;
   // A restored node must write its peers' directory ids (core/node/members/lineage.h) to disk
   // before it follows a leader, and a disk with limited space may refuse that write.
   if (disk.has_limit() && is_in(world, node, Transient::kRestore)) return true;
@@ -162,9 +161,7 @@ bool has_broken_disk(const World& world, NodeId node) {
                               world.view(node).commit < source->log().base().index &&
                               !world.node(node).raft()->log().contains(source->log().base());
   if (!world.view(node).disk_full && !needs_snapshot) return false;
-  // The store can outgrow one member's smaller disk. That happens while the member is away, or at
-  // any time before cluster version 4.
-  if (machine->version() < kVersion4 && world.view(node).disk_full) return true;
+  // The store can outgrow one member's smaller disk while that member is away.
   return disk.has_limit() || (node != leader && world.node(leader).disk_use().next_snapshot >
                                                     world.node(node).disk_use().snapshot_max);
 }

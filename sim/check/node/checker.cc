@@ -117,9 +117,6 @@ class NodeDispatcher final : public NodeChecker {
     if (life == nullptr || !node::decode_frame(SharedBytes::copy_of(step.bytes), frame).ok())
       return;
     if (is_sent && !life->is_own(frame)) return;  // the simulator has forged this frame
-    const auto* probe = std::get_if<node::LinkProbe>(&frame.body);
-    if (probe && !is_sent && probe->step == node::LinkProbe::Step::kOffer)
-      life->may_hold_back = life->machine.version() < kVersion5;
     for (const auto& each : life->invariants)
       is_sent ? each->on_sent(frame) : each->on_received(frame);
   }
@@ -239,9 +236,8 @@ class NodeDispatcher final : public NodeChecker {
 
   void begin_life(const node::Node& node, const SimDisk& disk) {
     const std::size_t id = node.config().id.value();
-    lives_[id] = std::make_unique<Life>(NodeFacts{node, disk, directories_[id], highest_format_,
-                                                  highest_commit_, violations_, marks_},
-                                        commits_);
+    lives_[id] = std::make_unique<Life>(
+        NodeFacts{node, disk, directories_[id], highest_commit_, violations_, marks_}, commits_);
     for (const auto make :
          {admission_invariants, answer_invariants, backup_invariants, compaction_invariants,
           disk_invariants, forwarding_invariants, health_invariants, memory_invariants,
@@ -261,10 +257,7 @@ class NodeDispatcher final : public NodeChecker {
     if (life == nullptr || life->node.stopped()) return nullptr;
     violations_.set_now(at);
     const std::pair leadership(life->raft.term(), life->raft.leader());
-    if (std::exchange(life->leadership, leadership) != leadership) {
-      ++life->epoch;
-      life->may_hold_back = false;
-    }
+    if (std::exchange(life->leadership, leadership) != leadership) ++life->epoch;
     return life;
   }
 
@@ -278,7 +271,6 @@ class NodeDispatcher final : public NodeChecker {
   std::vector<std::unique_ptr<Life>> lives_;
   std::vector<DirectoryFacts> directories_;
   std::vector<std::optional<RecordInvariants::Fence>> fences_;  // that the last crashes have left
-  ClusterVersion highest_format_;
   Index highest_commit_;
   LeaseLedger leases_;
   CommitLedgers commits_;

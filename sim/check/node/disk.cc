@@ -14,10 +14,8 @@ class DiskInvariants final : public NodeInvariants {
   void on_sent(const node::Frame& frame) override {
     const auto* limit = std::get_if<node::DiskLimit>(&frame.body);
     if (limit == nullptr) return;
-    facts_.require(
-        limit->bytes < facts_.disk.size().value_or(0) / 2 && facts_.machine.version() >= kVersion4,
-        "disk-budget", "announces {} bytes, which is too much, or does so before cluster version 4",
-        limit->bytes);
+    facts_.require(limit->bytes < facts_.disk.size().value_or(0) / 2, "disk-budget",
+                   "announces {} bytes, which is too much", limit->bytes);
   }
 
   void on_sample(const node::NodeView& view) override {

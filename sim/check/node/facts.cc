@@ -29,7 +29,7 @@ bool NodeFacts::can_append() const {
 
 bool NodeFacts::is_active_leader() const {
   return raft.is_leader() && !raft::transfer_target(raft) &&
-         raft.configuration().is_voter(config.id) && !may_hold_back;
+         raft.configuration().is_voter(config.id) && machine.is_migrated();
 }
 
 void NodeFacts::report(const char* invariant, const std::string& what,

@@ -59,8 +59,7 @@ struct NodeFacts {
   const node::Node& node;
   const SimDisk& disk;
   DirectoryFacts& directory;
-  ClusterVersion& highest_format;  // the highest format version of any data directory so far
-  Index& highest_commit;           // the highest commit index that any node has had
+  Index& highest_commit;  // the highest commit index that any node has had
   Violations& violations;
   Marks& marks;
   const node::NodeConfig& config = node.config();
@@ -80,8 +79,6 @@ struct NodeFacts {
   std::pair<Term, std::optional<NodeId>> leadership;
   std::deque<OpenRequest> open;  // oldest first
   std::size_t write_bytes = 0;   // the total size of the writes in `open`
-  // At cluster version 4, a leader may hold writes back after a voter has offered to take over.
-  bool may_hold_back = false;
   // Counts the AppendRequests that have arrived with a commit index beyond the end of the log.
   std::uint64_t overtaking_appends = 0;
   Index incoming;  // the last entry of the latest snapshot that a leader has begun to send here
@@ -104,7 +101,7 @@ struct NodeFacts {
   std::uint64_t backup_excess() const;
   // Whether the store, the replies and backup_excess() together exceed the store's share of memory.
   bool is_short_of_memory() const;
-  // Whether the node leads, and is not about to hand over.
+  // Whether the node leads, is not about to hand over, and has ended any migration.
   bool is_active_leader() const;
   // Whether the node's disk may refuse a write for lack of space.
   bool may_lack_space() const { return disk.size() || disk.has_limit() || node.view().disk_full; }

@@ -32,8 +32,7 @@ class HealthInvariants final : public NodeInvariants {
   }
 
   void expect_fence(const node::NodeView& view) const {
-    if (view.is_current && view.applied == view.last && !view.disk_full && facts_.disk.is_idle() &&
-        facts_.machine.version() >= kVersion4)
+    if (view.is_current && view.applied == view.last && !view.disk_full && facts_.disk.is_idle())
       facts_.directory.fence = view.applied;
   }
 
@@ -55,8 +54,7 @@ class HealthInvariants final : public NodeInvariants {
                    "hands over because {}, which is not true", describe(*handover->why));
     // Other disks work if a voter has passed a speed check, or if they commit without this node's
     // disk.
-    facts_.require(is_of_links || !probes().offers.empty() || event.view.commit > rested_last_ ||
-                       facts_.machine.version() < kVersion4,
+    facts_.require(is_of_links || !probes().offers.empty() || event.view.commit > rested_last_,
                    "handover", "hands over without evidence that other disks work");
     if (handover->why == node::Ailment::kCutOff) facts_.marks.hit("half cut leader handed over");
     if (handover->why == node::Ailment::kSlow)
@@ -192,8 +190,7 @@ class HealthInvariants final : public NodeInvariants {
     const bool writes = !facts_.disk.is_idle(storage::DiskLane::kLog);
     const std::uint64_t ticket = writes ? facts_.disk.under_way(storage::DiskLane::kLog).ticket : 0;
     if (std::exchange(ticket_, ticket) != ticket) ticket_seen_at_ = facts_.now();
-    const bool must_leave =
-        facts_.raft.is_leader() && has_hung_wal() && facts_.machine.version() >= kVersion5;
+    const bool must_leave = facts_.raft.is_leader() && has_hung_wal();
     if (!must_leave) probes_.asked.reset();
     const auto is_other_voter = [&](const raft::Member& each) {
       return each.id != facts_.config.id && each.standing == raft::Standing::kVoter;

@@ -142,7 +142,7 @@ class LeaseInvariants final : public NodeInvariants {
 
   void on_sample(const node::NodeView& /*view*/) override {
     constexpr std::int64_t kSamplesToSettle = 4;
-    if (store().lease_count() == 0 || !leads() || facts_.machine.version() < kVersion4) return;
+    if (store().lease_count() == 0 || !leads()) return;
     const Round earlier = std::exchange(leadership_.round, facts_.as_leader()->last_round);
     const bool commits =
         facts_.applied >= std::exchange(leadership_.last, facts_.raft.log().last_index());

@@ -90,9 +90,7 @@ bool MemberChanges::is_owed(const Asked& asked) const {
       each.address = config_.addresses[each.id.value()];
   }
   const std::optional<MemberModel> after = outcome_of(asked, before);
-  if (!after ||
-      (node_.machine()->version() < kVersion3 && raft::split_urls(asked.address).size() > 1))
-    return false;
+  if (!after) return false;
   if (node::is_any_of<node::AddMember>(asked.request)) return true;
 
   // An answer of a member that has just moved may come from its old address.

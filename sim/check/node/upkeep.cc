@@ -41,7 +41,7 @@ class UpkeepInvariants final : public NodeInvariants {
 
   bool is_unpublished() const {
     const raft::Member* const own = facts_.raft.configuration().find(facts_.config.id);
-    return own && own->profile != facts_.config.profile && facts_.machine.version() >= kVersion3;
+    return own && own->profile != facts_.config.profile;
   }
 
   void on_sent(const node::Frame& frame) override {

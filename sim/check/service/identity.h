@@ -21,7 +21,6 @@ struct Tokens {
   // authentication again invalidates the token.
   struct Epoch {
     std::uint64_t least = 0;
-    // Stays UINT64_MAX before cluster version 4, where disabling does not invalidate tokens.
     std::uint64_t most = UINT64_MAX;
     const StoreModel* counted_in = nullptr;  // the model of the history that has issued the token
 

@@ -55,12 +55,10 @@ class ExecuteJudge final : public Judge {
     };
     expect(!begins_at_once_ || has_answer(is_first), reply,
            "but has waited for its login without a cause", "needless-work");
-    expect(flaws_.empty() || find_flaws().empty(), reply, "although the operation is invalid");
-    expect(!needs_newer_version(), reply, "although the cluster version has no JSON values");
+    expect(flaws_.empty(), reply, "although the operation is invalid");
   }
 
   bool explains(const service::RpcError& error) const override {
-    if (error.message.starts_with("JSON values need")) return was_version_too_old_;
     if (error.code != service::Code::kInvalidArgument && error.code != service::Code::kOutOfRange)
       return false;
     // A member checks the login before it validates the operation, so a login error need not be
@@ -76,22 +74,13 @@ class ExecuteJudge final : public Judge {
     return false;
   }
 
-  bool needs_newer_version() const {
-    return call_.decoded && kv::has_json_put(call_.decoded->operation) &&
-           facts_.world.node(member_.id).versions().cluster < kVersion5;
-  }
-
-  // Before cluster version 3, a member accepts no more than the default limits allow.
   Flaws find_flaws() const {
-    const bool may_exceed_defaults = facts_.world.node(member_.id).versions().cluster >= kVersion3;
     kv::Operation decoded;
     return flaws_of(call_.as<service::Execute>()->operation, decoded,
-                    facts_.config.store.request_limits().within(
-                        may_exceed_defaults ? RequestLimits::widest() : RequestLimits()));
+                    facts_.config.store.request_limits());
   }
 
-  const Flaws flaws_ = find_flaws();                        // when the call was opened
-  const bool was_version_too_old_ = needs_newer_version();  // when the call was opened
+  const Flaws flaws_ = find_flaws();
   const bool begins_at_once_ = must_begin_at_once();
 };
 

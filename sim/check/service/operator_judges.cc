@@ -248,8 +248,7 @@ class MaintenanceJudge final : public Judge {
     } else if (call_.as<service::Defragment>()) {
       // A member with a full or slow disk replies before its snapshot is done.
       expect(view.snapshot >= opened_.own || view.disk_full ||
-                 facts_.now(member_.id) - opened_.at >= facts_.config.store.call_timeout / 2 ||
-                 facts_.world.node(member_.id).versions().cluster < kVersion2,
+                 facts_.now(member_.id) - opened_.at >= facts_.config.store.call_timeout / 2,
              reply, "but the member has made no snapshot");
     } else if (alarms_ != nullptr) {
       judge_alarms(reply);
@@ -351,9 +350,7 @@ class MaintenanceJudge final : public Judge {
     if (hash_ && error == service::error_of(kv::Failure::kFutureRevision) &&
         hash_->revision <= facts_.calls.state_after(opened_.newest).revision)
       report("call-error", "takes an acknowledged revision for a future one");
-    if (sets_alarm())
-      return error.code == service::Code::kFailedPrecondition &&
-             facts_.world.node(member_.id).versions().cluster < kVersion3;
+    if (sets_alarm()) return false;
     if (error.message.ends_with("not leader"))
       return move_ && facts_.world.view(member_.id).role != node::Role::kLeader;
     return move_ && error.message.ends_with("bad leader transferee") &&

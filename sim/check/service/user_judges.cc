@@ -56,8 +56,7 @@ class LoginJudge final : public Judge {
     Tokens::Epoch& epoch = tokens_.epochs[*token];
     epoch.counted_in = &facts_.model;
     epoch.least = disablings_at(facts_.calls.state_after(opened_.newest));
-    if (facts_.world.node(member_.id).versions().cluster >= kVersion4)
-      epoch.most = disablings_at(facts_.model.now());
+    epoch.most = disablings_at(facts_.model.now());
     tokens_.logins[*token] = {call_.id};
     facts_.marks.hit("login");
   }
@@ -102,24 +101,17 @@ class PasswordJudge final : public Judge {
       return verifier == kv::kCertificateOnly;
     const bool has_bcrypt = !kv::bcrypt_part(verifier).empty();
     if (!asked_.password) return verifier.empty();
-    if (has_bcrypt && !knows_bcrypt()) return false;
     if (asked_.is_hashed) return has_bcrypt && verifier == asked_.password;
-    return is_password_of(*asked_.password, verifier) &&
-           (has_bcrypt == facts_.spec.bcrypt || !knew_bcrypt_);
+    return is_password_of(*asked_.password, verifier) && has_bcrypt == facts_.spec.bcrypt;
   }
 
   bool explains(const service::RpcError& error) const override {
     if (!asked_.is_hashed || error.message.find("hashedPassword") == std::string::npos)
       return false;
-    return asked_.password->size() != kv::kBcryptBytes || !knows_bcrypt();
-  }
-
-  bool knows_bcrypt() const {
-    return facts_.world.node(member_.id).versions().cluster >= kVersion3;
+    return asked_.password->size() != kv::kBcryptBytes;
   }
 
   const service::SetPassword& asked_ = *call_.as<service::SetPassword>();
-  const bool knew_bcrypt_ = knows_bcrypt();
 };
 
 class RulesJudge final : public Judge {

@@ -22,14 +22,12 @@ enum Concern : std::uint64_t {
   kCost
 };
 
-// The cluster bootstraps or exists, perhaps at an older version.
+// The cluster bootstraps or exists, perhaps on directories that need a migration.
 void draw_start(Dice draws, ClusterSpec& cluster) {
   cluster.preformed = draws.percent(75);
-  if (!draws.percent(14)) return;
-  cluster.version = draws.between(kVersion2.value(), kNewestVersion.value() - 1);
-  if (cluster.preformed) return;
-  cluster.old_nodes = draws.between(1, cluster.nodes.value());
-  cluster.old_nodes_bootstrap = true;
+  if (!cluster.preformed || !draws.percent(4)) return;
+  cluster.stored_format =
+      draws.between(migration::kOldestFormat.value(), kOldestLiveVersion.value() - 1);
 }
 
 // The founder of a cluster that was formed with `--form` does not know the other founders'
@@ -65,8 +63,6 @@ void draw_stories(StepChain& chain, Duration ready) {
   };
   add(chain.percent(8), restore_from_backup);
   add(chain.percent(5), force_new_cluster);
-  add(chain.scenario.cluster.version.value() < kNewestVersion.value() && chain.percent(55),
-      upgrade);
   // With fewer than three members, a lost volume leaves no quorum that could replace its member.
   add(chain.nodes >= 3 && chain.percent(12), replace_lost_members);
   add(chain.nodes >= 3 && chain.percent(4), mount_volumes_late);

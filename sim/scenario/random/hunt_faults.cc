@@ -188,13 +188,13 @@ void return_cut_segment(StepChain& chain, const Selector& who) {
   restart_after(chain, victim, chain.some_time());
 }
 
-// Power fails while a value is written that is nearly all zeros, which is damage at version 2, or
-// that looks like the WAL's own framing and may not fit into a segment.
+// Power fails while a value is written that is nearly all zeros, or that looks like the WAL's own
+// framing and may not fit into a segment.
 void tear_value(StepChain& chain, const Selector& who) {
   const ClusterSpec& cluster = chain.scenario.cluster;
   if (cluster.store.memory_limit.value() != 0) return;
   actions::Put put{{{the_leader()}}, "torn", chain.fresh_name()};
-  put.sparse = cluster.version.value() >= kVersion3.value() && chain.percent(50);
+  put.sparse = chain.percent(50);
   for (const std::uint64_t bytes = chain.between(2'000, 20'000);
        !put.sparse && put.value.size() < bytes;)
     put.value += "VGR3VMR3.";

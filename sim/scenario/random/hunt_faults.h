@@ -47,7 +47,6 @@ std::span<const FaultKind> operations();
 void hand_over(StepChain& chain, const Selector& who);
 void save_snapshot(StepChain& chain, const Selector& who);
 void change_members(StepChain& chain, const Selector& who);
-void upgrade(StepChain& chain, Duration at);
 // Spares join as learners, and stay learners unless a later change of members says otherwise.
 void add_learners(StepChain& chain, Duration at);
 // A timer takes one backup after another, so that some overlap whatever else the store does.

@@ -26,10 +26,8 @@ void hand_over_in_vain(StepChain& chain, const Selector& /*who*/) {
   chain.then<actions::Transfer>().to = target;
 }
 
-void raise_version(StepChain& chain, const Selector& who) {
-  if (chain.scenario.cluster.version.value() == kNewestVersion.value()) return;
-  chain.then<actions::RaiseVersion>().to = chain.between(kVersion3.value(), kNewestVersion.value());
-  if (chain.percent(50)) chain.weighted(disk_faults()).add(chain, who);
+void raise_version(StepChain& chain, const Selector& /*who*/) {
+  chain.then<actions::RaiseVersion>();
 }
 
 void copy_or_move(StepChain& chain, const Selector& who) {
@@ -112,7 +110,7 @@ void force_and_regrow(StepChain& chain) {
 constexpr FaultKind kOperations[] = {
     {"transfer", hand_over, 2},           {"transfer", hand_over_in_vain, 3},
     {"snapshot", save_snapshot, 2},       {"transfer", hand_over_often, 2},
-    {"rolling-restart", restart_in_turn}, {"raise-version", raise_version, 3},
+    {"rolling-restart", restart_in_turn}, {"raise-version", raise_version},
     {"clone", copy_or_move, 2},           {"members", change_members, 8},
 };
 
@@ -186,26 +184,6 @@ void add_learners(StepChain& chain, Duration at) {
   for (const Selector& each : learners) {
     if (chain.percent(50)) chain.weighted(all_faults()).add(chain, each);
   }
-}
-
-// A rolling upgrade. The operator tries to raise the cluster version too early, while a node still
-// runs the old build, and tries again after starting the rolling restart.
-void upgrade(StepChain& chain, Duration at) {
-  ClusterSpec& cluster = chain.scenario.cluster;
-  cluster.old_nodes = chain.percent(50) ? 1 : chain.between(1, chain.nodes);
-  // The old node's release may lie between the cluster version and the newest one.
-  // A bootstrap would settle on that release's version.
-  const std::uint64_t gap = kNewestVersion.value() - cluster.version.value();
-  if (gap > 1 && !cluster.old_nodes_bootstrap) cluster.old_nodes_ahead = chain.below(gap);
-  chain.begin(at);
-  chain.then<actions::RaiseVersion>().to = kNewestVersion.value();
-  if (chain.percent(15)) return;  // the old node stays
-  cluster.upgrade_at = at;
-  chain.on<actions::RollingRestart>(everybody(), chain.some_time());
-  if (gap > 1 && chain.percent(40))
-    chain.then<actions::RaiseVersion>(chain.some_time()).to =
-        kNewestVersion.value() - chain.between(1, gap - 1);
-  chain.then<actions::RaiseVersion>(chain.some_time() * 2).to = kNewestVersion.value();
 }
 
 void back_up_often(StepChain& chain, Duration at) {

@@ -210,8 +210,8 @@ Duration fill_disks(Dice& draws, Scenario& scenario) {
   lift_other_limits(draws, scenario);
   const std::uint64_t size = 1024 * draws.between(400, 1200);
   ClusterSpec& cluster = scenario.cluster;
-  // A node that skips the bootstrap (`preformed`) starts with a WAL segment of this size, as if an
-  // older release had written the segment.
+  // A node that skips the bootstrap (`preformed`) starts with a WAL segment of this size, as if the
+  // volume had been larger.
   cluster.segment_bytes = 16 * 1024 * draws.between(1, 8);
   cluster.store.history_bytes_max = limits::kHistoryMemory;
   cluster.snapshot_chunk_bytes = 4096 * draws.between(1, 16);

@@ -1,12 +1,11 @@
-#include "core/store/version_1.h"
+#include "core/migration/plain_pairs.h"
 
 #include <charconv>
 
 #include "core/base/limits.h"
 #include "core/base/text.h"
-#include "core/store/command.h"
 
-namespace vesper::kv {
+namespace vesper::migration {
 
 namespace {
 
@@ -53,28 +52,18 @@ std::optional<std::string> text_of_json_string(std::string_view json) {
   }
 }
 
-void put_of_version_1(std::string_view key, std::string_view json, Store& store) {
-  const std::optional<std::string> text = text_of_json_string(json);
-  store.overwrite(text ? KeyValue{key, *text, Form::kText} : KeyValue{key, json, Form::kJson});
-}
-
-Result<std::uint64_t> load_pairs_of_version_1(ByteView& bytes, Store& store) {
-  std::uint64_t hash = 0;
-  while (true) {
-    ByteReader in(bytes);
-    const std::uint32_t key_bytes = in.u32();
-    const std::uint32_t value_bytes = in.u32();
-    if (!in.ok()) return hash;
-    if (key_bytes == 0 || key_bytes > limits::kKeyBytes || value_bytes > limits::kValueBytes) {
-      return Error{ErrorCode::kInvalid, "a key or value with an invalid length"};
-    }
-    const ByteView key = in.bytes(key_bytes);
-    const ByteView value = in.bytes(value_bytes);
-    if (!in.ok()) return hash;
-    hash += pair_hash(key, value);
-    put_of_version_1(as_text(key), as_text(value), store);
-    bytes = bytes.subspan(in.offset());
+Result<std::optional<PlainPair>> take_plain_pair(ByteView& bytes) {
+  ByteReader in(bytes);
+  const std::uint32_t key_bytes = in.u32();
+  const std::uint32_t value_bytes = in.u32();
+  if (in.ok() &&
+      (key_bytes == 0 || key_bytes > limits::kKeyBytes || value_bytes > limits::kValueBytes)) {
+    return Error{ErrorCode::kInvalid, "a key or value with an invalid length"};
   }
+  const PlainPair pair{.key = in.bytes(key_bytes), .json = in.bytes(value_bytes)};
+  if (!in.ok()) return std::optional<PlainPair>();
+  bytes = bytes.subspan(in.offset());
+  return std::optional(pair);
 }
 
-}  // namespace vesper::kv
+}  // namespace vesper::migration
