@@ -49,6 +49,7 @@ foreach variable, library : {
   'tomlplusplus': ['tomlplusplus', 'toml++/toml.h', []],
   'cli11': ['CLI11', 'CLI/CLI.hpp', []],
   'rapidjson': ['RapidJSON', 'rapidjson/document.h', []],
+  'utfcpp': ['utf8cpp', 'utf8cpp/utf8.h', []],
   'httplib': ['cpp-httplib', 'httplib.h', []],
   'openssl': ['openssl', 'openssl/ssl.h', ['ssl', 'crypto']],
   'libcrypt': ['libcrypt', 'crypt.h', ['crypt']],

@@ -126,7 +126,7 @@ inline std::string find_mistyped(const CLI::App& command, const MisplacedOptions
     known.insert(known.end(), options.begin(), options.end());  // for "help" and "version"
     // Other stores call a put `set`, whose spelling is nearer to `get`.
     const std::string meant = word == "set" && std::ranges::count(known, "put") > 0 ? "put" : word;
-    return "unknown command '" + escape_typed(word) + "'" + suggestion(meant, known);
+    return "unknown command '" + escape_unprintable(word) + "'" + suggestion(meant, known);
   }
   const std::vector<CLI::App*> inner = command.get_subcommands();
   return inner.empty() ? "" : find_mistyped(*inner.front(), misplaced);
@@ -176,7 +176,7 @@ inline int report_parsing(CLI::App& app, const CLI::ParseError& error, const Exa
   }
   const CLI::App& meant = app.remaining_size() > 0 ? app : command;
   std::cerr << app.get_name() << ": "
-            << (mistyped.empty() ? escape_typed(explain(app, error)) : mistyped)
+            << (mistyped.empty() ? escape_unprintable(explain(app, error)) : mistyped)
             << "\nUsage: " << help_of(meant).usage << "\nSee " << full_name(meant) << " --help.\n";
   return 2;
 }

@@ -1,13 +1,12 @@
 #include "apps/quantity.h"
 
-#include "apps/spelling.h"
 #include "core/base/text.h"
 
 namespace vesper::app {
 
 Result<std::int64_t> parse_quantity(std::string_view text, const Quantity& quantity) {
   const auto refuse = [&](const std::string& why) {
-    return invalid('\'' + escape_typed(text) + "' " + why);
+    return invalid('\'' + escape_unprintable(text) + "' " + why);
   };
   const Unit default_unit = quantity.default_unit.value_or(quantity.unit);
   const std::optional<units::Amount> amount = units::parse(text, quantity.unit, default_unit);

@@ -8,10 +8,6 @@
 
 namespace vesper::app {
 
-// Writes each byte that is not printable ASCII as \xNN. So a message also shows if the user has
-// typed a typographic dash, which looks like "-".
-std::string escape_typed(std::string_view typed);
-
 // Maps each option that is valid only in another place to the advice to print after its name.
 using MisplacedOptions = std::map<std::string, std::string>;
 

@@ -47,7 +47,7 @@ core_sources = files(
   'record/format.cc', 'record/reader.cc', 'record/recorder.cc', 'record/values.cc', 'record/writer.cc',
 )
 core_lib = static_library('vesper_core', core_sources, cpp_pch: '../apps/pch/core.h',
-  include_directories: root, dependencies: [fmt, isal, xxhash])
+  include_directories: root, dependencies: [fmt, isal, utfcpp, xxhash])
 # A library of its own, so that a change of a handler does not recompile Raft and the store.
 service_lib = static_library('vesper_service',
   'service/answers.cc', 'service/auth.cc', 'service/authenticator.cc', 'service/election.cc', 'service/handler.cc',

@@ -85,11 +85,8 @@ void write_whole(std::string_view bytes) {
 // A path, or what a stranger has sent, need not be UTF-8.
 std::string escaped_for_log(std::string_view text) {
   std::string escaped;
-  if (append_json_escaped(text, escaped)) return escaped;
-  std::string ascii(text);
-  std::replace_if(
-      ascii.begin(), ascii.end(), [](char c) { return (c & 0x80) != 0; }, '?');
-  return escaped_for_log(ascii);
+  append_json_escaped(text, escaped);
+  return escaped;
 }
 
 // All of a line that comes before its message.

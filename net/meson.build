@@ -43,6 +43,6 @@ net_lib = static_library('vesper_net', cluster_page,
   'api/monitor/survey.cc',
   'api/rest/client_numbers.cc', 'api/rest/request.cc',
   'api/top/load.cc', 'api/top/prefix.cc', 'api/top/report.cc', 'api/top/room.cc', 'api/top/top.cc',
-  dependencies: [core, openssl, libcrypt, httplib, nghttp2, protozero, rapidjson, threads, wslay, zlib],
+  dependencies: [core, openssl, libcrypt, httplib, nghttp2, protozero, rapidjson, threads, utfcpp, wslay, zlib],
   cpp_pch: '../apps/pch/net.h')
 net = declare_dependency(link_with: net_lib, dependencies: [core, protozero, rapidjson, threads])

@@ -17,7 +17,6 @@
 #include "apps/vesper-sim/hunt/jobs.h"
 #include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/progress.h"
-#include "apps/vesper-sim/report/json_line.h"
 #include "apps/vesper-sim/report/junit.h"
 #include "apps/vesper-sim/report/picture.h"
 #include "apps/vesper-sim/report/result.h"
@@ -25,6 +24,7 @@
 #include "apps/vesper-sim/scenario_files.h"
 #include "core/base/json_object.h"
 #include "core/base/shell_word.h"
+#include "core/base/text.h"
 #include "sim/picture/operation_log.h"
 #include "sim/run/trace.h"
 
@@ -106,7 +106,7 @@ void print_json(const std::string& scenario, const sim::RunResult& result, doubl
   json.add("faults", result.counts.faults).add("operations", result.counts.operations);
   json.add("simulated", at).add("wall", with_decimals(wall, 3));
   add_remarks(result, json.add("hash", hash_digits(result.hash)));
-  fmt::print("{}\n", finish_json_line(json));
+  fmt::print("{}\n", replace_invalid_utf8(json.finish()));
 }
 
 void print_result(const Form& form, const sim::RunResult& result, double wall) {
@@ -305,7 +305,7 @@ void print_total(const RunTotal& total, bool json) {
     line.add("passed", total.passed).add("failed", total.failed);
     if (!total.undecided.empty()) line.add("undecided", total.undecided);
     if (total.unfinished > 0) line.add("interrupted", true).add("unfinished", total.unfinished);
-    fmt::print("{}\n", finish_json_line(line));
+    fmt::print("{}\n", replace_invalid_utf8(line.finish()));
     return;
   }
   fmt::print("scenarios: {} passed, {} failed{}{}", total.passed, total.failed.size(),

@@ -22,7 +22,7 @@
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
 #include "apps/vesperctl/keys/words.h"
-#include "apps/working_directories.h"
+#include "core/base/text.h"
 
 namespace {
 
@@ -273,7 +273,7 @@ int run_with_endpoints(const std::vector<std::string>& words, CLI::App& failed) 
     // In `export BACKUP`, the user may have forgotten FILE. The backup must not be overwritten.
     const std::string& file = command.get_option("FILE")->results()[0];
     if (std::error_code ignored; std::filesystem::exists(file, ignored))
-      return refuse_usage("'" + vesper::app::escape_typed(file) +
+      return refuse_usage("'" + vesper::escape_unprintable(file) +
                           "' exists, so it could be SOURCE or FILE: give both");
   }
   if (!takes_all) {
@@ -310,7 +310,6 @@ int run_subcommand(const std::vector<std::string>& words) {
 
 int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);  // writing to a node that has ended is an error to report
-  vesper::app::enter_working_directory();
   std::vector<std::string> words(argv + 1, argv + argc);
   if (const vesper::Status used = take_credentials(words); !used.ok())
     return refuse_usage(used.error().message);

@@ -33,7 +33,11 @@ class ValueReader {
         return is_comment_or_end(rest_) ? Status() : invalid("unexpected text after the ]");
       }
       if (skip(',')) continue;
+      const bool is_literal = rest_.front() == '\'';
       VESPER_TRY(is_one_of(rest_.front(), "\"'`") ? read_quoted() : read_bare());
+      // Text that is copied from a web page may have one where the reader sees a plain space.
+      if (!is_literal && setting_.values.back().find("\u00a0") != std::string::npos)
+        return invalid("the value has a no-break space: replace it, or keep it in single quotes");
       rest_ = trim_blanks(rest_);
     }
     return {};

@@ -1,42 +1,23 @@
 #include "core/base/text.h"
 
 #include <fmt/format.h>
+#include <utf8cpp/utf8.h>
 
 #include <algorithm>
 #include <array>
-#include <bit>
 #include <cstdint>
+#include <iterator>
 
 namespace vesper {
 
 namespace {
 
+constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
+
 // The last four blanks are the no-break space, the narrow no-break space, the zero-width space, and
 // the byte order mark, which appears in the middle of a file when files are concatenated.
 constexpr std::array<std::string_view, 10> kTextBlanks{
     " ", "\t", "\n", "\r", "\f", "\v", "\xc2\xa0", "\xe2\x80\xaf", "\xe2\x80\x8b", kByteOrderMark};
-
-// Requires: `bytes` begins with a byte order mark. The conversion stops at the first invalid
-// character and appends a zero byte, which makes decode_text() report an error for that line.
-std::string utf8_of_utf16(std::string_view bytes) {
-  const std::size_t high = bytes.starts_with('\xfe') ? 0 : 1;
-  const auto unit = [&](std::size_t at) -> std::uint32_t {
-    if (at + 2 > bytes.size()) return 0;
-    return static_cast<std::uint8_t>(bytes[at + high]) * 256U +
-           static_cast<std::uint8_t>(bytes[at + 1 - high]);
-  };
-  std::string text;
-  for (std::size_t at = 2; at < bytes.size(); at += 2) {
-    std::uint32_t point = unit(at);
-    if ((point & 0xf800U) == 0xd800) {  // a surrogate pair
-      at += 2;
-      if (point >= 0xdc00 || (unit(at) & 0xfc00U) != 0xdc00) return text + '\0';
-      point = 0x10000 + ((point & 0x3ffU) << 10 | (unit(at) & 0x3ffU));
-    }
-    append_code_point(point, text);
-  }
-  return text;
-}
 
 constexpr std::size_t kSuggestedBytesMax = 100;
 
@@ -67,32 +48,55 @@ bool abbreviates(const std::string& part, const std::string& whole) {
 }  // namespace
 
 Result<std::string> decode_text(std::string_view file, std::string_view bytes) {
-  std::string converted;
-  if (bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff")) {
-    converted = utf8_of_utf16(bytes);
-    bytes = converted;
-  }
-  while (bytes.starts_with(kByteOrderMark)) bytes.remove_prefix(kByteOrderMark.size());
-  if (bytes.ends_with('\x1a')) bytes.remove_suffix(1);  // Windows' `copy` appends Ctrl-Z
+  if (bytes.starts_with(kByteOrderMark)) bytes.remove_prefix(kByteOrderMark.size());
   std::string text;
   text.reserve(bytes.size());
   char previous = 0;
   for (const char letter : bytes) {
-    if (letter == '\0') {
-      const auto line = static_cast<std::size_t>(std::count(text.begin(), text.end(), '\n')) + 1;
-      return error_in_line(file, line, "this is not text in a known encoding: save it as UTF-8");
-    }
     if (letter != '\n' || previous != '\r') text += letter == '\r' ? '\n' : letter;
     previous = letter;
+  }
+  // Two characters are valid UTF-8, but would become an unseen part of a value: NUL, of which
+  // UTF-16 is full, and Ctrl-Z, which Windows' `copy` appends.
+  const std::size_t control = std::min(text.find('\0'), text.find('\x1a'));
+  const std::size_t bad = std::min(utf8::find_invalid(text), control);
+  if (bad == std::string::npos) return text;
+  const auto line_ends = std::ranges::count(std::string_view(text).substr(0, bad), '\n');
+  return error_in_line(file, static_cast<std::size_t>(line_ends) + 1,
+                       text[bad] == '\x1a' ? "this line has the character Ctrl-Z: remove it"
+                                           : "this is not UTF-8 text: save it as UTF-8");
+}
+
+std::string replace_invalid_utf8(std::string_view bytes) {
+  return utf8::replace_invalid(bytes);
+}
+
+std::string escape_controls(std::string_view bytes, std::string_view kept) {
+  std::string text;
+  for (const char letter : replace_invalid_utf8(bytes)) {
+    const bool is_control = static_cast<unsigned char>(letter) < ' ' || letter == '\x7f';
+    if (is_control && kept.find(letter) == std::string_view::npos) {
+      text += escape_unprintable({&letter, 1});
+    } else {
+      text += letter;
+    }
+  }
+  return text;
+}
+
+std::string escape_unprintable(std::string_view bytes) {
+  std::string text;
+  while (!bytes.empty()) {
+    const std::size_t end = std::min(bytes.find_first_of("\"\\"), bytes.size());
+    const std::string quoted = fmt::format("{:?}", bytes.substr(0, end));
+    text.append(quoted, 1, quoted.size() - 2).append(bytes.substr(end, 1));
+    bytes.remove_prefix(std::min(end + 1, bytes.size()));
   }
   return text;
 }
 
 void append_code_point(std::uint32_t point, std::string& text) {
-  constexpr std::array<std::uint32_t, 4> kFirstBits{0x00, 0xc0, 0xe0, 0xf0};
-  std::size_t more = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x10000 ? 2 : 3;
-  text += static_cast<char>(kFirstBits[more] | point >> (6 * more));
-  while (more-- > 0) text += static_cast<char>(0x80U | (point >> (6 * more) & 0x3fU));
+  utf8::unchecked::append(point, std::back_inserter(text));
 }
 
 std::string_view trim_blanks(std::string_view text) {
@@ -124,22 +128,6 @@ std::vector<std::string> split(std::string_view text, char separator) {
     if (!trim_blanks(element).empty()) elements.emplace_back(trim_blanks(element));
   }
   return elements;
-}
-
-Utf8Sequence first_utf8_sequence(std::string_view bytes) {
-  constexpr std::array<char32_t, 5> kLeastOfLength{0, 0, 0x80, 0x800, 0x10000};
-  const auto first = static_cast<unsigned char>(bytes.front());
-  const auto length = static_cast<std::size_t>(std::countl_one(first));
-  if (length < 2 || length > 4 || length > bytes.size()) return {};
-  char32_t point = first & (0x7fU >> length);
-  for (const char each : bytes.substr(1, length - 1)) {
-    const auto next = static_cast<unsigned char>(each);
-    if ((next & 0xc0U) != 0x80) return {};
-    point = point << 6U | (next & 0x3fU);
-  }
-  const bool is_surrogate = point >= 0xd800 && point <= 0xdfff;
-  if (point < kLeastOfLength[length] || point > 0x10ffff || is_surrogate) return {};
-  return {point, length};
 }
 
 std::string suggestion(std::string_view typed, const std::vector<std::string>& known) {

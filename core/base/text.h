@@ -1,5 +1,5 @@
-// Decodes and splits text files that people have edited. All parsers of text files use these
-// functions, so they all accept the same encodings, line ends and invisible characters. No I/O.
+// Decodes and splits text files that people have edited, and turns any bytes into text. All parsers
+// of text files use these functions, so they all accept the same line ends and blanks. No I/O.
 #pragma once
 
 #include <charconv>
@@ -14,12 +14,17 @@
 
 namespace vesper {
 
-inline constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
-
-// Returns the text as UTF-8, without a byte order mark, and with \n in place of \r\n or \r. UTF-16
-// is recognised by its byte order mark.
-// Errors: kInvalid if `bytes` is not text; the message names `file` and the line.
+// Returns the text without a byte order mark, and with \n in place of \r\n or \r.
+// Errors: kInvalid if `bytes` is not UTF-8 text; the message names `file` and the line.
 Result<std::string> decode_text(std::string_view file, std::string_view bytes);
+
+// For a document: returns `bytes` with U+FFFD in place of each sequence that is not UTF-8.
+std::string replace_invalid_utf8(std::string_view bytes);
+// Like replace_invalid_utf8(), but also escapes ASCII's control characters, except those in `kept`.
+std::string escape_controls(std::string_view bytes, std::string_view kept);
+// For a message of one line: escapes invalid bytes and invisible characters as fmt's {:?} does.
+// Adds no quotes, and keeps quotes and backslashes, so a second call changes nothing.
+std::string escape_unprintable(std::string_view bytes);
 
 // These three accept only ASCII characters, whatever the locale is.
 constexpr bool is_digit(char c) {
@@ -39,14 +44,8 @@ std::string ascii_lower_case(std::string_view text);
 std::vector<std::string> split_exactly(std::string_view text, char separator = ',');
 // Splits `text` at each separator, trims each element, and drops the empty elements.
 std::vector<std::string> split(std::string_view text, char separator = ',');
-// Appends the code point in UTF-8.
+// Appends the code point in UTF-8. Requires: it is at most U+10FFFF, and not a surrogate.
 void append_code_point(std::uint32_t point, std::string& text);
-struct Utf8Sequence {
-  char32_t point = 0;
-  std::size_t length = 0;  // 0: ASCII, or not well-formed
-};
-// Decodes the multi-byte character at the start of `bytes`. Requires: `bytes` is not empty.
-Utf8Sequence first_utf8_sequence(std::string_view bytes);
 
 // Returns "; did you mean 'NAME'?", where NAME is the name in `known` that is most similar to
 // `typed`. Returns "" if no name is similar enough.

@@ -12,12 +12,9 @@ constexpr std::array kRightsWords{"not use", "read", "write", "read and write"};
 constexpr std::array kRelationWords{"=", ">", "<", "!="};
 
 std::string printable(std::string_view bytes) {
-  std::string text = "'";
-  for (const char c : bytes) {
-    const bool is_plain = c >= ' ' && c <= '~' && c != '\\' && c != '\'';
-    text += is_plain ? std::string(1, c) : fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
-  }
-  return text + "'";
+  std::string text = fmt::format("{:?}", bytes);
+  text.front() = text.back() = '\'';
+  return text;
 }
 
 std::string option(const char* name, bool is_set) {

@@ -1,5 +1,7 @@
 #include "net/json/json.h"
 
+#include <utf8cpp/utf8.h>
+
 #include "core/base/text.h"
 
 namespace vesper::net {
@@ -26,6 +28,13 @@ std::size_t plain_length(std::string_view text) {
   }
   while (at < text.size() && !is_special(static_cast<unsigned char>(text[at]))) ++at;
   return at;
+}
+
+// The bytes at the start that are not ASCII. In UTF-8, they are whole characters.
+std::string_view non_ascii_prefix(std::string_view text) {
+  std::size_t at = 0;
+  while (at < text.size() && static_cast<unsigned char>(text[at]) >= 0x80) ++at;
+  return text.substr(0, at);
 }
 
 }  // namespace
@@ -144,10 +153,11 @@ bool JsonReader::read_string(std::string* decoded) {
       if (decoded != nullptr) decoded->append(text_.substr(at_, length));
       at_ += length;
     } else {
-      const std::size_t length = first_utf8_sequence(text_.substr(at_)).length;
-      if (length == 0) return fail("not UTF-8");
-      if (decoded != nullptr) decoded->append(text_.substr(at_, length));
-      at_ += length;
+      const std::string_view letters = non_ascii_prefix(text_.substr(at_));
+      const std::string_view valid = letters.substr(0, utf8::find_invalid(letters));
+      at_ += valid.size();
+      if (valid.size() < letters.size()) return fail("not UTF-8");
+      if (decoded != nullptr) decoded->append(valid);
     }
   }
 }
@@ -237,21 +247,24 @@ bool JsonReader::end() {
 
 bool append_json_escaped(std::string_view text, std::string& out) {
   constexpr std::string_view kHex = "0123456789abcdef";
-  bool is_utf8 = true;
+  bool is_valid = true;
   while (!text.empty()) {
     const auto byte = static_cast<unsigned char>(text.front());
-    const std::size_t length = byte < 0x80 ? plain_length(text) : first_utf8_sequence(text).length;
-    if (length > 0) {
-      out += text.substr(0, length);
+    const std::string_view run =
+        byte < 0x80 ? text.substr(0, plain_length(text)) : non_ascii_prefix(text);
+    if (byte >= 0x80 && !is_utf8(run)) {
+      out += replace_invalid_utf8(run);
+      is_valid = false;
+    } else if (!run.empty()) {
+      out += run;
     } else if (const auto which = kMeanings.find(text.front()); which != std::string_view::npos) {
       out += {'\\', kLetters[which]};
     } else {
       out += {'\\', 'u', '0', '0', kHex[byte >> 4], kHex[byte & 15]};
-      is_utf8 = is_utf8 && byte < 0x80;
     }
-    text.remove_prefix(length > 0 ? length : 1);
+    text.remove_prefix(run.empty() ? 1 : run.size());
   }
-  return is_utf8;
+  return is_valid;
 }
 
 bool is_plain_json(std::string_view text) {
@@ -259,8 +272,7 @@ bool is_plain_json(std::string_view text) {
 }
 
 bool is_utf8(std::string_view text) {
-  std::string unused;
-  return append_json_escaped(text, unused);
+  return utf8::is_valid(text);
 }
 
 void append_json_string(std::string_view text, std::string& out) {

@@ -68,7 +68,7 @@ class JsonReader {
   std::string why_;
 };
 
-// Appends this UTF-8 text as a JSON string.
+// Appends the text as a JSON string, with U+FFFD in place of what is not UTF-8.
 void append_json_string(std::string_view text, std::string& out);
 // The same without the quotes. False: the text is not UTF-8.
 bool append_json_escaped(std::string_view text, std::string& out);

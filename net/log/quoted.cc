@@ -1,34 +1,35 @@
 #include "net/log/quoted.h"
 
+#include <utf8cpp/utf8.h>
+
 #include <algorithm>
 #include <array>
 #include <utility>
-
-#include "core/base/text.h"
 
 namespace vesper::net {
 
 namespace {
 
 // The ranges of code points to escape: control characters, line separators, invisible characters,
-// marks of text direction, and surrogates.
-constexpr std::array<std::pair<char32_t, char32_t>, 10> kUnprintable{{{0x80, 0x9f},
-                                                                      {0xad, 0xad},
-                                                                      {0x61c, 0x61c},
-                                                                      {0x200b, 0x200f},
-                                                                      {0x2028, 0x202e},
-                                                                      {0x2060, 0x206f},
-                                                                      {0xd800, 0xdfff},
-                                                                      {0xfeff, 0xfeff},
-                                                                      {0xfff9, 0xffff},
-                                                                      {0xe0000, 0x1fffff}}};
+// and marks of text direction.
+constexpr std::array<std::pair<char32_t, char32_t>, 9> kUnprintable{{{0, 0x9f},
+                                                                     {0xad, 0xad},
+                                                                     {0x61c, 0x61c},
+                                                                     {0x200b, 0x200f},
+                                                                     {0x2028, 0x202e},
+                                                                     {0x2060, 0x206f},
+                                                                     {0xfeff, 0xfeff},
+                                                                     {0xfff9, 0xffff},
+                                                                     {0xe0000, 0x1fffff}}};
 
 // Returns the length of the printable multi-byte character at the start of `bytes`, or 0 if none.
 std::size_t printable_sequence(std::string_view bytes) {
-  const auto [point, length] = first_utf8_sequence(bytes);
+  if (utf8::find_invalid(bytes.substr(0, 4)) == 0) return 0;
+  const char* end = bytes.data();
+  const char32_t point = utf8::unchecked::next(end);
   for (const auto& [from, to] : kUnprintable)
     if (point >= from && point <= to) return 0;
-  return length;
+  return static_cast<std::size_t>(end - bytes.data());
 }
 
 }  // namespace

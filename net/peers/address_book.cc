@@ -89,14 +89,7 @@ std::string AddressBook::caller_line() const {
 bool AddressBook::note_dial(NodeId peer, std::string_view host) {
   if (!own_ || profile_.is_named()) return false;
   const NodeAddress& own = list_.at(*own_);
-  auto dialled = parse_address(spelt("://") + std::string(host));
-  // Before release 0.7.0, the header has no port, and no brackets around an IPv6 address. Assume
-  // this node's port, unless the own line may be right and the peer dials a relay.
-  if (!dialled.ok() && (host == own.host || node::is_local_url(own.line))) {
-    const bool is_ipv6 = host.find(':') != std::string_view::npos;
-    dialled = parse_address(fmt::format("{}{}{}{}:{}", spelt("://"), is_ipv6 ? "[" : "", host,
-                                        is_ipv6 ? "]" : "", own.port));
-  }
+  const auto dialled = parse_address(spelt("://") + std::string(host));
   if (!dialled.ok() || dialled.value().line.size() > limits::kAddressBytes) {
     dials_.erase(peer);
     return false;

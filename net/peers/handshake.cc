@@ -88,9 +88,10 @@ Result<PeerCall> parse_peer_target(std::string_view target) {
   const auto from = take_id(target, "from=");
   const auto to = take_id(target, "to=");
   const auto nonce = take(target, "nonce=");
-  if (!from || !to || !nonce || nonce->size() != kProofBytes || !target.starts_with("at=")) {
+  if (!from || !to || !nonce || nonce->size() != kProofBytes ||
+      process_in(*nonce) == node::ProcessId() || !target.starts_with("at=")) {
     return Error{ErrorCode::kInvalid,
-                 "the query must be from=<id>&to=<id>&nonce=<64 digits>&at=<address>"};
+                 "the query must be from=<id>&to=<id>&nonce=p<63 digits>&at=<address>"};
   }
   return PeerCall{
       .from = *from, .to = *to, .nonce = std::string(*nonce), .at = std::string(target.substr(3))};
@@ -124,9 +125,6 @@ Result<Secret> Secret::parse(std::string_view text, std::string_view file) {
     secret.keys_.push_back(line);
   }
   if (secret.keys_.empty()) return error_in_line(file, 1, "there is no secret in it");
-  // Release 0.1.0 took the mark for a part of the secret, and opened sessions with it.
-  if (text.starts_with(kByteOrderMark))
-    secret.keys_.push_back(std::string(kByteOrderMark) + secret.keys_.front());
   return secret;
 }
 

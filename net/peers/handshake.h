@@ -38,7 +38,7 @@ inline constexpr std::size_t kProofBytes = 64;
 // 32 random bytes, in hexadecimal.
 std::string new_nonce();
 // That of a handshake names its process, which the proofs then cover: "p", 16 digits, and 47 random
-// ones. Earlier releases take any 64 characters, and name none.
+// ones.
 std::string new_nonce(node::ProcessId process);
 node::ProcessId process_in(std::string_view nonce);
 

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <utility>
 
+#include "core/base/text.h"
 #include "net/buffers.h"
 #include "net/http/message.h"
 #include "net/tls/node_tls.h"
@@ -263,9 +264,8 @@ void PeerLink::read_greeting() {
   deadline_ = kNever;
   backoff_ = kBackoffMin;
   log_again_at_ = {};
-  answerer_ = process_in(nonce);
   is_record_due_ = !record_.empty();
-  if (on_answer_) on_answer_(dialled(), answerer_);
+  if (on_answer_) on_answer_(dialled(), process_in(nonce));
 }
 
 void PeerLink::seal_all(std::vector<std::byte>& pieces) {
@@ -283,7 +283,7 @@ void PeerLink::flush() {
     if (sent_ == sending_.size() && !waiting_.empty()) {
       empty(sending_, kKeptFrameBytes);
       std::swap(sending_, waiting_);
-      if (std::exchange(is_record_due_, false) && answerer_ != node::ProcessId()) {
+      if (std::exchange(is_record_due_, false)) {
         sending_.insert(sending_.begin(), record_.view().begin(), record_.view().end());
         sending_.insert(sending_.begin(), FrameSeal::kBytes, std::byte{0});
         FrameSeal::set_size(std::span(sending_).first(FrameSeal::kBytes + record_.size()));
@@ -291,8 +291,7 @@ void PeerLink::flush() {
       seal_all(sending_);
       sent_ = 0;
     }
-    // A peer of 0.3.0, which names no process, sends no receipts.
-    if (!sending_.empty() && receipt_due_ == kNever && answerer_ != node::ProcessId()) {
+    if (!sending_.empty() && receipt_due_ == kNever) {
       receipt_due_ = loop_.now() + ByteStream::kReceiptInterval * 5 / 4;
       has_asked_for_receipt_ = false;
     }
@@ -323,9 +322,7 @@ void PeerLink::fail(std::string_view why) {
   if (patience_ == 1 && log_again_at_ <= loop_.now()) {
     std::string text = name_of(to_) + " at " + dialled().line + ' ' + std::string(why);
     text.resize(std::min(text.size(), kLoggedBytes));
-    std::replace_if(
-        text.begin(), text.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
-    logger_.line(LogLevel::kWarning, text);
+    logger_.line(LogLevel::kWarning, escape_unprintable(text));
     log_again_at_ = loop_.now() + kLogPause;
   }
   fail();

@@ -104,7 +104,6 @@ class PeerLink : public EventLoop::Source {
   const NodeId to_;
   std::vector<NodeAddress> addresses_;
   NodeAddress dialled_;
-  node::ProcessId answerer_;  // in State::kOpen
   OnAnswer on_answer_;
   SharedBytes record_;
   bool is_record_due_ = false;

@@ -13,6 +13,8 @@ namespace {
 
 constexpr std::string_view kPemBegin = "-----BEGIN ";
 constexpr std::string_view kPemEnd = "-----END ";
+constexpr std::string_view kHowToConvert =
+    "If it is DER or PKCS #12, convert it to PEM with openssl";
 
 Result<std::vector<PemBlock>> split_pem(const std::string& path,
                                         const std::vector<TextLine>& lines) {
@@ -52,16 +54,14 @@ Result<std::vector<PemBlock>> read_pem_file(const std::string& path, std::string
 Result<std::vector<PemBlock>> parse_pem_file(const std::string& path, std::string_view bytes,
                                              std::string_view kind) {
   const auto lines = decode_lines(path, bytes);
-  auto blocks = split_pem(path, lines.ok() ? lines.value() : std::vector<TextLine>());
+  if (!lines.ok()) return invalid(fmt::format("{}. {}", lines.error().message, kHowToConvert));
+  auto blocks = split_pem(path, lines.value());
   if (!blocks.ok()) return blocks;
   const std::string label = fmt::format("{}-----\n", kind);
   std::erase_if(blocks.value(),
                 [&](const PemBlock& block) { return block.text.find(label) == std::string::npos; });
   if (!blocks.value().empty()) return blocks;
-  return Error{ErrorCode::kInvalid,
-               fmt::format("{}: it is not text with a line {}{}-----. Convert DER or PKCS #12 to "
-                           "PEM with openssl",
-                           path, kPemBegin, kind)};
+  return invalid(fmt::format("{}: it has no line {}{}-----", path, kPemBegin, kind));
 }
 
 }  // namespace vesper::net

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "core/base/text.h"
 #include "core/store/command.h"
 #include "sim/picture/summaries.h"
 #include "sim/run/trace.h"
@@ -311,13 +312,11 @@ RunResult run_with_witnesses(const Scenario& scenario, RunOptions options, const
   options.observers.add(log);
   run_scenario(scenario, options);
   for (const auto& [each, role] : log.witnesses(result.evidence)) {
-    std::string line = fmt::format(
+    const std::string line = fmt::format(
         "witness: {} {}{}: {}{}{}{}", format_instant(each->start.at), each->client,
         each->node ? " at " + name_of(*each->node) : "", each->asked.text, each->caller,
         each->answer.empty() ? "" : " -> " + each->answer, role.empty() ? "" : " | " + role);
-    std::replace_if(
-        line.begin(), line.end(), [](unsigned char c) { return c < ' '; }, '?');
-    result.witnesses += line + '\n';
+    result.witnesses += escape_unprintable(line) + '\n';
   }
   return result;
 }

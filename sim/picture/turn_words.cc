@@ -83,15 +83,13 @@ void TurnWords::on_call_step(Instant /*at*/, const CallStep& step) {
     if (began->call.takes_messages()) streams_[step.call] = *acting_;
     tell(*acting_, summary_of(began->call).text);
   } else if (const auto* noted = std::get_if<CallStep::Noted>(&step.what)) {
-    tell(*acting_, std::string(noted->text));
+    tell(*acting_, noted->text);
   }
 }
 
-void TurnWords::tell(const ClientKey& client, std::string words) const {
+void TurnWords::tell(const ClientKey& client, std::string_view words) const {
   // A key may hold any byte, but a comment of TOML may not.
-  std::ranges::replace_if(
-      words, [](unsigned char each) { return each < ' ' || each > '~'; }, '?');
-  take_({client.first, latest_turns_.at(client), shortened(words, kDeedBytes)});
+  take_({client.first, latest_turns_.at(client), shortened(escape_unprintable(words), kDeedBytes)});
 }
 
 // --- Comments ---

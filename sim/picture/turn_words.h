@@ -40,7 +40,7 @@ class TurnWords final : public WorldObserver {
 
  private:
   using ClientKey = std::pair<std::size_t, std::uint64_t>;  // the table, and the client in it
-  void tell(const ClientKey& client, std::string words) const;
+  void tell(const ClientKey& client, std::string_view words) const;
 
   const Scenario& scenario_;
   const std::function<void(const TurnDeed&)> take_;

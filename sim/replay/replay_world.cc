@@ -1,4 +1,5 @@
 #include "sim/replay/replay_world.h"
+#include "core/base/text.h"
 
 #include <fmt/format.h>
 
@@ -31,10 +32,7 @@ std::string seen_text(std::size_t field, std::uint64_t value) {
 // Text from clients, on one line: shortened, and without control characters.
 std::string one_line(std::string_view text) {
   constexpr std::size_t kShown = 120;
-  std::string shown(text.substr(0, kShown));
-  for (char& letter : shown) {
-    if (static_cast<unsigned char>(letter) < 0x20 || letter == 0x7f) letter = '.';
-  }
+  std::string shown = escape_unprintable(text.substr(0, kShown));
   if (text.size() > kShown) shown += fmt::format("... ({} bytes)", text.size());
   return shown;
 }

@@ -34,9 +34,7 @@ struct Statement {
 // Splits valid TOML into statements. The last one has no code, only the comments at the end.
 class StatementReader {
  public:
-  explicit StatementReader(std::string_view text) : text_(text) {
-    if (text_.starts_with("\xEF\xBB\xBF")) text_.remove_prefix(3);
-  }
+  explicit StatementReader(std::string_view text) : text_(text) {}
 
   std::vector<Statement> read_all() {
     std::vector<Statement> all(1);

@@ -18,14 +18,9 @@ namespace {
 // TOML allows only UTF-8, so other bytes, as in the name of a file, become U+FFFD.
 std::string quoted(std::string_view text) {
   std::string out = "\"";
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    const char c = text[at];
+  for (const char c : replace_invalid_utf8(text)) {
     const auto byte = static_cast<unsigned char>(c);
-    if (byte >= 0x80) {
-      const std::size_t length = first_utf8_sequence(text.substr(at)).length;
-      out += length == 0 ? "\\uFFFD" : text.substr(at, length);
-      at += std::max<std::size_t>(length, 1) - 1;
-    } else if (c == '"' || c == '\\') {
+    if (c == '"' || c == '\\') {
       out += '\\';
       out += c;
     } else if (byte < 0x20 || byte == 0x7f) {

@@ -31,7 +31,7 @@ def flags_variables_and_a_file_start_members_of_one_cluster(programs):
         cluster.launch(1, [], variables(cluster.place(1) | more | {"root-password": "hush", "wal-dir": ""})
                        | {"NOTIFY_SOCKET": cluster.dir + "/notify"}, cluster.etcd)
         text = yaml(cluster.place(2) | more | {"proxy": "'off'", "cors": "", "log-outputs": "[stderr]"})
-        cluster.launch(2, [*cluster.write(text.replace("\n", "\r\n"), "utf-16"), "--memory-limit", "256"],
+        cluster.launch(2, [*cluster.write(text.replace("\n", "\r\n"), "utf-8-sig"), "--memory-limit", "256"],
                        {"ETCD_NAME": "x"})
         check_equal(systemd.recv(100), b"READY=1", "what systemd hears")
         cluster.wait_ready(0, 1, 2)
@@ -223,7 +223,7 @@ def plain_ports_are_no_way_around_the_tls_of_clients(programs):
 def no_certificate_of_a_client_passes_as_a_members(programs):
     def call(tls, host="127.0.0.2"):
         at = cluster.peers[1].replace("127.0.0.2", host)
-        return status_at(cluster.peers[0], f"/peer?from=1&to=0&nonce={'a' * 64}&at={at}", tls, headers=UPGRADE)
+        return status_at(cluster.peers[0], f"/peer?from=1&to=0&nonce=p{'a' * 63}&at={at}", tls, headers=UPGRADE)
     with Deployment(programs, 2, clients="https", peers="https") as cluster:
         cluster.serve()
         check_equal(call(cluster.context("m1")), 101, "a member")

@@ -11,8 +11,8 @@ from support.harness import Cluster, ask, check, check_equal, main, run
 
 # How editors, shells and web pages save a text.
 SAVED = (lambda text: text.replace("\n", "\r\n").encode("utf-8-sig"),
-         lambda text: text.replace("\n", "\r\n").encode("utf-16"),
-         lambda text: ("\ufeff" + text.replace("\n", "\r")).encode("utf-16-be"),
+         lambda text: text.replace("\n", "\r\n").encode(),
+         lambda text: ("\ufeff" + text.replace("\n", "\r")).encode(),
          lambda text: ("\n  " + text.replace("\n", " \u00a0\n\n\t")).encode(),
          lambda text: text.rstrip().encode())
 
@@ -58,7 +58,8 @@ def a_doubtful_setting_is_refused_with_its_line(programs):
             "heartbeat = 0100": "octal", "heartbeat = 50MiB": "not a time", "heartbeat = 1,000": "one value",
             "heartbeat = 400": "less than", 'check-interval = ""': "needs a number", 'host-name = ["a"': "not closed",
             "DATA_DIR = a": "write data-dir", "data-dir: a": "name = value", "[vesperd]": "no sections",
-            "bind = 127.0.0.1:80": "not a host", "config = other": "unknown option"}
+            "bind = 127.0.0.1:80": "not a host", "config = other": "unknown option",
+            'data-dir = "a\u00a0b"': "no-break space", "data-dir = a\u00a0b": "no-break space"}
     with Cluster(programs, 1) as cluster:
         for line, cause in rows.items():
             write(cluster, "conf", f"id = 0\nip-list-file = ip_list.txt\n\n{line}\n")
@@ -81,10 +82,27 @@ def nodes_agree_however_their_lists_and_secrets_are_saved(programs):
         must([programs.vesperctl, cluster.addresses[0] + "/", "key", "1"])
         listed = must([programs.vesperctl, "member", "list", cluster.addresses[1] + "/"])
         check_equal(sorted(set(re.findall(r"http\S+", listed))), sorted(cluster.addresses), "the addresses")
-        lines = b'\xef\xbb\xbfversion(key) = 1\r\n \r\nput key 2\r\n\r\nput key 3\r\n'.decode()
-        check("SUCCESS" in must([programs.vesperctl, "txn", cluster.addresses[0]], input=lines), "a transaction")
         cluster.kill(0)
         refused(cluster, [0, cluster.ip_list, "--secret-file", write(cluster, "bad", secret + "short")], 1, "bad:2: ")
+
+
+def a_transaction_is_read_whole_or_refused(programs):
+    with Cluster(programs, 1) as cluster:
+        cluster.start_all()
+        cluster.put_done("key", "0")
+
+        def transact(content):
+            with write(cluster, "txn", content).open() as file:
+                return run([programs.vesperctl, "txn", cluster.addresses[0]], stdin=file)
+        text = "version(key) > 0\n \nput key größe\nget key\n\nput key wrong\n\n"
+        for save in SAVED[:3]:
+            check_equal(transact(save(text)).stdout, "SUCCESS\nOK\nkey\ngröße\n", "the replies")
+        for content, cause in ((text.encode("latin-1"), "input:3: this is not UTF-8"),
+                               (text.encode("utf-16"), "input:1: this is not UTF-8"),
+                               ("\nput key 1\n\n\nput key 2\n", "input:5: a fourth list"), ("", "is empty")):
+            done = transact(content)
+            check(done.returncode == 2 and cause in done.stderr, done)
+        check_equal(cluster.get_until_answered("key").json["payload"]["value"], "größe", "the value")
 
 
 def certificates_are_read_however_they_are_saved(programs):
@@ -105,6 +123,8 @@ def certificates_are_read_however_they_are_saved(programs):
                             (key, "BEGIN CERTIFICATE")):
             done = status(str.encode, text)
             check(done.returncode == 2 and cause in done.stderr, done)
+        done = status(lambda text: text.encode("utf-16"), authority)
+        check(done.returncode == 2 and ":1: this is not UTF-8 text: save it as UTF-8" in done.stderr, done)
 
 
 def a_scenario_is_read_however_it_is_saved(programs):
@@ -156,5 +176,5 @@ def harmless_content_and_linked_files_are_accepted(programs):
 if __name__ == "__main__":
     main([a_configuration_is_read_however_it_is_saved, a_doubtful_setting_is_refused_with_its_line,
           nodes_agree_however_their_lists_and_secrets_are_saved, certificates_are_read_however_they_are_saved,
-          a_scenario_is_read_however_it_is_saved, a_folder_with_other_data_is_refused_and_left_alone,
-          harmless_content_and_linked_files_are_accepted])
+          a_transaction_is_read_whole_or_refused, a_scenario_is_read_however_it_is_saved,
+          a_folder_with_other_data_is_refused_and_left_alone, harmless_content_and_linked_files_are_accepted])

@@ -130,7 +130,7 @@ def only_a_nodes_certificate_can_call_as_a_node(programs):
     def status_for(pair):
         with contextlib.suppress(ssl.SSLError, ConnectionError), \
                 connect(cluster.addresses[0], cluster.authority.context(pair)) as caller:
-            caller.sendall(f"GET /peer?from=1&to=0&nonce={'a' * 64}&at=https://127.0.0.1:1 HTTP/1.1\r\nHost: localhost\r\n"
+            caller.sendall(f"GET /peer?from=1&to=0&nonce=p{'a' * 63}&at=https://127.0.0.1:1 HTTP/1.1\r\nHost: localhost\r\n"
                            "Connection: Upgrade\r\nUpgrade: vesper-frames/2\r\n\r\n".encode())
             return int(caller.recv(4096).split()[1])
         return "no handshake"

@@ -3,10 +3,8 @@
 
 import contextlib
 import http.client
-import http.server
 import json
 import queue
-import threading
 
 from etcd3.etcdrpc import rpc_pb2 as pb
 
@@ -100,24 +98,13 @@ def events_count_while_their_watch_lasts(programs):
         check(rows["Watch", "/w/"] == rows["Txn", "/w/"] > 0, rows)
 
 
-class EarlierRelease(http.server.BaseHTTPRequestHandler):
-    def do_GET(self):
-        self.send_error(404)
-
-    def log_message(self, *_):
-        pass
-
-
 def missing_members_are_named_even_without_a_quorum(programs):
     with started(programs, 3) as (cluster, _):
         fill(cluster.addresses[0], "/kept/", 100)
         cluster.pause(1)
         cluster.kill(2)
-        with http.server.HTTPServer(("127.0.0.1", int(cluster.addresses[2].rpartition(":")[2])), EarlierRelease) as old:
-            threading.Thread(target=old.serve_forever, daemon=True).start()
-            said = must([programs.vesperctl, "top", cluster.addresses[0]])
-            old.shutdown()
-        for words in ("n1 does not answer", "n2 runs an earlier release", "Txn /kept/"):
+        said = must([programs.vesperctl, "top", cluster.addresses[0]])
+        for words in ("n1 does not answer", "n2 does not answer", "Txn /kept/"):
             check(words in said, said)
         check_equal(run([programs.vesperctl, "top", cluster.addresses[2]]).returncode, 3, "at a node that is down")
 

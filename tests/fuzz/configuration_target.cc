@@ -28,7 +28,7 @@ void check_place(const Error& error, std::string_view bytes) {
 // Requires: decode_text() accepts `bytes`.
 std::string saved_again(std::string_view bytes) {
   const std::string text = decode_text("file", bytes).value();
-  std::string saved = std::string(kByteOrderMark) + "# a comment\r\n";
+  std::string saved = "\ufeff# a comment\r\n";
   for (std::string_view rest = text; !rest.empty();)
     saved.append("\t").append(take_until(rest, "\n")).append(" \r\n");
   return saved;
@@ -120,7 +120,7 @@ bool check_yaml(std::string_view bytes) {
   }
   const etcd_start::Values& values = read.value();
   const std::string text = decode_text("file", bytes).value();
-  std::string saved(kByteOrderMark);
+  std::string saved = "\ufeff";
   for (const char letter : text) saved += letter == '\n' ? "\r\n" : std::string(1, letter);
   const auto again = etcd_start::parse_yaml_file("file", saved);
   require(again.ok(), "an editor does not break YAML");
@@ -144,7 +144,6 @@ Target configuration_target() {
   return {check_configuration,
           {"[default]\nid = 0 # first\n--data-dir = \"/a \\\"é\"\r\n; more\ninsecure\n'key'=`k`\n",
            "join = [http://[::1]:1, # one\n  'http://b:2',\n]\nhost-name = a, b\xc2\xa0\n",
-           std::string("\xff\xfei\0=\0\x3d\xd8\x42\xde\r\0\n\0", 14),
            ("name: 'a' # first\nlisten-client-urls: [https://0.0.0.0:1]\nelection-timeout: 5e3\n"
             "client-transport-security: &tls\n  cert-file: c\n  key-file: k\n  trusted-ca-file: a\n"
             "  client-cert-auth: yes\npeer-transport-security:\n  <<: *tls\n  allowed-cn:\n  - x\n"

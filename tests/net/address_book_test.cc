@@ -36,7 +36,7 @@ TEST_CASE("a node learns from the header Host which address a peer dials") {
   CHECK(wildcard.note_dial(peer, "a:2"));
   CHECK_FALSE(wildcard.note_dial(peer, "a:2"));
   CHECK(wildcard.line_of(own) == "http://a:2");
-  CHECK(wildcard.note_dial(peer, "fd00::1"));  // as release 0.6.0 writes it
+  CHECK(wildcard.note_dial(peer, "[fd00::1]:1"));
   CHECK(wildcard.differing_dials() == node::Dials{{peer, "http://[fd00::1]:1"}});
 
   net::AddressBook book({{own, address("http://a:1")}}, false, own);
@@ -121,7 +121,7 @@ TEST_CASE("the address that a node sends is used only if no other source has one
 }
 
 TEST_CASE("the target of GET /peer says who calls whom, and where the caller is") {
-  const std::string nonce = net::new_nonce();
+  const std::string nonce = net::new_nonce(node::ProcessId(1));
   const std::string target = net::peer_target({NodeId(7), NodeId(3), nonce, "http://[::1]:65535"});
   CHECK(target == "/peer?from=7&to=3&nonce=" + nonce + "&at=http://[::1]:65535");
   const auto parsed = net::parse_peer_target(target);
@@ -138,6 +138,7 @@ TEST_CASE("the target of GET /peer says who calls whom, and where the caller is"
                                           "/peer?from=7&to=&nonce=" + nonce + at,
                                           "/peer?from=7&to=3000000&nonce=" + nonce + at,
                                           "/peer?from=7&to=3&nonce=12" + at,
+                                          "/peer?from=7&to=3&nonce=" + net::new_nonce() + at,
                                           "/peer?from=7&to=3&nonce=" + nonce};
   for (const std::string& bad : wrong) {
     CAPTURE(bad);

@@ -23,7 +23,7 @@ TEST_SUITE("json") {
 
   TEST_CASE("a reply is valid JSON whatever bytes its strings have") {
     const std::string reply = net::JsonBody("fail").add("error", "\xff\x1f\"\xc3\xa9").finish();
-    CHECK(reply == "{\"code\":\"fail\",\"error\":\"\\u00ff\\u001f\\\"\xc3\xa9\"}");
+    CHECK(reply == "{\"code\":\"fail\",\"error\":\"\ufffd\\u001f\\\"\xc3\xa9\"}");
   }
 }
 

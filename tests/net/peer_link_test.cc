@@ -256,8 +256,10 @@ struct RawCaller {
 };
 
 net::PeerCall call_of_n0() {
-  return {
-      .from = NodeId(0), .to = NodeId(1), .nonce = net::new_nonce(), .at = "http://127.0.0.1:1"};
+  return {.from = NodeId(0),
+          .to = NodeId(1),
+          .nonce = net::new_nonce(node::ProcessId(1)),
+          .at = "http://127.0.0.1:1"};
 }
 
 std::string text_of(const std::vector<std::byte>& bytes) {
@@ -412,6 +414,19 @@ TEST_CASE("a line that anybody could guess is refused as a secret") {
   const auto padded = net::Secret::parse(kSecretText + "\n" + std::string(40, ' '));
   REQUIRE(padded.ok());
   CHECK(padded.value().keys_for("any purpose").size() == 1);
+}
+
+TEST_CASE("a secret's file gives the same secret however it is saved, or is refused") {
+  const auto keys_in = [](const std::string& text) {
+    return net::Secret::parse(text).value().keys_for("any purpose");
+  };
+  const std::string mark = "\ufeff";
+  for (const std::string& text : {mark + kSecretText + "\r\n", mark + mark + kSecretText + '\r',
+                                  " " + kSecretText + "\u00a0\u202f\u200b\n"})
+    CHECK(keys_in(text) == keys_in(kSecretText));
+  for (const std::string& text :
+       {kSecretText + '\x1a', kSecretText + '\xe4', "\xff\xfe" + kSecretText})
+    CHECK_FALSE(net::Secret::parse(text).ok());
 }
 
 TEST_CASE("a link sends nothing to a node with another secret") {

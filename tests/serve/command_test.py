@@ -214,7 +214,7 @@ class Serve(ServeCase):
         text = self.serve("--no-faults", "--junit", "junit.xml", *shell(script), status=1)
         self.assertLess(len(text), 1_000_000)
         for shown in (text, ElementTree.parse("junit.xml").find("*/failure").text):
-            self.assertIn(r"\xff\x00\x1b]]>last", shown)
+            self.assertIn("\ufffd" + r"\x00\x1b]]>last", shown)
         log = pathlib.Path("vesper-failures/serve_1.log").read_bytes()
         self.assertLess(len(log), 2_000_000)
         self.assertTrue(log.startswith(b"first") and b"left out" in log and log.endswith(b"last"))

@@ -191,7 +191,7 @@ class Commands(unittest.TestCase):
         (self.folder / name).write_text(FILES["broken.toml"])
         for words in ([name, "--html", "a.html"], [name, "good.toml"]):
             done = subprocess.run([program, "run", *words, "--json"], cwd=self.folder, capture_output=True)
-            self.assertIn("größeé", str(json.loads(done.stdout.splitlines()[-1])))
+            self.assertIn("gr\ufffd\ufffdeé", str(json.loads(done.stdout.splitlines()[-1])))
 
     def test_a_verdict_that_cannot_be_written_is_no_success(self):
         for words in (["run", "good.toml", "--json"], ["run", "good.toml", "--trace", "-"], ["words"],

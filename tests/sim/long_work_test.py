@@ -244,7 +244,7 @@ class Files(Case):
     def test_junit_escapes_only_what_xml_forbids(self):
         kept = "Größe 锁 😀\t\r\n\x7f<&\"]]>"
         self.sim("run", kept.encode() + b"\x01\xff\xef\xbf\xbe\xed\xa0\x80\xe9\x94", "--junit", "a.xml", status=2)
-        name = kept + r"\x01\xff\xef\xbf\xbe\xed\xa0\x80\xe9\x94"
+        name = kept + r"\x01" + "\ufffd" * 4
         self.assertEqual(self.junit(), {name: "failure"})
         self.assertIn(name, ElementTree.parse("a.xml").find("*/failure").text)
 

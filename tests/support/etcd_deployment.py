@@ -11,7 +11,7 @@ from support.harness import ETCDCTL, Cluster, ask, check, free_ports, run, wait_
 
 SECRET = {"VESPER_PEER_SECRET": "Zq1" * 12}
 UPGRADE = {"Connection": "Upgrade", "Upgrade": "vesper-frames/2"}
-CALL = f"/peer?from=1&to=0&nonce={'a' * 64}&at="
+CALL = f"/peer?from=1&to=0&nonce=p{'a' * 63}&at="
 CHANGE = {"add": "http://127.0.0.1:1"}
 
 

@@ -11,24 +11,18 @@ namespace vesper::app {
 namespace {
 
 // A damaged value may contain any byte. XML has no way to write most control characters, U+FFFE,
-// U+FFFF or invalid UTF-8, so their bytes become \xNN. A reader gets all other text unchanged.
+// U+FFFF or invalid UTF-8. A reader gets all other text unchanged.
 // `referenced`: the characters that a parser would misread or normalise in this place.
 std::string xml_escaped(std::string_view text, std::string_view referenced) {
   std::string out;
-  while (!text.empty()) {
-    const Utf8Sequence letter = first_utf8_sequence(text);
-    const bool is_letter_allowed =
-        letter.length > 0 && letter.point != 0xfffe && letter.point != 0xffff;
-    const std::size_t length = is_letter_allowed ? letter.length : 1;
-    const auto code = static_cast<unsigned char>(text.front());
-    if (referenced.find(text.front()) != std::string_view::npos) {
-      out += fmt::format("&#{};", code);
-    } else if (is_letter_allowed || (code >= ' ' && code < 0x80) || code == '\n' || code == '\t') {
-      out += text.substr(0, length);
+  for (const char letter : escape_controls(text, "\t\n\r\x7f")) {
+    if (referenced.find(letter) != std::string_view::npos) {
+      out += fmt::format("&#{};", int{letter});
     } else {
-      out += fmt::format("\\x{:02x}", code);
+      out += letter;
     }
-    text.remove_prefix(length);
+    if (out.ends_with("\ufffe") || out.ends_with("\uffff"))
+      out.replace(out.size() - 3, 3, "\ufffd");
   }
   return out;
 }

@@ -13,13 +13,14 @@
 #include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/hunt/failure_file.h"
 #include "apps/vesper-sim/interrupt.h"
-#include "apps/vesper-sim/report/json_line.h"
 #include "apps/vesper-sim/report/picture.h"
 #include "apps/vesper-sim/report/result.h"
 #include "apps/vesper-sim/report/verdict_lines.h"
 #include "apps/vesper-sim/scenario_files.h"
 #include "apps/vesper-sim/shrink/shrink.h"
 #include "core/base/hash.h"
+#include "core/base/json_object.h"
+#include "core/base/text.h"
 
 namespace vesper::app {
 
@@ -326,7 +327,7 @@ std::string HuntReport::last_line(double wall) const {
     json.add("operations_mean", with_decimals(operations, 1));
     json.add("wall", with_decimals(wall, 1)).add("hash", hash_digits(hash_));
     add_details(json);
-    return finish_json_line(json);
+    return replace_invalid_utf8(json.finish());
   }
   std::string incomplete = undecided_ == 0 ? "" : fmt::format(" undecided={}", undecided_);
   if (!interruption_.empty()) incomplete += " interrupted=true";

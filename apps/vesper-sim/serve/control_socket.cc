@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "core/base/text.h"
 #include "net/json/json.h"
 #include "sim/scenario/text.h"
 
@@ -65,11 +66,10 @@ std::string kept_of_failure(std::string_view message) {
 }
 
 Result<std::string> control_text_of(ControlKind kind, std::string_view body) {
-  if (body.starts_with("\xef\xbb\xbf")) body.remove_prefix(3);
   if (kind == ControlKind::kCalm) return std::string(body);
   if (kind == ControlKind::kFail) return kept_of_failure(body);
+  body = trim_blanks(body);
   if (kind == ControlKind::kTest) {
-    body = body.substr(0, body.find_last_not_of(" \r\n") + 1);
     if (!body.empty() && body.find('\n') == std::string::npos && net::is_utf8(body))
       return std::string(body);
     return Error{ErrorCode::kInvalid, "the body must be the test's name: one line of UTF-8"};

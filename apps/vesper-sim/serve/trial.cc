@@ -21,6 +21,7 @@
 #include "apps/vesper-sim/serve/program.h"
 #include "apps/vesper-sim/serve/test_overlap.h"
 #include "core/base/shell_word.h"
+#include "core/base/text.h"
 #include "net/json/json.h"
 
 namespace vesper::app {
@@ -551,16 +552,7 @@ std::string path_of(const net::FileDescriptor& file) {
 }
 
 void print_as_text(std::string_view bytes, int file) {
-  std::string text;
-  bool is_utf8 = false;  // whether the current line is valid UTF-8
-  for (std::size_t i = 0; i < bytes.size(); ++i) {
-    if (i == 0 || bytes[i - 1] == '\n')
-      is_utf8 = net::is_utf8(bytes.substr(i, bytes.find('\n', i) - i));
-    const auto code = static_cast<unsigned char>(bytes[i]);
-    const bool is_text =
-        code > 127 ? is_utf8 : std::isprint(code) != 0 || code == '\n' || code == '\t';
-    text += is_text ? std::string(1, bytes[i]) : fmt::format("\\x{:02x}", code);
-  }
+  const std::string text = escape_controls(bytes, "\n\t");
   // Poll before each write, so that a stalled reader cannot block the process after a signal.
   for (std::size_t done = 0; done < text.size();) {
     pollfd out{file, POLLOUT, 0};

@@ -6,8 +6,6 @@
 #include <thread>
 #include <utility>
 
-#include "apps/spelling.h"
-
 namespace vesper::ctl {
 
 namespace {
@@ -44,15 +42,7 @@ Reply ClusterClient::send(const char* method, const std::string& path, const std
 
 Reply ClusterClient::send_for_leader(const char* method, const char* path,
                                      const std::string& body) {
-  Reply reply = send(method, std::string(path) + (is_at_follower_ ? "?relay" : ""), body);
-  if (is_at_follower_ && reply.redirect == hidden_leader_ &&
-      !std::exchange(has_told_of_old_release_, true)) {
-    fmt::print(stderr,
-               "vesperctl: {} does not lead to the leader from here, and a member before release "
-               "0.7.0 relays nothing. Give an address at which you reach the leader\n",
-               app::escape_typed(hidden_leader_));
-  }
-  return reply;
+  return send(method, std::string(path) + (is_at_follower_ ? "?relay" : ""), body);
 }
 
 std::chrono::milliseconds ClusterClient::time_for_question() const {

@@ -60,7 +60,6 @@ class ClusterClient {
   std::string
       hidden_leader_;  // the address of a leader that lives, but cannot be reached from here
   bool is_at_follower_ = false;
-  bool has_told_of_old_release_ = false;
   int hops_ = 0;  // redirects that were followed without a pause
   std::vector<std::string> members_;
   std::size_t next_member_ = 0;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "apps/spelling.h"
 #include "apps/typed_address.h"
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/client/own_cluster.h"
@@ -37,7 +36,7 @@ Result<Endpoints> endpoints_in(const std::string& variable) {
     const auto parsed = net::parse_address(app::with_scheme(address, scheme_by_files()));
     if (!parsed.ok())
       return Error{ErrorCode::kInvalid,
-                   variable + ": " + app::escape_typed(parsed.error().message)};
+                   variable + ": " + escape_unprintable(parsed.error().message)};
     endpoints.addresses.push_back(parsed.value().line);
   }
   return endpoints;

@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "apps/spelling.h"
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/client/own_cluster.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
+#include "core/base/text.h"
 #include "net/json/fields.h"
 
 namespace vesper::ctl {
@@ -138,7 +138,6 @@ NodeStatus node_status_in(const rapidjson::Value& value, const std::string& addr
   status.last = json.whole("last");
   status.keys = json.whole("keys");
   status.cluster = json.text("cluster");
-  status.snapshot = json.whole("snapshot");
   status.snapshot_bytes = json.whole("snapshot_bytes");
   status.is_disk_full = json["disk_full"].IsTrue();
   status.lost = json.object("doubt").text("where");
@@ -151,11 +150,9 @@ NodeStatus node_status_in(const rapidjson::Value& value, const std::string& addr
   status.refused_connections = json.object("last_minute").whole("refused_connections");
   status.is_learner = json["voter"].IsFalse();
   status.version = json.text("version");
-  if (value.HasMember("highest_version")) {
-    status.cluster_version = json.whole("cluster_version");
-    status.format = json.whole("format");
-    status.highest_version = json.whole("highest_version");
-  }
+  status.cluster_version = json.whole("cluster_version");
+  status.format = json.whole("format");
+  status.highest_version = json.whole("highest_version");
   status.memory = memory_in(json["memory"]);
   if (const JsonFields disk = json["disk"]; json["disk"].IsObject()) {
     const JsonFields accounts = disk["accounts"];
@@ -244,7 +241,7 @@ int run_status(const StatusOptions& options) {
   const NodeStatus asked = ask_status(options.address, time_left_of(options.timeout));
   if (!asked.refusal.empty())
     return unreachable(
-        fmt::format("{} answers: {}", options.address, app::escape_typed(asked.refusal)));
+        fmt::format("{} answers: {}", options.address, escape_unprintable(asked.refusal)));
   if (!asked.is_reachable) {
     return unreachable(fmt::format("no node could be reached at {} within {} ms", options.address,
                                    options.timeout.count()));

@@ -1,7 +1,10 @@
 // The commands that use etcd's API, in its JSON form: get with options, del, txn, compact, watch
 // and lease.
 #include <fmt/format.h>
+#include <unistd.h>
 
+#include <cerrno>
+#include <cstring>
 #include <iomanip>
 #include <iostream>
 #include <map>
@@ -73,6 +76,40 @@ std::optional<std::string> operation_of(const std::string& line) {
   if (words.size() != 2 || (words[0] != "get" && words[0] != "del")) return std::nullopt;
   json.object(words[0] == "get" ? "request_range" : "request_delete_range");
   return add_key_range(json, words[1], is_prefix).finish();
+}
+
+using TransactionLists = std::array<std::vector<std::string>, 3>;
+
+// Reads the conditions, and the operations for success and for failure. A blank line ends each
+// list. Does not wait for the end of the input after the third list, because a person may type it.
+Result<TransactionLists> read_lists() {
+  constexpr std::string_view kName = "standard input";
+  TransactionLists lists;
+  std::string bytes;
+  std::array<char, 65536> piece{};
+  for (std::size_t blank_lines = 0, line_start = 0; blank_lines < lists.size();) {
+    const ssize_t count = ::read(STDIN_FILENO, piece.data(), piece.size());
+    if (count == 0) break;
+    if (count < 0) return invalid(fmt::format("{}: {}", kName, std::strerror(errno)));
+    bytes.append(piece.data(), static_cast<std::size_t>(count));
+    for (std::size_t end = 0; (end = bytes.find('\n', line_start)) != std::string::npos;
+         line_start = end + 1) {
+      if (trim_blanks(std::string_view(bytes).substr(line_start, end - line_start)).empty())
+        ++blank_lines;
+    }
+  }
+  if (bytes.empty()) return invalid("the standard input is empty; see vesperctl txn --help");
+  const auto lines = decode_lines(kName, bytes);
+  if (!lines.ok()) return lines.error();
+  std::size_t items = 0;
+  for (const auto& [number, text] : lines.value()) {
+    const std::size_t blank_lines = number - ++items;
+    if (blank_lines >= lists.size())
+      return error_in_line(kName, number,
+                           "a fourth list: write only one empty line after each list");
+    lists[blank_lines].push_back(text);
+  }
+  return lists;
 }
 
 // --- Replies ---
@@ -299,19 +336,24 @@ int run_compact(const CompactOptions& options) {
 }
 
 int run_transaction(const TransactionOptions& options) {
-  std::array lists{options.compares, options.success, options.failure};
-  const bool reads_input = lists == decltype(lists)();
+  TransactionLists lists{options.compares, options.success, options.failure};
+  if (lists == TransactionLists()) {
+    auto read = read_lists();
+    if (!read.ok()) {
+      fail(read.error().message);
+      return kBadUsage;
+    }
+    lists = std::move(read.value());
+    restart_timeout();
+  }
   JsonObject fields;
-  for (auto& list : lists) {
-    for (std::string line;
-         reads_input && std::getline(std::cin, line) && !trim_blanks(line).empty();)
-      list.emplace_back(trim_blanks(line));
+  for (const auto& list : lists) {
     const bool is_compare = &list == &lists[0];
     fields.array(is_compare ? "compare" : &list == &lists[1] ? "success" : "failure");
     for (const std::string& line : list) {
       const auto json = is_compare ? compare_of(line) : operation_of(line);
       if (!json) {
-        fail(fmt::format("'{}' is not {}; see vesperctl txn --help", line,
+        fail(fmt::format("'{}' is not {}; see vesperctl txn --help", escape_unprintable(line),
                          is_compare ? "a condition" : "an operation"));
         return kBadUsage;
       }
@@ -319,7 +361,6 @@ int run_transaction(const TransactionOptions& options) {
     }
     fields.end();
   }
-  if (reads_input) restart_timeout();
   rapidjson::Document reply;
   if (const int status = ask_store(options, "kv/txn", fields, reply)) return status;
   if (!options.json) print_transaction(reply);

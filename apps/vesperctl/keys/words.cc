@@ -39,7 +39,7 @@ bool is_bare_number(const std::string& text) {
 Status read_timeout(std::string_view text, RequestOptions& options) {
   // A user who writes 5.0 probably means seconds.
   if (is_bare_number(std::string(text)) && !std::ranges::all_of(text, is_digit)) {
-    return invalid("--timeout: '" + app::escape_typed(text) +
+    return invalid("--timeout: '" + escape_unprintable(text) +
                    "' needs a unit, as in 1.5s, or must be whole milliseconds from 0 to " +
                    std::to_string(kTimeouts.max));
   }
@@ -107,7 +107,7 @@ Status read_address(const std::string& word, RequestOptions& options) {
   options.address.clear();
   for (const std::string& each : split_exactly(word)) {
     const auto address = net::parse_address(full_address(each));
-    if (!address.ok()) return invalid("ADDRESS " + app::escape_typed(address.error().message));
+    if (!address.ok()) return invalid("ADDRESS " + escape_unprintable(address.error().message));
     options.address += (options.address.empty() ? "" : ",") + address.value().line;
   }
   return {};
@@ -134,7 +134,7 @@ Error excess_words(Words words, Form form, RequestOptions options) {
     if (const Status read = read_address(words[0], options); !read.ok()) return read.error();
   }
   if (words.size() == 2) return invalid("get takes no VALUE");
-  return invalid("'" + app::escape_typed(words[2]) + "' is an unexpected argument");
+  return invalid("'" + escape_unprintable(words[2]) + "' is an unexpected argument");
 }
 
 }  // namespace

@@ -8,18 +8,11 @@
 
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
-#include "net/json/json.h"
 
 namespace vesper::ctl::undoing {
 
 std::string printable(std::string_view bytes) {
-  const auto is_plain = [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; };
-  if (!std::ranges::all_of(bytes, is_plain) && net::is_utf8(bytes))
-    return fmt::format("{:?}", bytes);
-  std::string text = "\"";
-  for (const char c : bytes)
-    is_plain(c) ? text += c : text += fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
-  return text + '"';
+  return fmt::format("{:?}", bytes);
 }
 
 std::string excerpt(std::string_view value, std::string_view other) {

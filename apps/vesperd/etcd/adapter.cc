@@ -206,8 +206,7 @@ void adapt_lease_checkpoints(const Values& values, VesperdOptions& options) {
   if (!is_on) return;
   options.node.store.lease_checkpoint_interval = Duration::seconds(300);
   options.notes.push_back(
-      {net::LogLevel::kInfo,
-       "from cluster version 4 on, leases get a checkpoint after 5 minutes without a renewal"});
+      {net::LogLevel::kInfo, "leases get a checkpoint after 5 minutes without a renewal"});
 }
 
 Status adapt_history(const Values& values, VesperdOptions& options) {

@@ -52,7 +52,7 @@ Result<Input> read_words(const Invocation& invocation) {
     if (word == "grpc-proxy" || word == "gateway")
       return Error{ErrorCode::kInvalid, word + ": vesper has no proxy; use that of etcd"};
     if (name.empty())
-      return Error{ErrorCode::kInvalid, app::escape_typed(word) +
+      return Error{ErrorCode::kInvalid, escape_unprintable(word) +
                                             ": is not a flag; a boolean is written as --flag=true"};
     const std::string place = "--" + name;
     // --audit-log is read as vesperd's own option, so that --config-file does not replace it.

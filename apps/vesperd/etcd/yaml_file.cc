@@ -62,10 +62,7 @@ std::string text_of(const yaml_node_t& scalar) {
 }
 
 std::string name_of_key(const yaml_node_t& key) {
-  std::string name = ascii_lower_case(text_of(key)).substr(0, kKeyBytesMax);
-  std::ranges::replace_if(
-      name, [](unsigned char letter) { return letter < ' '; }, '?');
-  return name;
+  return escape_unprintable(ascii_lower_case(text_of(key)).substr(0, kKeyBytesMax));
 }
 
 bool is_empty(const yaml_node_t& node) {

@@ -19,8 +19,6 @@ HttpReply reply_from(const PeerReply& reply) {
   const bool is_mistrusted = reply.status == 403 && reply.asks_for_retry;
   if (reply.status == 0 || is_mistrusted)
     return reply.is_rejected || is_mistrusted ? rejected_reply() : unknown_reply();
-  if (reply.status == 404)
-    return conflict_reply("the leader runs a release before 0.7.0: give its own address", false);
   HttpReply own{.status = reply.status, .body = reply.body};
   if (reply.is_rejected) own.headers = rejected_reply().headers;
   if (reply.is_unknown) own.headers = unknown_reply().headers;

@@ -59,10 +59,6 @@ Status ask_to_replace(const std::string& url, const node::PeerAnswer& members, N
     return Error{ErrorCode::kUnavailable, std::move(why)};
   };
   if (reply.status == 0) return refusal(url + " " + reply.problem);
-  if (reply.status == 404)
-    return refusal(url +
-                   " runs a release without --auto-replace. Stop this node, and use vesperctl "
-                   "member replace, with this node's address as the new one");
   const rapidjson::Document json = parse_json(reply.body);
   const JsonFields fields(json);
   if (fields.text("code") == "success") return {};

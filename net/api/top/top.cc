@@ -47,7 +47,6 @@ std::uint64_t keys_touched(const FinishedCall& call) {
 }
 
 const char* why_load_is_missing(int status) {
-  if (status == 404) return "runs an earlier release";
   if (status == 403) return "has another term, other members or another secret";
   return "does not answer";
 }
