@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <pwd.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 
@@ -11,6 +10,7 @@
 #include <cstring>
 #include <filesystem>
 
+#include "apps/state_folder.h"
 #include "core/base/text.h"
 #include "net/disk/input_file.h"
 #include "net/disk/posix_disk.h"
@@ -40,19 +40,6 @@ Result<net::Secret> parsed(const Result<std::string>& text, const std::string& p
 
 Result<net::Secret> read_secret(const std::string& path) {
   return parsed(net::read_input_file(path, kFileBytes), path);
-}
-
-// The folder for what programs remember, as other programs find it; empty: this user has none.
-std::string state_folder() {
-  const char* const state = std::getenv("XDG_STATE_HOME");
-  if (state != nullptr && *state == '/') return std::string(state) + "/vesper";
-  const char* home = std::getenv("HOME");
-  if (home == nullptr || *home != '/') {  // a service may have no such variable
-    const passwd* const user = ::getpwuid(::getuid());
-    if (user == nullptr || *user->pw_dir != '/') return "";
-    home = user->pw_dir;
-  }
-  return std::string(home) + "/.local/state/vesper";
 }
 
 // Creates the file if it does not exist. Of several nodes that start together, one writes it and
@@ -114,14 +101,14 @@ Result<net::Secret> find_secret(const SecretOptions& options, bool is_local) {
                              "starts the node without a secret",
                              kHowTo)};
   }
-  const std::string folder = state_folder();
-  if (folder.empty()) {
+  const auto folder = app::state_folder();
+  if (!folder) {
     return Error{ErrorCode::kInvalid,
                  fmt::format("this user has no home folder, where the nodes of this machine could "
                              "share a secret. {}",
                              how_to)};
   }
-  auto secret = secret_of_this_machine(folder);
+  auto secret = secret_of_this_machine(*folder);
   if (secret.ok()) return secret;
   return Error{secret.error().code,
                fmt::format("the nodes of this machine cannot share a secret: {}. {}",

@@ -6,6 +6,7 @@
 
 #include <cstdlib>
 
+#include "apps/state_folder.h"
 #include "apps/vesperctl/backup/part_file.h"
 #include "core/base/text.h"
 #include "net/disk/posix_disk.h"
@@ -16,18 +17,12 @@ namespace {
 
 constexpr std::uint8_t kEndOfPlan = 0xff;
 
-std::filesystem::path folder_in(const char* variable, const std::filesystem::path& otherwise) {
-  const char* const value = std::getenv(variable);
-  return value == nullptr || *value == '\0' ? otherwise : value;
-}
-
 std::optional<SavedPlan> decode_plan(std::string_view file) {
   const std::size_t line = file.find('\n');
   const auto until = parse_integer<kv::Revision>(file.substr(0, line));
   if (!until || line == std::string_view::npos) return std::nullopt;
   SavedPlan plan{.until = *until};
   ByteReader in(as_bytes(file.substr(line + 1)));
-  if (in.remaining() == 0) return plan;
   for (std::uint8_t fate = in.u8(); fate != kEndOfPlan; fate = in.u8()) {
     const bool has_existed = in.u8() != 0;
     const std::uint64_t hash = in.u64();
@@ -73,15 +68,11 @@ PlanFile::PlanFile(std::int64_t cluster, kv::KeyRange keys, const std::string& g
   const std::string name =
       fmt::format("undo-{:016x}-{}-{:016x}", static_cast<std::uint64_t>(cluster), goal,
                   kv::Record({.key = keys.key, .value = keys.end}).hash());
-  const std::filesystem::path home = folder_in("HOME", "");
-  const std::filesystem::path state =
-      folder_in("XDG_STATE_HOME", home.empty() ? home : home / ".local/state");
-  // If there is no home folder, look for a plan below the working directory, where releases before
-  // 0.5.0 save it. That place is used only if the plan exists.
-  const std::filesystem::path place = (state.empty() ? ".local/state" : state) / "vesper" / name;
-  if (std::error_code ignored; !state.empty() || std::filesystem::exists(place, ignored))
-    places_.push_back(place);
-  places_.push_back(folder_in("TMPDIR", "/tmp") / fmt::format("vesper-{}-{}", ::geteuid(), name));
+  if (const auto folder = app::state_folder()) places_.push_back(*folder / name);
+  const char* const variable = std::getenv("TMPDIR");
+  const std::filesystem::path temporary =
+      variable == nullptr || *variable == '\0' ? "/tmp" : variable;
+  places_.push_back(temporary / fmt::format("vesper-{}-{}", ::geteuid(), name));
 }
 
 Result<std::optional<SavedPlan>> PlanFile::read() {

@@ -4,10 +4,10 @@
 // revision `until`. Otherwise it would take back what other clients have written since the first
 // run.
 //
-// The file begins with `until` as a line of text; a file of release 0.3.0 ends there. Then follow,
-// for each key: u8 Fate, u8 has_existed, u64 the record's hash, the record's length, and the
-// record. The record is the version of the key that the undo restores, or a tombstone if the key is
-// to be deleted. The byte 0xff and u64 `checked` end the file.
+// The file begins with `until` as a line of text. Then follow, for each key: u8 Fate, u8
+// has_existed, u64 the record's hash, the record's length, and the record. The record is the
+// version of the key that the undo restores, or a tombstone if the key is to be deleted. The byte
+// 0xff and u64 `checked` end the file.
 #pragma once
 
 #include <filesystem>
