@@ -5,12 +5,11 @@ import http.server
 import json
 import pathlib
 import shutil
-import tarfile
 import threading
 
 from support.certificates import SecureCluster
-from support.doctor_steps import RecordingCluster, advises, fault, is_healthy, obey, patient, restart
-from support.harness import CALM, ask, free_ports, main, wait_until
+from support.doctor_steps import advises, fault, is_healthy, obey, patient, restart, single
+from support.harness import CALM, ask, check, free_ports, main, run
 
 
 def a_clock_is_wrong(programs):
@@ -77,32 +76,27 @@ def reporting(cluster, node, **fields):
             server.shutdown()
 
 
-def a_node_runs_an_earlier_release(programs):
-    """A restart without the proxy stands in for the upgrade."""
+def a_node_runs_a_later_release(programs):
+    """The proxy stands in for a node whose directory has the next format. A restart without the proxy ends that."""
     with patient(programs) as (cluster, node):
-        with reporting(cluster, node, version="0.2.0", highest_version=3, format=3, cluster_version=3) as proxy:
+        later = cluster.status(node)["highest_version"] + 1
+        with reporting(cluster, node, version="99.0.0", highest_version=later, format=later) as proxy:
             advises(cluster, "The nodes run different versions", "Finish the upgrade", proxy)
-            advises(cluster, f"n{node} runs release 0.2.0, which cannot take part", "Install the release", proxy)
+            advises(cluster, f"cannot take part in a cluster of version {later}", "Install the release", proxy)
+            advises(cluster, f"version {later} was interrupted", "needs all members up", proxy)
         restart(cluster, node)
 
 
-def a_raise_was_interrupted(programs):
-    """The proxy fakes only the interruption. The cluster really has version 4, and the remedy really raises it."""
-    with RecordingCluster(programs, 3) as cluster:
-        with tarfile.open(pathlib.Path(__file__).with_name("release_data") / "format-4-of-3.tar.xz") as archive:
-            archive.extractall(cluster.dir)
-        cluster.start(0)
-        cluster.start(1)
-        cluster.put_until_done("kept", 1)
-        newest = cluster.status(0)["highest_version"]
-        with reporting(cluster, 0, format=newest) as proxy:
-            advises(cluster, "was interrupted", "needs all members up", proxy)
-            cluster.start(2)
+def a_raise_is_due_or_was_interrupted(programs):
+    with single(programs) as cluster:
+        later = cluster.status(0)["highest_version"] + 1
+        with reporting(cluster, 0, highest_version=later) as proxy:
+            said = run([programs.vesperctl, "doctor", proxy]).stdout
+            check(f"raise it to {later} for good: vesperctl raise-version" in said, said)
+        with reporting(cluster, 0, highest_version=later, format=later) as proxy:
             obey(cluster, advises(cluster, "was interrupted", "Run it again", proxy))
-        wait_until(lambda: all(cluster.status(node)["cluster_version"] == newest for node in range(3)), "the version")
-        is_healthy(cluster)
 
 
 if __name__ == "__main__":
-    main([a_clock_is_wrong, a_certificate_expires_soon, the_authority_expires_soon, a_node_runs_an_earlier_release,
-          a_raise_was_interrupted])
+    main([a_clock_is_wrong, a_certificate_expires_soon, the_authority_expires_soon, a_node_runs_a_later_release,
+          a_raise_is_due_or_was_interrupted])

@@ -417,19 +417,6 @@ def json_types_return(programs):
         check_equal({key: get(store.address, key).json["payload"]["value"] for key in values}, values, "the values")
 
 
-def a_json_type_that_the_cluster_version_cannot_store_is_reported(programs):
-    with one_node(programs) as store:
-        cluster = store.cluster
-        cluster.kill(0)
-        with tarfile.open(pathlib.Path(__file__).parent / "release_data/format-1-of-1.tar.xz") as archive:
-            archive.extractall(f"{cluster.dir}/old")
-        cluster.start(0, data_dir=f"{cluster.dir}/old/data-0")
-        store = Store(cluster, cluster.wait_leader())
-        cluster.put_done("flag", False)
-        store.ctl(f"undo --rev {store.write({b'flag': None})} --yes", INCOMPLETE, "needs cluster version 5")
-        check_equal(store.state()[b"flag"], b"false", "the value")
-
-
 def a_lock_changes_hands_only_on_request(programs):
     with one_node(programs) as store:
         for lease in (10, 11):
@@ -457,28 +444,10 @@ def a_lease_with_foreign_keys_holds_up_only_its_own(programs):
         check(lines[-2].startswith('skip "own/b": this user may not'), lines)
 
 
-def a_plan_that_an_earlier_release_saved_without_a_home_is_resumed(programs):
-    with one_node(programs) as store:
-        words = f"undo --to-rev {store.put(b'a', MARK)} --prefix '' --yes"
-        store.clear()
-        # HOME="." imitates release 24eb08c, which saves its plan under the working directory if HOME is not set.
-        store.place["env"] |= {"HOME": ".", "XDG_STATE_HOME": "", "TMPDIR": store.cluster.dir}
-        with relay(store, before=lambda: undo.kill()) as address:
-            undo = store.cluster.spawn(store.command(words, address), stdout=subprocess.DEVNULL, **store.place)
-            check_equal(undo.wait(PATIENCE), -9, "the end of the first run")
-        plan, = pathlib.Path(store.cluster.dir, ".local/state/vesper").iterdir()
-        store.put(b"later", b"kept")
-
-        del store.place["env"]["HOME"]
-        store.ctl(words, INCOMPLETE, "continuing")
-
-        check_equal((store.state(), plan.exists()), ({b"a": MARK, b"later": b"kept"}, False), "the keys and the plan")
-
-
 if __name__ == "__main__":
     main([a_large_delete_stays_in_the_history_until_new_writes_need_its_room, a_saved_plan_outlasts_its_source,
           skipped_values_are_reported_as_kept_only_if_the_plan_was_saved,
-          json_types_return, a_json_type_that_the_cluster_version_cannot_store_is_reported,
+          json_types_return,
           a_lock_changes_hands_only_on_request, a_lease_with_foreign_keys_holds_up_only_its_own,
           history_is_the_same_in_the_cluster_and_in_its_backups, a_transaction_is_taken_back_only_after_a_yes,
           a_prefix_returns_to_a_revision, keys_that_changed_meanwhile_are_reported_and_kept,
@@ -488,5 +457,4 @@ if __name__ == "__main__":
           any_bytes_return_and_stay_text_on_the_terminal, writes_fit_the_limits_of_the_cluster,
           a_user_needs_rights_only_for_the_named_keys, mistakes_have_their_exit_status,
           a_delete_of_100_000_keys_is_undone_despite_a_kill_and_a_writer,
-          the_second_run_for_a_prefix_knows_where_the_first_began,
-          a_plan_that_an_earlier_release_saved_without_a_home_is_resumed], calm=True)
+          the_second_run_for_a_prefix_knows_where_the_first_began], calm=True)

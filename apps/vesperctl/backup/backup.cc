@@ -101,7 +101,7 @@ class Backup {
     if (Outcome setback = ask_for_snapshot()) return setback;
     ++transfers_;
     made_progress();
-    if (Outcome setback = wait_for_snapshot()) return setback;
+    if (Outcome setback = wait_for_status()) return setback;
     return fetch();
   }
 
@@ -168,10 +168,7 @@ class Backup {
              "vesperctl recover-with-data-loss --help. A node with etcd's flags also has "
              "--force-new-cluster";
     }
-    if (options_.is_local) {
-      return "the node makes no local copy: that needs release 0.3.0. Stop it, and use vesperctl "
-             "recover-with-data-loss";
-    }
+    if (options_.is_local) return "the node cannot make a copy now";
     if (status_.leader && status_.is_disk_full) {
       return "the node's disk is full, so it may lack acknowledged writes. Ask another member. To "
              "copy what it has, add --local";
@@ -180,23 +177,12 @@ class Backup {
            "add --local";
   }
 
-  // Before 0.3.0, a node names no size: it writes a file, which goes at least up to `index_`.
-  Outcome wait_for_snapshot() {
+  // Sets `status_`, which has the cluster's id.
+  Outcome wait_for_status() {
     while (true) {
       status_ = ask_status(address_, request_time_for(options_));
-      if (status_.is_reachable && bytes_ == 0 && status_.snapshot >= index_) {
-        index_ = status_.snapshot;
-        bytes_ = status_.snapshot_bytes;
-      }
-      if (status_.is_reachable && bytes_ > 0) return std::nullopt;
-      if (!status_.is_reachable) {
-        if (!waits_for_member()) return Setback{"the node can no longer be reached"};
-      } else if (is_timed_out()) {
-        return Setback{status_.is_disk_full ? "the node's disk has no space for a snapshot"
-                                            : "the node did not finish a snapshot in time"};
-      } else {
-        std::this_thread::sleep_for(kPiecePause);
-      }
+      if (status_.is_reachable) return std::nullopt;
+      if (!waits_for_member()) return Setback{"the node can no longer be reached"};
     }
   }
 

@@ -7,7 +7,6 @@
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/client/own_cluster.h"
 #include "net/api/backup/backup_schedule.h"
-#include "net/json/fields.h"
 
 namespace vesper::ctl {
 
@@ -17,7 +16,6 @@ constexpr std::chrono::milliseconds kScheduleTimeout{5000};
 
 std::string why_not_recorded(const Reply& reply) {
   if (reply.delivery != Delivery::kAnswered) return "the node does not answer at that address";
-  if (reply.status == 404) return "the node needs release 0.5.0";
   const std::string error = text_of(reply.body, "error");
   return error.empty() ? "the node cannot serve now" : error;
 }
@@ -40,15 +38,6 @@ void announce_backup(const NodeStatus& source, std::chrono::seconds interval) {
                "vesperctl: warning: the backup is complete, but {} has not recorded its time: {}\n",
                address, why_not_recorded(reply));
   }
-}
-
-std::optional<LastBackup> ask_last_backup(const std::string& address) {
-  const Reply reply =
-      Api(kScheduleTimeout).send(address, "GET", net::api::BackupSchedule::kPath, "");
-  const rapidjson::Document document = net::parse_json(reply.body);
-  const net::JsonFields json(document);
-  if (!json["age"].IsUint64()) return std::nullopt;
-  return LastBackup{.age_seconds = json.whole("age"), .interval_seconds = json.whole("interval")};
 }
 
 }  // namespace vesper::ctl

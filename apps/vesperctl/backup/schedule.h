@@ -1,10 +1,7 @@
-// Tells the members that a scheduled backup has succeeded, and asks a member about the last
-// scheduled backup (net/api/backup/backup_schedule.h).
+// Tells the members that a scheduled backup has succeeded (net/api/backup/backup_schedule.h).
 #pragma once
 
 #include <chrono>
-#include <optional>
-#include <string>
 
 #include "apps/vesperctl/cluster/status.h"
 
@@ -14,8 +11,5 @@ namespace vesper::ctl {
 // members that `source` knows. The next backup is due within `interval`. An unreachable member
 // causes only a warning, because the backup itself is good.
 void announce_backup(const NodeStatus& source, std::chrono::seconds interval);
-
-// Nullopt: the member knows of no scheduled backup, or does not answer.
-std::optional<LastBackup> ask_last_backup(const std::string& address);
 
 }  // namespace vesper::ctl

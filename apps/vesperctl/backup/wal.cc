@@ -220,8 +220,7 @@ std::string snapshot_line(const SnapshotFile& file, bool as_json) {
   json.add("file", file.name).add("record", "snapshot");
   json.add("term", header.last.term).add("index", header.last.index).add("bytes", file.bytes);
   json.add("session_bytes", header.session_bytes).add("store_bytes", header.store_bytes);
-  json.add("state_hash", hash_digits(header.state_hash));
-  return json.add("pair_bytes", header.store_bytes).finish();  // its name in the first release
+  return json.add("state_hash", hash_digits(header.state_hash)).finish();
 }
 
 struct Opened {

@@ -16,10 +16,7 @@ int run_raise_version(const RaiseVersionOptions& options) {
       return kSuccess;
     }
     if (reply.delivery == Delivery::kAnswered && reply.status != 200 && reply.status != 503) {
-      return fail(fmt::format("{}: {}", client.asked(),
-                              reply.status == 404
-                                  ? "this node runs an older release: upgrade every member first"
-                                  : refusal_in(reply)));
+      return fail(fmt::format("{}: {}", client.asked(), refusal_in(reply)));
     }
     if (client.go_on_after(reply)) continue;
     fmt::print(stderr,

@@ -43,7 +43,6 @@ struct NodeStatus {
   std::optional<std::uint64_t> free_inodes;
   std::uint64_t refused_connections = 0;  // in the last minute
   std::string cluster;                    // the cluster's id, in hexadecimal digits
-  std::uint64_t snapshot = 0;             // last entry of its newest snapshot; 0: none
   std::uint64_t snapshot_bytes = 0;
   std::uint64_t keys = 0;
   bool is_learner = false;
@@ -58,13 +57,13 @@ struct NodeStatus {
   std::optional<std::chrono::seconds> substitute_age;
   std::string version;
   // Cluster versions: the one that is applied, that of its data directory, and the highest that its
-  // program reads. Programs of version 2 tell none.
-  std::uint64_t cluster_version = 2;
-  std::uint64_t format = 2;
-  std::uint64_t highest_version = 2;
+  // program reads.
+  std::uint64_t cluster_version = 0;
+  std::uint64_t format = 0;
+  std::uint64_t highest_version = 0;
   std::uint64_t differences = 0;
   bool is_current = true;  // it has all that it had applied before its restart
-  std::chrono::milliseconds election_timeout_max{0};  // older builds do not tell it
+  std::chrono::milliseconds election_timeout_max{0};
 
   struct Machine {
     std::int64_t clock_offset_ms = 0;  // at least so far ahead of this machine's clock
@@ -78,9 +77,9 @@ struct NodeStatus {
     double sync_median_ms = 0;
     std::uint64_t leaders = 0;
   };
-  std::optional<Machine> machine;  // older builds do not tell it
+  std::optional<Machine> machine;  // none if the node is not reachable
 
-  // In bytes. Older builds have no disk budget, and a volume without a size needs none.
+  // In bytes. A volume without a size has no disk budget.
   struct Disk {
     std::uint64_t capacity = 0;
     std::uint64_t log = 0;
@@ -89,7 +88,7 @@ struct NodeStatus {
   };
   std::optional<Disk> disk;
 
-  // In bytes; all 0 from older builds.
+  // In bytes.
   struct Memory {
     std::uint64_t limit = 0;
     std::uint64_t resident = 0;
@@ -105,7 +104,7 @@ struct NodeStatus {
     std::string where;
   };
   Corruptions corruptions;
-  std::optional<LastBackup> last_backup;  // releases before 0.7.0 tell it only on request
+  std::optional<LastBackup> last_backup;
 
   // False for a node that is still forming, because that node has no cluster id yet.
   bool is_in_cluster_of(const NodeStatus& other) const {

@@ -100,7 +100,7 @@ int fail_without_top(const std::string& address, const Reply& reply) {
   std::string why = text_of(reply.body, "error");
   if (why.empty()) why = "it cannot answer now: check with vesperctl doctor";
   if (reply.is_denied()) why += "; top needs the role root: give --user or --cert";
-  if (reply.status == 404) why += "; top needs the HTTP API of a member with vesper 0.3.0 or later";
+  if (reply.status == 404) why += "; top needs the HTTP API of a member";
   return fail(address + ": " + why);
 }
 

@@ -74,8 +74,8 @@ void Examination::check_certificates() {
 void Examination::check_backups() {
   const LastBackup* last = nullptr;
   for (const Patient& each : patients_) {
-    if (each.backup && (last == nullptr || each.backup->age_seconds < last->age_seconds))
-      last = &*each.backup;
+    const std::optional<LastBackup>& backup = each.now.last_backup;
+    if (backup && (last == nullptr || backup->age_seconds < last->age_seconds)) last = &*backup;
   }
   if (last == nullptr || last->interval_seconds == 0) return;
   const std::string age = describe_seconds(last->age_seconds);

@@ -107,10 +107,6 @@ std::string Examination::replace_command(const std::string& id) const {
 
 // `id` may be the placeholder "ID", so that several members get the same remedy.
 std::string Examination::how_to_replace(const std::string& id) const {
-  // Releases before 0.5.0 do not replace a member automatically.
-  if (leader_ != nullptr && leader_->now.version.starts_with("0.") &&
-      std::atoi(leader_->now.version.c_str() + 2) < 5)
-    return "run this, where NEW_ADDRESS may be the node's old address: " + replace_command(id);
   return "start the node on an empty data directory, and add --auto-replace to its usual command. "
          "To give the member's place to another address instead: " +
          replace_command(id);

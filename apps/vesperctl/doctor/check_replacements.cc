@@ -41,12 +41,6 @@ bool Examination::report_replacement(const Patient& node) {
   if (other->now.is_reachable) {
     add(fmt::format("{}, but {} is back with its data.", problem, other->name()),
         fmt::format("Wait: the leader removes {} by itself.", node.name()));
-  } else if (node.now.is_reachable && node.member.standing == "voter" && can_commit()) {
-    // A leader that runs an earlier release promotes the substitute, but does not remove the lost
-    // member.
-    add(fmt::format("{} and votes, but {} is still a member.", problem, other->name()),
-        fmt::format("Remove the lost member: vesperctl member remove {} {}", address_for_leader(),
-                    other->member.id.value()));
   } else if (node.now.is_reachable) {
     add(problem + ", and does not vote yet.",
         "Wait: the node votes as soon as it has caught up with a leader. If it makes no progress, "

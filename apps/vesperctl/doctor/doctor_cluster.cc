@@ -5,7 +5,6 @@
 
 #include <thread>
 
-#include "apps/vesperctl/backup/schedule.h"
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/client/credentials.h"
 #include "apps/vesperctl/client/own_cluster.h"
@@ -57,9 +56,6 @@ void look(std::vector<Patient>& patients, const net::MemberList& list, const Nod
     };
     if (node.is_foreign || std::ranges::any_of(patients, has_answered))
       node.now = {.address = node.now.address};
-    const bool may_ask = node.now.is_in_cluster_of(first) && !node.is_relayed;
-    node.backup =
-        node.now.last_backup || !may_ask ? node.now.last_backup : ask_last_backup(node.now.address);
   };
   for (Patient& each : patients) threads.post([look_at, &each] { look_at(each); });
 }

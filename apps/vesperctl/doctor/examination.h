@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "apps/vesperctl/backup/schedule.h"
 #include "apps/vesperctl/cluster/status.h"
 #include "apps/vesperctl/doctor/doctor.h"
 #include "net/peers/member_list.h"
@@ -22,7 +21,6 @@ struct Patient {
   NodeStatus now;
   // A node of another cluster answers at the member's address. The member counts as unreachable.
   bool is_foreign = false;
-  std::optional<LastBackup> backup = {};
   bool has_foreign_leader = false;  // that other cluster has a leader, so it can be backed up
   bool is_relayed = false;          // `now` has come through the node that the doctor was given
 

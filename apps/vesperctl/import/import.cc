@@ -29,7 +29,8 @@ using namespace std::chrono_literals;
 
 constexpr std::string_view kMark = "vesper-import";
 constexpr const char* kRange = "/etcdserverpb.KV/Range";
-constexpr const char* kTxn = "/etcdserverpb.KV/Txn";
+// Unlike Txn, this method has room for the mark beside a put of the largest size.
+constexpr const char* kImport = "/vesper.KV/Import";
 // The source never reaches the revisions of the target.
 constexpr kv::Revision kRevisionGap = kv::Revision{1} << 40;
 // The copies of short leases must not end while a member hangs.
@@ -300,11 +301,8 @@ class Import {
       requests.push_back(next_step().text + step.operations.text);
       if (step.revision <= first_) first_steps_ = steps_;
     }
-    Status sent = send(kTxn, requests);
-    const auto is_too_large = [&] { return !sent.ok() && sent.error().code == ErrorCode::kLimit; };
-    // This method has room for the mark, but earlier releases lack it.
-    if (is_too_large()) sent = send("/vesper.KV/Import", requests);
-    if (!is_too_large()) return sent;
+    Status sent = send(requests);
+    if (sent.ok() || sent.error().code != ErrorCode::kLimit) return sent;
     const auto size_of = [](const Step& step) { return step.operations.text.size(); };
     const Step& largest = *std::ranges::max_element(steps, {}, size_of);
     return invalid(
@@ -314,9 +312,9 @@ class Import {
   }
 
   // Requires: they are the last ones that were numbered.
-  Status send(const char* method, std::span<const std::string> steps) {
+  Status send(std::span<const std::string> steps) {
     while (!steps.empty()) {
-      if (const auto sent = target_.ask_all(method, steps); !sent.ok()) return sent.error();
+      if (const auto sent = target_.ask_all(kImport, steps); !sent.ok()) return sent.error();
       const auto read = read_mark(target_);
       if (!read.ok()) return read.error();
       const std::string_view record = bytes_at(read.value(), kRangeResponse["kvs"]);

@@ -137,11 +137,6 @@ Result<kv::Revision> LiveCluster::revision(kv::KeyRange keys) {
   return revision_of(reply.value());
 }
 
-bool LiveCluster::tells_forms() {
-  if (!tells_forms_) tells_forms_ = client_.ask("/vesper.KV/Restore", {}).ok();
-  return *tells_forms_;
-}
-
 Result<Page> LiveCluster::page(kv::KeyRange keys, kv::Revision at) {
   Protobuf request;
   request.with(kRangeRequest["key"], keys.key).with(kRangeRequest["range_end"], keys.end);

@@ -71,9 +71,6 @@ class LiveCluster final : public Past {
 
   // The cluster's id. Valid once revision() has succeeded.
   std::int64_t id() const { return id_; }
-  // Whether the cluster's replies include each value's kv::Form (JSON or text). The replies of
-  // release 0.3.0 do not.
-  bool tells_forms();
   GrpcClient& client() { return client_; }
 
  private:
@@ -82,7 +79,6 @@ class LiveCluster final : public Past {
   GrpcClient client_;
   std::chrono::milliseconds timeout_;
   std::int64_t id_ = 0;
-  std::optional<bool> tells_forms_;
   std::int64_t page_keys_ = 16;
 };
 

@@ -16,13 +16,6 @@ bool have_same_value(const kv::Record& a, const kv::Record& b) {
   return a && b ? a.value() == b.value() : !a && !b;
 }
 
-bool may_be_json(const Repair* repair) {
-  if (!repair->wanted || !repair->is_pending()) return false;
-  net::JsonReader json(repair->wanted.value());
-  std::string_view value;
-  return json.value(value) && json.end();
-}
-
 // Whether the repair could break a lock. There are two cases. An existing key with a live lease may
 // be a lock, and the holder would not notice if the undo took the key away. A missing key named
 // NAME/LEASE may be a released lock of etcd's lock recipe. If the undo restored that key, the lock
@@ -38,13 +31,8 @@ bool may_be_lock(const Repair& repair) {
 
 bool Plan::is_as_wanted(const Repair& repair) const {
   if (!have_same_value(repair.wanted, repair.found)) return false;
-  return !repair.found ||
-         (repair.found.fields().lease == repair.lease &&
-          (repair.found.form() == repair.wanted.form() || !cluster_.tells_forms()));
-}
-
-bool Plan::may_lose_json_types() const {
-  return !cluster_.tells_forms() && std::ranges::any_of(order_, may_be_json);
+  return !repair.found || (repair.found.fields().lease == repair.lease &&
+                           repair.found.form() == repair.wanted.form());
 }
 
 Repair& Plan::add(std::string_view key, const kv::Record& wanted) {

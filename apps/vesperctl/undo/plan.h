@@ -20,7 +20,6 @@ enum class Fate : std::uint8_t {
   kTooLarge,
   kMayBeLock,
   kLeaseDenied,  // the key's lease also has other keys, which the user may not write
-  kAsText,       // the value is restored as text, because the cluster could not store its JSON type
 };
 
 // The change that the undo makes to one key. An empty Record means that the key does not exist.
@@ -71,7 +70,6 @@ class Plan {
   kv::Revision until() const { return until_; }
   // The revision up to which all deletions are known.
   kv::Revision checked() const { return has_warned_ ? until_ : checked_; }
-  bool may_lose_json_types() const;
   // If false, the undo may restore a key that another client has deleted after `until`.
   bool knows_all_deletions() const { return !has_warned_; }
 

@@ -20,7 +20,6 @@ namespace vesper::ctl::undoing {
 namespace {
 
 std::string_view action_of(const Repair& repair) {
-  if (repair.fate == Fate::kAsText) return "inexact";
   if (!repair.is_pending()) return "skip";
   if (!repair.wanted) return "delete";
   return repair.found ? "update" : "create";
@@ -35,8 +34,6 @@ std::string why_skipped(const Repair& repair) {
                        repair.found ? repair.found.fields().lease : repair.lease);
   if (repair.fate == Fate::kLeaseDenied)
     return fmt::format("this user may not write all keys of its lease {:x}", repair.lease);
-  if (repair.fate == Fate::kAsText)
-    return "it is back as a string, because its JSON type needs cluster version 5";
   const kv::Revision at = repair.found ? repair.found.revision() : repair.deleted_at;
   return fmt::format("{} meanwhile{}", repair.found ? "changed" : "deleted",
                      at == 0 ? "" : fmt::format(", at revision {}", at));
@@ -186,9 +183,6 @@ Result<int> plan_and_write(LiveCluster& cluster, Past& source, const UndoOptions
   if (!made.ok() && made.error().code == ErrorCode::kMismatch && saved && !saved->keys.empty())
     made = plan.resume(*saved);
   if (!made.ok()) return made.error();
-  const bool may_lose_types = plan.may_lose_json_types();
-  if (may_lose_types)
-    fail("warning: this member runs an earlier release, so JSON values return as strings");
   if (is_range) {
     show_summary(
         options,
@@ -208,7 +202,7 @@ Result<int> plan_and_write(LiveCluster& cluster, Past& source, const UndoOptions
                     "--to-rev {} with --exact or --prefix",
                     options.revision - 1));
   }
-  return may_lose_types ? kIncomplete : status.value();
+  return status;
 }
 
 Result<int> undo_from(LiveCluster& cluster, Past& source, const UndoOptions& options) {

@@ -83,7 +83,7 @@ Status Writer::write_round(Repairs round) {
 
 Status Writer::write(Repairs batch, const std::string& request) {
   constexpr auto kNoSuchLease = net::GrpcCode::kNotFound;
-  const bool has_json = takes_json_ && std::ranges::any_of(batch, is_json_value);
+  const bool has_json = std::ranges::any_of(batch, is_json_value);
   auto reply = cluster_.ask(has_json ? "/vesper.KV/Restore" : kTxnMethod, request, kNoSuchLease);
   // A put of the maximum size can exceed Txn's size limit once the revision comparison is added.
   // vesper's own RPCs, Import and Restore, allow for these extra bytes.
@@ -95,7 +95,7 @@ Status Writer::write(Repairs batch, const std::string& request) {
     return plan_.check_deletions();
   }
   for (Repair* each : batch) {
-    each->fate = is_json_value(each) && !has_json ? Fate::kAsText : Fate::kRestored;
+    each->fate = Fate::kRestored;
     if (!each->found) each->created_at = revision_of(reply.value());
   }
   return {};
@@ -112,8 +112,6 @@ Status Writer::on_refused(Repairs batch, std::size_t bytes, const Error& error) 
     bytes_max_ = std::min(bytes_max_, bytes / 2);
   } else if (says("too many operations in txn request") && batch.size() > 1) {
     keys_max_ = batch.size() / 2;
-  } else if (takes_json_ && (says("raise-version") || says("unknown method"))) {
-    takes_json_ = false;
   } else if (says("permission denied") && !separates_leases_) {
     separates_leases_ = true;
   } else if (says("permission denied") && batch.front()->lease != 0) {

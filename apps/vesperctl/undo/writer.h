@@ -30,7 +30,6 @@ class Writer {
   // The limits of one transaction. They shrink until the cluster accepts the transactions.
   std::size_t keys_max_ = limits::kTransactionOperations;
   std::size_t bytes_max_ = 1024 * 1024;
-  bool takes_json_ = true;
   bool separates_leases_ = false;  // if true, a transaction never mixes keys with different leases
 };
 
