@@ -67,6 +67,7 @@ spec:
       containers:
         - name: vesper
           image: localhost/vesper:0.7.0
+          workingDir: /var/lib/vesper
           command:
             - vesperd
             - --name=$(POD)

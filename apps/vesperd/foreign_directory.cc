@@ -1,6 +1,8 @@
 #include "apps/vesperd/foreign_directory.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <deque>
@@ -93,6 +95,17 @@ std::string describe_data(const fs::path& path, int level, NodeId node) {
   return {};
 }
 
+bool is_mount_point(const fs::path& folder) {
+  struct statx own {};
+  struct statx parent {};
+  if (::statx(AT_FDCWD, folder.c_str(), 0, 0, &own) != 0 ||
+      ::statx(AT_FDCWD, (folder / "..").c_str(), 0, 0, &parent) != 0)
+    return false;
+  // STATX_ATTR_MOUNT_ROOT needs Linux 5.8, so the device numbers are compared too.
+  return (own.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0 ||
+         own.stx_dev_major != parent.stx_dev_major || own.stx_dev_minor != parent.stx_dev_minor;
+}
+
 }  // namespace
 
 bool has_files_of_a_node(const std::string& directory) {
@@ -138,6 +151,25 @@ Status refuse_nested_directory(const std::string& directory) {
       fmt::format("{0} has no data, but is inside the data directory of a node. If that is "
                   "this node's, start with --data-dir {1}. Otherwise use a directory outside it",
                   directory, parent.string())};
+}
+
+Status refuse_missed_volume(const std::string& directory) {
+  std::error_code error;
+  const fs::path here = fs::current_path(error);
+  const fs::path volume = here.parent_path() / "vesper";
+  const fs::path given = (here / directory).lexically_normal();
+  const fs::path meant = (volume / directory).lexically_normal();
+  if (!here.string().ends_with("/var/lib/etcd") || given == meant || has_files_of_a_node(given))
+    return {};
+  // A folder that this user may not read is assumed to have files.
+  const bool has_files = fs::directory_iterator(meant, error) != fs::directory_iterator() ||
+                         error == std::errc::permission_denied;
+  if (!has_files && (!is_mount_point(volume) || is_mount_point(here))) return {};
+  return Error{
+      ErrorCode::kMismatch,
+      fmt::format("{0} has no data, but {1} {2}. Start with --data-dir {1}. For a new store, "
+                  "start with --data-dir {0}",
+                  given.string(), meant.string(), has_files ? "has files" : "is on a volume")};
 }
 
 std::string neighbour_with_data(const std::string& directory) {

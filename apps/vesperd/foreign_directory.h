@@ -22,6 +22,11 @@ Status refuse_foreign_directory(const std::string& directory, NodeId node);
 // backup is restored to /var/lib/etcd, but the node uses /var/lib/etcd/default. Errors: kMismatch.
 Status refuse_nested_directory(const std::string& directory);
 
+// The container image works in /var/lib/etcd, as etcd's does, but a pod may mount its volume at
+// /var/lib/vesper. Refuses a relative directory without data if the same path below /var/lib/vesper
+// has files, or if only that folder is a volume. Errors: kMismatch.
+Status refuse_missed_volume(const std::string& directory);
+
 // If `directory` has no data, returns a sibling directory with a node's data. Otherwise, or if
 // there is no such sibling, returns "". Renaming a node can leave its data in a sibling, because
 // the default of --data-dir contains --name.

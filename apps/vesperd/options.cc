@@ -22,7 +22,6 @@
 #include "apps/vesperd/io_threads.h"
 #include "apps/vesperd/memory_limit.h"
 #include "apps/vesperd/settings.h"
-#include "apps/vesperd/working_directory.h"
 #include "core/base/text.h"
 #include "net/address/host_lookup.h"
 
@@ -36,7 +35,6 @@ constexpr std::int64_t kOneTib = 1024 * kOneGib;
 
 // Options that need more than one value, or a check against others.
 struct RawOptions {
-  app::WorkingDirectories directories;
   std::uint32_t id = 0;
   std::string ip_list;
   std::string config;
@@ -560,7 +558,7 @@ Status complete(CLI::App& app, const RawOptions& raw, VesperdOptions& options) {
   if (options.data_directory.empty()) {
     options.data_directory = "vesper-data-" + std::to_string(raw.id);
   }
-  VESPER_TRY(locate_data(raw.directories, options.data_directory));
+  VESPER_TRY(refuse_missed_volume(options.data_directory));
   VESPER_TRY(complete_limits(settings, options));
   return place(raw, settings, options);
 }
@@ -592,11 +590,10 @@ etcd_start::Invocation invocation_of(const CLI::App& app, int argc, const char* 
 }
 
 // vesperd's own options come last, and so override. Throws CLI::ParseError.
-Status complete_as_etcd(CLI::App& app, const etcd_start::Input& input, const RawOptions& raw,
-                        VesperdOptions& options) {
+Status complete_as_etcd(CLI::App& app, const etcd_start::Input& input, VesperdOptions& options) {
   VESPER_TRY(etcd_start::adapt(input.values, options));
   VESPER_TRY(etcd_start::check_auth_token(input.values));
-  VESPER_TRY(locate_data(raw.directories, options.data_directory));
+  VESPER_TRY(refuse_missed_volume(options.data_directory));
   if (!has_files_of_a_node(options.data_directory))
     VESPER_TRY(etcd_start::check_first_start(input.values, options));
   app::refuse_ambiguous_values(app, input.own_words);
@@ -617,12 +614,12 @@ ParsedVesperdOptions outcome_of(const Status& completed, VesperdOptions& options
 }
 
 ParsedVesperdOptions parse_as_etcd(CLI::App& app, const etcd_start::Invocation& invocation,
-                                   const RawOptions& raw, VesperdOptions& options) {
+                                   VesperdOptions& options) {
   using enum etcd_start::Input::Action;
   const Result<etcd_start::Input> input = etcd_start::read_input(invocation);
   if (!input.ok()) return outcome_of(input.error(), options);
   if (input.value().action == kRun)
-    return outcome_of(complete_as_etcd(app, input.value(), raw, options), options);
+    return outcome_of(complete_as_etcd(app, input.value(), options), options);
   const std::string version =
       etcd_start::version_line() + '\n' + app::version_text("vesperd") + '\n';
   const std::string help = app::usage_and_example(kHelpAsEtcd) + etcd_start::help_text();
@@ -638,7 +635,7 @@ ParsedVesperdOptions parse_vesperd_options(int argc, const char* const* argv) {
       "Without an id, it takes the flags, variables and file of etcd instead: see "
       "apps/manual/etcd/flags.md.",
       "vesperd"};
-  RawOptions raw{.directories = app::enter_working_directory()};
+  RawOptions raw;
   VesperdOptions options;
   app.set_version_flag("--version", app::version_text("vesperd"));
   add_cluster_options(app, raw, options);
@@ -656,8 +653,7 @@ ParsedVesperdOptions parse_vesperd_options(int argc, const char* const* argv) {
       std::string(app::kUnitsUsage));
   try {
     const etcd_start::Invocation invocation = invocation_of(app, argc, argv);
-    if (etcd_start::is_meant_for_etcd(invocation))
-      return parse_as_etcd(app, invocation, raw, options);
+    if (etcd_start::is_meant_for_etcd(invocation)) return parse_as_etcd(app, invocation, options);
     std::vector<std::string> words = invocation.words;
     if (words.empty())
       std::fputs(app::usage_and_example(app::help_of(app, kHelpExamples)).c_str(), stderr);

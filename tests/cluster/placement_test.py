@@ -6,6 +6,7 @@ import pathlib
 import re
 import shutil
 import socket
+import subprocess
 
 from support.certificates import must
 from support.etcd_deployment import CALL, CHANGE, SECRET, UPGRADE, Deployment, flags, status_at, yaml
@@ -209,33 +210,28 @@ def status_shows_members_that_all_advertise_one_url(programs):
         wait_until(lambda: shown() == ["n0", "n1", "n2", "leader"], "each is listed once")
 
 
-def data_is_found_in_both_working_directories_of_the_image(programs):
+def a_relative_directory_does_not_miss_the_volume_of_a_container(programs):
     with Deployment(programs) as cluster:
-        former, current = pathlib.Path(cluster.dir, "former/data"), pathlib.Path(cluster.dir, "data")
-        image = {"VESPER_WORKING_DIRS": f"{cluster.dir}:{former.parent}"}
-        former.parent.mkdir()
-        cluster.serve("--data-dir=data", environment=image)
+        working, volume = (pathlib.Path(cluster.dir, "var/lib", name) for name in ("etcd", "vesper"))
+        working.mkdir(parents=True)
+
+        def refuses(said):
+            done = run([cluster.etcd, *cluster.words(0), "--data-dir=data"], cwd=working)
+            check(done.returncode == 2 and said in done.stderr and f"--data-dir {volume}/data." in done.stderr, done)
+            check_equal(os.listdir(working), [], "the new files")
+        volume.symlink_to("/proc")  # a mount point without data
+        refuses("is on a volume")
+        volume.unlink()
+        volume.mkdir()
+        cluster.serve(f"--data-dir={volume}/data")
         cluster.ctl(0, "put", "a", "1")
         cluster.kill(0)
-        (former.parent / "etcd.yml").write_text(yaml(cluster.place() | {"data-dir": "data"}))
-        for source, target in (current, former), (former, current):
-            source.rename(target)
-            cluster.launch(0, ["--config-file=etcd.yml"], image)
-            cluster.wait_ready(0)
-            check_kept(cluster)
-            cluster.kill(0)
-        shutil.copytree(current, former)
-        cluster.refuses(["--config-file=etcd.yml"], "choose one with --data-dir", image)
-
-
-def vesperctl_writes_to_the_former_working_directory_of_the_image(programs):
-    with Deployment(programs) as cluster:
-        former = pathlib.Path(cluster.dir, "former")
-        (former / "data").mkdir(parents=True)
-        cluster.serve()
-        saved = run(["env", "-C", cluster.dir, f"VESPER_WORKING_DIRS={cluster.dir}:{former}",
-                     programs.vesperctl, "backup", cluster.addresses[0], "saved"])
-        check((former / "saved").exists(), "the backup is on the volume: " + saved.stderr)
+        refuses("has files")
+        shutil.copytree(volume / "data", working / "data")
+        cluster.processes[0] = cluster.spawn([cluster.etcd, *cluster.words(0), "--data-dir=data"], cwd=working,
+                                             stderr=subprocess.DEVNULL)
+        cluster.wait_ready(0)
+        check_kept(cluster)
 
 
 main([
@@ -252,6 +248,5 @@ main([
     values_without_an_effect_stop_no_start,
     programs_may_send_json_to_any_name_but_pages_may_not,
     status_shows_members_that_all_advertise_one_url,
-    data_is_found_in_both_working_directories_of_the_image,
-    vesperctl_writes_to_the_former_working_directory_of_the_image,
+    a_relative_directory_does_not_miss_the_volume_of_a_container,
 ])

@@ -18,8 +18,7 @@ def the_default_command_runs_a_cluster_by_variables_and_the_tools_reach_it(progr
 
         def start(host):
             os.makedirs(host.name, exist_ok=True)
-            volume = "/var/lib/vesper" if host.name == "a" else "/var/lib/etcd"
-            return bed.spawn(host.name, *host.enter, *image.command([], {volume: host.name}, {
+            return bed.spawn(host.name, *host.enter, *image.command([], {"/var/lib/etcd": host.name}, {
                 "ETCD_NAME": host.name, "ETCD_INITIAL_CLUSTER": "a=http://a:2380,b=http://b:2380,c=http://c:2380",
                 "ETCD_LISTEN_CLIENT_URLS": "http://0.0.0.0:2379", "ETCD_LISTEN_PEER_URLS": "http://0.0.0.0:2380",
                 "ETCD_ADVERTISE_CLIENT_URLS": f"http://{host.name}:2379",
