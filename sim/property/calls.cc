@@ -159,15 +159,14 @@ Task<std::vector<KeyValue>> Process::list(std::string_view prefix, Read read) {
   return execute<std::vector<KeyValue>>(words_for({range}), {range}, {keys}, records_in);
 }
 
-Task<KeyValue> Client::get_at(std::string_view key, Revision at) {
+Task<KeyValue> Process::get_at(std::string_view key, Revision at) {
   require_between("the revision of a read", at, 0, INT64_MAX);
   const kv::Range range{.keys = {key, {}}, .revision = at};
-  return Process::of(*this).execute<KeyValue>(words_for({range}), {range}, {Keys::only(key)},
-                                              record_with(key));
+  return execute<KeyValue>(words_for({range}), {range}, {Keys::only(key)}, record_with(key));
 }
 
-Task<Client::Page> Client::list_at(std::string_view prefix, Revision at, std::int64_t limit,
-                                   std::string_view after_key) {
+Task<Client::Page> Process::list_at(std::string_view prefix, Revision at, std::int64_t limit,
+                                    std::string_view after_key) {
   require_between("the limit of a read", limit, 0, INT64_MAX);
   require_between("the revision of a read", at, 0, INT64_MAX);
   Keys keys = Keys::with_prefix(prefix);
@@ -177,16 +176,16 @@ Task<Client::Page> Client::list_at(std::string_view prefix, Revision at, std::in
     return Page{records_of(ranged), ranged.has_more, at == 0 ? ranged.revision : at};
   };
   const kv::Range range{keys.view(), limit, at};
-  return Process::of(*this).execute<Page>(words_for({range}), {range}, {keys}, page);
+  return execute<Page>(words_for({range}), {range}, {keys}, page);
 }
 
-Task<std::int64_t> Client::version_of(std::string_view key) {
+Task<std::int64_t> Process::version_of(std::string_view key) {
   const auto version = [](const sim::Response& response) {
     const std::vector<kv::Record>& found = response.part<kv::Ranged>()->records;
     return found.empty() ? 0 : found.front().fields().version;
   };
-  return Process::of(*this).execute<std::int64_t>(
-      "version_of " + quote(key), {kv::Range{{key, {}}}}, {Keys::only(key)}, version);
+  return execute<std::int64_t>("version_of " + quote(key), {kv::Range{{key, {}}}},
+                               {Keys::only(key)}, version);
 }
 
 // --- Writes ---
@@ -201,10 +200,10 @@ Task<bool> Process::erase(std::string_view key) {
                        [](const sim::Response& response) { return deleted_in(response) > 0; });
 }
 
-Task<std::int64_t> Client::erase_prefix(std::string_view prefix) {
+Task<std::int64_t> Process::erase_prefix(std::string_view prefix) {
   const Keys keys = Keys::with_prefix(prefix);
-  return Process::of(*this).execute<std::int64_t>("erase_prefix " + quote(prefix),
-                                                  {kv::Delete{keys.view()}}, {keys}, deleted_in);
+  return execute<std::int64_t>("erase_prefix " + quote(prefix), {kv::Delete{keys.view()}}, {keys},
+                               deleted_in);
 }
 
 Task<bool> Process::commit(const Txn& txn) {
@@ -214,17 +213,16 @@ Task<bool> Process::commit(const Txn& txn) {
                        [](const sim::Response& response) { return result_in(response).succeeded; });
 }
 
-Task<Txn::Result> Client::transact(const Txn& txn) {
+Task<Txn::Result> Process::transact(const Txn& txn) {
   const std::vector<Keys> keys = TxnParts::keys(txn);
-  return Process::of(*this).execute<Txn::Result>("transact " + TxnParts::describe(txn),
-                                                 {TxnParts::to_transaction(txn, keys)}, keys,
-                                                 result_in);
+  return execute<Txn::Result>("transact " + TxnParts::describe(txn),
+                              {TxnParts::to_transaction(txn, keys)}, keys, result_in);
 }
 
-Task<> Client::compact(Revision oldest) {
+Task<> Process::compact(Revision oldest) {
   require_between("the revision of a compaction", oldest, 1, INT64_MAX);
-  return Process::of(*this).execute<void>(fmt::format("compact before revision {}", oldest),
-                                          {kv::Compact{oldest}}, {}, no_result);
+  return execute<void>(fmt::format("compact before revision {}", oldest), {kv::Compact{oldest}}, {},
+                       no_result);
 }
 
 // --- Leases and locks ---
@@ -247,15 +245,14 @@ void Process::keep_alive(Lease lease) {
   leases_->add(lease);
 }
 
-bool Client::is_lost(Lease lease) {
-  return Process::of(*this).leases_->is_lost(lease);
+bool Process::is_lost(Lease lease) {
+  return leases_->is_lost(lease);
 }
 
-Task<bool> Client::wait_for_loss(Lease lease, std::optional<Time> timeout) {
+Task<bool> Process::wait_for_loss(Lease lease, std::optional<Time> timeout) {
   if (timeout) require_time("the timeout of wait_for_loss", *timeout);
-  Process& process = Process::of(*this);
-  return process.call("wait_for_loss of " + result_text(lease), Process::CallKind::kWait,
-                      process.await_loss(lease, timeout));
+  return call("wait_for_loss of " + result_text(lease), CallKind::kWait,
+              await_loss(lease, timeout));
 }
 
 Task<bool> Process::await_loss(Lease lease, std::optional<Time> timeout) {
@@ -315,19 +312,18 @@ Task<std::vector<KeyValue>> Process::watch_once(Watchers::Position position, Tim
   }
 }
 
-Client::Watch Client::open_watch(std::string_view prefix, Revision after) {
-  return Process::of(*this).watchers_->open({std::string(prefix), after});
+Client::Watch Process::open_watch(std::string_view prefix, Revision after) {
+  return watchers_->open({std::string(prefix), after});
 }
 
-void Client::close_watch(Watch open) {
-  Process::of(*this).watchers_->close(open);
+void Process::close_watch(Watch open) {
+  watchers_->close(open);
 }
 
-Task<std::vector<KeyValue>> Client::next_changes(Watch open, std::optional<Time> timeout) {
+Task<std::vector<KeyValue>> Process::next_changes(Watch open, std::optional<Time> timeout) {
   if (timeout) require_time("the timeout of a watch", *timeout);
-  Process& process = Process::of(*this);
-  return process.call(watch_text(process.watchers_->position_of(open)), Process::CallKind::kWatch,
-                      process.take_changes(open, timeout));
+  return call(watch_text(watchers_->position_of(open)), CallKind::kWatch,
+              take_changes(open, timeout));
 }
 
 Task<std::vector<KeyValue>> Process::take_changes(Watch open, std::optional<Time> timeout) {

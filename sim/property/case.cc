@@ -399,14 +399,36 @@ class CaseSimulation final : public Simulation {
     require_time("the timeout", timeout);
     settings("set_timeout").timeout = timeout;
   }
+  void sometimes(std::string name, Condition condition) override {
+    settings("sometimes").sometimes.push_back({std::move(name), std::move(condition)});
+  }
+  void set_long_fault(Time length) override {
+    require_time("the length of a long fault", length);
+    settings("set_long_fault").long_fault = length;
+  }
+  void background(std::string name, Program program) override {
+    auto& all = settings("background").background;
+    const bool is_taken =
+        std::ranges::any_of(all, [&](const auto& each) { return each.first == name; });
+    if (is_taken || name.empty() || name == "setup" || name.starts_with("client ")) {
+      throw std::invalid_argument("a background program needs a name of its own, not " +
+                                  quote(name));
+    }
+    // Wrap the program in a coroutine, so that none of the user's code runs before Process resumes
+    // it.
+    const auto started = [program = std::move(program)](Client& client) -> Task<> {
+      co_await program(client);
+    };
+    all.emplace_back(std::move(name), Operation<Program>{.what = started});
+  }
 
+ private:
   Settings& settings(const char* function) {
     if (!has_run()) return *settings_;
     throw std::logic_error(
         fmt::format("{}() comes after run(): call run() last, and only once", function));
   }
 
- private:
   void run_programs(const Plan<Program>& plan) override {
     require_valid(plan);
     report_.plan = detail::map<int>(plan, [](const Program& /*what*/) { return 0; });
@@ -430,34 +452,7 @@ class CaseSimulation final : public Simulation {
   std::optional<Settings> settings_ = Settings();  // empty once run() has been called
 };
 
-Settings& settings_of(Simulation& simulation, const char* function) {
-  return dynamic_cast<CaseSimulation&>(simulation).settings(function);
-}
-
 }  // namespace
-
-void Simulation::sometimes(std::string name, Condition condition) {
-  settings_of(*this, "sometimes").sometimes.push_back({std::move(name), std::move(condition)});
-}
-
-void Simulation::set_long_fault(Time length) {
-  require_time("the length of a long fault", length);
-  settings_of(*this, "set_long_fault").long_fault = length;
-}
-
-void Simulation::background(std::string name, Program program) {
-  auto& all = settings_of(*this, "background").background;
-  const bool is_taken =
-      std::ranges::any_of(all, [&](const auto& each) { return each.first == name; });
-  if (is_taken || name.empty() || name == "setup" || name.starts_with("client "))
-    throw std::invalid_argument("a background program needs a name of its own, not " + quote(name));
-  // Wrap the program in a coroutine, so that none of the user's code runs before Process resumes
-  // it.
-  const auto started = [program = std::move(program)](Client& client) -> Task<> {
-    co_await program(client);
-  };
-  all.emplace_back(std::move(name), Operation<Program>{.what = started});
-}
 
 void run_case(const std::function<void(Simulation&)>& property, const sim::Observers& observers,
               CaseReport& report) {

@@ -78,7 +78,7 @@ std::string encode_shape(const PlanShape& shape) {
   std::vector<std::int64_t> numbers;
   PlanShape copy = shape;
   ShapeWalker([&](std::int64_t& each) { numbers.push_back(each); }).walk(copy);
-  if (shape.values_seed == 0) numbers.pop_back();  // so that the commands of 0.5.0 stay valid
+  if (shape.values_seed == 0) numbers.pop_back();  // decode_shape reads a missing number as 0
   return fmt::format("{}", fmt::join(numbers, "."));
 }
 

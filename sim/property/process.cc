@@ -50,11 +50,6 @@ Process::Process(Shared& shared, int id, std::string name)
   start_library();
 }
 
-Process& Process::of(Client& client) {
-  if (auto* const process = dynamic_cast<Process*>(&client)) return *process;
-  throw std::invalid_argument("this call needs the Client that the simulation gave to the program");
-}
-
 void Process::start_library() {
   leases_.emplace(library_, shared_.timing, [this] { poll(); });
   watchers_.emplace(library_, [this] { poll(); });

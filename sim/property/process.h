@@ -57,22 +57,30 @@ class Process final : public Client {
   Revision revision() const override { return revision_; }
   Task<KeyValue> get(std::string_view key, Read read) override;
   Task<std::vector<KeyValue>> list(std::string_view prefix, Read read) override;
+  Task<KeyValue> get_at(std::string_view key, Revision at) override;
+  Task<Page> list_at(std::string_view prefix, Revision at, std::int64_t limit,
+                     std::string_view after_key) override;
+  Task<std::int64_t> version_of(std::string_view key) override;
   Task<> put(std::string_view key, std::string_view value, Lease lease) override;
   Task<bool> erase(std::string_view key) override;
+  Task<std::int64_t> erase_prefix(std::string_view prefix) override;
   Task<bool> commit(const Txn& txn) override;
+  Task<Txn::Result> transact(const Txn& txn) override;
+  Task<> compact(Revision oldest) override;
   Task<std::vector<KeyValue>> watch(std::string_view prefix, Revision after, Time timeout) override;
+  Watch open_watch(std::string_view prefix, Revision after) override;
+  Task<std::vector<KeyValue>> next_changes(Watch open, std::optional<Time> timeout) override;
+  void close_watch(Watch open) override;
   Task<Lease> grant(Time time_to_live) override;
   void keep_alive(Lease lease) override;
+  bool is_lost(Lease lease) override;
+  Task<bool> wait_for_loss(Lease lease, std::optional<Time> timeout) override;
   Task<> revoke(Lease lease) override;
   Task<Lock> lock(std::string_view name, Lease lease) override;
   Task<> unlock(const Lock& lock) override;
   Task<> sleep(Time time) override;
-  // Downcasts a Client, for the non-virtual functions of Client.
-  static Process& of(Client& client);
 
  private:
-  friend class Client;
-
   // Which errors prove that a call has had no effect.
   enum class Proof : std::uint8_t {
     kAnyError,  // the call only reads

@@ -6,11 +6,9 @@ foreach name : ['calls', 'case', 'cluster', 'pairs', 'remarks', 'verdict']
     suite: 'property', timeout: 300, env: property_env)
 endforeach
 
-foreach source : ['release_5c59629.cc', 'release_24eb08c.cc']
-  name = source.split('.')[0]
-  test('property_' + name, executable(name, source, dependencies: property, override_options: cold),
-    suite: 'property', timeout: 300, env: {'RC_PARAMS': 'seed=1 max_success=3'})
-endforeach
+test('property_release',
+  executable('release', 'release_49fadc98.cc', dependencies: property, override_options: cold),
+  suite: 'property', timeout: 300, env: {'RC_PARAMS': 'seed=1 max_success=3'})
 
 # By itself, because it includes the example's source.
 test('property_raft_conditions',

@@ -63,6 +63,9 @@ class Demands final : public Simulation {
   }
   void eventually(std::string /*name*/, Condition /*condition*/) override {}
   void set_timeout(Time /*timeout*/) override {}
+  void sometimes(std::string /*name*/, Condition /*condition*/) override {}
+  void set_long_fault(Time /*length*/) override {}
+  void background(std::string /*name*/, std::function<Task<>(Client&)> /*program*/) override {}
 
   std::map<std::string, Condition> conditions;
 

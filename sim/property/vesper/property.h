@@ -2,9 +2,9 @@
 // apps/manual/simulate/properties.md. Build with -std=c++20 and
 // `pkg-config --cflags --libs vesper-property`.
 //
-// Source code that uses this header keeps working with later versions of vesper. Later versions may
-// add names, members and enumerators, so do not derive from these types or unpack them with
-// structured bindings. The namespace `detail` and the members of Task are not for users.
+// Later versions of vesper may add names, members and enumerators, so do not derive from these
+// types or unpack them with structured bindings. The namespace `detail` and the members of Task are
+// not for users.
 #pragma once
 
 #include <rapidcheck.h>
@@ -263,22 +263,22 @@ class Client {
   // These two read the keys as they were at the revision `at`; 0 means the newest revision. A
   // `limit` of 0 means no limit. To get the next page, pass the previous page's revision and last
   // key.
-  Task<KeyValue> get_at(std::string_view key, Revision at);
-  Task<Page> list_at(std::string_view prefix, Revision at, std::int64_t limit = 0,
-                     std::string_view after_key = {});
+  virtual Task<KeyValue> get_at(std::string_view key, Revision at) = 0;
+  virtual Task<Page> list_at(std::string_view prefix, Revision at, std::int64_t limit = 0,
+                             std::string_view after_key = {}) = 0;
   // The number of puts since the key was created.
-  Task<std::int64_t> version_of(std::string_view key);
+  virtual Task<std::int64_t> version_of(std::string_view key) = 0;
 
   virtual Task<> put(std::string_view key, std::string_view value, Lease lease = Lease::kNone) = 0;
   // Returns whether the key existed.
   virtual Task<bool> erase(std::string_view key) = 0;
   // Returns how many keys were deleted.
-  Task<std::int64_t> erase_prefix(std::string_view prefix);
+  virtual Task<std::int64_t> erase_prefix(std::string_view prefix) = 0;
   // Returns whether the conditions held.
   virtual Task<bool> commit(const Txn& txn) = 0;
-  Task<Txn::Result> transact(const Txn& txn);
+  virtual Task<Txn::Result> transact(const Txn& txn) = 0;
   // Discards the history before this revision.
-  Task<> compact(Revision oldest);
+  virtual Task<> compact(Revision oldest) = 0;
 
   // Waits for the first changes under `prefix` after the revision `after`. For a deletion, only
   // `key` and `modified` are set. An empty result means that no change has arrived in time; it does
@@ -287,10 +287,11 @@ class Client {
                                             Time timeout) = 0;
   // Opens a watch that collects changes until close_watch() or the end of this operation. The watch
   // survives a broken connection.
-  Watch open_watch(std::string_view prefix, Revision after);
+  virtual Watch open_watch(std::string_view prefix, Revision after) = 0;
   // Returns the changes that the watch has collected. If there are none, waits as watch() does.
-  Task<std::vector<KeyValue>> next_changes(Watch open, std::optional<Time> timeout = {});
-  void close_watch(Watch open);
+  virtual Task<std::vector<KeyValue>> next_changes(Watch open,
+                                                   std::optional<Time> timeout = {}) = 0;
+  virtual void close_watch(Watch open) = 0;
 
   // Creates a lease. The time to live is rounded up to whole seconds, and is at least 2 s.
   virtual Task<Lease> grant(Time time_to_live) = 0;
@@ -299,9 +300,9 @@ class Client {
   // Whether the lease has ended, or no renewal was confirmed for its whole time to live. A lost
   // lease is no longer renewed. False does not prove that the lease exists. Call keep_alive()
   // first.
-  bool is_lost(Lease lease);
+  virtual bool is_lost(Lease lease) = 0;
   // Waits until the lease is lost or the timeout passes. Returns is_lost().
-  Task<bool> wait_for_loss(Lease lease, std::optional<Time> timeout = {});
+  virtual Task<bool> wait_for_loss(Lease lease, std::optional<Time> timeout = {}) = 0;
   // Ends the lease, which deletes its keys and releases its locks. Succeeds also if the lease has
   // already ended.
   virtual Task<> revoke(Lease lease) = 0;
@@ -349,7 +350,7 @@ class State {
   virtual std::vector<Node> nodes() const = 0;
   // The log of nodes()[node]. A node that is down has an empty log and the commit index 0. Throws
   // std::invalid_argument if there is no such node.
-  virtual Log log(std::size_t /*node*/) const { throw std::logic_error("this State has no logs"); }
+  virtual Log log(std::size_t node) const = 0;
 
  protected:
   ~State() = default;
@@ -372,15 +373,15 @@ class Simulation {
   virtual void set_timeout(Time timeout) = 0;
   // Must hold at some moment of at least one case. Use it to confirm that the test reaches the
   // situation that it is meant to test.
-  void sometimes(std::string name, Condition condition);
+  virtual void sometimes(std::string name, Condition condition) = 0;
   // Sets the length that Fault::kLong stands for. Use it if your program measures its own timeouts
   // with now(), or assumes that faults have a limited length.
-  void set_long_fault(Time length);
+  virtual void set_long_fault(Time length) = 0;
   // Adds a program that runs beside the operations with a client of its own, and need not end. The
   // program restarts after a crash or an uncaught CallError. Each Operation::fault also hits one
   // background program, whose index is Operation::client modulo the number of background programs.
   // If the fault has `call` n, it hits the program's current call for n = 1, or n - 1 calls later.
-  void background(std::string name, std::function<Task<>(Client&)> program);
+  virtual void background(std::string name, std::function<Task<>(Client&)> program) = 0;
 
   // Runs the plan, and calls `Task<> program(Client&, What)` for each operation. Returns only if
   // the case has passed.

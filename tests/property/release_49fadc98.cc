@@ -1,5 +1,5 @@
-// Uses every name of <vesper/property.h> as the releases from 24eb08c (0.4.0) to f0a20699 (0.6.0)
-// have it. Users have such programs, so add code for a new release, but do not change what is here.
+// Uses every name of <vesper/property.h> as the release 49fadc98 (0.7.0) has it. Users have such
+// programs, so this one must compile and pass unchanged.
 #include <vesper/property.h>
 
 #include <sstream>
@@ -124,6 +124,12 @@ Task<> use_history(Client& client) {
   RC_ASSERT(caught.oldest == newest.revision);
 }
 
+bool has_committed_its_term(const State& state, std::size_t node) {
+  const State::Log log = state.log(node);
+  return log.last() + 1 == log.first + log.terms.size() && log.commit == log.last() &&
+         log.term_at(log.commit) == state.nodes()[node].term;
+}
+
 void every_call_works(Simulation& simulation, const Plan<int>& plan) {
   const Simulation::Condition has_settled = [](const State& state) {
     int leaders = 0;
@@ -135,6 +141,8 @@ void every_call_works(Simulation& simulation, const Plan<int>& plan) {
   simulation.always("the given key stays",
                     [](const State& state) { return state.get("given").number() == 7; });
   simulation.eventually("it has settled", has_settled);
+  simulation.eventually("n0 is up to date",
+                        [](const State& state) { return has_committed_its_term(state, 0); });
   simulation.set_timeout(30s);
   simulation.background("a writer",
                         [](Client& client) -> Task<> { co_await client.put("background", "1"); });
@@ -206,8 +214,6 @@ void plans_and_transactions_are_printed(Simulation& simulation, const Plan<int>&
   RC_ASSERT(!plan_text.str().empty() && txn_text.str().find("a key") != std::string::npos);
   only_known_outcomes_count(simulation, plan);
 }
-
-// --- The names of 0.5.0 ---
 
 Plan<int> plan_with_more_faults() {
   const ClientFault pause{
