@@ -56,7 +56,7 @@ int write_trail(const sim::Scenario& scenario, std::uint64_t seed, LastEvent& la
   TrailWriter writer;
   sim::Trail trail(writer);
   const sim::RunResult result = sim::run_scenario(
-      scenario, {.seed = seed, .observers = {&trail, &last}, .of_rehearsal = {&last}});
+      scenario, {.seed = seed, .observers = {&trail, &last}, .of_control = {&last}});
   writer.add(fmt::format("{}{} events={} hash={:016x}\n", kTrailEnds,
                          result.passed ? "PASS" : "FAIL", result.counts.events, result.hash));
   writer.flush();

@@ -304,7 +304,7 @@ std::vector<OperationLog::Named> OperationLog::witnesses(const Evidence& evidenc
 
 RunResult run_with_witnesses(const Scenario& scenario, RunOptions options, const Observers& again) {
   constexpr std::uint64_t kEventsLogged = 1'000'000;
-  options.of_rehearsal = again;
+  options.of_control = again;
   RunResult result = run_scenario(scenario, options);
   if (result.evidence.operations.empty() && result.evidence.witnesses.empty()) return result;
   OperationLog log(result.event - std::min(result.event, kEventsLogged));

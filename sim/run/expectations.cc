@@ -114,8 +114,11 @@ std::optional<Expectations::Failed> Expectations::check_all(Instant now, bool is
   return std::nullopt;
 }
 
-Expectations::Failed Expectations::failed(State& state) const {
-  std::string found = state.expect->that.values(script_.in_round(state.round));
+std::string Expectations::values_of(const State& state) const {
+  return state.expect->that.values(script_.in_round(state.round));
+}
+
+Expectations::Failed Expectations::failed(State& state, std::string found) const {
   if (state.round != 0 && (must_happen(*state.expect) || depends_on_round(state.expect->that))) {
     found += fmt::format("; this {} was at {}", state.expect->after,
                          format_duration(state.since - Instant()));
@@ -166,9 +169,7 @@ bool Expectations::look(State& state, Instant now) {
 void Expectations::glance(Instant now) {
   follow_steps();
   for (State& state : open_) {
-    if (look(state, now) || state.broken_at) continue;
-    state.broken_at = now;
-    state.found = state.expect->that.values(script_.in_round(state.round));
+    if (!look(state, now) && !state.broken) state.broken = values_of(state);
   }
 }
 
@@ -176,19 +177,20 @@ std::optional<Expectations::Failed> Expectations::check_one(State& state, Instan
                                                             bool is_end) {
   const Expectation& expect = *state.expect;
   if (state.closed) return std::nullopt;
-  if (!look(state, now)) return failed(state);
+  if (!look(state, now)) return failed(state, values_of(state));
+  // What triggers the `until` step may break the expectation too.
+  if (state.broken && !state.has_ended)
+    return failed(state, *state.broken + ", until a step ran at the same instant");
   if (!state.has_ended) state.examined = true;
   const bool is_late = must_happen(expect) && now > deadline_of(state);
   if (!is_end && !is_late && !state.has_ended) return std::nullopt;
   state.closed = true;
   if (!state.satisfied) state.decided_at = now;
-  // What triggers the `until` step may break it too.
-  if (state.has_ended && state.broken_at == now) state.broken_at.reset();
   if (!must_happen(expect) || state.satisfied) return std::nullopt;
   state.is_undecided =
       !state.has_ended &&
       (expect.kind == Expectation::Kind::kWithin ? now < deadline_of(state) : is_cut_short_);
-  return state.is_undecided ? std::nullopt : std::optional(failed(state));
+  return state.is_undecided ? std::nullopt : std::optional(failed(state, values_of(state)));
 }
 
 std::optional<Remark> Expectations::remark_on(const State& state) const {
@@ -202,11 +204,6 @@ std::optional<Remark> Expectations::remark_on(const State& state) const {
   if (must_happen(expect)) {
     if (state.was_certain) return std::nullopt;
     return remark(Remark::kUndefined, "held only on undefined values: " + state.found);
-  }
-  if (state.broken_at) {
-    return remark(Remark::kSameInstant,
-                  fmt::format("was broken at {}, until a step ran at that instant: {}",
-                              format_duration(*state.broken_at - Instant()), state.found));
   }
   if (state.undefined != 0) {
     return remark(Remark::kUndefined, "was never evaluated on defined values in " +

@@ -31,7 +31,7 @@ class Expectations {
   // failure, and so is an `always` or `never` that was never evaluated.
   std::optional<Failed> check_end(Instant now);
   // Call it before each step, which may end a state at the instant at which it began. Such a state
-  // satisfies an expectation, but breaks one only in a remark: files of 0.2.0 must still pass.
+  // satisfies an expectation at once. If it breaks one, the next check() reports that.
   void glance(Instant now);
   // Until when the run must go on for all expected events to have their time; nothing if none is
   // missing. `eventually` has no deadline of its own, and gets `patience`.
@@ -55,7 +55,7 @@ class Expectations {
     bool was_certain = false;   // at one of those moments
     Condition::Comparisons undefined = ~Condition::Comparisons();  // at all of them
     std::string found;                   // Condition::values, for the remark
-    std::optional<Instant> broken_at;    // kAlways, kNever: the first time
+    std::optional<std::string> broken;   // Condition::values, if glance() has found it broken
     std::optional<Instant> decided_at;   // when it was first satisfied, or else closed
     std::optional<std::string> failure;  // Condition::values
   };
@@ -68,7 +68,8 @@ class Expectations {
   std::optional<Failed> check_one(State& state, Instant now, bool is_end);
   // Evaluates it if it applies now. Returns false if that breaks an `always` or a `never`.
   bool look(State& state, Instant now);
-  Failed failed(State& state) const;
+  std::string values_of(const State& state) const;
+  Failed failed(State& state, std::string found) const;
   Instant deadline_of(const State& state) const;
   std::optional<Remark> remark_on(const State& state) const;
   // Whether the seed or `keep_quorum` decides if the step of its `after` happens at all.

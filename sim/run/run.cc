@@ -51,7 +51,7 @@ void Run::start_driver(const RunOptions& options) {
 }
 
 RunResult Run::run() {
-  play([this] { return is_cut(); });
+  play();
   complete_remarks();
   if (is_strict_ && !result_.remarks.empty())
     fail(kStrict, result_.remarks.front().text, {}, {result_.remarks.front().line});
@@ -107,16 +107,16 @@ Story Run::story() const {
   return story;
 }
 
-void Run::play(const std::function<bool()>& is_enough) {
+void Run::play() {
   const PlayedRun played(world_, explainer_, checks_.calls().leases());
   world_.start();
   service_.start_clients();
   script_.start();
   after_change();
   for (std::optional end = Instant() + scenario_.duration; end; end = extended(*end)) {
-    while (!failed() && !is_enough() && !ends_early() && go_on(*end)) {
+    while (!failed() && !is_cut() && !ends_early() && go_on(*end)) {
     }
-    if (failed() || is_enough()) return;
+    if (failed() || is_cut()) return;
     if (world_.now() < *end && !ends_early()) world_.advance_to(*end);
   }
   if (!is_broken()) judge_end();  // a step at the very end may break an invariant

@@ -32,7 +32,6 @@ class Run : private StepWatcher {
   }
 
   void start_driver(const RunOptions& options);
-  void play(const std::function<bool()>& is_enough);
   bool is_broken();
   // Takes an event after the last step. False: the run has failed.
   bool take_event();
@@ -66,6 +65,7 @@ class Run : private StepWatcher {
                    const std::vector<NodeId>& nodes) override;
   void after_step(const Stage& stage) override;
   Observers all_observers(const RunOptions& options);
+  void play();
   std::optional<Instant> extended(Instant end);
   bool go_on(Instant end);
   void after_change();

@@ -71,28 +71,8 @@ class ManualRun final : public Run {
 class CheckedRun final : public Run {
  public:
   CheckedRun(const Scenario& scenario, FullChecks& checks, const RunOptions& options)
-      : Run(scenario, checks, options), full_(checks), of_control_(options.of_rehearsal) {
+      : Run(scenario, checks, options), full_(checks), of_control_(options.of_control) {
     if (options.make_driver) start_driver(options);
-  }
-
-  // The first of these steps that passes over a message, and then never happens.
-  std::optional<std::size_t> rehearse(const std::vector<std::size_t>& steps) {
-    const auto is_missed = [&](std::size_t step) {
-      return script_.passed_over().contains(step) && !script_.ran_at(step) &&
-             !scenario_.steps[step].optional;
-    };
-    const auto is_settled = [&](std::size_t step) {
-      return script_.ran_at(step - 1) && !is_missed(step);
-    };
-    play([&] { return std::ranges::all_of(steps, is_settled); });
-    const auto missed = std::ranges::find_if(steps, is_missed);
-    return missed == steps.end() ? std::nullopt : std::optional(*missed);
-  }
-
-  void remark_on_earlier_message(std::size_t step) {
-    result_.remarks.push_back({Remark::kSameInstant, scenario_.steps[step].line.value,
-                               "this step counts a message sent during the previous step, because "
-                               "no later one comes: set same_instant = true in its on_message"});
   }
 
  private:
@@ -304,29 +284,9 @@ class CheckedRun final : public Run {
 }  // namespace
 
 RunResult run_scenario(const Scenario& scenario, const RunOptions& options) {
-  Scenario chosen = drawn(scenario, options.seed);
-  std::vector<std::size_t> open;
-  for (std::size_t step = 0; step < chosen.steps.size(); ++step) {
-    if (follows_sender(chosen, step) && !chosen.steps[step].message.same_instant.has_value())
-      open.push_back(step);
-  }
-  std::vector<std::size_t> early;
-  // A driver runs a user's code, which cannot be rehearsed.
-  while (!open.empty() && !options.make_driver) {
-    Scenario plain = chosen;
-    plain.expectations.clear();
-    FullChecks checks(plain);
-    const auto missed =
-        CheckedRun(plain, checks, {.observers = options.of_rehearsal}).rehearse(open);
-    if (!missed) break;
-    chosen.steps[*missed].message.same_instant = true;
-    early.push_back(*missed);
-    std::erase(open, *missed);
-  }
+  const Scenario chosen = drawn(scenario, options.seed);
   FullChecks checks(chosen);
-  CheckedRun run(chosen, checks, options);
-  for (const std::size_t step : early) run.remark_on_earlier_message(step);
-  RunResult result = run.run();
+  RunResult result = CheckedRun(chosen, checks, options).run();
   mark_features(chosen, result.marks);
   if (const auto& shortfall = checks.liveness().rate().shortfall(); shortfall && result.passed)
     result.remarks.push_back({Remark::kSlowService, 0, shortfall->detail});

@@ -28,8 +28,8 @@ struct RunOptions {
   MakeDriver make_driver;
   // A run with remarks fails.
   bool strict = false;
-  // The observers of a rehearsal (see run_scenario) or of a control run, such as a watchdog.
-  Observers of_rehearsal;
+  // The observers of a control run, such as a watchdog.
+  Observers of_control;
   // Whether to fill RunResult::story and RunResult::steps_to_come.
   bool tells_story = false;
 };
@@ -67,10 +67,6 @@ struct RunResult {
 };
 
 // The same scenario and seed give the same result on every machine, including the hash.
-//
-// In 0.2.0, `on_message` did not count what the previous step sent at once, and a file that passes
-// in that way keeps its run. So if `same_instant` is missing where it may matter, a rehearsal comes
-// first. The messages count only if the step would never happen without them.
 RunResult run_scenario(const Scenario& scenario, const RunOptions& options);
 
 // A live run, whose driver brings the calls of any program and ends the run at any time. So only

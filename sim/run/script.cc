@@ -45,14 +45,15 @@ bool is_of_type(const node::FrameBody& body, std::string_view type) {
          (type == "LeaseReply" && std::holds_alternative<node::LeaseReply>(body));
 }
 
-}  // namespace
-
+// Whether the step waits for a message, and one may be sent while the previous step happens.
 bool follows_sender(const Scenario& scenario, std::size_t step) {
   if (step == 0 || step >= scenario.steps.size()) return false;
   const Action& previous = scenario.steps[step - 1].action;
   return scenario.steps[step].trigger == Trigger::kOnMessage &&
          (sends_at_once(previous) || decides_on_messages(previous));
 }
+
+}  // namespace
 
 Script::Script(const Scenario& scenario, World& world, Crowd& crowd, ScriptedClients* clients,
                const StoreModel* model, StepWatcher* watcher)
@@ -311,9 +312,13 @@ std::string Script::why_not_run(const Step& step) const {
   for (const Rule& rule : rules_) {
     if (rule.step != place) continue;
     const bool is_disk = step.trigger == Trigger::kOnDisk;
-    return fmt::format("it waits for matching {} number {}, and there were {}",
+    const char* const advice = passed_over_.contains(place)
+                                   ? "; to count the messages sent during the previous step, set "
+                                     "same_instant = true in its on_message"
+                                   : "";
+    return fmt::format("it waits for matching {} number {}, and there were {}{}",
                        is_disk ? "disk operation" : "message",
-                       is_disk ? step.disk.nth : step.message.nth, rule.seen);
+                       is_disk ? step.disk.nth : step.message.nth, rule.seen, advice);
   }
   if (place == 0 || ran_[place - 1]) return "a calm has cancelled it";
   std::size_t first = place - 1;

@@ -30,9 +30,6 @@ class StepWatcher {
   virtual void after_step(const Stage& stage) = 0;
 };
 
-// Whether the step waits for a message, and one may be sent while the previous step happens.
-bool follows_sender(const Scenario& scenario, std::size_t step);
-
 class Script : public ConditionContext, public Interceptor, public DiskWatcher {
  public:
   // Requires: the scenario is drawn; all outlive the script. Only steps of named clients need

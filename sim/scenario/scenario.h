@@ -76,7 +76,8 @@ struct MessageMatch {
   std::vector<Selector> to;
   std::uint64_t nth = 1;    // counted from when the step is armed
   std::uint64_t count = 1;  // how many messages, including the nth
-  // Whether messages count that are sent while the previous step happens. None: see run_scenario.
+  // Whether messages count that are sent while the previous step happens. None: they do not, and
+  // the run reports that there were such messages.
   std::optional<bool> same_instant;
 
   void keys(auto& visitor) {

@@ -185,28 +185,35 @@ class Verdicts(unittest.TestCase):
 
     def test_expectations_see_the_state_that_a_step_ends_at_once(self):
         steps = [step("transfer", "to='n1'"), step("crash", "node='n1', name='end'", "when='leader == n1'")]
-        expectations = ["never='leader == n1'", "never='leader == n1', until='end'", "eventually='leader == n1'"]
-        self.assertEqual(self.remarks(steps, expectations), [("same instant", 3)])
+        self.assertEqual(self.remarks(steps, ["never='leader == n1', until='end'", "eventually='leader == n1'"]), [])
+        self.write(steps, ["never='leader == n1'"])
+        self.assertRegex(self.sim("run", "a.toml", status=1),
+                         "(?s)leader is n1.*until a step ran at the same instant.*violation=expectation")
 
     def test_a_step_sees_what_the_previous_one_sends(self):
         transfer = step("transfer", "to='n1'")
         for action, keys in ("drop", ""), ("hold", ""), ("delay", "delay='5s'"), ("crash", "node='receiver'"):
             with self.subTest(action):
-                steps = [transfer, message(action, "type='TimeoutNow'", keys + ", " * bool(keys) + "name='hit'"),
-                         step("note", "name='end'", "after='30ms'")]
-                self.assertEqual(self.remarks(steps, ["never='n0.term > n0.term at hit', until='end'"]),
-                                 [("same instant", 1)])
-        self.result([transfer, message("drop", "type='TimeoutNow', same_instant=false")], status=1)
-        self.assertEqual(self.remarks([on("timeout"), message("drop", "type='PreVoteRequest', to='n0'"),
-                                       message("drop", "type='PreVoteRequest', from='sender', to='n2'")]),
-                         [("same instant", 1), ("same instant", 2)])
+                hit = message(action, "type='TimeoutNow', same_instant=true", keys + ", " * bool(keys) + "name='hit'")
+                steps = [transfer, hit, step("note", "name='end'", "after='30ms'")]
+                self.assertEqual(self.remarks(steps, ["never='n0.term > n0.term at hit', until='end'"]), [])
+        first = message("drop", "type='PreVoteRequest', to='n0', same_instant=true")
+        second = message("drop", "type='PreVoteRequest', from='sender', to='n2', same_instant=true")
+        self.assertEqual(self.remarks([on("timeout"), first, second]), [])
+
+    def test_a_missed_step_advises_same_instant_unless_it_has_the_key(self):
+        for key in "", ", same_instant=false":
+            self.write([step("transfer", "to='n1'"), message("drop", "type='TimeoutNow'" + key)])
+            said = self.sim("run", "a.toml", status=1)
+            self.assertIn("violation=step", said)
+            self.assertEqual("set same_instant = true" in said, not key)
 
     def test_a_run_does_not_depend_on_an_expectation(self):
         steps = [step("transfer"), message("drop", "type='TimeoutNow'"), step("transfer", "name='late'", "at='1s'")]
         self.result(steps, ["eventually='transfers >= 1', until='late'"])
         self.result(steps, ["never='transfers >= 1', until='late'"], status=1)
 
-    def test_a_file_that_passes_with_a_later_message_keeps_its_run(self):
+    def test_a_step_without_same_instant_takes_a_later_message_and_says_so(self):
         unsaid, later, at_once = (
             self.result([step("transfer"), message("drop", "type='TimeoutNow'" + key), step("transfer", "", "at='1s'")])
             for key in ("", ", same_instant=false", ", same_instant=true"))

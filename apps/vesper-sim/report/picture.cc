@@ -70,7 +70,7 @@ bool write_page(const sim::Scenario& scenario, const sim::RunResult& known,
                                    .observers = {&picture, &last},
                                    .events_most = is_cut ? known.event : UINT64_MAX,
                                    .strict = known.violation == sim::kStrict,
-                                   .of_rehearsal = {&last},
+                                   .of_control = {&last},
                                    .tells_story = true});
   unwatch_run();
   dup2(errors, STDERR_FILENO);

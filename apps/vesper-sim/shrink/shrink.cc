@@ -57,7 +57,7 @@ std::vector<sim::RunResult> run_all(const std::vector<sim::Scenario>& scenarios,
       [&](std::size_t item, LastEvent& last) {
         const sim::Scenario& scenario = scenarios[item];
         return runner(scenario,
-                      {.seed = scenario.seed, .observers = {&last}, .of_rehearsal = {&last}});
+                      {.seed = scenario.seed, .observers = {&last}, .of_control = {&last}});
       },
       [&](std::size_t item, const sim::RunResult& result) {
         results.push_back(result);

@@ -39,7 +39,7 @@ std::string explain_turns(const std::string& text, const sim::Scenario& scenario
       write_all(fileno(file.get()), fmt::format("{} {} {}\n", deed.table, deed.turn, deed.words));
     });
     return sim::run_scenario(
-        scenario, {.seed = scenario.seed, .observers = {&words, &last}, .of_rehearsal = {&last}});
+        scenario, {.seed = scenario.seed, .observers = {&words, &last}, .of_control = {&last}});
   };
   bool has_run = false;
   run_jobs({.items = 1}, run, [&](std::size_t /*item*/, const sim::RunResult& result) {
