@@ -62,8 +62,6 @@ constexpr Meaning kMeanings[] = {
     {Area::kLoad, "stability",
      "A healthy leader of a healthy quorum must keep its term, under any load and whatever ails "
      "the other nodes. Otherwise clients wait for a needless election."},
-    {Area::kRetired, "load-election",
-     "Load alone must not depose a leader. The violation `stability` reports that."},
     {Area::kLoad, "load-lease",
      "A lease that is renewed within each half of its TTL must not expire, and a renewal must be "
      "answered within each TTL. Load alone would cost a client its lease."},

@@ -24,7 +24,6 @@ struct Meaning {
     kService,
     kProperty,
     kServe,
-    kRetired,  // a released name that is no longer reported, because another violation covers it
   };
   Area area;
   std::string_view violation;  // as a FAIL line names it

@@ -74,7 +74,7 @@ class Violations(unittest.TestCase):
             self.assertEqual(violations_in(code), {"a-b"}, code)
 
     def test_each_violation_has_a_meaning_and_each_meaning_a_violation(self):
-        meant = set(re.findall(rf"\{{Area::k(?!Retired)\w+,\s+{NAME}", TABLE.read_text()))
+        meant = set(re.findall(rf"\{{Area::k\w+,\s+{NAME}", TABLE.read_text()))
         reported = {}
         for path in (path for folder in FOLDERS for path in sorted((ROOT / folder).rglob("*"))):
             file = path.relative_to(ROOT).as_posix()

@@ -17,8 +17,8 @@ from pathlib import Path
 from planted_patches import BadPatch, Planted
 
 MEANINGS = "sim/check/meanings.cc"
-# The violations of these areas are verdicts on a scenario, a process or a user's program, or are never reported.
-OTHER_AREAS = ("Scenario", "Process", "Property", "Serve", "Retired")
+# The violations of these areas are verdicts on a scenario, a process or a user's program.
+OTHER_AREAS = ("Scenario", "Process", "Property", "Serve")
 
 STRING = r'"(?:\\.|[^"\\\n])*"'
 NAME = r'"([a-z]+(?:-[a-z]+)*)"'

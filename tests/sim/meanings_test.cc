@@ -22,7 +22,7 @@ const std::map<Area, std::string> kAreaNames = {
     {Area::kScenario, "scenario"}, {Area::kProcess, "process"},   {Area::kLiveness, "liveness"},
     {Area::kLoad, "load"},         {Area::kRaft, "raft"},         {Area::kClients, "clients"},
     {Area::kCauses, "causes"},     {Area::kDisaster, "disaster"}, {Area::kService, "service"},
-    {Area::kProperty, "property"}, {Area::kServe, "serve"},       {Area::kRetired, "retired"}};
+    {Area::kProperty, "property"}, {Area::kServe, "serve"}};
 
 std::string with_new_tables(std::string page) {
   std::map<Area, std::string> rows;
