@@ -344,10 +344,6 @@ struct HashFields {
   void operator()(const storage::MeasureVolume& /*op*/) const {}
   void operator()(const Impossible& answer) const { hash.field(answer.is_for_now); }
   void operator()(const Got& answer) const { fields(hash, answer.value, answer.is_json); }
-  // Recordings of 0.3.0 lack its reason.
-  void operator()(const Overloaded& /*answer*/) const {}
-  // Recordings of 0.2.0 lack its revision.
-  void operator()(const PutDone& /*answer*/) const {}
   void operator()(const Failed& answer) const { fields(hash, answer.why, answer.applied); }
   void operator()(const Called& answer) const {
     fields(hash, kv::hash_of(*answer.outcome), answer.applied);

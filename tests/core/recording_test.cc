@@ -242,8 +242,6 @@ TEST_CASE("a request is read back unchanged") {
       RC_ASSERT(put->key == key);
       RC_ASSERT(put->value == value);
     }
-    // 0.2.0 recorded MakeSnapshot without its field.
-    if (std::holds_alternative<MakeSnapshot>(request)) bytes.pop_back();
     for (std::size_t cut = 0; cut < bytes.size(); ++cut) {
       RC_ASSERT(!decode_request(ByteView(bytes).first(cut)));
     }
