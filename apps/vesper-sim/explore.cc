@@ -196,8 +196,10 @@ void add_explore(CLI::App& app, std::function<int()>& work) {
       "--dfs", [command] { command->strategy = explore::Strategy::kDepthFirst; },
       "Searches depth first. Default: breadth first, so that a violation has the fewest steps");
   added->add_option("--out", command->file, "File to which the scenario of a violation is written");
-  add_max_time(*added, command->seconds_max, time_in(kSeconds), "Stops after this time, in seconds",
-               "--time-limit");
+  added->add_option("--max-time", command->seconds_max, "Stops after this time, in seconds")
+      ->transform(time_in(kSeconds))
+      ->type_name("TIME")
+      ->capture_default_str();
   added->add_option("--memory-limit", command->megabytes_max, "Stops at this much memory, in MiB")
       ->transform(whole_mebibytes())
       ->type_name("SIZE")

@@ -376,9 +376,12 @@ void add_shrink(CLI::App& app, Work& work) {
       ->check(kSeeds);
   add_jobs(shrink, command->jobs);
   shrink.add_option("--out", command->file, "File to write (default: STEM_SEED_small.toml)");
-  add_max_time(shrink, command->seconds, whole_seconds(),
-               "Stops making it smaller after this time, in seconds, and runs the result twice",
-               "--seconds");
+  shrink
+      .add_option("--max-time", command->seconds,
+                  "Stops making it smaller after this time, in seconds, and runs the result twice")
+      ->transform(whole_seconds())
+      ->type_name("TIME")
+      ->capture_default_str();
   shrink
       .add_option("--cure", command->cure,
                   "An edit that makes the scenario pass, and must make the result pass too, such "

@@ -1,6 +1,6 @@
 // Transforms for CLI11 that let a numeric option of vesper-sim also take a time or size with a
 // unit. Each leaves a plain number to CLI11, so that the option's type decides what such a number
-// may be: `--time-limit inf` is valid, for example.
+// may be: `--max-time inf` is valid, for example.
 #pragma once
 
 #include <fmt/format.h>
@@ -34,19 +34,6 @@ inline CLI::Validator time_in(const Unit& unit, Duration min = {},
 
 inline CLI::Validator whole_seconds(std::int64_t max = 36'500 * (kDays.factor / kSeconds.factor)) {
   return number_or_quantity<std::uint64_t>({kSeconds, 0, max}, 1);
-}
-
-// Adds --max-time to a search, and `synonym`, under which a release has offered the same limit.
-template <class Number>
-void add_max_time(CLI::App& search, Number& seconds, const CLI::Validator& unit, const char* help,
-                  const char* synonym) {
-  for (const auto& [name, text] :
-       {std::pair("--max-time", help), std::pair(synonym, "The same as --max-time")})
-    search.add_option(name, seconds, text)
-        ->transform(unit)
-        ->type_name("TIME")
-        ->capture_default_str();
-  search.get_option(synonym)->excludes("--max-time");
 }
 
 // Rounds down, so that a limit may also have a decimal unit, as in 4GB.

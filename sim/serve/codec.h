@@ -124,8 +124,7 @@ bool read(T& value, ByteReader& in) {
   } else if constexpr (std::is_same_v<T, service::Key>) {
     for (char& each : value) each = static_cast<char>(in.u8());
   } else if constexpr (requires { value.has_value(); }) {
-    // An optional at the end of the input may be absent, so later versions can append such fields.
-    if (in.remaining() > 0 && in.varint() != 0) return read(value.emplace(), in);
+    if (in.varint() != 0) return read(value.emplace(), in);
   } else if constexpr (requires { value.capacity(); }) {
     for (std::uint64_t left = in.varint(); left > 0; --left) {
       if (!read(value.emplace_back(), in)) return false;

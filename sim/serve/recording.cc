@@ -54,11 +54,10 @@ bool has_magic(ByteView file) {
 Result<Reader> Reader::open(ByteView file) {
   Reader reader(file);
   if (as_text(reader.in_.bytes(kMagic.size())) != kMagic) return damaged_at(0);
-  if (const std::uint32_t version = reader.in_.u32();
-      reader.in_.ok() && (version == 0 || version > kVersion)) {
+  if (const std::uint32_t version = reader.in_.u32(); reader.in_.ok() && version != kVersion) {
     return Error{ErrorCode::kMismatch,
-                 fmt::format("the recording has format version {}, but this program reads up to "
-                             "{}: use the release that made it",
+                 fmt::format("the recording has format version {}, but this program reads {}: "
+                             "use the release that made it",
                              version, kVersion)};
   }
   const std::size_t first = reader.in_.offset();

@@ -124,9 +124,6 @@ class SharedBuild(Build):
         self.options = ["--werror"] * is_strict
 
     def configure(self):
-        """Scripts for earlier releases look for the programs in build-test."""
-        if not os.path.lexists(ROOT / "build-test"):
-            (ROOT / "build-test").symlink_to(self.folder.name)
         return run([ROOT / "apps" / "build", *self.options, "build.ninja"], "main: configure", self.environment)
 
     def command(self, jobs):

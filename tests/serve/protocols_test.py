@@ -193,6 +193,7 @@ def a_bad_recording_is_refused(programs):
     cases = [(whole[:size], 2, "is cut off") for size in (8, 12, 30, -len(records[-1]), -1)]
     cases += [(whole.replace(b"secret", b"Secret"), 2, "is damaged at offset"), (whole + b"\0", 2, "is damaged"),
               (whole[:8] + b"\x63" + whole[9:], 2, "format version 99"),
+              (whole[:8] + b"\x02" + whole[9:], 2, "format version 2,"),
               (whole[:12] + b"".join(each for each in records if b"secret" not in each), 1, "the replay has the hash")]
     for content, status, words in cases:
         with tempfile.NamedTemporaryFile(buffering=0) as file:

@@ -87,10 +87,6 @@ class Resume(ServeCase):
         self.resume("plan")
         self.assertIn("begins it again", self.resume("plan"))
 
-    def test_a_plan_of_format_1_goes_on_with_its_next_seed(self):
-        pathlib.Path("plan").write_bytes(b"vesper-sim serve progress 1 8f4232ee\n\x050.6.0\x09\0\0\0")
-        self.assertRegex(self.resume("plan"), "(?s)for another version.*seed=9 ")
-
 
 if __name__ == "__main__":
     main()

@@ -95,11 +95,11 @@ CASES = [
     (["check", "."], 2, ".: cannot be read"),
     (["explore", "--terms", "1", "--entries", "1"], 0, "PASS explore: the space is exhausted"),
     (["explore", "--terms", "1", "--order", "any", "--dfs"], 0, "PASS explore: the space is exhausted"),
-    (["explore", "--time-limit", "0"], 0, "PASS explore: NOT exhausted, stopped by its time limit"),
-    (["explore", "--time-limit", "1ns", "--memory-limit", "4GB"], 0, "stopped by its time limit"),
-    (["explore", "--time-limit", "1d", "--memory-limit", "1KiB"], 0, "stopped by its memory limit"),
+    (["explore", "--max-time", "0"], 0, "PASS explore: NOT exhausted, stopped by its time limit"),
+    (["explore", "--max-time", "1ns", "--memory-limit", "4GB"], 0, "stopped by its time limit"),
+    (["explore", "--max-time", "1d", "--memory-limit", "1KiB"], 0, "stopped by its memory limit"),
     (["hunt", "--minutes", "600ms", "good.toml"], 0, "for 0.01 minutes"),
-    (["shrink", "--seconds", "500ms"], 2, "not a multiple of 1s"),
+    (["shrink", "--max-time", "500ms"], 2, "not a multiple of 1s"),
     (["explore", "--memory-limit", "0"], 0, "PASS explore: NOT exhausted, stopped by its memory limit"),
     (["explore", "--help"], 0, "(any or link; default: link)"),
     (["explore", "--nodes", "6"], 2, "--nodes: '6' is not allowed; give a whole number from 1 to 5"),
@@ -253,7 +253,7 @@ class Commands(unittest.TestCase):
                 self.assertIn("vesper-sim run endless.toml --seed 7", text)
 
     def test_what_was_made_small_fails_in_the_same_way(self):
-        shrink = subprocess.run([program, "shrink", "broken.toml", "--jobs", "2", "--seconds", "600"], cwd=self.folder,
+        shrink = subprocess.run([program, "shrink", "broken.toml", "--jobs", "2", "--max-time", "600"], cwd=self.folder,
                                 capture_output=True, text=True, check=False)
         self.assertEqual(shrink.returncode, 1, shrink.stderr)
         self.assertIn("before: steps=3 nodes=5 clients=3 duration=20.000s deliveries=", shrink.stdout)

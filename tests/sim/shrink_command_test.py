@@ -57,7 +57,7 @@ class Shrink(unittest.TestCase):
         return done.stdout
 
     def shrink(self, *words, status=1):
-        return self.sim("shrink", "slow.toml", "--seconds", "150", *words, status=status)
+        return self.sim("shrink", "slow.toml", "--max-time", "150", *words, status=status)
 
     def small(self):
         return (self.folder / "slow_1_small.toml").read_text()
@@ -92,7 +92,7 @@ class Shrink(unittest.TestCase):
     def test_ctrl_c_leaves_the_smallest_scenario_so_far(self):
         busy = 'duration = "10m"\n' + SLOW + '[[clients]]\nrate = "500/s"\n'
         (self.folder / "slow.toml").write_text(busy)
-        with subprocess.Popen([PROGRAM, "shrink", "slow.toml", "--seconds", "200"], cwd=self.folder, text=True,
+        with subprocess.Popen([PROGRAM, "shrink", "slow.toml", "--max-time", "200"], cwd=self.folder, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, start_new_session=True,
                               preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)) as shrink:
             self.assertIn("Ctrl-C keeps the smallest", shrink.stderr.readline())

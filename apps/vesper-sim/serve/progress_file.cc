@@ -17,16 +17,8 @@ constexpr std::string_view kTitle = "vesper-sim serve progress ";
 constexpr int kProgressFormat = 2;
 constexpr int kLinksFollowed = 40;
 
-// The beginning of a SavedSearch, which is the same in all formats.
-struct SavedHead {
-  std::string setting;
-  std::uint64_t next_seed = 1;
-  bool is_complete = false;
-  std::uint64_t pass = 0;
-};
-
-std::string first_line_for(ByteView body, int format = kProgressFormat) {
-  return fmt::format("{}{} {:08x}\n", kTitle, format, crc32c(body));
+std::string first_line_for(ByteView body) {
+  return fmt::format("{}{} {:08x}\n", kTitle, kProgressFormat, crc32c(body));
 }
 
 }  // namespace
@@ -47,11 +39,11 @@ Result<std::optional<SavedSearch>> read_search(const std::string& path) {
   const ByteView body = as_bytes(text).subspan(line_size);
   SavedSearch search;
   ByteReader reader(body);
-  if (SavedHead head;
-      text.substr(0, line_size) == first_line_for(body, 1) && sim::codec::read(head, reader))
-    return std::optional(SavedSearch{.next_seed = head.next_seed, .plan = {.pass = head.pass}});
-  if (text.substr(0, line_size) != first_line_for(body) || !sim::codec::read(search, reader))
-    return invalid(path + " is damaged. It is a binary file: delete it to begin the plan again");
+  if (text.substr(0, line_size) != first_line_for(body) || !sim::codec::read(search, reader)) {
+    return invalid(path +
+                   " is damaged, or has another format. It is a binary file: delete it to "
+                   "begin the plan again");
+  }
   return std::optional(std::move(search));
 }
 

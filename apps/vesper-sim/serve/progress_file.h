@@ -20,9 +20,8 @@ struct SavedSearch {
   sim::PlanProgress plan;
 };
 
-// Nullopt if the file does not exist or is empty. A file of format 1 gives no pairs and no
-// setting. Errors: kInvalid if it is damaged, or is no such
-// file; kIo.
+// Nullopt if the file does not exist or is empty. Errors: kInvalid if it is damaged, has another
+// format, or is no such file; kIo.
 Result<std::optional<SavedSearch>> read_search(const std::string& path);
 // The path of the file itself, if `path` is a symbolic link. The file need not exist.
 std::filesystem::path behind_links(std::filesystem::path path);

@@ -190,7 +190,7 @@ class Shrinking {
     print_removed(shrunk.removed);
     if (was_cut_short_) {
       fmt::print("{}, so a smaller scenario may exist\n",
-                 is_interrupted() ? "interrupted" : "the time of --seconds is over");
+                 is_interrupted() ? "interrupted" : "the time of --max-time is over");
     }
     if (const std::vector<std::string> cures = same_.known_cures(); !cures.empty()) {
       fmt::print("each of these edits makes both the original and the result pass: {}\n",

@@ -29,8 +29,7 @@ struct FaultChoice {
   CallFault::Kind kind = CallFault::Kind::kLoseReply;
   std::optional<Duration> length;
   std::optional<CallError> error;
-  // Unset: as in CallFault. It is optional because the recordings of format 2 lack it.
-  std::optional<WhoseLeases> whose;
+  std::optional<WhoseLeases> whose;  // unset: as in CallFault
 
   // This choice as a CallFault that hits the same call in another run.
   CallFault at(const Target& call) const {
