@@ -4,11 +4,13 @@ import base64
 import contextlib
 import json
 import pathlib
+import shutil
 import socket
 import tarfile
 
 from named_members_test import Pods
 from support.certificates import must
+from support.doctor_steps import faulty
 from support.harness import CALM, ask, binds, check_equal, wait_until
 
 ARCHIVES = pathlib.Path(__file__).resolve().parent / "release_data"
@@ -19,6 +21,7 @@ PAIRS = {f"key {number}": VALUES[number % len(VALUES)] for number in range(12)}
 # The archived Raft logs of members with etcd's flags contain these URLs, so the tests cannot choose free ports.
 PEER_URLS = [[f"http://127.0.3.{pod + 1}:9380"] for pod in range(3)]
 BACKUPS = ("vesper.backup", "etcd.db")
+UNSETTLED_KINDS = ("conflict", "lost-raise", "raised-identity", "full-disk")  # see record_unsettled.py
 
 
 def format_of(release):
@@ -50,6 +53,26 @@ def etcd_state(address):
             v3(address, "auth/role/get", role="role 2")]
 
 
+def store_state(address):
+    """Returns the revision, and all keys, leases, users and roles with all that the API tells about them."""
+    def each(kind, listed):
+        return {name: v3(address, f"auth/{kind}/get", **{listed: name})
+                for name in v3(address, f"auth/{kind}/list")[kind + "s"]}
+    leases = {lease["ID"]: v3(address, "lease/timetolive", ID=lease["ID"], keys=True)
+              for lease in v3(address, "lease/leases").get("leases", [])}
+    return {"revision": ask(address, "POST", "/v3/kv/range", {"key": b64("any")}).json["header"]["revision"],
+            "keys": all_keys(address), "history": all_keys(address, revision=15),
+            "leases": {name: [lease["grantedTTL"], lease.get("keys")] for name, lease in leases.items()},
+            "users": each("user", "name"), "roles": each("role", "role"), "auth": v3(address, "auth/status")}
+
+
+def costly_transaction(name):
+    """Puts a key, unless the limits on work refuse that: 960 compares cover the 1,152 keys `scanned ...`."""
+    compares = [{"key": b64("scanned"), "range_end": b64("scannee"), "target": "VERSION", "version": 0}] * 64
+    nested = [{"request_txn": {"compare": compares}}] * 15
+    return {"success": [{"request_put": {"key": b64(f"costly {name}")}}, *nested]}
+
+
 def enable_authentication(address):
     v3(address, "auth/user/add", name="root", password="root")
     v3(address, "auth/user/grant", user="root", role="root")
@@ -59,7 +82,28 @@ def enable_authentication(address):
 def unpack(cluster, release, kind):
     with tarfile.open(ARCHIVES / f"format-{release}-{kind}.tar.xz") as archive:
         archive.extractall(cluster.dir)
+    for folder in pathlib.Path(cluster.dir).glob("data-*"):
+        if str(folder) != (place := cluster.data_dir(int(folder.name.removeprefix("data-")))):
+            shutil.move(folder, place)
     return json.loads(pathlib.Path(cluster.dir, "expected.json").read_text())
+
+
+def format_on_disk(cluster, node):
+    return int.from_bytes(pathlib.Path(cluster.data_dir(node), "identity").read_bytes()[8:12], "little")
+
+
+def common_hash(cluster):
+    """Waits until all members have the same state, and returns its hash."""
+    def common():
+        hashes = {cluster.status(node)["state_hash"] for node in cluster.processes}
+        return len(hashes) == 1 and hashes.pop()
+    return wait_until(common, "equal states")
+
+
+def crashing(cluster, step):
+    """Returns the environment for a node that is killed at this step of its writes to files. Steps count while the
+    file `crash` is in cluster.dir."""
+    return faulty(cluster) | {"CRASH_STEP": str(step)}
 
 
 @contextlib.contextmanager

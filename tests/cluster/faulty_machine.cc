@@ -7,6 +7,9 @@
 #include <unistd.h>
 
 #include <netdb.h>
+#include <atomic>
+#include <cerrno>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <ctime>
@@ -46,7 +49,38 @@ Function* real(Function*, const char* name) {
   return reinterpret_cast<Function*>(::dlsym(RTLD_NEXT, name));
 }
 
+// While the fault `crash` lasts, counts steps, and kills the process at step number $CRASH_STEP.
+void step() {
+  static std::atomic<int> steps = 0;
+  if (has("crash") && ++steps == std::atoi(std::getenv("CRASH_STEP"))) ::kill(::getpid(), SIGKILL);
+}
+
+// Each change of a file has a step before it, and one after it.
+template <class Change>
+auto in_two_steps(const Change& change) {
+  step();
+  const auto result = change();
+  const int error = errno;
+  step();
+  errno = error;
+  return result;
+}
+
 }  // namespace
+
+extern "C" ssize_t pwrite(int file, const void* bytes, size_t size, off_t offset) {
+  const auto write = [=] { return real(pwrite, "pwrite64")(file, bytes, size, offset); };
+  // Of the many writes that fill a new file with zeros, only the first has steps.
+  const std::string_view text(static_cast<const char*>(bytes), size);
+  const bool fills = offset > 0 && size > 4096 && text.find_first_not_of('\0') == text.npos;
+  return fills ? write() : in_two_steps(write);
+}
+
+extern "C" int renameat(int folder, const char* name, int new_folder,
+                        const char* new_name) noexcept {
+  return in_two_steps(
+      [=] { return real(renameat, "renameat")(folder, name, new_folder, new_name); });
+}
 
 extern "C" int fdatasync(int file) {
   if (has("slow-disk")) ::usleep(50'000);

@@ -58,10 +58,10 @@ def take_all(ballast):
 
 
 class SmallCluster(Cluster):
-    """Five nodes, each on a file system that can be filled."""
+    """Each node is on a file system that can be filled."""
 
-    def __init__(self, programs, kind):
-        super().__init__(programs)
+    def __init__(self, programs, kind, nodes=5):
+        super().__init__(programs, nodes)
         self.kind = kind
         self.acknowledged = {}
         self.mounted = []

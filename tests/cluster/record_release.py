@@ -9,9 +9,9 @@ import pathlib
 import tarfile
 import types
 
-from archives import (ARCHIVES, BACKUPS, OPTIONS, PAIRS, PEER_URLS, VALUES, b64, enable_authentication, etcd_state,
-                      format_of, named_members, put_once, restore_members, start_two_founders_and_a_later_member,
-                      unpack, v3)
+from archives import (ARCHIVES, BACKUPS, OPTIONS, PAIRS, PEER_URLS, VALUES, all_keys, b64, enable_authentication,
+                      etcd_state, format_of, named_members, put_once, restore_members,
+                      start_two_founders_and_a_later_member, unpack, v3)
 from support.certificates import must
 from support.harness import ETCDCTL, Cluster, ask, check, check_equal, wait_until
 
@@ -52,10 +52,10 @@ def delete_and_undo(cluster, address, key):
          env=os.environ | {"XDG_STATE_HOME": cluster.dir})
 
 
-def make_snapshot(cluster, node):
+def make_snapshot(cluster, node, headers=None):
     index = cluster.commit()
     wait_until(lambda: cluster.status(node)["applied"] >= index, "it has applied all")
-    ask(cluster.addresses[node], "POST", "/snapshot")
+    ask(cluster.addresses[node], "POST", "/snapshot", headers=headers)
     wait_until(lambda: cluster.status(node)["snapshot"] >= index, "a snapshot")
 
 
@@ -79,14 +79,23 @@ def write_in_steps(cluster, version, after_step):
     return {"clients": clients, "etcd": etcd_state(address) if version > 1 else None}
 
 
-def pack(cluster, release, kind, expected, files=None):
+def pack(cluster, release, kind, expected, files=()):
     """Kills the nodes, and writes an archive with `expected` and `files` (by default, the nodes' data directories)."""
     for node in cluster.up():
         cluster.kill(node)
     pathlib.Path(cluster.dir, "expected.json").write_text(json.dumps(expected))
     with tarfile.open(ARCHIVES / f"format-{release}-{kind}.tar.xz", "w:xz") as archive:
-        for name in ["expected.json", *(files or (f"data-{node}" for node in range(len(cluster.addresses))))]:
+        for name in ["expected.json", *files]:
             archive.add(pathlib.Path(cluster.dir, name), name)
+        for node in range(0 if files else len(cluster.addresses)):
+            archive.add(cluster.data_dir(node), f"data-{node}")
+
+
+def pack_backups(cluster, release, expected):
+    address = cluster.addresses[cluster.wait_settled()]
+    must([cluster.programs.vesperctl, "backup", address, BACKUPS[0]], cwd=cluster.dir)
+    must([*ETCDCTL, "--endpoints", address, "snapshot", "save", BACKUPS[1]], cwd=cluster.dir)
+    pack(cluster, release, "backups", expected, BACKUPS)
 
 
 def record(programs, release, nodes):
@@ -121,10 +130,24 @@ def record_joined(programs, release):
         expected = write_in_steps(pods, format_of(release), after_step)
         pack(pods, release, "joined", expected)
         start_two_founders_and_a_later_member(pods, range(3))
-        address = pods.addresses[pods.wait_settled()]
-        must([programs.vesperctl, "backup", address, BACKUPS[0]], cwd=pods.dir)
-        must([*ETCDCTL, "--endpoints", address, "snapshot", "save", BACKUPS[1]], cwd=pods.dir)
-        pack(pods, release, "backups", expected, BACKUPS)
+        pack_backups(pods, release, expected)
+
+
+def record_backups_without_names(programs, release):
+    with Cluster(programs, 1) as cluster:
+        expected = unpack(cluster, release, "of-1")
+        cluster.start_all(*OPTIONS)
+        pack_backups(cluster, release, expected)
+
+
+def record_migrated(programs, release):
+    """Archives a node that has migrated a directory of format 1. Its WAL has a put in a session of that format, whose
+    id is a plain number."""
+    with Cluster(programs, 1) as cluster:
+        expected = unpack(cluster, 1, "of-1")
+        address = cluster.addresses[cluster.start_all(*OPTIONS)]
+        check_equal(put_once(address, expected["clients"][0], 2, "a\nb").code, "success", "the session's next put")
+        pack(cluster, release, "migrated", all_keys(address))
 
 
 def record_restored(programs, release):
@@ -170,6 +193,10 @@ def main():
     arguments = parser.parse_args()
     for nodes in (1, 3):
         record(arguments.programs, arguments.release, nodes)
+    if format_of(arguments.release) == 2:
+        record_backups_without_names(arguments.programs, arguments.release)
+    if format_of(arguments.release) == 3:
+        record_migrated(arguments.programs, arguments.release)
     if format_of(arguments.release) > 2:
         record_joined(arguments.programs, arguments.release)
         record_restored(arguments.programs, arguments.release)

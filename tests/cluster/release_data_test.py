@@ -1,27 +1,26 @@
-"""Data directories and backups of earlier releases open without loss, and their clusters can be raised to the newest
-version. record_release.py has made the archives in release_data/ with the releases' own programs."""
+"""Data directories and backups of earlier releases open without loss. record_release.py has made the archives in
+release_data/ with the releases' own programs."""
 
-import concurrent.futures
 import contextlib
 import itertools
 import json
 import pathlib
 import re
 
-from archives import (BACKUPS, OPTIONS, PAIRS, VALUES, b64, enable_authentication, etcd_state, format_of,
+from archives import (BACKUPS, OPTIONS, PAIRS, VALUES, all_keys, b64, enable_authentication, etcd_state, format_of,
                       named_members, put_once, restore_members, start_two_founders_and_a_later_member, unpack, v3)
 from named_members_test import Pods
 from support import members
 from support.certificates import must
 from support.harness import Cluster, ask, check, check_equal, get, main, run, wait_until
 
-RELEASES = ("2", "3", "4", "5", "5-0762879", "5-f0a20699", "5-49fadc98")  # format 1 has its own test
+RELEASES = ("2", "3", "4", "5", "5-0762879", "5-f0a20699", "5-49fadc98")  # with etcd's API, which format 1 lacks
 RELEASES_WITH_NAMES = RELEASES[1:]
 RELEASES_WITH_FORCED_CLUSTERS = RELEASES[2:]
 
 
 def newest_version(programs):
-    return int(re.search(r"cluster versions \d+ to (\d+)", must([programs.vesperd, "--version"]))[1])
+    return int(re.search(r"cluster versions? (?:\d+ to )?(\d+)", must([programs.vesperd, "--version"]))[1])
 
 
 @contextlib.contextmanager
@@ -32,24 +31,25 @@ def opened(programs, release, nodes):
         yield cluster, expected
 
 
-def check_whole(cluster, expected, version=None):
-    """Checks that the cluster has all recorded data, and that every member has the cluster version `version`. If
-    `version` is None, the members only need to have equal versions."""
+def check_whole(cluster, expected):
+    """Checks that the cluster has all recorded data, and that its members have equal states at the newest version."""
     address = cluster.addresses[cluster.wait_settled()]
     for key, value in PAIRS.items():
         check_equal(cluster.get_until_answered(key, 30).json["payload"]["value"], value, key)
     check_equal(v3(address, "kv/range", key=b64("key 2"))["kvs"][0]["value"], b64(VALUES[2]), "a string's text")
     for client in expected["clients"]:
-        check_equal(put_once(address, client, 1, VALUES[2]).code, "success", "a repeated put")
+        # The client ids of format 1 are plain numbers, which anybody could guess. Such a client registers again.
+        check_equal(put_once(address, client, 1, VALUES[2]).status, 200 if expected["etcd"] else 409, "a repeated put")
         check_equal(put_once(address, client, 1, "another").status, 409, "its number with another value")
     check_equal(get(address, "once").json["payload"]["value"], "later", "the key after the repeated puts")
     if expected["etcd"]:
         check_equal(etcd_state(address), expected["etcd"], "keys, history, leases and users")
+    version = newest_version(cluster.programs)
 
     def are_equal():
         views = [cluster.status(node) or {} for node in cluster.processes]
         states = {(view.get("cluster_version"), view.get("format"), view.get("state_hash")) for view in views}
-        return [state[:2] for state in states] == [(version or views[0].get("format", 0),) * 2]
+        return [state[:2] for state in states] == [(version, version)]
     wait_until(are_equal, "equal states")
 
 
@@ -80,41 +80,27 @@ def ctl(cluster, command):
     return run([cluster.programs.vesperctl, command, members.at(cluster)])
 
 
-def raise_version(cluster):
-    newest = newest_version(cluster.programs)
-    check_equal(ctl(cluster, "raise-version").stdout, f"cluster version: {newest}\n", "what the raise prints")
-    return newest
-
-
-def format_1_is_migrated_at_the_start(programs):
-    for nodes in (1, 3):
-        with opened(programs, 1, nodes) as (cluster, expected):
-            check_whole(cluster, expected, 3)
-            add_member(cluster)
-            check_whole(cluster, expected, 3)
-            newest = raise_version(cluster)
-            restart_from_snapshots(cluster)
-            check_whole(cluster, expected, newest)
-            address = cluster.addresses[cluster.wait_leader()]
-            check_equal(put_once(address, expected["clients"][0], 2, "a\nb").code, "success", "the session's next put")
-            check_equal(v3(address, "kv/range", key=b64("once"))["kvs"][0]["value"], b64("a\nb"), "its value")
-
-
-def later_formats_stay_until_they_are_raised(programs):
-    newest = newest_version(programs)
-    for release, nodes in itertools.product(RELEASES, (1, 3)):
+def directories_of_every_release_open_at_the_newest_version(programs):
+    for release, nodes in itertools.product(("1", *RELEASES), (1, 3)):
         with opened(programs, release, nodes) as (cluster, expected):
-            check_whole(cluster, expected, format_of(release))
-            check_equal("can still go back" in ctl(cluster, "doctor").stdout, format_of(release) < newest,
-                        "whether the doctor names the way back")
-            for _ in range(2):
-                raise_version(cluster)
-            check("raise-version" not in ctl(cluster, "doctor").stdout, "the doctor still asks for a raise")
+            check_whole(cluster, expected)
+            for node in range(nodes):
+                check_equal("data directory is migrated" in cluster.log(node), format_of(release) < 5, "a migration")
+            check("raise-version" not in ctl(cluster, "doctor").stdout, "the doctor asks for a raise")
+            check_equal(ctl(cluster, "raise-version").stdout, f"cluster version: {newest_version(programs)}\n",
+                        "what a needless raise prints")
             add_member(cluster)
-            check_whole(cluster, expected, newest)
+            check_whole(cluster, expected)
             restart_from_snapshots(cluster)
-            check_whole(cluster, expected, newest)
-            check_password(cluster)
+            check_whole(cluster, expected)
+            if expected["etcd"]:
+                check_password(cluster)
+
+
+def a_put_in_a_session_of_format_1_is_replayed(programs):
+    with Cluster(programs, 1) as cluster:
+        expected = unpack(cluster, 3, "migrated")
+        check_equal(all_keys(cluster.addresses[cluster.start_all(*OPTIONS)]), expected, "the keys")
 
 
 def founders_and_a_later_member_restart_with_etcds_flags(programs):
@@ -127,16 +113,15 @@ def founders_and_a_later_member_restart_with_etcds_flags(programs):
                 else:
                     pods.start(pod, *OPTIONS, has_identity=False)
                 wait_until(lambda: pods.status(pod), "it starts without those that come after it")
-            check_raise_of_named_members(pods, expected, format_of(release))
+            check_named_members(pods, expected)
 
 
-def check_raise_of_named_members(pods, expected, version):
+def check_named_members(pods, expected):
     pods.wait_voters(0, 1, 2)
-    check_whole(pods, expected, version)
-    newest = raise_version(pods)
+    check_whole(pods, expected)
     restart_from_snapshots(pods)
     pods.wait_voters(0, 1, 2)
-    check_whole(pods, expected, newest)
+    check_whole(pods, expected)
     check_password(pods)
 
 
@@ -145,7 +130,7 @@ def members_that_were_restored_one_by_one_are_one_cluster(programs):
         with named_members(programs) as pods:
             expected = unpack(pods, release, kind)
             pods.start_all(*OPTIONS)
-            check_raise_of_named_members(pods, expected, format_of(release))
+            check_named_members(pods, expected)
 
 
 def a_forced_cluster_restarts_with_or_without_its_flag(programs):
@@ -154,12 +139,12 @@ def a_forced_cluster_restarts_with_or_without_its_flag(programs):
             expected = unpack(pods, release, "forced")
             pods.start(0, *OPTIONS, *flags)
             pods.wait_voters(0)
-            check_whole(pods, expected, format_of(release))
+            check_whole(pods, expected)
             check_password(pods)
 
 
 def backups_in_both_forms_are_restored_whole(programs):
-    for release, file in itertools.product(RELEASES_WITH_NAMES, BACKUPS):
+    for release, file in itertools.product(RELEASES, BACKUPS):
         with Pods(programs, 3) as pods:
             expected = unpack(pods, release, "backups")
             restore_members(pods, file)
@@ -174,37 +159,8 @@ def backups_in_both_forms_are_restored_whole(programs):
             check_whole(cluster, expected)
 
 
-def a_raise_needs_every_member(programs):
-    with opened(programs, 2, 3) as (cluster, expected):
-        away = cluster.follower_of(cluster.wait_settled())
-        cluster.kill(away)
-        refused = ctl(cluster, "raise-version")
-        words = f"n{away} did not confirm version {newest_version(programs)}"
-        check(refused.returncode == 1 and words in refused.stderr, refused)
-        check_whole(cluster, expected, 2)
-
-
-def copies_are_bounded_before_the_raise(programs):
-    with opened(programs, 2, 1) as (cluster, _):
-        cluster.kill(0)
-        address = cluster.addresses[cluster.start_all(*OPTIONS, "--memory-limit", "64")]
-        keys = [b64(f"large {number}") for number in range(7)]
-        for key in keys:
-            v3(address, "kv/put", key=key, value=b64("v" * 1_000_000))
-
-        def keep(count):
-            puts = [{"request_put": {"key": key, "ignore_value": True}} for key in keys[:count]]
-            return ask(address, "POST", "/v3/kv/txn", {"success": puts}).status
-        check_equal(keep(7), 400, "too many copies in one request")
-        with concurrent.futures.ThreadPoolExecutor(30) as pool:
-            check(200 in list(pool.map(keep, [4] * 30)), "some of many requests succeed")
-        wait_until(lambda: keep(4) == 200, "the node goes on")
-        check_equal(cluster.status(0)["cluster_version"], 2, "the version")
-
-
 def the_dump_knows_every_command(programs):
     with opened(programs, 2, 1) as (cluster, _):
-        ctl(cluster, "raise-version")
         members.add(cluster, start=False)
         cluster.kill(0)
         dump = run([programs.vesperctl, "wal", "dump", cluster.data_dir(0), "--json"]).stdout
@@ -225,9 +181,8 @@ def a_new_cluster_has_the_newest_version_and_no_plain_session_numbers(programs):
 
 
 if __name__ == "__main__":
-    main([format_1_is_migrated_at_the_start, later_formats_stay_until_they_are_raised,
+    main([directories_of_every_release_open_at_the_newest_version, a_put_in_a_session_of_format_1_is_replayed,
           founders_and_a_later_member_restart_with_etcds_flags,
           members_that_were_restored_one_by_one_are_one_cluster, backups_in_both_forms_are_restored_whole,
-          a_forced_cluster_restarts_with_or_without_its_flag, a_raise_needs_every_member,
-          copies_are_bounded_before_the_raise, the_dump_knows_every_command,
+          a_forced_cluster_restarts_with_or_without_its_flag, the_dump_knows_every_command,
           a_new_cluster_has_the_newest_version_and_no_plain_session_numbers])
