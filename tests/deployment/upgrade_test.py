@@ -1,12 +1,14 @@
-"""The steps of apps/manual/operate/upgrade.md on clusters of earlier releases, while clients write.
+"""The steps of apps/manual/operate/upgrade.md on clusters of the last release, while clients write.
 
 If VESPER_UPGRADE_FROM names a folder, the test builds no release, and upgrades from the vesperd in that folder."""
 
+import contextlib
 import copy
 import json
 import os
 import pathlib
 import re
+import tarfile
 
 from support import parts
 from support.clients import Client, finish, lost
@@ -16,9 +18,23 @@ from testbed import eventually, must
 NODES = range(3)
 
 
+def old_vesperd():
+    given = os.environ.get("VESPER_UPGRADE_FROM")
+    return (pathlib.Path(given).resolve() if given else parts.last_release()) / "vesperd"
+
+
+def newest_version(vesperd):
+    return int(re.search(r"cluster versions? (?:\d+ to )?(\d+)", must(vesperd, "--version"))[1])
+
+
 def wait_for_writes(clients):
     for client, goal in [(client, client.done + 20) for client in clients]:
         wait_until(lambda: client.done >= goal or client.failed, "writes go on")
+
+
+def move_leader(cluster, node):
+    eventually(lambda: cluster.wait_leader() == node or
+               must(cluster.programs.vesperctl, "move-leader", cluster.addresses[node], node), "a transfer")
 
 
 def restart(cluster, nodes, vesperd, clients):
@@ -30,35 +46,34 @@ def restart(cluster, nodes, vesperd, clients):
         wait_for_writes(clients)
         cluster.start(node)
         cluster.wait_settled()
-        eventually(lambda: must(cluster.programs.vesperctl, "move-leader", cluster.addresses[node], node), "a transfer")
+        move_leader(cluster, node)
         wait_for_writes(clients)
 
 
-def upgrade(programs, old):
-    new = programs.vesperd
-    newest = int(re.search(r"cluster versions \d+ to (\d+)", must(new, "--version"))[1])
+@contextlib.contextmanager
+def old_cluster_under_load(programs, archive=None):
+    """Yields a cluster of the last release, and its clients. Afterwards, checks that the cluster has the newest
+    version, and has neither lost nor repeated a write."""
     with Cluster(copy.copy(programs), len(NODES)) as cluster:
         def etcdctl(*words, node=0):
             return json.loads(must(*ETCDCTL, "--endpoints", cluster.addresses[node], "--write-out=json", *words))
-        cluster.programs.vesperd = old
+
+        def other_keys(node=0):
+            return etcdctl("get", "--from-key", "d", node=node)["kvs"]  # the clients' keys begin with "client"
+        if archive:
+            with tarfile.open(parts.ROOT / "tests/cluster/release_data" / archive) as files:
+                files.extractall(cluster.dir)
+        cluster.programs.vesperd = old_vesperd()
         cluster.start_all()
         cluster.wait_settled()
-        needs_raise = cluster.status(0).get("cluster_version") != newest
         etcdctl("put", "leased", "1", f"--lease={etcdctl('lease', 'grant', 3600)['ID']:x}")
-        members, leased = etcdctl("member", "list")["members"], etcdctl("get", "leased")["kvs"]
-        raise_version = [programs.vesperctl, "raise-version", cluster.addresses[0]]
+        members, keys = etcdctl("member", "list")["members"], other_keys()
         clients = [Client(number, cluster.addresses, keys=50, patience=PATIENCE, think=0.005) for number in range(8)]
         for client in clients:
             client.start()
         try:
-            restart(cluster, NODES, new, clients)
-            restart(cluster, NODES, old, clients)
-            restart(cluster, NODES[:2], new, clients)
-            check_equal(run(raise_version).returncode != 0, needs_raise, "whether an old member prevents the raise")
-            restart(cluster, NODES[2:], new, clients)
-            must(*raise_version)
-            # If the cluster version did not change, a downgrade to the old release must still work.
-            restart(cluster, NODES, new if needs_raise else old, clients)
+            wait_for_writes(clients)
+            yield cluster, clients
         finally:
             finish(clients)
 
@@ -67,20 +82,49 @@ def upgrade(programs, old):
         for node in NODES:
             versions = sum(each["version"] for each in etcdctl("get", "--prefix", "client", node=node)["kvs"])
             check_equal(versions, sum(done), f"the writes that n{node} has applied")
-            check_equal(cluster.status(node)["cluster_version"], newest, "the version")
-            check_equal(etcdctl("get", "leased", node=node)["kvs"], leased, "the key with a lease")
+            check_equal(cluster.status(node)["cluster_version"], newest_version(programs.vesperd), "the version")
+            check_equal(other_keys(node), keys, "the other keys, with their revisions and leases")
             check_equal(etcdctl("member", "list", node=node)["members"], members, "the members")
+        print(f"{archive or 'a new cluster'}: {sum(done)} writes")
+
+
+def a_cluster_goes_up_back_and_up_again_and_is_raised_without_a_lost_or_repeated_write(programs):
+    old, new = old_vesperd(), programs.vesperd
+    needs_raise = newest_version(old) != newest_version(new)
+    with old_cluster_under_load(programs) as (cluster, clients):
+        raise_version = [programs.vesperctl, "raise-version", cluster.addresses[0]]
+        restart(cluster, NODES, new, clients)
+        restart(cluster, NODES, old, clients)
+        restart(cluster, NODES[:2], new, clients)
+        check_equal(run(raise_version).returncode != 0, needs_raise, "whether an old member prevents the raise")
+        restart(cluster, NODES[2:], new, clients)
+        must(*raise_version)
         if needs_raise:
             cluster.terminate(0)
             cluster.programs.vesperd = old
             check_equal(cluster.start(0).wait(PATIENCE), 1, "the status of the old release on a raised directory")
-        print(f"from {old}: {sum(done)} writes during 12 restarts")
+            cluster.programs.vesperd = new
+            cluster.start(0)
+            cluster.wait_settled()
+        else:
+            restart(cluster, NODES, old, clients)
 
 
-def a_cluster_goes_up_back_and_up_again_and_is_raised_without_a_lost_or_repeated_write(programs):
-    given = os.environ.get("VESPER_UPGRADE_FROM")
-    for folder in [pathlib.Path(given).resolve()] if given else [parts.release(each)() for each in parts.RELEASES]:
-        upgrade(programs, folder / "vesperd")
+def a_cluster_that_was_never_raised_is_migrated_node_by_node_without_a_lost_or_repeated_write(programs):
+    """Clients write while the old release has a majority, and again when the new one has. The leader is
+    upgraded first, second or last."""
+    for leader, version in enumerate((2, 3, 4)):
+        with old_cluster_under_load(programs, f"format-{version}-of-3.tar.xz") as (cluster, clients):
+            check_equal(cluster.status(0)["cluster_version"], version, "the version under the last release")
+            move_leader(cluster, leader)
+            cluster.programs.vesperd = programs.vesperd
+            for node in NODES:
+                check_equal(cluster.terminate(node), 0, "the status after SIGTERM")
+                cluster.start(node)
+                wait_until(lambda: cluster.status(node), f"n{node} is back")
+                wait_for_writes(clients)
+            cluster.wait_settled()
 
 
-main([a_cluster_goes_up_back_and_up_again_and_is_raised_without_a_lost_or_repeated_write], calm=True)
+main([a_cluster_goes_up_back_and_up_again_and_is_raised_without_a_lost_or_repeated_write,
+      a_cluster_that_was_never_raised_is_migrated_node_by_node_without_a_lost_or_repeated_write], calm=True)

@@ -110,7 +110,7 @@ STAGES = (
     Stage("pictures", "--full", "planted bugs in pictures, lessons and incidents", pictures, packages=("browser",)),
     Stage("deployments", "--full", "Kubernetes, kubeadm and etcd 3.5 (as root)", deployments("--without", "upgrade"),
           ("gcc",)),
-    Stage("upgrades", "--full", "upgrades from earlier releases (as root)", deployments("upgrade"), ("gcc",)),
+    Stage("upgrades", "--full", "upgrades from the last release (as root)", deployments("upgrade"), ("gcc",)),
     Stage("tsan", "--full", "the transport and real clusters under TSan", sanitized, ("tsan",), ("net", "threads"),
           ("sanitizers",)),
     Stage("asan-api", "--ci", "real clusters under ASan and UBSan", sanitized, ("asan",), ("api",), ("sanitizers",)),

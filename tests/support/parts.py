@@ -10,8 +10,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 WORK = ROOT / "build-deployment"
 KUBERNETES = "1.34.3"
-# The commits of the earlier releases from which tests/deployment does a rolling upgrade.
-RELEASES = ("85eb1ab", "5c59629", "541d3cb", "24eb08c", "0762879", "f0a20699")
+LAST_RELEASE = "49fadc98"  # 0.7.0
 
 
 def must(*command, **options):
@@ -66,14 +65,12 @@ def debian_mirrors():
     return must("apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian").split()
 
 
-def release(commit):
-    """Returns a function that builds the vesperd of `commit` from this repository's history."""
-    @part(f"vesper-{commit}", "build/apps")
-    def built(folder):
-        must(ROOT / "apps/install-packages", "build")
-        must("git", "-C", ROOT, "archive", "--output", folder / "source.tar", commit)
-        must("tar", "xf", "source.tar", cwd=folder)
-        must("meson", "setup", "build", "-Doptimization=0", "-Ddebug=false", "-Dwerror=false", "-Dunity=on",
-             "-Dunity_size=52", cwd=folder)
-        must("ninja", "-C", folder / "build", "apps/vesperd")
-    return built
+@part(f"vesper-{LAST_RELEASE}", "build/apps")
+def last_release(folder):
+    """Builds its vesperd from this repository's history."""
+    must(ROOT / "apps/install-packages", "build")
+    must("git", "-C", ROOT, "archive", "--output", folder / "source.tar", LAST_RELEASE)
+    must("tar", "xf", "source.tar", cwd=folder)
+    must("meson", "setup", "build", "-Doptimization=0", "-Ddebug=false", "-Dwerror=false", "-Dunity=on",
+         "-Dunity_size=52", cwd=folder)
+    must("ninja", "-C", folder / "build", "apps/vesperd")
