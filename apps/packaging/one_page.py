@@ -62,6 +62,7 @@ def pages_by_part() -> dict[str, list[str]]:
         names.sort(key=lambda name: links.index(name) if name in links else len(links))
         parts[title] = [f"apps/manual/{name}" for name in names]
     parts[PARTS["simulate"]].append("scenarios/INCIDENTS.md")
+    parts[PARTS["reference"]].append("apps/manual/CHANGELOG.md")
     return parts
 
 
