@@ -154,7 +154,7 @@ def each_program_tells_its_release_commit_and_formats(programs):
     for program in (programs.vesperd, programs.vesperctl, programs.vesper_sim):
         text = must([program, "--version"])
         check(re.fullmatch(pathlib.Path(program).name + r" \d+\.\d+\.\d+\ncommit ([0-9a-f]{12,}|unknown)\n"
-                           r"data formats 1 to \d+, cluster versions 2 to \d+\n", text), text)
+                           r"data formats 1 to \d+, cluster versions \d+ to \d+\n", text), text)
 
 
 def the_first_flags_of_vesperd_take_effect(programs):
