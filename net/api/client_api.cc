@@ -138,6 +138,7 @@ std::optional<HttpReply> ClientApi::on_route(HttpServer& server, HttpTicket tick
     if (!fits.ok()) return error_reply(400, fits.error().message);
   }
   if (auto* get = std::get_if<api::GetKey>(&call)) get->texts = &texts_;
+  if (auto* put = std::get_if<api::PutKey>(&call); put && put->once) put->last_index = view().last;
   ask_node(server, ticket, std::move(call), std::move(options), origin);
   return std::nullopt;
 }

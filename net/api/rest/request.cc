@@ -6,6 +6,7 @@
 
 #include "core/base/limits.h"
 #include "core/base/text.h"
+#include "core/migration/plain_pairs.h"
 #include "net/http/query.h"
 #include "net/json/json.h"
 
@@ -250,6 +251,12 @@ Result<PutKey> PutKey::parse(HttpRequest request, const ClientNumbers& clients) 
 node::Request PutKey::asked() const {
   node::Put put{.key = said.key, .value = said.value, .once = {}};
   if (once) put.once = {clients->session_of(once->client), once->number};
+  // The number is not an encrypted id, but it may be the raw id of a migrated session.
+  if (once && put.once->session.value() > last_index.value() &&
+      once->client <= last_index.value()) {
+    put.once->session = SessionId(migration::kPlainSessionBit + once->client);
+    return put;
+  }
   // A string is stored as its text, which is what etcd's clients expect to read.
   put.is_json = !said.value.starts_with('"');
   if (!put.is_json)

@@ -63,6 +63,7 @@ struct PutKey {
   std::optional<ClientKey> once;
   const ClientNumbers* clients = nullptr;
   std::string unescaped;  // the value, if it is a string with escapes
+  Index last_index;       // of the node's log: no session has a higher id
 
   static Result<PutKey> parse(HttpRequest request, const ClientNumbers& clients);
   node::Request asked() const;
