@@ -414,6 +414,7 @@ void Replication::look(NodeView& view) const {
 void Replication::look_at_machine(NodeView& view) const {
   view.applied = state_.applied;
   view.is_current = freshness_.is_current();
+  view.is_migrating = !state_.machine.is_migrated();
   view.keys = state_.machine.store().size();
   view.sessions = state_.machine.sessions().size();
   state_check_.look(view);

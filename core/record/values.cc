@@ -520,8 +520,9 @@ Seen seen_of(const NodeView& view, Instant deadline) {
                is_end_unmarked, configuration, is_joint, is_voter, members, cluster, incarnation,
                state_hash, keys, sessions, torn_tails, restored, lease_reads, follower_reads,
                disk_full, log_full, snapshot_bytes, log_room, checks, differences, doubt, ailment,
-               is_lagging, is_current] = view;
+               is_lagging, is_current, is_migrating] = view;
   static_cast<void>(is_current);  // the answers show these
+  static_cast<void>(is_migrating);
   static_cast<void>(ailment);
   static_cast<void>(is_lagging);
   return numbers_of(id, phase, role, term, vote, leader, commit, applied, base, last, snapshot,

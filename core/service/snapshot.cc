@@ -1,4 +1,5 @@
 // Handles SaveSnapshot: streams a backup from the node's memory to the client.
+#include "core/node/api/advice.h"
 #include "core/service/handlers.h"
 #include "core/service/snapshot_converter.h"
 
@@ -21,6 +22,10 @@ class SnapshotHandler final : public Handler {
   // The error code is not kUnavailable, because etcd's clients would then retry for ever.
   void start() override {
     if (store() == nullptr || view().is_current || !has_lost_quorum()) return Handler::start();
+    if (view().is_migrating) {
+      return finish(RpcError{Code::kFailedPrecondition,
+                             std::string("this member ") + node::kWaitsForMigration});
+    }
     finish(RpcError{Code::kFailedPrecondition,
                     "this member has restarted without a quorum, and cannot know how far it had "
                     "applied. Ask another member. If the quorum is lost for good, start this one "

@@ -197,6 +197,25 @@ TEST_CASE("the budget of a disk keeps room for two snapshots") {
       });
 }
 
+TEST_CASE("a follower whose budget waits for a snapshot takes no write, but a raise") {
+  NodeBench node({64 * kMiB, 64 * kMiB});
+  for (std::size_t bytes = 64 * kMiB; bytes > 0; bytes /= 2) {
+    while (node.disk_budget.claim(DiskBudget::Need::kOther, bytes) == DiskBudget::Room::kNow) {
+    }
+  }
+  const auto takes = [&](ByteView command) {
+    raft::AppendRequest append;
+    append.entries = {raft::Entry::make({Term(1), Index(1)}, raft::EntryKind::kCommand, command)};
+    raft::Message message{NodeId(1), NodeId(0), Term(1), std::move(append)};
+    return node.disk_health.takes(message, node.time);
+  };
+  std::vector<std::byte> raise;
+  kv::encode_raise(kOldestLiveVersion, raise);
+
+  CHECK_FALSE(takes(bench::command_of({kv::Delete{{"key", {}}}})));
+  CHECK(takes(raise));
+}
+
 TEST_CASE("the smallest disk limits the store, unless it has failed and no quorum needs it") {
   struct Row {
     const char* why;

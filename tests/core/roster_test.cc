@@ -70,13 +70,6 @@ TEST_CASE(
   CHECK(dialled_after({"a", "foreign", "other"}) == Urls{"b"});
 }
 
-TEST_CASE("a process of an earlier release counts, unless a newer one answers for its id") {
-  Roster roster = started({"a", "b"}, record_of({"a", "b"}));
-  CHECK(roster.admits({kPeer, {}, "b"}, second(0)));
-  roster.on_answer(kPeer, "b", ProcessId(1));
-  CHECK_FALSE(roster.admits({kPeer, {}, "b"}, second(0)));
-}
-
 TEST_CASE("a caller's record counts if it is of this cluster, and until the own log is newer") {
   Roster roster = started({"a", "b"}, record_of({"a", "b"}, 5));
   AddressRecord foreign = record_of({"a", "foreign"}, 9);

@@ -172,7 +172,7 @@ TEST_CASE("a frame of another format version is refused; the error names both ve
       REQUIRE_FALSE(decoded.ok());
       CHECK(decoded.error().code == ErrorCode::kMismatch);
       CHECK(decoded.error().message ==
-            "frame: format version 6, this program reads 5 to 5; upgrade this node");
+            "frame: format version 6, this program reads none above 5; upgrade this node");
     }
   }
 }

@@ -18,6 +18,7 @@
 #include "apps/vesperctl/keys/request.h"
 #include "apps/vesperctl/progress.h"
 #include "core/base/text.h"
+#include "core/node/api/advice.h"
 #include "core/snapshot/loader.h"
 
 namespace vesper::ctl {
@@ -161,6 +162,7 @@ class Backup {
     if (!status_.lost_files.empty())
       return "the node has lost its files. To copy what it has in memory, add --local";
     if (status_.phase == "forming") return "the node is not in a cluster yet";
+    if (status_.is_migrating()) return std::string("the node ") + node::kWaitsForMigration;
     if (status_.leader && !status_.is_current) return "the node has not caught up since its start";
     if (!status_.is_current) {
       return "the node has restarted without a quorum, and cannot know how far it had applied. Ask "

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/version.h"
 namespace vesper::ctl {
 
 class Api;
@@ -64,6 +65,11 @@ struct NodeStatus {
   std::uint64_t differences = 0;
   bool is_current = true;  // it has all that it had applied before its restart
   std::chrono::milliseconds election_timeout_max{0};
+
+  bool is_migrating() const {
+    return phase == "running" && !is_current && cluster_version < kOldestLiveVersion.value() &&
+           format >= kOldestLiveVersion.value();
+  }
 
   struct Machine {
     std::int64_t clock_offset_ms = 0;  // at least so far ahead of this machine's clock

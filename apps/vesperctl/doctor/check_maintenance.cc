@@ -4,6 +4,7 @@
 #include <set>
 
 #include "apps/vesperctl/doctor/examination.h"
+#include "core/node/api/advice.h"
 
 namespace vesper::ctl {
 
@@ -103,6 +104,30 @@ void Examination::check_releases() {
   }
 }
 
+// True: some members still run an older cluster version, which the upgraded ones do not hear. The
+// other checks would take that for a fault of the network.
+bool Examination::report_migration() {
+  std::vector<std::string> waiting;
+  std::vector<std::string> older;
+  for (const Patient& each : patients_) {
+    if (!each.now.is_reachable || each.now.phase != "running") continue;
+    if (each.now.is_migrating()) waiting.push_back(each.name());
+    if (each.now.format < kOldestLiveVersion.value()) older.push_back(each.name());
+  }
+  if (waiting.empty()) return false;
+  std::string remedy = "Start the members that are down, and free space on each full disk.";
+  if (!older.empty()) {
+    remedy = fmt::format(
+        "Upgrade {} too, one at a time. Do not remove a member, and do not run "
+        "vesperctl raise-version.",
+        fmt::join(older, ", "));
+  }
+  add(fmt::format("The cluster {}. Until then, {} cannot serve.", node::kWaitsForMigration,
+                  fmt::join(waiting, ", ")),
+      remedy);
+  return !older.empty();
+}
+
 void Examination::check_cluster_version() {
   std::uint64_t format = 0;
   std::uint64_t highest = 0;
@@ -117,7 +142,8 @@ void Examination::check_cluster_version() {
                     each.name(), each.now.version, format),
         "Install the release of the other nodes there, and restart it.");
   }
-  if (leader_ == nullptr || leader_->now.cluster_version >= highest) return;
+  if (leader_ == nullptr || leader_->now.is_migrating() || leader_->now.cluster_version >= highest)
+    return;
   if (leader_->now.cluster_version < format) {
     const auto is_ready = [&](auto& each) {
       return each.now.is_reachable && each.now.highest_version >= highest;

@@ -124,6 +124,12 @@ void Examination::note_relayed_members() {
 
 Diagnosis Examination::run() {
   for (const Patient& each : patients_) check_files(each);  // first: a restart would lose data
+  if (report_migration()) {
+    for (const Patient& each : patients_) {
+      if (!each.now.is_reachable) report_silence(each);
+    }
+    return diagnosis();
+  }
   check_majority();
   check_commits();
   for (const Patient& each : patients_) check_own_line(each);
@@ -175,6 +181,10 @@ Diagnosis Examination::run() {
     notes_.emplace_back(
         "A command that contacts the cluster also needs your --cacert, --cert and --key, before "
         "its other words.");
+  return diagnosis();
+}
+
+Diagnosis Examination::diagnosis() {
   const std::string state =
       leader_               ? fmt::format("{} leads in term {}", leader_->name(), leader_->now.term)
       : has_hidden_leader() ? "its leader does not answer"

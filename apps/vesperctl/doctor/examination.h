@@ -123,6 +123,8 @@ class Examination {
   void check_certificates();
   void check_backups();
   void check_releases();
+  bool report_migration();
+  Diagnosis diagnosis();
   void check_cluster_version();
 
   const std::string address_;

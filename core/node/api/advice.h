@@ -16,4 +16,9 @@ inline constexpr const char* kWhereDirectoriesHide =
     "point (mount --bind / /mnt shows what a mount hides). A folder retired-... there is a data "
     "directory too. vesperctl doctor DIR says whose directory DIR is";
 
+// Why a node with data of an older cluster version serves nobody yet, and what to do.
+inline constexpr const char* kWaitsForMigration =
+    "waits for the migration of its data, which needs a majority of upgraded members with room on "
+    "their disks";
+
 }  // namespace vesper::node

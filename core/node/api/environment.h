@@ -122,6 +122,7 @@ struct NodeView {
   bool is_lagging = false;         // as Health::is_lagging
   // Whether the store is at least as new as all that this node has ever shown (freshness.h).
   bool is_current = false;
+  bool is_migrating = false;  // the store is still at a version that this program only replays
   bool operator==(const NodeView&) const = default;
 };
 

@@ -103,8 +103,9 @@ void end_frame(std::size_t start, std::vector<std::byte>& out) {
   }
   const bool is_older = magic < magic_of(kOldestLiveVersion);
   return Error{ErrorCode::kMismatch,
-               fmt::format("frame: format version {}, this program reads {} to {}; {}", digit,
-                           kOldestLiveVersion.value(), kNewestVersion.value(),
+               fmt::format("frame: format version {}, this program reads none {} {}; {}", digit,
+                           is_older ? "below" : "above",
+                           (is_older ? kOldestLiveVersion : kNewestVersion).value(),
                            is_older ? "upgrade the other members too: the cluster is migrated when "
                                       "a majority runs this release"
                                     : "upgrade this node")};

@@ -262,7 +262,8 @@ void LeaseTimers::lead(Instant now, kv::Work& work) {
   if (own.awaited <= in_.applied) own.awaited.reset();
   while (!own.ending.empty() && own.ending.front() <= in_.applied) own.ending.pop_front();
   if (!own.clock) {
-    if (own.awaited) return;
+    // No client can renew a lease during a migration.
+    if (own.awaited || !in_.machine.is_migrated()) return;
     own.clock.emplace(in_.machine.store().lease_clock(), now, in_.raft.config());
     for (const auto& [from, request] : own.requests) renew_at_once(request, now);
   }

@@ -9,8 +9,12 @@ namespace {
 
 using Use = storage::Wal::Use;
 
+// A raise of the cluster version does not wait for the budget: the snapshot that would make room
+// may itself need the new version.
 Use use_of(const raft::Entry& entry) {
-  return entry.kind() == raft::EntryKind::kCommand ? Use::kEntry : Use::kProtocolEntry;
+  const bool is_for_store =
+      entry.kind() == raft::EntryKind::kCommand && !kv::raises_to(entry.payload());
+  return is_for_store ? Use::kEntry : Use::kProtocolEntry;
 }
 
 bool cannot_free_room(const DiskHealth::Inputs& in) {

@@ -98,8 +98,7 @@ raft::Urls Roster::urls_of(NodeId id) const {
       if (!has_place(urls, url)) urls.push_back(url);
   }
   // Falls back to the address that the caller has announced. This is needed to tell a removed
-  // member of its removal, and to answer a leader of an earlier release, which sends no
-  // AddressRecord.
+  // member of its removal.
   if (urls.empty() && announced_.contains(id)) urls.push_back(announced_.at(id));
   return urls;
 }
@@ -142,8 +141,7 @@ bool Roster::admits(const PeerClaim& caller, Instant now) {
   // cluster.
   if (own_.cluster == ClusterId()) return true;
   const auto answerer = answerers_.find(caller.id);
-  if (caller.process == (answerer == answerers_.end() ? ProcessId() : answerer->second.process))
-    return true;
+  if (answerer != answerers_.end() && caller.process == answerer->second.process) return true;
   std::erase_if(ignored_, [now](const auto& each) {
     return now - each.second.last > kIgnoredCallerLifetime;
   });

@@ -16,8 +16,7 @@
 
 namespace vesper::node {
 
-// A random id that a process chooses at its start. 0: the process sends no id, as before release
-// 0.4.0.
+// A random id that a process chooses at its start. Never 0.
 using ProcessId = StrongId<struct ProcessIdTag, std::uint64_t>;
 
 // A member's address from the list that this node was started with. It is used unless the cluster

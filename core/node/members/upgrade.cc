@@ -61,7 +61,7 @@ void Upgrade::append_raise() {
   if (in_.machine.version() >= format() || raise_term_ == in_.raft.term()) return;
   std::vector<std::byte> command;
   kv::encode_raise(format(), command);
-  if (!in_.wal.has_room(storage::Wal::Use::kEntry, command.size())) return;
+  if (!in_.wal.has_room(storage::Wal::Use::kProtocolEntry, command.size())) return;
   if (!in_.raft.propose(command).ok()) return;
   in_.wal.promise(command.size());
   raise_term_ = in_.raft.term();

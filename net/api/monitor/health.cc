@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "core/node/api/advice.h"
 #include "core/service/answers.h"
 #include "core/service/health.h"
 #include "net/http/query.h"
@@ -69,8 +70,11 @@ HttpReply CheckHealth::reply(const service::Replica& node,
   if (node.is_stranded()) failures[kCorruption] += ": the files of its data directory are gone";
   if (read_error) failures[kLinearizableRead] = read_failure(*read_error);
   if (const auto ailment = node.view().ailment) failures[kLinearizableRead] = describe(*ailment);
-  if (is_readiness && node.store() != nullptr && !node.view().is_current)
-    failures[kLocalRead] = "the member has not caught up since its restart";
+  if (is_readiness && node.store() != nullptr && !node.view().is_current) {
+    failures[kLocalRead] = node.view().is_migrating
+                               ? std::string("the member ") + vesper::node::kWaitsForMigration
+                               : "the member has not caught up since its restart";
+  }
   if (!node.view().is_voter) failures[kVoter] = "not supported for learner";
 
   std::string lines;

@@ -16,7 +16,8 @@ class VersionInvariants final : public NodeInvariants {
     if (const auto* raised = std::get_if<node::VersionRaised>(&answer)) {
       facts_.require(raised->version == version && version == kNewestVersion, "version",
                      "reports a raise, but the version is {}", version.value());
-    } else if (is_any_of<node::Got, node::Called, node::PutDone>(answer)) {
+    } else if (is_any_of<node::Got, node::Called, node::PutDone, node::Registered,
+                         node::SnapshotPromised>(answer)) {
       facts_.require(version >= kOldestLiveVersion, "version", "serves a client at version {}",
                      version.value());
     }
