@@ -34,6 +34,14 @@ BROKEN = [
     ("arrows", "net/unlisted/a.h", GOOD_HEADER),
     ("inputs", "core/node/a.h", GOOD_HEADER + "class A {\n  Running& running_;\n};\n"),
     ("inputs", "core/service/a.cc", "struct A {\n  const node::Running* owner = nullptr;\n};\n"),
+    ("versions", "core/node/a.cc", "bool is_old = machine.version() < migration::kVersion4;\n"),
+    ("versions", "core/node/a.cc", "bool is_old = version < ClusterVersion(3);\n"),
+    ("versions", "core/storage/a.cc", "constexpr ClusterVersion kOld{2};\n"),
+    ("versions", "sim/run/a.cc", "bool is_old = machine->version().value() <= 4;\n"),
+    ("versions", "net/api/a.cc", "bool is_old = identity.format.value() == 1;\n"),
+    ("versions", "apps/vesperctl/a.cc", "std::uint64_t cluster_version = 2;\n"),
+    ("versions", "core/service/a.cc", 'auto why = "alarms need cluster version 3";\n'),
+    ("arrows", "core/migration/a.h", GOOD_HEADER + '#include "core/store/store.h"\n'),
     ("determinism", "core/raft/a.cc", "#include <thread>\n"),
     ("determinism", "sim/a.cc", "#include <unordered_map>\n"),
     ("determinism", "sim/a.cc", "std::unordered_set<int> a;\n"),
@@ -64,6 +72,7 @@ def complaints_of(rule, root):
         "arrows": lambda: rules.include_arrows(root)[0],
         "determinism": lambda: rules.determinism(root),
         "inputs": lambda: rules.narrow_inputs(root),
+        "versions": lambda: rules.old_versions(root),
         "shape": lambda: rules.shape(root),
         "functions": lambda: rules.functions(root),
         "headers": lambda: rules.headers(root),
@@ -106,7 +115,7 @@ def main():
     complaints = list(check_that_rules_bite())
     arrows, count = rules.include_arrows(ROOT)
     complaints += arrows
-    for rule in ("determinism", "inputs", "shape", "functions", "headers", "dead", "imports", "documents"):
+    for rule in ("determinism", "inputs", "versions", "shape", "functions", "headers", "dead", "imports", "documents"):
         complaints += complaints_of(rule, ROOT)
     complaints += check_top_level() + check_format()
     for complaint in complaints:
