@@ -9,7 +9,7 @@ import threading
 
 from archives import UNSETTLED_KINDS, common_hash, crashing, format_on_disk, store_state, unpack
 from full_disk_test import SmallCluster, in_namespace, skipping
-from support.harness import Cluster, Failure, check, check_equal, main, wait_until
+from support.harness import Cluster, Failure, check, check_equal, main, run, wait_until
 
 FORMATS = (2, 3, 4)
 MIGRATED = 5
@@ -103,6 +103,19 @@ def a_disk_that_is_still_full_delays_the_migration(programs, file_system):
             check_outcome(cluster, expected, f"format {version}")
 
 
+def a_node_that_waits_for_its_migration_says_so(programs):
+    with Cluster(programs, 3) as cluster:
+        unpack(cluster, 4, "conflict")
+        cluster.start(0, *OPTIONS)
+        wait_until(lambda: (cluster.status(0) or {}).get("format") == MIGRATED, "the node runs")
+        address = cluster.addresses[0]
+        for words in ["doctor", address], ["backup", address, f"{cluster.dir}/backup", "--local", "--timeout", "500"]:
+            done = run([programs.vesperctl, *words])
+            said = " ".join((done.stdout + done.stderr).split())
+            check(done.returncode != 0 and "waits for the migration of its data" in said, done)
+
+
 if __name__ == "__main__":
     main([*([skipping(a_disk_that_is_still_full_delays_the_migration, "tmpfs")] if in_namespace() else []),
-          each_order_of_starts_gives_the_recorded_state, a_kill_at_each_step_changes_nothing])
+          each_order_of_starts_gives_the_recorded_state, a_kill_at_each_step_changes_nothing,
+          a_node_that_waits_for_its_migration_says_so])

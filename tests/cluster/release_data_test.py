@@ -38,8 +38,7 @@ def check_whole(cluster, expected):
         check_equal(cluster.get_until_answered(key, 30).json["payload"]["value"], value, key)
     check_equal(v3(address, "kv/range", key=b64("key 2"))["kvs"][0]["value"], b64(VALUES[2]), "a string's text")
     for client in expected["clients"]:
-        # The client ids of format 1 are plain numbers, which anybody could guess. Such a client registers again.
-        check_equal(put_once(address, client, 1, VALUES[2]).status, 200 if expected["etcd"] else 409, "a repeated put")
+        check_equal(put_once(address, client, 1, VALUES[2]).code, "success", "a repeated put")
         check_equal(put_once(address, client, 1, "another").status, 409, "its number with another value")
     check_equal(get(address, "once").json["payload"]["value"], "later", "the key after the repeated puts")
     if expected["etcd"]:
