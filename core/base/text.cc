@@ -71,6 +71,13 @@ std::string replace_invalid_utf8(std::string_view bytes) {
   return utf8::replace_invalid(bytes);
 }
 
+std::size_t start_of_character(std::string_view text, std::size_t at) {
+  for (int left = 3; left > 0 && at > 0 && at < text.size() && utf8::internal::is_trail(text[at]);
+       --left)
+    --at;
+  return std::min(at, text.size());
+}
+
 std::string escape_controls(std::string_view bytes, std::string_view kept) {
   std::string text;
   for (const char letter : replace_invalid_utf8(bytes)) {

@@ -22,6 +22,8 @@ Result<std::string> decode_text(std::string_view file, std::string_view bytes);
 std::string replace_invalid_utf8(std::string_view bytes);
 // Like replace_invalid_utf8(), but also escapes ASCII's control characters, except those in `kept`.
 std::string escape_controls(std::string_view bytes, std::string_view kept);
+// Where to cut `text` at or just before `at`, so that no UTF-8 character is split.
+std::size_t start_of_character(std::string_view text, std::size_t at);
 // For a message of one line: escapes invalid bytes and invisible characters as fmt's {:?} does.
 // Adds no quotes, and keeps quotes and backslashes, so a second call changes nothing.
 std::string escape_unprintable(std::string_view bytes);

@@ -13,6 +13,8 @@ constexpr std::array kRelationWords{"=", ">", "<", "!="};
 
 std::string printable(std::string_view bytes) {
   std::string text = fmt::format("{:?}", bytes);
+  for (std::size_t at = 0; (at = text.find('\'', at)) != std::string::npos; at += 2)
+    text.insert(at, "\\");
   text.front() = text.back() = '\'';
   return text;
 }

@@ -106,7 +106,10 @@ HandshakeTimeouts HandshakeTimeouts::for_election_timeout(Duration shortest) {
 
 Result<Secret> Secret::parse(std::string_view text, std::string_view file) {
   const auto lines = decode_lines(file, text);
-  if (!lines.ok()) return lines.error();
+  if (!lines.ok()) {
+    return Error{lines.error().code,
+                 lines.error().message + ". That may change the secret, so do it at all nodes"};
+  }
   Secret secret;
   secret.keys_.clear();
   for (const auto& [number, line] : lines.value()) {

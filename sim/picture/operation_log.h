@@ -6,14 +6,14 @@
 #include <deque>
 #include <map>
 
+#include "core/base/text.h"
 #include "sim/run/runner.h"
 
 namespace vesper::sim {
 
 // Cuts a client's key or value to at most `most` bytes, and marks the cut with dots.
 inline std::string shortened(std::string_view text, std::size_t most = 60) {
-  // Do not cut inside a UTF-8 character.
-  while (most > 0 && most < text.size() && (text[most] & 0xC0) == 0x80) --most;
+  most = start_of_character(text, most);
   return std::string(text.substr(0, most)) + (text.size() > most ? "..." : "");
 }
 

@@ -1,7 +1,8 @@
 #include "sim/replay/replay_world.h"
-#include "core/base/text.h"
 
 #include <fmt/format.h>
+
+#include "core/base/text.h"
 
 extern "C" [[gnu::noinline]] void vesper_replay_stop(std::uint64_t event) {
   asm volatile("" : : "r"(event) : "memory");  // the compiler must not remove the call

@@ -99,7 +99,8 @@ def a_transaction_is_read_whole_or_refused(programs):
             check_equal(transact(save(text)).stdout, "SUCCESS\nOK\nkey\ngröße\n", "the replies")
         for content, cause in ((text.encode("latin-1"), "input:3: this is not UTF-8"),
                                (text.encode("utf-16"), "input:1: this is not UTF-8"),
-                               ("\nput key 1\n\n\nput key 2\n", "input:5: a fourth list"), ("", "is empty")):
+                               ("\nput key 1\n\n\nput key 2\n", "input:5: a fourth list"), ("", "is empty"),
+                               ("\nput key a\rdel key\n\n\n", "input:2: a carriage return")):
             done = transact(content)
             check(done.returncode == 2 and cause in done.stderr, done)
         check_equal(cluster.get_until_answered("key").json["payload"]["value"], "größe", "the value")

@@ -32,7 +32,7 @@ class System:
                 security.use_rsa(cluster)
             if self.etcd:
                 nodes.start(cluster)
-            else:  # an older build ignores VESPER_IO_THREADS, but would refuse --io-threads
+            else:
                 nodes.start(cluster, *vesper_options, environment={"VESPER_IO_THREADS": str(self.io_threads)})
             if is_secure:
                 security.enable_rbac(cluster, nodes.wait_leading_node(cluster))

@@ -39,4 +39,12 @@ TEST_CASE("a document loses only invalid bytes and control characters") {
         "é\u00a0\u200d\\t\n\\x1b\ufffd \ufffd");
 }
 
+TEST_CASE("a cut splits no character, and stays near its place in other bytes") {
+  const std::string_view text = "a\xf0\x9f\x98\x80z";
+  for (const std::size_t at : {1U, 2U, 4U}) CHECK(start_of_character(text, at) == 1);
+  CHECK(start_of_character(text, 5) == 5);
+  CHECK(start_of_character(text, 99) == text.size());
+  CHECK(start_of_character(std::string(20, '\x80'), 10) == 7);
+}
+
 }  // namespace vesper::text_test

@@ -97,7 +97,7 @@ IDLE = [
     [on("disk-full"), *twice(on("disk-room"))],
     [on("disk-stall", "lane='log'"), *twice(on("disk-stall"))],
     [on("disk-stall"), *twice(on("disk-mend"))],
-    [on("fail-sync"), PUT, step("fail-sync", "node='n2'")],
+    [on("fail-sync"), PUT, step("fail-sync", "node='n2'", "after='1200ms'")],
     never_hit(on("disk-error", "operation='write'")),
     never_hit(on("damage", "part='lost-write'")),
     [on("damage", "part='record'"), on("damage", "part='snapshot'")],

@@ -9,6 +9,7 @@
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/scenario_files.h"
+#include "core/base/text.h"
 
 namespace vesper::app {
 
@@ -16,10 +17,6 @@ namespace {
 
 // A file's name has at most 255 bytes. This leaves room for the seed and all suffixes.
 constexpr std::size_t kStemBytesMax = 200;
-
-bool is_inside_character(char byte) {
-  return (static_cast<unsigned char>(byte) & 0xc0U) == 0x80;
-}
 
 bool is_name_taken(const std::string& path) {
   std::error_code ignored;  // writing the file will report any error
@@ -35,11 +32,7 @@ bool file_has_text(const std::string& path, std::string_view text) {
 
 std::string failure_stem(const std::string& scenario_file, std::uint64_t seed) {
   std::string stem = scenario_stem(scenario_file);
-  if (stem.size() > kStemBytesMax) {
-    std::size_t end = kStemBytesMax;
-    while (end > 0 && is_inside_character(stem[end])) --end;
-    stem.resize(end);
-  }
+  stem.resize(start_of_character(stem, kStemBytesMax));
   return fmt::format("{}_{}", stem, seed);
 }
 

@@ -55,12 +55,8 @@ std::string toml_of(net::JsonReader& json) {
 std::string kept_of_failure(std::string_view message) {
   constexpr std::size_t kPartBytes = 1900;
   if (message.size() <= 2 * kPartBytes + 100) return std::string(message);
-  const auto start_of_character = [message](std::size_t at) {
-    for (int left = 3; left > 0 && (message[at] & 0xc0) == 0x80; --left) --at;
-    return at;
-  };
-  const std::size_t from = start_of_character(kPartBytes);
-  const std::size_t to = start_of_character(message.size() - kPartBytes);
+  const std::size_t from = start_of_character(message, kPartBytes);
+  const std::size_t to = start_of_character(message, message.size() - kPartBytes);
   return fmt::format("{} [{} bytes are left out] {}", message.substr(0, from), to - from,
                      message.substr(to));
 }

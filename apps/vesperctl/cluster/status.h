@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "core/base/version.h"
+
 namespace vesper::ctl {
 
 class Api;

@@ -99,6 +99,12 @@ Result<TransactionLists> read_lists() {
     }
   }
   if (bytes.empty()) return invalid("the standard input is empty; see vesperctl txn --help");
+  // Among other line ends, a lone CR is a part of a value, and must not begin another operation.
+  const std::vector<std::string> raw_lines = split_exactly(bytes, '\n');
+  for (std::size_t i = 0; raw_lines.size() > 1 && i < raw_lines.size(); ++i) {
+    if (trim_blanks(raw_lines[i]).find('\r') != std::string_view::npos)
+      return error_in_line(kName, i + 1, "a carriage return within the line: pass it with --then");
+  }
   const auto lines = decode_lines(kName, bytes);
   if (!lines.ok()) return lines.error();
   std::size_t items = 0;

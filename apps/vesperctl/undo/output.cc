@@ -8,6 +8,7 @@
 
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
+#include "core/base/text.h"
 
 namespace vesper::ctl::undoing {
 
@@ -20,12 +21,8 @@ std::string excerpt(std::string_view value, std::string_view other) {
   if (value.size() <= kShown) return printable(value);
   const auto same =
       static_cast<std::size_t>(std::ranges::mismatch(value, other).in1 - value.begin());
-  const auto start_of_character = [value](std::size_t at) {
-    for (int i = 0; i < 3 && at < value.size() && (value[at] & 0xc0) == 0x80; ++i) ++at;
-    return at;
-  };
-  const std::size_t first = same < kShown / 2 ? 0 : start_of_character(same - kShown / 4);
-  const std::size_t end = start_of_character(first + kShown);
+  const std::size_t first = same < kShown / 2 ? 0 : start_of_character(value, same - kShown / 4);
+  const std::size_t end = start_of_character(value, first + kShown);
   return fmt::format("{}{}{} ({} bytes)", first > 0 ? "..." : "",
                      printable(value.substr(first, end - first)), end < value.size() ? "..." : "",
                      value.size());
