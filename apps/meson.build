@@ -16,7 +16,7 @@ etcd_flags = static_library('etcd_flags', 'vesperd/etcd/adapter.cc', 'vesperd/et
 
 # vesperd and vesperctl doctor share these checks.
 directory_check = static_library('directory_check', 'vesperd/directory_facts.cc', 'vesperd/etcd_restore.cc',
-  'vesperd/etcd_wal.cc', 'vesperd/foreign_directory.cc',
+  'vesperd/etcd_wal.cc', 'vesperd/foreign_directory.cc', 'vesperd/mounts.cc',
   dependencies: [net, openssl, rapidjson], override_options: cold)
 
 # jemalloc is faster than glibc's allocator, and returns freed memory to the system without stopping a node.

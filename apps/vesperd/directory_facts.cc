@@ -70,12 +70,14 @@ DirectoryLook look_at_directory(const DataPaths& paths, NodeId node) {
 
 bool has_all_markers(const DataPaths& paths) {
   return has_file(paths.directory, storage::kInnerMarker) &&
+         has_file(paths.directory, storage::kEtcdBlocker) &&
          has_file(paths.directory, storage::kOuterMarker) &&
          (paths.wal_directory.empty() || has_file(paths.wal_directory, kWalMarker));
 }
 
 Status mark_data_directory(const std::string& directory) {
   VESPER_TRY(net::create_marker(directory + '/' + storage::kInnerMarker));
+  VESPER_TRY(net::create_marker(directory + '/' + storage::kEtcdBlocker));
   return net::create_marker(directory + '/' + storage::kOuterMarker);
 }
 

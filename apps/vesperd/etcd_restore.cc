@@ -56,7 +56,7 @@ Result<std::optional<RestoredWal>> EtcdRestore::find(const std::filesystem::path
   const std::filesystem::path member = directory / kMemberFolder;
   std::error_code ignored;
   const bool is_apart = !wal_directory.empty() &&
-                        std::filesystem::exists(member / "snap", ignored) &&
+                        std::filesystem::is_directory(member / "snap", ignored) &&
                         !std::filesystem::exists(member / "wal", ignored);
   const std::string path = (is_apart ? wal_directory : member / "wal") / kFirstWalFile;
   const net::FileDescriptor file = open_to_read(path);

@@ -14,6 +14,7 @@
 #include "core/base/shell_word.h"
 #include "core/start/facts.h"
 #include "core/storage/retirement.h"
+#include "net/disk/last_writes.h"
 
 namespace vesper {
 
@@ -32,11 +33,11 @@ constexpr std::string_view kSnapshotBegins = "VSPKSNAP";
 constexpr std::string_view kBoltMagic = "\xed\xda\x0c\xed";
 constexpr std::size_t kFirstBytes = 16 + kBoltMagic.size();
 
-std::string first_bytes(const fs::path& path) {
-  std::string bytes(kFirstBytes, '\0');
+std::string first_bytes(const fs::path& path, std::size_t count = kFirstBytes) {
+  std::string bytes(count, '\0');
   std::error_code ignored;
   if (fs::is_regular_file(path, ignored))
-    std::ifstream(path, std::ios::binary).read(bytes.data(), kFirstBytes);
+    std::ifstream(path, std::ios::binary).read(bytes.data(), std::ssize(bytes));
   return bytes;
 }
 
@@ -44,8 +45,10 @@ bool is_of_etcd(const fs::path& path, int level) {
   std::error_code error;
   const fs::path name = path.filename();
   // An unreadable `member` folder counts too, because usually only etcd's user may read the folder.
-  if (name == "member")
-    return fs::exists(path / "wal", error) || fs::exists(path / "snap", error) || error;
+  if (name == "member") {
+    const bool has_wal = fs::exists(path / "wal", error);
+    return has_wal || error || fs::is_directory(path / "snap", error);
+  }
   if (name == "db" && path.parent_path().filename() == "snap") return true;
   if (level > 2) return false;
   return name.extension() == ".wal" || name.extension() == ".etcd" ||
@@ -178,6 +181,26 @@ std::string neighbour_with_data(const std::string& directory) {
   fs::directory_iterator at((fs::absolute(directory, error) / "..").lexically_normal(), error);
   for (std::size_t seen = 0; !error && at != end(at) && seen < kSearchedEntries; ++seen) {
     if (first_bytes(at->path() / "identity").starts_with(kIdentityBegins)) return at->path();
+    at.increment(error);
+  }
+  return {};
+}
+
+std::string directory_under_other_name(const std::string& directory,
+                                       const node::MemberIdentity& own) {
+  std::error_code error;
+  const fs::path path = (fs::absolute(directory, error) / "").lexically_normal().parent_path();
+  const auto id = own.initial_cluster.id_of({own.profile.name, own.peer_urls});
+  if (path.filename() != own.profile.name + ".etcd" || !id.ok()) return {};
+  // The line stands for the peer URLs of all initial members, and for the token.
+  const std::string line = node::founding_line(own.initial_cluster.digest());
+  fs::directory_iterator at(path.parent_path(), error);
+  for (std::size_t seen = 0; !error && at != end(at) && seen < kSearchedEntries; ++seen) {
+    if (at->path().extension() == ".etcd" &&
+        first_bytes(at->path() / node::kFoundingFile, line.size()) == line) {
+      const storage::Identity identity = net::identity_in(at->path());
+      if (identity.formed() && identity.node == id.value()) return at->path();
+    }
     at.increment(error);
   }
   return {};

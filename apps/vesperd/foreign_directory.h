@@ -6,7 +6,7 @@
 #include <string>
 
 #include "core/base/result.h"
-#include "core/base/types.h"
+#include "core/node/members/initial_cluster.h"
 
 namespace vesper {
 
@@ -31,5 +31,11 @@ Status refuse_missed_volume(const std::string& directory);
 // there is no such sibling, returns "". Renaming a node can leave its data in a sibling, because
 // the default of --data-dir contains --name.
 std::string neighbour_with_data(const std::string& directory);
+
+// If `directory` is the default one, NAME.etcd, returns a sibling OTHER.etcd with the data of the
+// initial member that `own` describes. Otherwise returns "". It takes no lock, because a sibling's
+// node may be starting.
+std::string directory_under_other_name(const std::string& directory,
+                                       const node::MemberIdentity& own);
 
 }  // namespace vesper

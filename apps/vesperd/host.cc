@@ -9,6 +9,7 @@
 #include <ctime>
 
 #include "apps/vesperd/foreign_directory.h"
+#include "apps/vesperd/mounts.h"
 #include "apps/vesperd/peer_answers.h"
 #include "net/api/members/replace_member.h"
 #include "net/disk/file_io.h"
@@ -204,8 +205,19 @@ std::int64_t RealHost::wall_time() const {
 node::DirectoryFacts RealHost::look() {
   foreign_.reset();
   path_.emplace(options_.data_directory);
+  // This check comes first, so that the other facts are those of the mounted volume.
+  if (std::string missing = missing_mount_of(options_.data_directory); !missing.empty()) {
+    has_missed_mount_ = true;
+    return {.path = options_.data_directory,
+            .missing_mount = std::move(missing),
+            .has_node_files = has_files_of_a_node(options_.data_directory)};
+  }
   look_ = look_at_directory({options_.data_directory, options_.wal_directory}, options_.node.id);
-  // Other nodes leave the siblings alone, because one of those may be a mount that hangs.
+  if (options_.identity && !look_.facts.has_node_files) {
+    look_.facts.under_other_name =
+        directory_under_other_name(options_.data_directory, *options_.identity);
+  }
+  // Other nodes leave the remaining siblings alone, because one of those may be a mount that hangs.
   if (options_.identity && options_.identity->initial_cluster.members().size() <= 1)
     look_.facts.neighbour = neighbour_with_data(options_.data_directory);
   return look_.facts;

@@ -71,6 +71,9 @@ class RealHost final : public node::Host {
   // Whether the last node has ended, by itself or through the process.
   bool has_node_ended() const { return has_node_ended_; }
 
+  // Whether a start has waited for the volume of the data directory.
+  bool has_missed_mount() const { return has_missed_mount_; }
+
   void log(Level level, const std::string& text) override;
 
  private:
@@ -105,6 +108,7 @@ class RealHost final : public node::Host {
   net::RealClock clock_;
   node::Process process_;
   std::uint64_t starts_ = 0;
+  bool has_missed_mount_ = false;
 
   std::optional<WatchedPath> path_;
   DirectoryLook look_;

@@ -15,6 +15,7 @@
 #include "apps/vesperd/foreign_directory.h"
 #include "apps/vesperd/host.h"
 #include "apps/vesperd/loop_watchdog.h"
+#include "apps/vesperd/mounts.h"
 #include "apps/vesperd/notify.h"
 #include "apps/vesperd/options.h"
 #include "apps/vesperd/peer_answers.h"
@@ -158,6 +159,7 @@ struct Certificates {
 
 // A first start that must fail leaves no directory behind, and forces no new cluster.
 vesper::Status check_before_writing(vesper::VesperdOptions options, vesper::net::Logger& logger) {
+  if (!vesper::missing_mount_of(options.data_directory).empty()) return {};
   const bool is_member = vesper::has_files_of_a_node(options.data_directory);
   if (!options.identity || (is_member && !options.forces_new_cluster)) return {};
   const auto own = vesper::net::parse_address(std::ranges::min(options.identity->peer_urls));
@@ -338,10 +340,15 @@ vesper::Result<bool> run_node(vesper::RealHost& host, std::size_t descriptors,
   return await_end(host, runtime, router, stop);
 }
 
+// Not an exit status. The limits and checks of the options depend on the data directory's volume,
+// so the options are read again after a wait for that volume.
+constexpr int kReadOptionsAgain = -1;
+
 int run_process(vesper::RealHost& host, std::size_t descriptors, vesper::StopWatcher& stop,
                 vesper::net::Logger& logger) {
   vesper::node::Process& process = host.process();
   while (process.phase() != Phase::kEnded) {
+    if (host.has_missed_mount()) return kReadOptionsAgain;
     const vesper::Result<bool> goes_on = process.phase() == Phase::kAgain
                                              ? host.search()
                                              : run_node(host, descriptors, stop, logger);
@@ -397,11 +404,14 @@ int main(int argc, char** argv) {
   open_standard_descriptors();
   // Hooks for logs and certificates send these. The node notices new certificates without them.
   for (const int reload : {SIGHUP, SIGUSR1, SIGUSR2}) std::signal(reload, SIG_IGN);
-  auto parsed = vesper::parse_vesperd_options(argc, argv);
-  if (!parsed.options) return parsed.exit_status;
-  if (!parsed.options->log_file.empty() && !redirect_log(parsed.options->log_file)) return 1;
-  const vesper::net::FileDescriptor signals = take_signals();
-  const int status = run(*parsed.options, raise_descriptor_limit(), signals.get());
-  vesper::remove_socket_files(*parsed.options);
+  int status = kReadOptionsAgain;
+  while (status == kReadOptionsAgain) {
+    auto parsed = vesper::parse_vesperd_options(argc, argv);
+    if (!parsed.options) return parsed.exit_status;
+    if (!parsed.options->log_file.empty() && !redirect_log(parsed.options->log_file)) return 1;
+    const vesper::net::FileDescriptor signals = take_signals();
+    status = run(*parsed.options, raise_descriptor_limit(), signals.get());
+    vesper::remove_socket_files(*parsed.options);
+  }
   return status;
 }

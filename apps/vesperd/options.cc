@@ -21,6 +21,7 @@
 #include "apps/vesperd/foreign_directory.h"
 #include "apps/vesperd/io_threads.h"
 #include "apps/vesperd/memory_limit.h"
+#include "apps/vesperd/mounts.h"
 #include "apps/vesperd/settings.h"
 #include "core/base/text.h"
 #include "net/address/host_lookup.h"
@@ -594,7 +595,8 @@ Status complete_as_etcd(CLI::App& app, const etcd_start::Input& input, VesperdOp
   VESPER_TRY(etcd_start::adapt(input.values, options));
   VESPER_TRY(etcd_start::check_auth_token(input.values));
   VESPER_TRY(refuse_missed_volume(options.data_directory));
-  if (!has_files_of_a_node(options.data_directory))
+  if (!has_files_of_a_node(options.data_directory) &&
+      missing_mount_of(options.data_directory).empty())
     VESPER_TRY(etcd_start::check_first_start(input.values, options));
   app::refuse_ambiguous_values(app, input.own_words);
   app.parse(std::vector(input.own_words.rbegin(), input.own_words.rend()));

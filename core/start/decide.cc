@@ -203,6 +203,7 @@ bool must_remember(const Intent& intent, const OwnFiles& own, const Heard& heard
 }
 
 Decision decide(const Intent& intent, const DirectoryFacts& facts, const Heard& heard) {
+  if (!facts.missing_mount.empty()) return {Decision::AwaitMount{}};
   if (!facts.own) {
     if (Status usable = check_path(intent, facts); !usable.ok())
       return {Decision::Refuse{usable.error()}};

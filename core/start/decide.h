@@ -49,8 +49,10 @@ struct Decision {
   struct Refuse {
     Error why;
   };
+  // Touch nothing, and look again after a pause: DirectoryFacts::missing_mount is set.
+  struct AwaitMount {};
 
-  std::variant<Prepare, Ask, Replace, Run, Wait, Refuse> what;
+  std::variant<Prepare, Ask, Replace, Run, Wait, Refuse, AwaitMount> what;
   std::vector<std::string> warnings = {};
 };
 

@@ -138,6 +138,10 @@ DirectoryPreparer::Batch DirectoryPreparer::adopt() {
 }
 
 DirectoryPreparer::Batch DirectoryPreparer::force() {
+  const auto identity = storage::read_identity(environment_.disk);
+  if (!identity.ok()) return identity.error();
+  const bool has_data = identity.value().value_or(storage::Identity()).formed();
+  if (!has_data) VESPER_TRY(check_force_without_data(intent_, "the data directory"));
   const bool is_first = !std::exchange(has_judged_force_, true);
   if (has(kForcedFile)) {
     if (is_first) {
@@ -147,10 +151,8 @@ DirectoryPreparer::Batch DirectoryPreparer::force() {
     }
     return DiskOps();
   }
-  const auto identity = storage::read_identity(environment_.disk);
-  if (!identity.ok()) return identity.error();
   const auto used = [] { return storage::replace_file(kForcedFile, as_bytes("1\n")); };
-  if (!is_first || !identity.value().value_or(storage::Identity()).formed()) return used();
+  if (!is_first || !has_data) return used();
 
   auto read = read_survivor(environment_.disk, IfDamaged::kRefuse, intent_.sessions);
   if (!read.ok() && read.error().code == ErrorCode::kCorruption) {

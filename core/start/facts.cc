@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "core/base/shell_word.h"
 #include "core/storage/notes.h"
 #include "core/storage/retirement.h"
 
@@ -44,6 +45,16 @@ Status check_wal_trace(const Intent& intent, const DirectoryFacts& facts) {
                            facts.path, trace->file, meaning)};
 }
 
+Status check_other_name(const DirectoryFacts& facts) {
+  if (facts.has_node_files || facts.under_other_name.empty()) return {};
+  return Error{
+      ErrorCode::kMismatch,
+      fmt::format("{0} has no data, but {1} has the data of the member with this peer URL. "
+                  "If --name has changed, start with --data-dir {2}. To start empty, move "
+                  "{1} to another folder",
+                  facts.path, facts.under_other_name, shell_word(facts.under_other_name))};
+}
+
 // etcdutl's output identifies members by name, so it is accepted only with etcd's flags.
 bool converts(const Intent& intent, const DirectoryFacts& facts) {
   return intent.by_name() != nullptr && facts.is_restored_by_etcd.ok() &&
@@ -58,6 +69,17 @@ bool is_node_file(std::string_view name) {
          (name.starts_with("segment-") && name.ends_with(".log"));
 }
 
+Status check_force_without_data(const Intent& intent, const std::string& path) {
+  const ByName* const named = intent.by_name();
+  if (!intent.forces_new_cluster || (named != nullptr && named->state == ClusterState::kExisting))
+    return {};
+  return Error{
+      ErrorCode::kMismatch,
+      path +
+          " has no data to force a new cluster from. Check --data-dir, and that its volume is "
+          "mounted. To start empty, remove --force-new-cluster"};
+}
+
 Status check_path(const Intent& intent, const DirectoryFacts& facts) {
   if (converts(intent, facts)) return facts.last_writes;
   const bool has_etcd_flags = intent.by_name() != nullptr;
@@ -68,7 +90,9 @@ Status check_path(const Intent& intent, const DirectoryFacts& facts) {
   if (has_etcd_flags) {
     VESPER_TRY(facts.nesting);
     VESPER_TRY(check_wal_trace(intent, facts));
+    VESPER_TRY(check_other_name(facts));
   }
+  if (!facts.has_node_files) VESPER_TRY(check_force_without_data(intent, facts.path));
   return facts.last_writes;
 }
 
@@ -80,10 +104,9 @@ std::vector<std::string> warnings_about(const Intent& intent, const DirectoryFac
   }
   std::vector<std::string> warnings;
   if (intent.forces_new_cluster) {
-    warnings.push_back(
-        facts.path +
-        " has no data, so --force-new-cluster keeps none. Check --data-dir, and that "
-        "its volume is mounted");
+    warnings.push_back(facts.path +
+                       " has no data, so this node forces no cluster, and only tries to join one. "
+                       "Check --data-dir, and that its volume is mounted");
   }
   // The only member of an initial cluster has no peer to learn from that its cluster exists.
   const ByName* const named = intent.by_name();

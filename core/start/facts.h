@@ -4,6 +4,8 @@
 // - etcd keeps all its data in DIR/member, so its runbooks delete, copy or swap only that folder. A
 //   node keeps its files beside the folder. It creates an inner marker in DIR/member, and then an
 //   outer marker in DIR, and refuses to start if only the files or only the folder are gone.
+//   The node also creates a file DIR/member/snap. etcd needs a folder of that name, so etcd exits
+//   instead of serving an empty store beside the node's files.
 // - The WAL stays in the data directory even with --wal-dir, so that a changed flag or a lost
 //   volume cannot separate it from the snapshots. But the operator may count on --wal-dir to
 //   outlast the data directory, so the node leaves a marker there too.
@@ -34,6 +36,9 @@ struct OwnFiles {
 
 struct DirectoryFacts {
   std::string path;
+  // A mount point at or above the path whose volume is missing. If set, the only other fact
+  // is `has_node_files`.
+  std::string missing_mount = {};
   bool has_node_files = false;  // an identity, a log segment, or a restore or retirement under way
   bool has_inner_marker = false;
   bool has_outer_marker = false;
@@ -45,7 +50,9 @@ struct DirectoryFacts {
   Status last_writes = {};   // it is an outdated copy of a directory that has vanished
   // Nullopt: there is no --wal-dir, or it has no trace of a member.
   Result<std::optional<WalTrace>> wal_trace = std::optional<WalTrace>();
-  std::string neighbour = {};       // a sibling directory with a node's data
+  // With the default directory NAME.etcd: another such directory with this very member's data.
+  std::string under_other_name = {};
+  std::string neighbour = {};       // any sibling directory with a node's data
   std::string retired_folder = {};  // in the directory (core/storage/retirement.h)
   std::optional<OwnFiles> own = {};
 
@@ -57,6 +64,9 @@ struct DirectoryFacts {
 // Whether a file of this name makes DirectoryFacts::has_node_files true.
 bool is_node_file(std::string_view name);
 
+// Refuses --force-new-cluster in a directory that belongs to no cluster. A node that only joins
+// may have the flag, from a unit file that all members share.
+Status check_force_without_data(const Intent& intent, const std::string& path);
 // Fails if no node may write to the path. The message says what to do.
 Status check_path(const Intent& intent, const DirectoryFacts& facts);
 // What an operator should know of a path that passes that check.

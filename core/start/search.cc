@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "core/base/shell_word.h"
 #include "core/storage/small_file.h"
 
 namespace vesper::node {
@@ -73,7 +74,28 @@ void Search::carry_out(const Decision::Refuse& refuse) {
   facts_.own ? keep(refuse.why, must_remember(intent_, *facts_.own, heard_)) : finish(refuse.why);
 }
 
+// The wait has no limit: a supervisor that gave up would leave the member down after the mount.
+void Search::carry_out(const Decision::AwaitMount& /*wait*/) {
+  step_ = Step::kUnmounted;
+  asks_at_ = host_.clock().now() + intent_.waits.of(kAskingPause);
+  const char* const beneath =
+      facts_.has_node_files
+          ? "The directory beneath the mount point has a node's files, which the mount would hide. "
+            "If they are this member's newest data, or that"
+          : "If that";
+  host_.warn(fmt::format(
+      "waits for the volume of {}: /etc/fstab lists {}, but nothing is mounted there. {} volume is "
+      "gone for good, remove its line from /etc/fstab. Otherwise run: mount {}",
+      facts_.path, facts_.missing_mount, beneath, shell_word(facts_.missing_mount)));
+}
+
 // --- The directory ---
+
+void Search::look_for_mount() {
+  if (host_.path_changes() != 0 || host_.look().missing_mount.empty())
+    return finish(Error{ErrorCode::kCovered, "the volume or the data directory has changed"});
+  asks_at_ = host_.clock().now() + intent_.waits.of(kAskingPause);
+}
 
 void Search::prepare() {
   auto batch = preparer_->next_batch();
@@ -314,7 +336,9 @@ void Search::pause(const std::string& why) {
 }
 
 void Search::on_time() {
-  if (host_.clock().now() >= next_deadline() && is_path_unchanged()) begin_round();
+  if (host_.clock().now() < next_deadline()) return;
+  if (step_ == Step::kUnmounted) return look_for_mount();
+  if (is_path_unchanged()) begin_round();
 }
 
 void Search::finish(Result<Place> result) {
@@ -332,6 +356,8 @@ void Search::verify() const {
   VESPER_CHECK(step_ != Step::kReplacing || (intent_.auto_replaces && !has_data()));
   // A node asks its peers only while its path shows the directory that it has inspected.
   VESPER_CHECK(path_changes_ == 0 || step_ == Step::kPausing || step_ == Step::kDone);
+  // Nothing is written or asked while the volume is missing.
+  VESPER_CHECK(facts_.missing_mount.empty() || (ticket_ == 0 && !preparer_ && asked_.empty()));
   VESPER_CHECK(step_ != Step::kPausing || asks_at_ < gives_up_at_);
 }
 

@@ -1,6 +1,7 @@
 // Runs one start up to the point at which there can be a Node: it looks at the directory, asks the
 // peers, and does what decide() says. A state machine without I/O of its own:
 //
+//   kUnmounted   waits until the volume of the directory is mounted, and ends with kCovered
 //   kPreparing   completes a restore, converts a backup or forces a new cluster (directory.h)
 //   kAsking      asks one peer after another for its list of members
 //   kReplacing   with --auto-replace: asks the cluster to replace the member at this node's
@@ -36,7 +37,9 @@ class Search {
   void on_replacement_answer(const Status& answer);
   // Call this at next_deadline().
   void on_time();
-  Instant next_deadline() const { return step_ == Step::kPausing ? asks_at_ : Instant::never(); }
+  Instant next_deadline() const {
+    return step_ == Step::kPausing || step_ == Step::kUnmounted ? asks_at_ : Instant::never();
+  }
 
   // Returns null until the search is done. Errors: kUnavailable (no answer in time), kRemoved,
   // kMismatch (the operator must act), kCovered (start again), and any error of the disk.
@@ -49,7 +52,15 @@ class Search {
   void verify() const;
 
  private:
-  enum class Step : std::uint8_t { kPreparing, kAsking, kReplacing, kPausing, kKeeping, kDone };
+  enum class Step : std::uint8_t {
+    kUnmounted,
+    kPreparing,
+    kAsking,
+    kReplacing,
+    kPausing,
+    kKeeping,
+    kDone
+  };
 
   void go_on();
   void carry_out(const Decision::Prepare& /*prepare*/);
@@ -58,6 +69,8 @@ class Search {
   void carry_out(const Decision::Run& run);
   void carry_out(const Decision::Wait& wait);
   void carry_out(const Decision::Refuse& refuse);
+  void carry_out(const Decision::AwaitMount& /*wait*/);
+  void look_for_mount();
   void prepare();
   Status read_own_files();
   bool is_path_unchanged();

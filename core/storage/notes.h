@@ -25,6 +25,8 @@ inline constexpr const char* kRemovedFile = "removed";
 // The two markers of a node with etcd's flags (core/start/facts.h).
 inline constexpr const char* kOuterMarker = "has-member-folder";
 inline constexpr const char* kInnerMarker = "member/vesper-data-is-in-the-parent-directory";
+// A file where etcd needs a folder, so that etcd does not start on this directory.
+inline constexpr const char* kEtcdBlocker = "member/snap";
 
 // Also true for the temporary file of a note.
 inline bool is_note(std::string_view name) {

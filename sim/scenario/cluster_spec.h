@@ -75,6 +75,7 @@ struct ClusterSpec {
   bool auto_replace = false;
   bool form = false;
   bool own_lines_differ = false;
+  bool fstab = false;
   Range<std::uint64_t> listen_intervals = 7;
   Range<std::uint64_t> log_cache_bytes = limits::kLogCacheBytes;
   // One value for each entry of all_knobs(). 0 keeps the production size or wait.
@@ -215,6 +216,8 @@ WorldConfig visit_cluster_keys(auto& cluster, auto visit) {
   visit({"form", "`vesperd --form` at the first start of n0"}, cluster.form, world.node.form);
   visit({"own_lines_differ", "each node's own line of the ip list says 0.0.0.0; not with `named`"},
         cluster.own_lines_differ, world.own_lines_differ);
+  visit({"fstab", "/etc/fstab lists each volume, so a node waits during a `late-mount`"},
+        cluster.fstab, world.fstab);
   visit({"listen_intervals",
          "an empty node listens for so many greetings' time before a bootstrap, except at its "
          "first start",

@@ -301,6 +301,7 @@ struct WorldConfig {
   bool named = false;
   // In each node's ip list, the node's own line says 0.0.0.0.
   bool own_lines_differ = false;
+  bool fstab = false;  // each machine's /etc/fstab lists its volume
 };
 
 }  // namespace vesper::sim

@@ -220,6 +220,7 @@ inline constexpr MarkRow kMarkRows[] = {
     {"checked: convergence"},
     {"unchecked milliseconds"},
     {"all volumes missing"},
+    {"start waited for a mount"},
     {"cluster bootstrapped beside missing volumes", mark_use::kFault},
     {"two processes with one id"},
     {"directory retired"},

@@ -165,6 +165,8 @@ bool ProcessHost::sees_real_cluster_above() const {
 // agree to it. But a start must not choose one if it could know better.
 Status ProcessHost::check_choice(const node::Place& place) const {
   const node::Intent& intent = process_.intent();
+  if (world_.awaits_mount(machine_))
+    return invalid("starts beneath a mount point that /etc/fstab lists");
   if (machine_.disk.has_file(storage::kInnerMarker) &&
       !machine_.disk.has_file(storage::kIdentityFile))
     return invalid("starts empty, although the folder `member` shows that it had data");
@@ -216,6 +218,10 @@ node::NodeStatus ProcessHost::node_status() {
 // --- The data directory ---
 
 node::DirectoryFacts ProcessHost::look() {
+  if (world_.awaits_mount(machine_)) {
+    world_.marks.hit("start waited for a mount");
+    return {.path = "DIR", .missing_mount = "DIR"};
+  }
   const SimDisk& disk = machine_.disk;
   const std::vector<storage::FileInfo> files = disk.files();
   return {

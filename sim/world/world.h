@@ -183,6 +183,8 @@ class World : private WorldImpl {
   // leaves it to the node to notice that. Otherwise the process restarts. An empty volume that has
   // stood in for a lost one is then deleted.
   void return_volume(NodeId node, VolumeAbsence why);
+  // Whether /etc/fstab keeps the node's process from the directory beneath its late volume.
+  bool awaits_mount(NodeId node) const { return WorldImpl::awaits_mount(machine_of(node)); }
   // Whether the path of the node's machine shows the machine's own volume.
   bool has_own_volume(NodeId node) const {
     return !machine_of(node).absent || machine_of(node).disk.is_covered();

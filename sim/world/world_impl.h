@@ -244,6 +244,7 @@ class WorldImpl {
   IdleVolume exchange_volume(Machine& machine, IdleVolume next);
   void take_volume_away(Machine& machine, VolumeAbsence why);
   void bring_volume_back(Machine& machine);
+  bool awaits_mount(const Machine& machine) const;
   // Starts the machine on the volume that was mounted under its last process.
   void uncover(Machine& stopped);
   void note_missing_volumes();

@@ -60,6 +60,10 @@ void WorldImpl::bring_volume_back(Machine& machine) {
   note_missing_volumes();
 }
 
+bool WorldImpl::awaits_mount(const Machine& machine) const {
+  return config.fstab && machine.absent && machine.absent->why == VolumeAbsence::kLateMount;
+}
+
 void WorldImpl::uncover(Machine& stopped) {
   stopped.disk.set_covered(false);
   bring_volume_back(stopped);

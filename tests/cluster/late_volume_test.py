@@ -121,6 +121,26 @@ def a_node_without_keys_moves_to_a_new_volume_and_leaves_room_for_a_restore(prog
         check_equal(len(retired_in(pods.data_dir(0))), 1, "the retired folders after the restore")
 
 
+def a_node_waits_for_a_volume_that_fstab_lists(programs):
+    with Pods(programs, 1) as pods, volumes_of(pods) as (mount, unmount):
+        fstab = pathlib.Path(pods.dir, "fstab")
+        fstab.write_text(f"/dev/sdz {pods.data_dir(0)} ext4 nofail 0 2\n")
+        must(["mount", "--bind", str(fstab), "/etc/fstab"])
+        try:
+            # The volume is empty at the first boot, and has the key at the second.
+            for boot in (1, 2):
+                pods.start(0)
+                wait_until(lambda: pods.log(0).count("waits for the volume of") == boot, "the node waits")
+                check_equal(list(pathlib.Path(pods.data_dir(0)).glob("*")), [], "the files beneath the mount point")
+                mount(0)
+                pods.put_until_done(f"key {boot}", boot)
+                check_equal(pods.get_until_answered("key 1", 30).json["payload"]["value"], 1, "the first key")
+                pods.kill(0)
+                unmount(0)
+        finally:
+            must(["umount", "/etc/fstab"])
+
+
 if "VESPER_TEST_HAS_MOUNTS" not in os.environ:
     UNSHARE = ["unshare", "--mount", *([] if os.geteuid() == 0 else ["--map-root-user"])]
     if subprocess.run([*UNSHARE, "true"], check=False).returncode != 0:
@@ -129,6 +149,6 @@ if "VESPER_TEST_HAS_MOUNTS" not in os.environ:
     os.environ["VESPER_TEST_HAS_MOUNTS"] = "1"
     os.execvp(UNSHARE[0], [*UNSHARE, sys.executable, *sys.argv])
 
-main([a_late_volume_costs_no_member,
+main([a_late_volume_costs_no_member, a_node_waits_for_a_volume_that_fstab_lists,
       a_second_cluster_with_writes_is_retired_but_keeps_its_data,
       a_node_without_keys_moves_to_a_new_volume_and_leaves_room_for_a_restore])

@@ -6,7 +6,7 @@ import pathlib
 import shutil
 
 from support.certificates import must
-from support.etcd_deployment import Deployment
+from support.etcd_deployment import Deployment, flags
 from support.harness import ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, main, put, run, wait_until
 
 ACTS = {"rm -r data-0/*": "deleted or renamed", "mv data-0 aside": "deleted or renamed",
@@ -177,6 +177,34 @@ def a_lone_node_in_a_new_directory_names_the_old_one(programs):
         check(f"--data-dir {cluster.dir}/old-name" in cluster.log(0), cluster.log(0))
 
 
+def a_renamed_member_does_not_start_beside_its_data(programs):
+    with Deployment(programs, 3) as cluster:
+        def words(node, prefix):
+            place = cluster.place(node)
+            del place["data-dir"]
+            members = ",".join(f"{prefix}{each}={url}" for each, url in enumerate(cluster.peers))
+            return flags(place | {"name": f"{prefix}{node}", "initial-cluster": members})
+        for node in range(3):
+            cluster.launch(node, words(node, "old"))
+        cluster.wait_ready(0, 1, 2)
+        cluster.ctl(0, "put", "a", "1")
+        for node in range(3):
+            cluster.kill(node)
+        for node in range(3):
+            cluster.refuses(words(node, "new"), f"start with --data-dir {cluster.dir}/old{node}.etcd", status=1)
+        check_equal(list(pathlib.Path(cluster.dir).glob("new*")), [], "new directories")
+        for node in range(3):
+            cluster.launch(node, [*words(node, "new"), f"--data-dir={cluster.dir}/old{node}.etcd"])
+        cluster.wait_ready(0, 1, 2)
+        check_equal(cluster.ctl(0, "get", "a"), "a\n1\n", "the key")
+
+
+def an_empty_directory_is_not_forced(programs):
+    with Deployment(programs) as cluster:
+        cluster.refuses([*cluster.words(), "--force-new-cluster"], "has no data to force a new cluster", status=1)
+        check(not os.path.exists(cluster.data_dir(0)), "the refused start has created its directory")
+
+
 def a_scheduled_backup_leaves_an_emptied_directory_empty(programs):
     with Cluster(programs, 3) as cluster:
         leader = cluster.start_all()
@@ -203,4 +231,6 @@ if __name__ == "__main__":
           harmless_acts_stop_nothing_and_a_deleted_lock_admits_no_second_process,
           the_member_folder_alone_is_neither_deleted_nor_copied_in_silence,
           a_lone_node_in_a_new_directory_names_the_old_one,
+          a_renamed_member_does_not_start_beside_its_data,
+          an_empty_directory_is_not_forced,
           a_scheduled_backup_leaves_an_emptied_directory_empty])

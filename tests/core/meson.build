@@ -5,12 +5,12 @@ test_main = declare_dependency(
   include_directories: root, dependencies: [doctest, rapidcheck])
 property_env = environment({'RC_PARAMS': 'seed=20261123'})
 
-names = ['base', 'change_reader', 'check', 'codec', 'consistency', 'cost', 'formation', 'full_sessions', 'kv', 'memory', 'operation',
+names = ['base', 'change_reader', 'check', 'codec', 'consistency', 'cost', 'formation', 'full_sessions', 'kv', 'memory', 'mounts', 'operation',
          'random', 'recording', 'service', 'sessions', 'users', 'alarms', 'backup', 'golden_bytes', 'node_parts', 'pacing', 'place', 'words',
          'lease_checkpoint', 'roster', 'own_line', 'verify', 'upgrade', 'flow', 'health', 'leader_driver', 'pages', 'units',
          'fitness', 'replacements', 'text']
-sources = ['../../apps/vesperd/cgroup.cc', '../../apps/vesperd/memory_limit.cc', '../../net/disk/room.cc',
-           '../storage/memory_disk.cc']
+sources = ['../../apps/vesperd/cgroup.cc', '../../apps/vesperd/memory_limit.cc', '../../apps/vesperd/mounts.cc',
+           '../../net/disk/room.cc', '../storage/memory_disk.cc']
 foreach name : names
   sources += name + '_test.cc'
 endforeach

@@ -13,6 +13,7 @@ import struct
 from etcd3.etcdrpc import rpc_pb2 as pb
 
 from support.etcd_client import ALL, Client, error_of, started
+from support.etcd_deployment import Deployment
 from support.harness import (ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, get, main, run,
                              wait_until)
 
@@ -369,10 +370,23 @@ def a_pipe_is_not_replaced_by_a_backup(programs):
             refused("name a regular file", "sh", "-c", '"$@" > "$0"', f"{old.dir}/out", *words, f"{old.dir}/stdout")
 
 
+def etcd_does_not_start_on_a_directory_of_vesper(programs):
+    with Deployment(programs) as cluster:
+        cluster.serve()
+        cluster.ctl(0, "put", "a", "1")
+        cluster.kill(0)
+        for more in [], ["--wal-dir=wal"]:
+            done = run(["etcd", *cluster.words(), *more], cwd=cluster.dir)
+            check(done.returncode != 0 and "member/snap" in done.stderr, done)
+        cluster.serve()
+        check_equal(cluster.ctl(0, "get", "a"), "a\n1\n", "the key")
+
+
 if __name__ == "__main__":
     main([everything_goes_from_etcd_to_three_members_and_back, passwords_work_in_both_directions,
           passwords_without_bcrypt_never_lock_root_out_silently, the_first_login_does_not_change_a_long_password,
           a_store_that_exceeds_the_buffers_is_saved_and_restored, a_pipe_is_not_replaced_by_a_backup,
           a_snapshot_keeps_ended_tokens_and_forbidden_passwords, etcds_tools_see_a_bumped_revision,
           vespers_form_can_be_chosen, a_second_restore_gives_no_voter_of_the_first_cluster,
-          the_database_of_a_stopped_member_is_read_when_asked, damaged_files_are_refused_by_name], calm=True)
+          the_database_of_a_stopped_member_is_read_when_asked, damaged_files_are_refused_by_name,
+          etcd_does_not_start_on_a_directory_of_vesper], calm=True)

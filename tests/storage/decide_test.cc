@@ -78,7 +78,8 @@ std::string text_of(const Decision& decision) {
   }
   if (const auto* replace = std::get_if<Decision::Replace>(&decision.what))
     return "replace " + name_of(replace->lost);
-  return std::array{"prepare", "ask", "", "", "wait", "refuse"}.at(decision.what.index());
+  return std::array{"prepare", "ask", "", "", "wait", "refuse", "await mount"}.at(
+      decision.what.index());
 }
 
 struct StartRow {
@@ -99,8 +100,20 @@ void check(const std::vector<StartRow>& rows) {
 TEST_CASE("which paths a start refuses") {
   const Error wrong{ErrorCode::kMismatch, "wrong"};
   const auto marker = std::optional(WalTrace{"marker"});
+  Intent forcing = by_name();
+  forcing.forces_new_cluster = true;
+  Intent joining = forcing;
+  std::get<ByName>(joining.who).state = ClusterState::kExisting;
   const std::vector<StartRow> rows{
       {"a first look", by_line(), {}, {}, "prepare"},
+      {"a missing volume", by_line(), {.missing_mount = "/srv"}, {}, "await mount"},
+      {"the same with --auto-replace", by_name(true), {.missing_mount = "/srv"}, {}, "await mount"},
+      {"the same with --join", by_join(3), {.missing_mount = "/srv"}, {}, "await mount"},
+      {"a changed name", by_name(), {.under_other_name = "old.etcd"}, {}, "refuse"},
+      {"nothing to force", forcing, {}, {}, "refuse"},
+      {"the flag at a node that only joins", joining, {}, {}, "prepare"},
+      {"something to force", forcing, {.has_node_files = true}, {}, "prepare"},
+      {"etcdutl's folder to force", forcing, {.is_restored_by_etcd = true}, {}, "prepare"},
       {"foreign data", by_line(), {.foreign_data = wrong}, {}, "refuse"},
       {"an outdated copy", by_line(), {.last_writes = wrong}, {}, "refuse"},
       {"etcdutl's folder",

@@ -221,6 +221,31 @@ TEST_CASE("after a crash in a retirement, a start finds the whole member or an e
   CHECK(empty > 0);
 }
 
+TEST_CASE("a directory that has never joined a cluster is not forced") {
+  Intent forcing = as_b();
+  forcing.forces_new_cluster = true;
+  Start start;
+  start.files.put(storage::kIdentityFile, storage::encode_identity({NodeId(1), Incarnation(1)}));
+
+  CHECK(start.finish(forcing).error().message.find("no data to force") != std::string::npos);
+}
+
+TEST_CASE("a start waits for a missing volume beyond its timeout, and writes nothing meanwhile") {
+  Start start;
+  start.facts.missing_mount = "/srv/my volume";
+  int pauses = 0;
+  start.on_pause = [&] {
+    CHECK(start.files.names().empty());
+    if (++pauses == 100) start.facts.missing_mount.clear();
+  };
+
+  CHECK(start.finish(as_b()).error().code == ErrorCode::kCovered);
+  CHECK(pauses == 100);
+  CHECK(start.warnings.find("mount '/srv/my volume'") != std::string::npos);
+  CHECK(start.warnings.find("waits for the volume") ==
+        start.warnings.rfind("waits for the volume"));
+}
+
 TEST_CASE("the flag forces nothing if the last start had it too") {
   Intent forcing = as_b();
   forcing.forces_new_cluster = true;

@@ -118,9 +118,14 @@ std::vector<std::filesystem::path> files_in(const std::string& directory, std::e
   return paths;
 }
 
-// Whether a start that waited or was refused may have left this file. Such a file holds no data.
+// Whether a start that waited, was refused or has retired its files may have left this file. Such a
+// file holds no data.
 bool is_left_by_a_start(const std::filesystem::path& path) {
   const std::string name = path.filename();
+  if (std::error_code error; name == "member") {
+    return files_in(path, error).size() == 1 &&
+           std::filesystem::is_regular_file(path.parent_path() / storage::kEtcdBlocker, error);
+  }
   if (name != storage::kIdentityFile) return storage::is_note(name) || name == "identity.tmp";
   const storage::Identity identity = net::identity_in(path.parent_path());
   return identity.incarnation != Incarnation() && !identity.formed();

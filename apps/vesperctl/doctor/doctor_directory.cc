@@ -29,6 +29,12 @@ bool directory_has(const std::string& path, const char* name) {
   return std::filesystem::exists(path + '/' + name, ignored);
 }
 
+// vesper's own `member/snap` is a file (core/start/facts.h).
+bool has_etcd_database(const std::string& path) {
+  std::error_code ignored;
+  return std::filesystem::is_directory(path + "/member/snap", ignored);
+}
+
 bool is_other_format(const Error& error) {
   return error.message.find("format version") != std::string::npos;
 }
@@ -86,7 +92,7 @@ Finding explain_refusal(const std::string& path, const Error& error) {
     return {"A node cannot start here: " + text.substr(0, end + 1), text.substr(end + 2)};
   Finding finding = unusable(path, error, "ID");
   if (error.code == ErrorCode::kIo || is_other_format(error)) return finding;
-  if (directory_has(path, "member/snap")) {
+  if (has_etcd_database(path)) {
     finding.remedy =
         "Correct that in the options of etcdutl snapshot restore, or in the snapshot's source. "
         "Then restore again, into an empty directory.";
@@ -102,7 +108,7 @@ Finding explain_refusal(const std::string& path, const Error& error) {
 
 // Only etcd's WAL tells a fresh restore, which vesperd converts, from data that etcd has used.
 bool needs_wal_directory(const std::string& path) {
-  return directory_has(path, "member/snap") && !directory_has(path, "member/wal") &&
+  return has_etcd_database(path) && !directory_has(path, "member/wal") &&
          !has_files_of_a_node(path);
 }
 

@@ -77,6 +77,7 @@ bool is_replacement_due(const World& world) {
       return false;
     if (world.has_stopped(node) ? is_stopped_for_good(world, node) : world.is_covered(node))
       return false;
+    if (world.awaits_mount(node)) return false;
     if (needs_id && (has_wrong_url(world, each) || !world.auto_replaces(node))) return false;
     if (needs_id && members.next_id().value() >= config.all_nodes()) return false;
     is_needed = true;

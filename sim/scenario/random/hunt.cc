@@ -233,6 +233,7 @@ Scenario draw_scenario(std::uint64_t seed, std::uint64_t attempt) {
   draw_ending(chain);
   scenario.cluster.form = may_form_alone(scenario) && chain.percent(25);
   scenario.cluster.own_lines_differ = may_own_lines_differ(scenario) && chain.percent(20);
+  scenario.cluster.fstab = has_step<actions::LateMount>(scenario) && chain.percent(30);
   // An idle substitute notices a mount when it measures its volume, which needs a size.
   if (scenario.cluster.auto_replace && has_step<actions::LateMount>(scenario) &&
       scenario.disk.size.value() == Size())
