@@ -491,5 +491,27 @@ TEST_CASE("a membership change ends the lease") {
   CHECK_FALSE(node.raft().holds_lease(node.now()));
 }
 
+// A log of a format without the commit index restarts at commit index 0.
+TEST_CASE("a server whose removal is uncommitted campaigns, however low its commit index is") {
+  RaftConfig config;
+  config.id = NodeId(1);
+  config.configuration = with_learners(1, 1);
+  Bench node({}, config);
+  const Configuration promoting =
+      config.configuration.with_change({.promote = {NodeId(1)}}).value();
+  const Configuration removing = promoting.settled().with_change({.remove = {NodeId(1)}}).value();
+  AppendRequest request = append({}, {});
+  for (const Configuration& each : {promoting, promoting.settled(), removing, removing.settled()})
+    request.entries.push_back(configuration_entry(1, request.entries.size() + 1, each));
+  node.receive(0, 1, request);
+  node.settle();
+  REQUIRE(node.commit() == 0);
+  REQUIRE_FALSE(node.raft().configuration().is_voter(NodeId(1)));
+
+  node.time_out();
+
+  CHECK(count_of<PreVoteRequest>(node.settle()) == 1);
+}
+
 }  // namespace
 }  // namespace vesper::raft::testing::dissertation_members_test
