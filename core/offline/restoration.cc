@@ -47,7 +47,8 @@ std::vector<storage::DiskOp> restored_directory(const storage::Identity& identit
                                                 LogPosition snapshot,
                                                 const storage::WalOptions& options) {
   const raft::HardState hard_state{.term = snapshot.term, .vote = std::nullopt};
-  std::vector<storage::DiskOp> ops = storage::Wal::format(identity, options, hard_state, {});
+  std::vector<storage::DiskOp> ops =
+      storage::Wal::format(identity, options, hard_state, {}, snapshot);
   storage::append(storage::write_identity(identity), ops);
   return ops;
 }

@@ -30,6 +30,11 @@ void append_hard_state(const raft::HardState& hard_state, ByteWriter& out) {
   format::append_hard_state(hard_state, out);
 }
 
+void append_restart(LogPosition position, ByteWriter& out) {
+  append_record(format::RecordKind::kRestart, out);
+  format::append_position(position, out);
+}
+
 void append_entry(const raft::Entry& entry, ByteWriter& out) {
   append_record(format::RecordKind::kEntry, out);
   out.bytes(entry.record().view());
@@ -54,10 +59,11 @@ std::vector<DiskOp> Wal::format(const Identity& identity, const WalOptions& opti
 
 std::vector<DiskOp> Wal::format(const Identity& identity, const WalOptions& options,
                                 const raft::HardState& hard_state,
-                                std::span<const raft::Entry> entries) {
+                                std::span<const raft::Entry> entries, LogPosition snapshot) {
   std::vector<std::byte> group(format::kHeadBytes);
   ByteWriter out(group);
   append_hard_state(hard_state, out);
+  if (snapshot != LogPosition()) append_restart(snapshot, out);
   for (const raft::Entry& entry : entries) append_entry(entry, out);
   seal({.place = {.segment = format::kFirstSegment, .sequence = 1},
         .group_offset = format::kGroupsBegin,
@@ -143,8 +149,7 @@ void Wal::put_hard_state() {
 void Wal::restart_after(LogPosition position) {
   Group& group = open_group(kKindBytes + format::kPositionBytes);
   ByteWriter out(group.bytes);
-  append_record(format::RecordKind::kRestart, out);
-  format::append_position(position, out);
+  append_restart(position, out);
   group.format = raise_.wanted;
   group.state.end = appended_.end = position.index;
   dropping_sequence_ = at_.sequence + groups_.size() - 1;

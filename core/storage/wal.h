@@ -157,10 +157,12 @@ class Wal {
   // before the identity that says "formed", so that a formed directory without a segment is damage.
   static std::vector<DiskOp> format(const Identity& identity, const WalOptions& options);
   // The same for a log that already contains a hard state and entries, as if a node had written
-  // them. Requires: the entries' indexes are 1, 2, ..., and all entries fit into one segment.
+  // them. If `snapshot` is set, the log begins after it, so that the loss of that file is noticed.
+  // Requires: the entries follow `snapshot` without a gap, and fit into one segment.
   static std::vector<DiskOp> format(const Identity& identity, const WalOptions& options,
                                     const raft::HardState& hard_state,
-                                    std::span<const raft::Entry> entries);
+                                    std::span<const raft::Entry> entries,
+                                    LogPosition snapshot = {});
 
   // Reads and verifies the whole log. Blocking; start-up only.
   // `snapshot` is the last position of the durable snapshot, {0, 0} if there is none. Entries up to

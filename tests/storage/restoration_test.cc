@@ -122,6 +122,10 @@ TEST_CASE("a restored log begins after the snapshot, in its term and without a v
   CHECK(log.value().base == last);
   CHECK(log.value().entries.empty());
   CHECK(log.value().hard_state == raft::HardState{Term(7), std::nullopt});
+
+  const auto without_snapshot = storage::Wal::recover(disk, identity, testing::small_segments());
+  REQUIRE_FALSE(without_snapshot.ok());
+  CHECK(without_snapshot.error().code == ErrorCode::kCorruption);
 }
 
 }  // namespace
