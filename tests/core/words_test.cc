@@ -11,7 +11,7 @@ TEST_CASE("each operation is told with all that it asks for") {
   const Compare is_new{.keys = {"k"}, .target = Target::kCreated};
   const Compare differs{{"k"}, Target::kValue, Compare::Relation::kNotEqual, 0, "v"};
   const std::pair<Operation, std::string> rows[] = {
-      {{Range{{"a ~\x1f\x7f\\'"}}}, R"(range 'a ~\x1f\x7f\\'')"},
+      {{Range{{"a ~\x1f\x7f\\'"}}}, R"(range 'a ~\x1f\x7f\\\'')"},
       {{Range{{"a", "b"}, 2, 3, Target::kValue, true, true, true, true, {4, 5}, {6, 7}}},
        "range 'a'..'b' at 3 limit 2 by value descending serializable keys only count only "
        "revision >= 4 revision <= 5 created >= 6 created <= 7"},
