@@ -107,6 +107,17 @@ std::vector<storage::DiskOp> RestorationPlan::carry_out(const std::vector<storag
   return ops;
 }
 
+Status RestorationPlan::check_snapshot(storage::Disk& disk,
+                                       const std::vector<storage::FileInfo>& files,
+                                       const storage::WalOptions& options) const {
+  const std::string name = storage::snapshot_name(snapshot.index);
+  if (std::ranges::count(files, name, &storage::FileInfo::name) > 0 ||
+      !storage::Wal::recover(disk, identity, options).ok())
+    return {};
+  return Error{ErrorCode::kCorruption, "the restored data directory lacks its snapshot " + name +
+                                           ": put that file back, or run the restore again"};
+}
+
 // --- The whole ---
 
 Restoration::Restoration(kv::StateMachine& machine, const storage::SnapshotHeader& end,

@@ -78,6 +78,10 @@ struct RestorationPlan {
   // Steps 3 and 4, in a directory that has these files. They may be repeated.
   std::vector<storage::DiskOp> carry_out(const std::vector<storage::FileInfo>& files,
                                          const storage::WalOptions& options) const;
+  // Blocking. kCorruption: the snapshot is missing, and the WAL would open without it. A WAL that
+  // 0.7.0 or an earlier release has restored does not record that it begins after a snapshot.
+  Status check_snapshot(storage::Disk& disk, const std::vector<storage::FileInfo>& files,
+                        const storage::WalOptions& options) const;
   // Blocking. Nullopt: there is no such file. Errors: kCorruption, kMismatch, kIo.
   static Result<std::optional<RestorationPlan>> read(storage::Disk& disk, const std::string& name);
 };

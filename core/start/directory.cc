@@ -116,6 +116,7 @@ DirectoryPreparer::Batch DirectoryPreparer::adopt() {
   const auto read = RestorationPlan::read(environment_.disk, kRestoredPlan);
   if (!read.ok()) return read.error();
   RestorationPlan plan = read.value().value_or(RestorationPlan());
+  VESPER_TRY(plan.check_snapshot(environment_.disk, files_, wal_));
   const ByName* const own = intent_.by_name();
   const std::size_t initial_size = plan.identity.founders.size();
   if (own == nullptr || plan.kind != RestorationPlan::Kind::kNumbered || initial_size == 1 ||

@@ -128,5 +128,24 @@ TEST_CASE("a restored log begins after the snapshot, in its term and without a v
   CHECK(without_snapshot.error().code == ErrorCode::kCorruption);
 }
 
+TEST_CASE("a directory that 0.7.0 has restored is refused without its snapshot") {
+  const RestorationPlan plan{.identity = testing::formed_identity(),
+                             .snapshot = {Term(7), Index(900 + kRestorationGap)}};
+  const storage::WalOptions options = testing::small_segments();
+  const std::string name = storage::snapshot_name(plan.snapshot.index);
+  testing::MemoryDisk disk;
+  testing::run_to_end(disk, storage::Wal::format(plan.identity, options, {Term(7), {}}, {}));
+  CHECK(plan.check_snapshot(disk, {{name}}, options).ok());
+
+  const Status without_snapshot = plan.check_snapshot(disk, {}, options);
+  REQUIRE_FALSE(without_snapshot.ok());
+  CHECK(without_snapshot.error().message.find(name) != std::string::npos);
+
+  // Today's WAL reports the loss itself, and the node can then get the data from its leader.
+  testing::MemoryDisk newer;
+  testing::run_to_end(newer, restored_directory(plan.identity, plan.snapshot, options));
+  CHECK(plan.check_snapshot(newer, {}, options).ok());
+}
+
 }  // namespace
 }  // namespace vesper::node::restoration_test
