@@ -30,9 +30,11 @@ void NewClusters::on_ending(const node::Node& node) {
   Machine& machine = machines_[view.id.value()];
   if (node.raft() == nullptr) return;
   machine.cluster = view.cluster;
-  // The estate of another directory, such as a volume that is now missing, says nothing here.
-  if (std::exchange(machine.incarnation, view.incarnation) != view.incarnation)
+  // What is known of another directory, such as a volume that is now missing, says nothing here.
+  if (std::exchange(machine.incarnation, view.incarnation) != view.incarnation) {
     machine.estate.reset();
+    machine.initial_members = 0;
+  }
   if (node.stopped() || view.doubt || view.applied != view.last || view.durable != view.last ||
       !node.machine()->is_settled())
     return;
