@@ -17,7 +17,7 @@ inline constexpr std::size_t kRequestBytesMax = 10 * 1024 * 1024;
 // An encoded operation (core/store/operation.h): enough for every request of up to 1.5 MiB in
 // etcd's encoding. Longer: it fails as too large.
 inline constexpr std::size_t kOperationBytes = (1536 + 32) * 1024;
-// The same for a request of kRequestBytesMax.
+// An encoded operation: enough for every request of up to kRequestBytesMax.
 inline constexpr std::size_t kOperationBytesMax = kRequestBytesMax + 1024 * 1024;
 // One entry's payload: the longest operation, plus its framing. A longer record from a peer or a
 // disk is refused before any memory is allocated for it.

@@ -1,6 +1,6 @@
 // The layout of the WAL's groups in formats 1 and 2. The WAL reads such groups, and writes none.
-// It only writes the mark of such a group again, if that group is the log's last and its mark is
-// torn. The magic of a head or mark names its layout, so the layout can change between any two
+// The WAL only writes the mark of such a group again, if that group is the log's last and its mark
+// is torn. The magic of a head or mark names its layout, so the layout can change between any two
 // groups.
 //
 // All sizes are as in core/storage/wal.h, and three things differ:

@@ -21,7 +21,7 @@ foreach name : names
     suite: ['storage', 'short'] + (name in sampled ? ['sampled'] : []), timeout: 600, env: property_env)
 endforeach
 
-# The same torn writes and damage in the groups of formats 1 and 2.
+# Runs the tests of torn writes and damage again, on the groups of formats 1 and 2.
 old_groups_env = property_env
 old_groups_env.set('VESPER_OLD_GROUPS', '1')
 foreach name : ['wal_cut', 'wal_flip', 'wal_salvage']

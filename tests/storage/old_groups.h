@@ -6,7 +6,8 @@
 
 namespace vesper::testing {
 
-// The same records, head and mark in the old layout. Requires: `framed` is a group and its mark.
+// Returns the group in `framed` in the layout of formats 1 and 2, with equal records.
+// Requires: `framed` is a group and its mark.
 std::vector<std::byte> as_old_group(ByteView framed, Incarnation incarnation);
 
 // Rewrites each group of the log on `disk` in the old layout.
