@@ -10,7 +10,7 @@ import tempfile
 from support.harness import check_equal, run
 
 EXAMPLES = pathlib.Path(__file__).resolve().parent / "examples"
-PAGE = EXAMPLES.parents[2] / "apps/manual/simulate/serve.md"
+PAGE = EXAMPLES.parents[2] / "apps/manual/simulate/serve-control.md"
 
 
 def check_helper(file, language, tests, *command):

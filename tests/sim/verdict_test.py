@@ -297,7 +297,8 @@ class Verdicts(unittest.TestCase):
         self.assertEqual(json.loads(self.sim("hunt", "--seeds", "1..2", "--strict", "--json"))["remarks"], [])
 
     def test_the_examples_of_the_manual_are_strict(self):
-        for page in "apps/manual/start/scenario.md", "apps/manual/simulate/scenarios.md":
+        for name in "start/scenario", "simulate/scenarios", "simulate/random-faults", "simulate/clients":
+            page = f"apps/manual/{name}.md"
             examples = re.findall(r"^```toml\n(version = 1\n.*?)^```", (ROOT / page).read_text(),
                                   re.MULTILINE | re.DOTALL)
             self.assertTrue(examples, page)
