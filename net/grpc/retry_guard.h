@@ -1,5 +1,5 @@
 // Keeps clients from automatically retrying a call that may take effect. For such a call, the
-// server sends none of the signals that trigger a retry (apps/manual/reference/protocols.md lists
+// server sends none of the signals that trigger a retry (net/PROTOCOLS.md lists
 // them). Handlers only say what a call may have done (Effect). GrpcCall consults RetryGuard about
 // every status, and GrpcFramer about every stream reset and GOAWAY.
 #pragma once

@@ -1,6 +1,5 @@
 // The clients of the transport test, each with one connection. They judge how each call ends, and
-// know when grpc-go and clientv3 would repeat it (apps/manual/reference/protocols.md, "Retries by
-// gRPC clients").
+// know when grpc-go and clientv3 would repeat it (net/PROTOCOLS.md, "Retries by gRPC clients").
 #pragma once
 
 #include <nghttp2/nghttp2.h>
