@@ -93,6 +93,11 @@ KeyTree::Place KeyTree::end() const {
   return {node, node->keys.size()};
 }
 
+KeyTree::Place KeyTree::find_from_end(std::string_view key) const {
+  const Place last = end();
+  return last.slot_ > 0 && last.leaf_->keys.back().key() < key ? last : find(key);
+}
+
 std::vector<KeyTree::Child>::iterator KeyTree::in_parent(const Node& node) {
   return std::find_if(node.parent->children.begin(), node.parent->children.end(),
                       [&](const Child& child) { return child.node.get() == &node; });

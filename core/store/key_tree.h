@@ -86,6 +86,8 @@ class KeyTree {
   };
 
   Place find(std::string_view key) const;
+  // The same, but much faster if the key comes after all others.
+  Place find_from_end(std::string_view key) const;
   // Requires: `place` is find(record.key()), and the key is not there.
   void insert(Place place, Record record);
   // These five require place.get().

@@ -74,7 +74,11 @@ Result<Record> Record::decode(ByteView bytes) {
   if (fields.form <= Form::kTombstone && fields.created >= 0 && fields.created <= fields.revision) {
     Record record =
         fields.form == Form::kTombstone ? tombstone(fields.key, fields.revision) : Record(fields);
-    if (as_text(record.encoded()) == as_text(bytes.first(in.offset()))) return record;
+    // Key and value are copies, so only the sizes and the numbers can differ from `bytes`.
+    const ByteView made = record.encoded();
+    if (made.size() == in.offset() && record.value().size() == value &&
+        as_text(made.last(count)) == as_text(bytes.first(in.offset()).last(count)))
+      return record;
   }
   return Error{ErrorCode::kInvalid, "a record with invalid numbers"};
 }
