@@ -5,6 +5,7 @@ namespace vesper::service {
 // How many changes one `read` fetches from the history. The number is small, because the events
 // that the transport does not take must be fetched again.
 constexpr std::uint64_t kRereadChanges = 32;
+constexpr std::size_t kPrefetchedEvents = 4;
 
 UnreadEvents::UnreadEvents(const kv::Table& table, std::shared_ptr<const kv::Interest> interest,
                            std::span<const kv::Event> events, std::shared_ptr<EventCache> cache)
@@ -51,7 +52,11 @@ bool UnreadEvents::is_lost() const {
 void UnreadEvents::read(Position& from, const std::function<bool(const kv::Event&)>& take) const {
   VESPER_CHECK(!is_lost());
   const auto offer = [&](const std::vector<kv::Event>& events) {
-    while (from.skipped < events.size() && take(events[from.skipped])) ++from.skipped;
+    for (; from.skipped < events.size(); ++from.skipped) {
+      if (from.skipped + kPrefetchedEvents < events.size())
+        events[from.skipped + kPrefetchedEvents].prefetch();
+      if (!take(events[from.skipped])) return;
+    }
   };
   if (!cached_.empty()) return offer(cached_);
   kv::ChangeReader reader = from.reader;

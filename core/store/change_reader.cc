@@ -131,7 +131,7 @@ bool ChangeReader::add(const Table& table, const Interest& interest, const Chang
   // As in etcd, a new key has none, even if its transaction has deleted an older one.
   if (interest.wants_previous && next_ > std::max(table.oldest(), compacted_) &&
       (change.is_deletion() || change.record.fields().version != 1)) {
-    if (const Record* before = table.get(event.key(), next_ - 1)) event.previous = *before;
+    event.previous = table.before(change);
   }
   memory_ += event.memory();
   work.spend_bytes(event.key().size());

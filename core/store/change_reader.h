@@ -33,6 +33,10 @@ struct Event {
     return (change.deleted_at != 0 ? kRecordOverhead + key().size() : change.record.memory()) +
            (previous ? previous.memory() : 0);
   }
+  void prefetch() const {
+    change.record.prefetch();
+    if (previous) previous.prefetch();
+  }
 };
 // For people.
 std::string describe(const std::vector<Event>& events);

@@ -2,15 +2,38 @@
 
 #include <algorithm>
 
+#include "core/base/limits.h"
+
 namespace vesper::kv {
 
 // Freeing bytes costs less than writing them, and must not fall behind.
 constexpr std::uint64_t kFreeingIsFaster = 8;
 constexpr std::size_t kCapturedAhead = 8;
+// Watchers that lag read their messages in turn, so the cache has room for two messages.
+constexpr std::size_t kReplacedSlots = 2048;
+static_assert(kReplacedSlots >= 2 * limits::kWatchEvents);
+
+constexpr std::size_t slot_of_replaced(Revision at) {
+  return static_cast<std::size_t>(at) % kReplacedSlots;
+}
 
 const Record* Table::get(std::string_view key, Revision at) const {
   const Versions* const versions = tree_.find(key).get(key);
   return versions == nullptr ? nullptr : get(*versions, at);
+}
+
+Record Table::before(const Change& change) const {
+  const std::string_view key = change.record.key();
+  const Revision at = change.revision();
+  VESPER_CHECK(oldest_ < at);
+  replaced_.resize(kReplacedSlots);
+  Replaced& slot = replaced_[slot_of_replaced(at)];
+  if (slot.at != at || slot.record.key() != key) {
+    const Record* const found = get(key, at - 1);
+    if (found == nullptr) return {};
+    slot = {at, *found};
+  }
+  return slot.record;
 }
 
 Table::Ranks Table::ranks_of(KeyRange keys, Revision at, Work& work) const {
@@ -241,6 +264,7 @@ bool Table::free(Revision kept, Work& work) {
 }
 
 void Table::drop_replaced(const Change& change, Revision floor, Work& work) {
+  if (!replaced_.empty()) replaced_[slot_of_replaced(change.revision())] = {};
   const KeyTree::Place place = tree_.find(change.record.key());
   const Versions* const versions = place.get(change.record.key());
   if (versions == nullptr) return;

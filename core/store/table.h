@@ -30,6 +30,9 @@ class Table {
   const Record* get(const Versions& key, Revision at) const {
     return sees_sweep(at) && is_swept(key.key()) ? nullptr : key.at(at);
   }
+  // The record of the change's key at the revision before the change; none if the key did not
+  // exist. Requires: the change is later than oldest().
+  Record before(const Change& change) const;
   std::int64_t size() const { return tree_.live() - (sweep_ ? sweep_->keys_left : 0); }
   // At newest(), in logarithmic time. Requires: the range has an end.
   std::int64_t count(KeyRange keys) const;
@@ -148,7 +151,7 @@ class Table {
       if (!next.ok()) return next.error();
       if (!next.value()) return {};
       if (!admit(next.value())) continue;
-      const KeyTree::Place place = tree_.find(next.value().key());
+      const KeyTree::Place place = tree_.find_from_end(next.value().key());
       before_add(place, next.value());
       VESPER_TRY(load_record(place, std::move(next.value())));
     }
@@ -201,6 +204,11 @@ class Table {
     std::vector<std::pair<Weight, Revision>> later_dooms;
     std::uint64_t later_memory = 0;  // of both
   };
+  // A result of before().
+  struct Replaced {
+    Revision at = 0;
+    Record record;
+  };
   struct Scrub {
     Record passed;
     // The older versions have a round of their own, so that they do not delay the current ones.
@@ -234,6 +242,7 @@ class Table {
   void verify_weights() const;
   void verify_dooms() const;
   void verify_sweep() const;
+  void verify_replaced() const;
 
   KeyTree tree_;
   Revision revision_ = 1;
@@ -257,6 +266,9 @@ class Table {
   std::uint64_t load_memory_max_ = UINT64_MAX;
   Loaded loaded_;
   Scrub scrub_;
+  // All watchers of a key ask for the same records, so recent results are cached, by revision.
+  // A record leaves the cache when it leaves the tree, so the cache keeps no record alive.
+  mutable std::vector<Replaced> replaced_;
 };
 
 }  // namespace vesper::kv

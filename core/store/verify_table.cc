@@ -125,6 +125,16 @@ void Table::verify() const {
   verify_weights();
   verify_dooms();
   if (sweep_) verify_sweep();
+  verify_replaced();
+}
+
+// A cached record is the tree's own, so the cache is right and takes no further memory.
+void Table::verify_replaced() const {
+  for (const auto& [at, record] : replaced_) {
+    if (!record) continue;
+    const Record* const held = get(record.key(), at - 1);
+    VESPER_CHECK(held != nullptr && held->key().data() == record.key().data());
+  }
 }
 
 // changes_ is sorted by revision, and has at least one change for each revision that a watcher may

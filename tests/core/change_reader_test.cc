@@ -56,5 +56,51 @@ TEST_CASE("a reader stops when it has enough for one message") {
   CHECK(found_with(UINT64_MAX, large, 0, 1) == 2);
 }
 
+TEST_CASE("each reader gets the previous record of its own key and revision") {
+  constexpr int kRevisions = 5000;  // more than the table caches
+  Table table;
+  for (Revision at = 2; at < kRevisions; ++at) {
+    for (const int key : {0, 1}) {
+      const std::string value = std::to_string(at);
+      table.add(table.tree().find(name(key)),
+                Record({name(key), value, Form::kText, 2, at, at - 1}));
+    }
+    table.commit();
+  }
+  for (const int key : {0, 1, 1, 0}) {
+    const std::string wanted = name(key);
+    std::size_t right = 0;
+    Work work = Work::unlimited();
+    for (ChangeReader reader(3); reader.next() < kRevisions;) {
+      reader.run(table, {.keys = {wanted}, .wants_previous = true}, work);
+      for (const Event& event : reader.take_events()) {
+        if (event.previous.key() == wanted && event.previous.revision() == event.revision() - 1)
+          ++right;
+      }
+    }
+    CHECK(right == kRevisions - 3);
+  }
+  // The cache must let go of the records that a compaction frees.
+  table.compact(kRevisions - 10);
+  Work work = Work::unlimited();
+  table.free(kLatest, work);
+  table.verify();
+}
+
+TEST_CASE("a search from the end finds the same place as any other search") {
+  Table table;
+  for (int key = 0; key < 2000; key += 2) {
+    for (const int sought : {key / 2, key - 2, key - 1, key, key + 1}) {
+      CHECK(table.tree().find_from_end(name(sought)).get() ==
+            table.tree().find(name(sought)).get());
+    }
+    const Revision at = table.revision() + 1;
+    table.add(table.tree().find_from_end(name(key)),
+              Record({name(key), "v", Form::kText, at, at, 1}));
+    table.commit();
+  }
+  table.verify();
+}
+
 }  // namespace
 }  // namespace vesper::kv::change_reader_test

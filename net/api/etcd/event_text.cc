@@ -74,15 +74,24 @@ std::size_t EventText::write(const kv::Event& event, std::size_t offset, std::si
   return offset + out.size() - before;
 }
 
-const EventText& EventTexts::of(const kv::Event& event, bool is_json) {
+// Consecutive revisions get consecutive slots, so that the events of one message do not displace
+// each other. Further events of a revision, and further encodings of an event, go by their hash.
+EventTexts::Slot& EventTexts::slot_for(const kv::Event& event, const EventId& id) {
   constexpr std::size_t kShortKeyBytes = 256;
+  if (event.key().size() > kShortKeyBytes) return of_long_key_;
+  Slot& first = slots_[static_cast<std::size_t>(event.revision()) % slots_.size()];
+  const kv::Revision held = std::max(first.id.record.revision, first.id.deleted_at);
+  if (first.id == id || held != event.revision()) return first;
+  return slots_[(id.record.hash + id.previous.hash + (id.is_json ? 1 : 0)) % slots_.size()];
+}
+
+const EventText& EventTexts::of(const kv::Event& event, bool is_json) {
   const auto id_of = [](const kv::Record& record) {
     return record ? RecordId{record.key().data(), record.revision(), record.hash()} : RecordId();
   };
   const EventId id{id_of(event.change.record), id_of(event.previous), event.change.deleted_at,
                    is_json};
-  const std::uint64_t hash = id.record.hash + id.previous.hash + (is_json ? 1 : 0);
-  Slot& slot = event.key().size() > kShortKeyBytes ? of_long_key_ : slots_[hash % slots_.size()];
+  Slot& slot = slot_for(event, id);
   if (slot.id != id) {
     if (&slot == &of_long_key_) std::exchange(slot, {});  // frees the previous key
     slot.id = id;

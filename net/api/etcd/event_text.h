@@ -61,7 +61,10 @@ class EventTexts {
     EventText text;
   };
 
-  std::array<Slot, 512> slots_;
+  Slot& slot_for(const kv::Event& event, const EventId& id);
+
+  // Watchers that lag get their messages in turn, so there is room for two messages.
+  std::array<Slot, 2048> slots_;
   Slot of_long_key_;  // so that the other slots stay small
 };
 
