@@ -16,6 +16,16 @@ std::string prefix_of(const Field& field, std::size_t length) {
   return prefix;
 }
 
+// The processor's own prefetcher needs a few misses in each page before it helps to copy a value.
+// Inlined, because g++ may drop the call of a function that only prefetches.
+[[gnu::always_inline]] inline void prefetch_first_page(const kv::Record& record) {
+  constexpr std::size_t kLineBytes = 64;
+  constexpr std::size_t kPageBytes = 4096;
+  const ByteView bytes = record.encoded();
+  for (std::size_t at = 0; at < std::min(bytes.size(), kPageBytes); at += kLineBytes)
+    __builtin_prefetch(&bytes[at]);
+}
+
 }  // namespace
 
 // --- The frame ---
@@ -178,6 +188,9 @@ void Response::write(std::size_t bytes, io::Output out) {
     if (gap_ == gaps_.size()) break;
     const ListedRecord record = current_record();
     if (value_.empty()) {
+      const Gap& gap = gaps_[gap_];
+      if (!gap.keys_only && record_ + 1 < gap.records.size())
+        prefetch_first_page(gap.records[record_ + 1]);
       record.write_head(to);
       value_ = record.value();
     }
