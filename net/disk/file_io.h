@@ -9,6 +9,7 @@
 
 #include "core/base/bytes.h"
 #include "core/base/result.h"
+#include "core/storage/disk.h"
 #include "net/disk/room.h"
 
 namespace vesper::net {
@@ -56,6 +57,15 @@ inline Status write_back(int file, const std::string& name) {
   if (::sync_file_range(file, 0, 0, SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER) == 0)
     return {};
   return errno == ENOSYS || errno == EOPNOTSUPP ? Status() : room_error("write", name);
+}
+
+// Lets the device begin to write a range of the file, and does not wait. A last, incomplete page is
+// left out, because the next write continues it. The next sync reports any error.
+inline void begin_write_back(int file, storage::FileRange range) {
+  const auto page = static_cast<std::uint64_t>(::getpagesize());
+  const std::uint64_t begin = range.offset / page * page;
+  ::sync_file_range(file, static_cast<off_t>(begin),
+                    static_cast<off_t>(range.end() / page * page - begin), SYNC_FILE_RANGE_WRITE);
 }
 
 // Fills `to` from the file. Returns 0, or an errno value if not everything could be read.

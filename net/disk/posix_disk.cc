@@ -27,6 +27,9 @@ constexpr const char* kLockName = "lock";
 constexpr std::size_t kZerosBytes = 32 * 1024;
 // What is durable leaves the system's cache in such parts.
 constexpr std::uint64_t kUncacheBytes = 1024 * 1024;
+// The disk writes such a piece of a snapshot while the next pieces are made or received. Otherwise
+// the disk would idle until the next sync, and the sender would idle during that sync.
+constexpr std::size_t kEarlyWriteBackBytes = 64 * 1024;
 // For so long, a node may still acknowledge writes to files that are gone.
 constexpr std::chrono::milliseconds kInventoryInterval{100};
 // The background lane looks at the volume by itself, because a node that is forming or stranded
@@ -172,6 +175,8 @@ class Executor {
     inventory_.before_write(op);
     VESPER_TRY(write_at(open_.file.get(), op.name, op.bytes, op.offset));
     inventory_.after_write(op, open_.file.get());
+    if (options_.syncs && op.bytes.size() >= kEarlyWriteBackBytes && !op.name.ends_with(".log"))
+      begin_write_back(open_.file.get(), {op.offset, op.bytes.size()});
     return {};
   }
 
@@ -341,12 +346,9 @@ Result<std::unique_ptr<PosixDisk>> PosixDisk::open(Options options) {
 
 void PosixDisk::stop() {
   for (Lane& lane : lanes_) {
-    {
-      const std::lock_guard guard(lane.mutex);
-      lane.stop = true;
-    }
-    lane.submitted.notify_one();
-    if (lane.thread.joinable()) lane.thread.join();
+    if (!lane.thread.joinable()) continue;
+    lane.submitted.release();
+    lane.thread.join();
   }
   if (std::exchange(on_done_, nullptr) != nullptr && !inventory_.check({}).ok())
     returned_.before_exit(*inventory_.lost_writes());
@@ -377,14 +379,13 @@ void PosixDisk::submit(storage::DiskBatch batch) {
     const std::lock_guard guard(lane.mutex);
     lane.batches.push_back(std::move(batch));
   }
-  lane.submitted.notify_one();
+  lane.submitted.release();
 }
 
 void PosixDisk::run_lane(Lane& lane) {
   Executor executor(directory_.get(), options_, lane.syncs, inventory_, snapshot_saves_);
   const bool is_background =
       &lane == &lanes_[static_cast<std::size_t>(storage::DiskLane::kBackground)];
-  const auto has_work = [&lane] { return lane.stop || !lane.batches.empty(); };
   auto look_at = std::chrono::steady_clock::now() + kVolumeInterval;
   while (true) {
     if (is_background && std::chrono::steady_clock::now() >= look_at) {
@@ -392,9 +393,9 @@ void PosixDisk::run_lane(Lane& lane) {
       look_for_returned_files();
       look_at = std::chrono::steady_clock::now() + kVolumeInterval;
     }
+    if (!(is_background ? lane.submitted.acquire_until(look_at) : lane.submitted.acquire()))
+      continue;
     std::unique_lock lock(lane.mutex);
-    if (is_background && !lane.submitted.wait_until(lock, look_at, has_work)) continue;
-    lane.submitted.wait(lock, has_work);
     if (lane.batches.empty()) return;
     storage::DiskDone done{std::move(lane.batches.front()), {}};
     lane.batches.pop_front();
@@ -462,6 +463,7 @@ Result<storage::FileSource> source_of(const FileDescriptor& file, const std::str
   struct stat info {};
   if (::fstat(file.get(), &info) != 0) return io_error("read", name);
   const auto size = static_cast<std::uint64_t>(info.st_size);
+  ::posix_fadvise(file.get(), 0, 0, POSIX_FADV_SEQUENTIAL);  // the system then reads further ahead
   return storage::FileSource{size, [&file, name, size](storage::FileRange range) {
                                return read_marked(file.get(), name, range.within(size));
                              }};

@@ -5,7 +5,6 @@
 
 #include <array>
 #include <atomic>
-#include <condition_variable>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -19,6 +18,7 @@
 #include "net/disk/room.h"
 #include "net/histogram.h"
 #include "net/loop/file_descriptor.h"
+#include "net/loop/semaphore.h"
 
 namespace vesper::net {
 
@@ -74,9 +74,8 @@ class PosixDisk : public storage::Disk {
  private:
   struct Lane {
     std::mutex mutex;
-    std::condition_variable submitted;
+    Semaphore submitted;                     // released for each batch, and once more to stop
     std::deque<storage::DiskBatch> batches;  // guarded by mutex
-    bool stop = false;                       // guarded by mutex
     Histogram syncs;
     std::thread thread;
   };
