@@ -102,8 +102,10 @@ class Restoration {
   const RestorationPlan& plan() const { return target_.plan; }
   std::uint64_t snapshot_bytes() const { return writer_.header().file_bytes(); }
   std::uint64_t written_bytes() const { return written_; }
-  // Carry out each before asking for the next. Empty: it is complete.
+  // Carry the batches out in order. Empty: it is complete.
   std::vector<storage::DiskOp> next_batch();
+  // Whether next_batch() has returned the last operations.
+  bool is_complete() const { return is_complete_; }
 
  private:
   kv::StateMachine* machine_;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <future>
 #include <utility>
 #include <vector>
 
@@ -36,14 +37,23 @@ storage::WalOptions wal_of(std::uint64_t segment_mib, storage::Disk& disk) {
   return storage::DiskPlan(disk.measure()).fitted({.segment_bytes = segment_mib * 1024 * 1024});
 }
 
+// Another thread writes each part of the snapshot while this thread encodes the next part.
 Status carry_out(node::Restoration& restoration, net::PosixDisk& disk) {
+  constexpr std::uint64_t kPartBytes = std::uint64_t{8} * 1024 * 1024;
   Progress progress("writing " + name_of(restoration.plan().identity.node),
                     restoration.snapshot_bytes());
-  for (std::uint64_t told = 0;;) {
-    std::vector<storage::DiskOp> ops = restoration.next_batch();
-    if (ops.empty()) return {};
-    VESPER_TRY(disk.run(std::move(ops)));
-    progress.add(restoration.written_bytes() - std::exchange(told, restoration.written_bytes()));
+  std::future<Status> writing;
+  while (true) {
+    const std::uint64_t before = restoration.written_bytes();
+    std::vector<storage::DiskOp> ops;
+    while (!restoration.is_complete() && restoration.written_bytes() < before + kPartBytes)
+      storage::append(restoration.next_batch(), ops);
+    if (writing.valid()) VESPER_TRY(writing.get());
+    progress.add(restoration.written_bytes() - before);
+    if (restoration.is_complete()) return disk.run(std::move(ops));
+    // What is durable leaves the system's cache, so the next part can reuse its pages.
+    ops.emplace_back(storage::SyncFile{node::kRestoringSnapshot});
+    writing = std::async(&net::PosixDisk::run, &disk, std::move(ops));
   }
 }
 
