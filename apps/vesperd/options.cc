@@ -195,8 +195,8 @@ void add_store_options(CLI::App& app, node::StoreOptions& store) {
       ->check(CLI::Range(std::size_t{1}, limits::kTransactionOperationsMax))
       ->capture_default_str();
   add_ms(app, "--call-timeout", 7000, store.call_timeout,
-         "A request of etcd's API is answered within this time, in ms, including the wait for a "
-         "leader. Streams, waiting locks and writes in a moving backlog take longer");
+         "A request of etcd's API or of /kv is answered within this time, in ms, including the "
+         "wait for a leader. Streams, waiting locks and writes in a moving backlog take longer");
 }
 
 void add_timing_options(CLI::App& app, node::NodeConfig& node) {
