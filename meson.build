@@ -1,5 +1,5 @@
 project('vesper', 'cpp',
-  version: '0.7.0',
+  version: '0.8.0',
   meson_version: '>=1.0.0',
   default_options: [
     'warning_level=3',

@@ -51,7 +51,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: shard
-          image: localhost/vesper:0.7.0
+          image: localhost/vesper:0.8.0
           envFrom:
             - configMapRef:
                 name: vesper-hunt
@@ -100,7 +100,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: merge
-          image: localhost/vesper:0.7.0
+          image: localhost/vesper:0.8.0
           # Prints the report, and fails if a seed failed or a shard is unfinished.
           command: [vesper-sim, merge, /results]
           securityContext:

@@ -38,7 +38,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: localhost/vesper:0.7.0
+              image: localhost/vesper:0.8.0
               command: [vesperctl, backup, --keep=24, --next-within=3h, /backups]
               env:
                 - name: NAMESPACE

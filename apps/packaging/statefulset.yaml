@@ -67,7 +67,7 @@ spec:
                   matchLabels: {app: vesper}
       containers:
         - name: vesper
-          image: localhost/vesper:0.7.0
+          image: localhost/vesper:0.8.0
           workingDir: /var/lib/vesper
           command:
             - vesperd

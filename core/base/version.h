@@ -6,7 +6,7 @@
 namespace vesper {
 
 // What `--version`, /status and the first record of a recording show.
-inline constexpr const char* kVesperVersion = "0.7.0";
+inline constexpr const char* kVesperVersion = "0.8.0";
 
 // Names a set of commands, frames and file layouts. A cluster uses a set only after its version was
 // raised to it, and so only if every member reads it.
