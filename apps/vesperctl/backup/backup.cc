@@ -65,8 +65,10 @@ std::chrono::milliseconds request_time_for(const BackupOptions& options) {
 
 class Backup {
  public:
-  explicit Backup(const BackupOptions& options)
+  // If `loaded` is set, it gets the state, and no file is written.
+  Backup(const BackupOptions& options, std::optional<node::Backup>* loaded)
       : options_(options),
+        loaded_(loaded),
         members_(options.members),
         address_(members_.front()),
         api_(request_time_for(options)) {}
@@ -85,7 +87,9 @@ class Backup {
       std::rotate(members_.begin(), std::ranges::find(members_, address_) + 1, members_.end());
       std::this_thread::sleep_for(kPiecePause);
     }
-    return options_.is_temporary ? kSuccess : conclude();
+    if (loaded_ == nullptr) return conclude();
+    loaded_->emplace(loader_->take_machine(), loader_->header());
+    return kSuccess;
   }
 
  private:
@@ -191,6 +195,7 @@ class Backup {
 
   Outcome fetch() {
     const std::uint64_t cluster = std::strtoull(status_.cluster.c_str(), nullptr, 16);
+    if (loaded_ != nullptr) return download(cluster, [](std::string_view) { return Status(); });
     const Result<std::string> path =
         options_.keep > 0 ? series_.begin_next(cluster) : options_.file;
     if (!path.ok()) return final_unless(path.error());
@@ -208,7 +213,7 @@ class Backup {
     const auto append = [&file](std::string_view bytes) { return file.append(bytes); };
     if (Outcome setback = download(cluster, append)) return setback;
     // With --keep, the name is new.
-    if (options_.is_temporary || options_.keep > 0) return final_unless(file.finish());
+    if (options_.keep > 0) return final_unless(file.finish());
     const Result<std::string> kept = finish_backup(file, ancestry());
     if (!kept.ok()) return final_unless(kept.error());
     kept_ = kept.value();
@@ -220,8 +225,9 @@ class Backup {
   // The last piece is written only when the whole snapshot is verified. So the output of a failed
   // backup is always too short, and no restore accepts it.
   Outcome download(std::uint64_t cluster, const std::function<Status(std::string_view)>& write) {
+    const std::uint64_t memory_max = loaded_ != nullptr ? UINT64_MAX : 0;
     loader_ = std::make_unique<node::SnapshotLoader>(bytes_, ClusterId(cluster),
-                                                     kv::SessionBounds(), /*memory_max=*/0);
+                                                     kv::SessionBounds(), memory_max);
     made_progress();
     Progress progress("fetching", bytes_);
     while (!loader_->is_complete()) {
@@ -287,6 +293,7 @@ class Backup {
   }
 
   const BackupOptions& options_;
+  std::optional<node::Backup>* const loaded_;
   std::vector<std::string> members_;  // in the order in which the next attempt tries them
   std::string address_;               // of the current attempt
   Api api_;
@@ -306,7 +313,11 @@ class Backup {
 }  // namespace
 
 int run_backup(const BackupOptions& options) {
-  return Backup(options).run();
+  return Backup(options, nullptr).run();
+}
+
+int load_from_cluster(const BackupOptions& options, std::optional<node::Backup>& backup) {
+  return Backup(options, &backup).run();
 }
 
 }  // namespace vesper::ctl

@@ -6,14 +6,14 @@
 #include <string>
 #include <vector>
 
+#include "core/offline/restoration.h"
+
 namespace vesper::ctl {
 
 struct BackupOptions {
   std::vector<std::string> members;  // addresses, at least one; each attempt chooses among them
   std::string file;
   std::chrono::milliseconds timeout{60'000};  // give up after this time without progress
-  // The file is a step of another command: it replaces any existing file, and gets no summary.
-  bool is_temporary = false;
   // Copy only what the chosen member has applied, which needs no quorum.
   bool is_local = false;
   // If not 0, `file` is a directory, in which this many backups are kept (series.h).
@@ -27,6 +27,8 @@ struct BackupOptions {
 // durable, and only then takes the place of an existing file (replacement.h). A failed attempt is
 // repeated, at another member if there is one, until `timeout` has passed without progress.
 int run_backup(const BackupOptions& options);
+// The same, but loads the snapshot into `backup` instead of writing `options.file`.
+int load_from_cluster(const BackupOptions& options, std::optional<node::Backup>& backup);
 
 struct ExportOptions {
   std::string source;  // an address, or a backup

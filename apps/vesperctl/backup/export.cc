@@ -1,8 +1,5 @@
-#include <unistd.h>
-
 #include <filesystem>
 
-#include "apps/lack_of_memory.h"
 #include "apps/vesperctl/backup/backup.h"
 #include "apps/vesperctl/backup/backup_file.h"
 #include "apps/vesperctl/backup/part_file.h"
@@ -66,7 +63,7 @@ Status prepare_passwords(const std::string& root_hash, kv::Users& users) {
 
 // The SHA-256 is written last. The partial output of a failed export therefore lacks the hash, and
 // a restore refuses that output.
-Status export_backup(const VerifiedBackup& backup, const ExportOptions& options,
+Status export_backup(const node::Backup& backup, const ExportOptions& options,
                      const std::string& root_hash) {
   const std::string& path = options.file;
   const bool is_piped = path == kStandardStream;
@@ -105,15 +102,6 @@ Status export_backup(const VerifiedBackup& backup, const ExportOptions& options,
   return {};
 }
 
-// An export from a running node first downloads a backup. Returns the temporary path for that
-// backup.
-Result<std::string> temporary_path_for(const std::string& file) {
-  if (file != kStandardStream) return fmt::format("{}.part-{}", file, ::getpid());
-  const auto created = create_temporary_backup();
-  if (!created.ok()) return created.error();
-  return created.value().path;
-}
-
 }  // namespace
 
 int run_export(const ExportOptions& options) {
@@ -122,29 +110,24 @@ int run_export(const ExportOptions& options) {
                                             ? std::string()
                                             : hash_password_in(options.root_password_file);
   if (!root_hash.ok()) return failed(root_hash.error());
-  BackupFile source{options.source, options.skips_hash};
   std::error_code ignored;
   if (options.file == kStandardStream) {
     if (const Status usable = check_standard_output(); !usable.ok()) return failed(usable.error());
-  } else if (std::filesystem::equivalent(source.path, options.file, ignored)) {
+  } else if (std::filesystem::equivalent(options.source, options.file, ignored)) {
     return failed({ErrorCode::kInvalid, options.file + " is the source: choose another name"});
   }
-  const bool is_node = Api::is_address(options.source);
-  if (is_node) {
-    const Result<std::string> path = temporary_path_for(options.file);
-    if (!path.ok()) return failed(path.error());
-    source.path = path.value();
-    const int status = run_backup(
-        {{options.source}, source.path, options.timeout, /*is_temporary=*/true, options.is_local});
-    if (status != kSuccess) {
-      std::filesystem::remove(source.path, ignored);
-      return status;
-    }
+  std::optional<node::Backup> backup;
+  if (Api::is_address(options.source)) {
+    const int status = load_from_cluster(
+        {.members = {options.source}, .timeout = options.timeout, .is_local = options.is_local},
+        backup);
+    if (status != kSuccess) return status;
+  } else {
+    auto read = read_backup({options.source, options.skips_hash});
+    if (!read.ok()) return failed(read.error());
+    backup = std::move(read.value());
   }
-  const auto backup = app::unless_out_of_memory([&] { return read_backup(source); });
-  if (is_node) std::filesystem::remove(source.path, ignored);
-  if (!backup.ok()) return failed(backup.error());
-  const Status exported = export_backup(backup.value(), options, root_hash.value());
+  const Status exported = export_backup(*backup, options, root_hash.value());
   return exported.ok() ? kSuccess : failed(exported.error());
 }
 

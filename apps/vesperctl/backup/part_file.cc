@@ -55,7 +55,15 @@ Status PartFile::begin() {
 }
 
 Status PartFile::append(std::string_view bytes) {
-  return net::write_all(file_.get(), part_, bytes);
+  constexpr std::size_t kWritebackBytes = std::size_t{4} * 1024 * 1024;
+  VESPER_TRY(net::write_all(file_.get(), part_, bytes));
+  unsubmitted_ += bytes.size();
+  if (unsubmitted_ < kWritebackBytes) return {};
+  // Lets the disk work while more bytes are produced, so that sync() has little left. This call
+  // does not wait for the result, so sync() still reports a failed write.
+  ::sync_file_range(file_.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
+  unsubmitted_ = 0;
+  return {};
 }
 
 Status PartFile::sync() {

@@ -32,6 +32,7 @@ class PartFile {
   std::string name_;
   std::string part_;  // the temporary name
   net::FileDescriptor file_;
+  std::size_t unsubmitted_ = 0;  // bytes that the disk has not been asked to write yet
 };
 
 }  // namespace vesper::ctl

@@ -33,22 +33,15 @@ Status sync_standard_output() {
   return net::io_error("sync", "standard output");
 }
 
-Result<TemporaryBackup> create_temporary_backup() {
+Result<net::FileDescriptor> save_standard_input() {
+  if (::isatty(STDIN_FILENO) != 0)
+    return Error{ErrorCode::kInvalid,
+                 "standard input is a terminal: pipe a backup in, or name a file"};
   const char* const folder = std::getenv("TMPDIR");
   std::string path = folder != nullptr && *folder != '\0' ? folder : "/tmp";
   path += "/vesper-backup-" + std::string(6, 'X');  // mkostemp replaces the Xs
   net::FileDescriptor file(::mkostemp(path.data(), O_CLOEXEC));
   if (!file.is_open()) return with_tmpdir_advice(net::io_error("create", path));
-  return TemporaryBackup{std::move(path), std::move(file)};
-}
-
-Result<net::FileDescriptor> save_standard_input() {
-  if (::isatty(STDIN_FILENO) != 0)
-    return Error{ErrorCode::kInvalid,
-                 "standard input is a terminal: pipe a backup in, or name a file"};
-  auto created = create_temporary_backup();
-  if (!created.ok()) return created.error();
-  auto& [path, file] = created.value();
   ::unlink(path.c_str());
   std::vector<char> piece(std::size_t{256} * 1024);
   while (const ssize_t count = ::read(STDIN_FILENO, piece.data(), piece.size())) {
@@ -61,7 +54,7 @@ Result<net::FileDescriptor> save_standard_input() {
   if (::lseek(file.get(), 0, SEEK_CUR) == 0)
     return Error{ErrorCode::kInvalid,
                  "standard input is empty: check the command that sends the backup"};
-  return std::move(file);
+  return file;
 }
 
 }  // namespace vesper::ctl

@@ -21,13 +21,6 @@ Status write_standard_output(std::string_view bytes);
 // Makes the output durable if it is a file. Errors: kIo.
 Status sync_standard_output();
 
-struct TemporaryBackup {
-  std::string path;
-  net::FileDescriptor file;
-};
-// Creates an empty file in TMPDIR, which the caller must remove. Errors: kIo.
-Result<TemporaryBackup> create_temporary_backup();
-
 // Copies standard input to a nameless file in TMPDIR, because a restore reads a backup more than
 // once. Errors: kInvalid (a terminal, or no input), kIo.
 Result<net::FileDescriptor> save_standard_input();
