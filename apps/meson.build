@@ -86,6 +86,7 @@ vesperctl_commands = static_library('vesperctl_commands',
   'vesperctl/cluster/init.cc',
   'vesperctl/cluster/raise_version.cc', 'vesperctl/backup/recover.cc', 'vesperctl/backup/restore.cc',
   'vesperctl/cluster/status.cc', 'vesperctl/keys/words.cc',
+  'vesperctl/import/page_range.cc',
   'vesperctl/undo/plan_file.cc', 'vesperctl/undo/history.cc', 'vesperctl/undo/output.cc', 'vesperctl/undo/past.cc',
   'vesperctl/undo/plan.cc', 'vesperctl/undo/undo.cc', 'vesperctl/undo/writer.cc',
   dependencies: [net, cli11, httplib, openssl, rapidjson], override_options: cold)

@@ -98,6 +98,14 @@ const net::TlsContext& Api::tls() {
   return of_the_system;
 }
 
+net::TlsContext Api::tls_for(std::span<const std::string> addresses) {
+  const auto is_tls = [](const std::string& each) {
+    const auto address = net::parse_address_leniently(each);
+    return address.ok() && address.value().is_tls();
+  };
+  return std::ranges::any_of(addresses, is_tls) ? tls() : nullptr;
+}
+
 bool Api::has_tls_files() {
   return tls_of_process != nullptr;
 }
@@ -140,7 +148,7 @@ Reply Api::send(const std::string& address, const char* method, const char* path
   request.body = body;
   if (!body.empty()) request.set_header("Content-Type", "application/json");
   if (!idempotency_key.empty()) request.set_header("Idempotency-Key", idempotency_key);
-  const httplib::Result result =
+  httplib::Result result =
       send_over(*connection_, request, password_, {answer_timeout_, end, is_worth_waiting_});
 
   Reply reply;
@@ -153,7 +161,7 @@ Reply Api::send(const std::string& address, const char* method, const char* path
   }
   reply.delivery = Delivery::kAnswered;
   reply.status = result->status;
-  reply.body = result->body;
+  reply.body = std::move(result->body);
   reply.outcome = result->get_header_value("Vesper-Outcome");
   reply.retry_after = result->get_header_value("Retry-After");
   read_body(reply);

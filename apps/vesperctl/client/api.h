@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -63,6 +64,8 @@ class Api {
   // kInvalid. A connection that fails because of TLS says why on standard error, once.
   static Status use_tls(const net::TlsFiles& files);
   static const net::TlsContext& tls();
+  // The same, but null if no address has https://. Loading the system's authorities takes time.
+  static net::TlsContext tls_for(std::span<const std::string> addresses);
   static bool has_tls_files();
   // The same for a password, as NAME:PASSWORD.
   static void use_password(std::string_view login);

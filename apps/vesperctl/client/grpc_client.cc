@@ -18,6 +18,7 @@ namespace {
 constexpr std::size_t kMessagePrefix = 5;
 constexpr std::size_t kCallsAtOnce = 512;
 constexpr std::int32_t kReceiveWindow = 16 * 1024 * 1024;
+constexpr std::size_t kFlushBytes = 64 * 1024;
 constexpr int kWaitMs = 20;
 constexpr std::string_view kAuthenticate = "/etcdserverpb.Auth/Authenticate";
 
@@ -56,7 +57,7 @@ ErrorCode error_code_of(const net::GrpcError& error) {
 
 }  // namespace
 
-std::optional<std::string> GrpcClient::Call::take_message() {
+std::optional<std::string_view> GrpcClient::Call::take_message() {
   std::uint32_t size = 0;
   if (received.size() - taken >= kMessagePrefix)
     std::memcpy(&size, &received[taken + 1], sizeof size);
@@ -66,7 +67,7 @@ std::optional<std::string> GrpcClient::Call::take_message() {
     return std::nullopt;
   }
   taken += kMessagePrefix + size;
-  return received.substr(taken - size, size);
+  return std::string_view(received).substr(taken - size, size);
 }
 
 // nghttp2 calls them only for streams that this client has opened.
@@ -95,8 +96,9 @@ struct GrpcClient::Callbacks {
   static ssize_t on_read(nghttp2_session*, std::int32_t stream, std::uint8_t* to, std::size_t most,
                          std::uint32_t* flags, nghttp2_data_source*, void* client) {
     Call& call = *calls(client).at(stream);
-    const std::size_t size = call.unsent.copy(reinterpret_cast<char*>(to), most);
-    if (call.unsent.erase(0, size).empty()) *flags = NGHTTP2_DATA_FLAG_EOF;
+    const std::size_t size = call.request.copy(reinterpret_cast<char*>(to), most, call.sent);
+    call.sent += size;
+    if (call.sent == call.request.size()) *flags = NGHTTP2_DATA_FLAG_EOF;
     if (call.keeps_sending) *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
     return static_cast<ssize_t>(size);
   }
@@ -185,6 +187,12 @@ void GrpcClient::produce() {
   }
 }
 
+void GrpcClient::flush() {
+  std::size_t sent = 0;
+  channel_.send({output_}, sent);
+  output_.erase(0, sent);
+}
+
 void GrpcClient::wait() {
   meanwhile();
   const bool has_output = channel_.held() > 0 || !output_.empty();
@@ -195,13 +203,11 @@ void GrpcClient::wait() {
     return disconnect("it does not answer");
   }
   active_at_ = Clock::now();
-  std::size_t sent = 0;
-  channel_.send({output_}, sent);
-  output_.erase(0, sent);
-  std::array<char, 64 * 1024> scratch;
-  std::string input;
-  const bool goes_on = channel_.receive(scratch, input);
-  if (!receive(input) || !goes_on) {
+  flush();
+  std::array<char, 256 * 1024> scratch;
+  input_.clear();
+  const bool goes_on = channel_.receive(scratch, input_);
+  if (!receive(input_) || !goes_on) {
     const net::TlsSession* const tls = channel_.tls();
     if (tls != nullptr && !tls->problem().empty()) return disconnect("it " + tls->problem());
     return disconnect(tls != nullptr
@@ -216,8 +222,8 @@ void GrpcClient::wait() {
 std::shared_ptr<GrpcClient::Call> GrpcClient::open(const char* method, std::string_view request,
                                                    Call fresh, Clock::time_point end) {
   const auto call = std::make_shared<Call>(std::move(fresh));
-  net::append_grpc_prefix(request.size(), call->unsent);
-  call->unsent += request;
+  net::append_grpc_prefix(request.size(), call->request);
+  call->request += request;
   const Status connected = session_ ? Status() : connect(end);
   const std::string& member = members_.front();
   const std::string scheme = member.substr(0, member.find(':'));
@@ -238,7 +244,11 @@ std::shared_ptr<GrpcClient::Call> GrpcClient::open(const char* method, std::stri
   stream >= 0 ? produce()
               : disconnect(connected.ok() ? "it cannot be reached" : connected.error().message);
   active_at_ = Clock::now();
-  while (!call->unsent.empty() && !call->is_over) wait();  // or a shorter request would overtake it
+  // Otherwise a shorter request would overtake this one.
+  while (call->sent < call->request.size() && !call->is_over) wait();
+  if (output_.size() >= kFlushBytes) flush();  // the member works while more requests are made
+  call->request.clear();
+  call->request.shrink_to_fit();
   return call;
 }
 
@@ -246,8 +256,8 @@ std::shared_ptr<GrpcClient::Call> GrpcClient::open_stream(const char* method,
                                                           std::span<const std::string> requests) {
   Call fresh{.keeps_sending = true};
   for (const std::string& each : requests.first(requests.size() - 1)) {
-    net::append_grpc_prefix(each.size(), fresh.unsent);
-    fresh.unsent += each;
+    net::append_grpc_prefix(each.size(), fresh.request);
+    fresh.request += each;
   }
   return open(method, requests.back(), std::move(fresh), Clock::now() + times_.patience);
 }
@@ -269,7 +279,7 @@ Result<std::vector<std::string>> GrpcClient::ask_all(const char* method,
     const bool is_late = !first.is_over || Clock::now() >= gives_up;
     if (!first.is_over) disconnect("it does not answer");
     if (first.status.code == net::GrpcCode::kOk || first.status.code == harmless) {
-      replies.push_back(first.take_message().value_or(""));
+      replies.emplace_back(first.take_message().value_or(""));
       sent.pop_front();
       gives_up = Clock::now() + times_.patience;
       error.reset();
@@ -292,6 +302,20 @@ Result<std::vector<std::string>> GrpcClient::ask_all(const char* method,
     std::rotate(members_.begin(), members_.begin() + 1, members_.end());
   }
   return replies;
+}
+
+std::string_view GrpcClient::reply_to(Call& call) {
+  const auto gives_up = Clock::now() + times_.patience;
+  while (!call.is_over && Clock::now() < gives_up) wait();
+  if (!call.is_over) disconnect("it does not answer");
+  return call.status.code == net::GrpcCode::kOk ? call.take_message().value_or("") : "";
+}
+
+std::optional<std::string_view> GrpcClient::next_message(Call& call) {
+  active_at_ = Clock::now();  // the time that the caller has taken is no silence of the member
+  for (;; wait()) {
+    if (const auto message = call.take_message(); message || call.is_over) return message;
+  }
 }
 
 Result<std::string> GrpcClient::ask(const char* method, const std::string& request,

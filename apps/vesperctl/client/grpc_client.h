@@ -48,15 +48,22 @@ class GrpcClient {
                           net::GrpcCode harmless = net::GrpcCode::kOk);
 
   struct Call {
-    std::string unsent;
+    std::string request;
+    std::size_t sent = 0;
     std::string received;
     std::size_t taken = 0;
     bool keeps_sending = false;
     bool is_over = false;
     net::GrpcError status{net::GrpcCode::kUnavailable, "the call was reset"};
 
-    std::optional<std::string> take_message();
+    // The view is valid until the next use of this call or of its client.
+    std::optional<std::string_view> take_message();
   };
+  // Waits for the end of a call, and does not repeat it. The reply is empty if the call has failed or
+  // timed out; the request may still take effect.
+  std::string_view reply_to(Call& call);
+  // Waits for the next message of a stream. Nullopt: the stream is over.
+  std::optional<std::string_view> next_message(Call& call);
   // Its messages arrive while ask or wait runs.
   std::shared_ptr<Call> open(const char* method, std::string_view request) {
     return open(method, request, Call(), Clock::now() + times_.patience);
@@ -80,6 +87,7 @@ class GrpcClient {
   // False: the input is not valid HTTP/2.
   bool receive(std::string_view input);
   void produce();
+  void flush();
 
   std::vector<std::string> members_;  // the first is in use
   const net::TlsContext tls_;
@@ -90,6 +98,7 @@ class GrpcClient {
   std::string ip_;  // where channel_ leads
   nghttp2_session* session_ = nullptr;
   std::map<std::int32_t, std::shared_ptr<Call>> calls_;  // by stream
+  std::string input_;
   std::string output_;
   Clock::time_point active_at_;
 };

@@ -11,10 +11,12 @@
 
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/client/credentials.h"
+#include "apps/vesperctl/client/page_size.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/import/import_leases.h"
 #include "apps/vesperctl/import/import_protection.h"
 #include "apps/vesperctl/import/import_users.h"
+#include "apps/vesperctl/import/page_range.h"
 #include "apps/vesperctl/keys/request.h"
 #include "apps/vesperctl/progress.h"
 #include "core/base/json_object.h"
@@ -98,7 +100,7 @@ class Import {
   Import(const ImportOptions& options, const net::TlsContext& source_tls)
       : options_(options),
         source_(options.source, source_tls, {.silence = 10s, .patience = options.timeout}),
-        target_(options.target, Api::tls(),
+        target_(options.target, Api::tls_for(options.target),
                 {.silence = kTargetSilence, .patience = options.timeout}),
         protection_(options, source_tls, source_, target_) {
     source_.meanwhile = [this] { static_cast<void>(leases_.renew().ok()); };
@@ -187,16 +189,16 @@ class Import {
 
   // False: the revision was compacted meanwhile.
   Result<bool> read_pages(std::uint64_t keys) {
-    std::string next(kv::kNoEnd);
+    PageSize size;
     Progress reading("reading", keys, Progress::Unit::kKeys);
-    for (std::int64_t limit = 16; !next.empty();) {
-      Protobuf request = keys_from(next);
-      request.with(kRangeRequest["revision"], first_).with(kRangeRequest["limit"], limit);
+    for (PageRange range; !range.is_done();) {
+      Protobuf request;
+      request.with(kRangeRequest["key"], range.next().key);
+      request.with(kRangeRequest["range_end"], range.next().end);
+      request.with(kRangeRequest["revision"], first_).with(kRangeRequest["limit"], size.keys());
       const auto page = source_.ask(kRange, request.text, net::GrpcCode::kOutOfRange);
       if (!page.ok()) return page.error();
       if (page.value().empty()) return false;
-      next.clear();
-      const bool has_more = field_of(page.value(), kRangeResponse["more"]) != 0;
       const auto listed = list_at(page.value(), kRangeResponse["kvs"]);
       for (const std::string_view record : listed) {
         Change change = Change::of(record);
@@ -206,12 +208,16 @@ class Import {
         if (created != change.revision || change.version > 1)
           waiting_.push_back(
               {.revision = created, .key = change.key, .value = "", .only_creates = true});
-        if (has_more) next = change.key + '\0';
         waiting_.push_back(std::move(change));
         reading.add(1);
       }
-      limit = std::clamp<std::int64_t>(page.value().size() < kBatchBytes ? limit * 2 : limit / 2, 1,
-                                       16'384);
+      if (listed.empty() || field_of(page.value(), kRangeResponse["more"]) == 0) {
+        range.on_last_page(listed.empty());
+        continue;
+      }
+      range.on_full_page(bytes_at(listed.front(), kKeyValue["key"]),
+                         bytes_at(listed.back(), kKeyValue["key"]));
+      size.adapt(page.value().size());
     }
     std::stable_sort(waiting_.begin(), waiting_.end(),
                      [](const Change& a, const Change& b) { return a.revision < b.revision; });
