@@ -17,7 +17,7 @@ from etcd3.etcdrpc import rpc_pb2 as pb
 
 from support import members
 from support.etcd_client import ALL, Client, error_of, started
-from support.harness import PATIENCE, Cluster, ask, check, check_equal, main, run, wait_until
+from support.harness import PATIENCE, Cluster, ask, check, check_equal, has_jemalloc, main, run, wait_until
 from support.stalled import Stalled
 
 MIB = 1 << 20
@@ -209,10 +209,6 @@ def waiting_replies_keep_no_copy_of_a_long_key(programs):
         check_equal(len(client.range(**ALL).kvs), 1, "a read beside stalled ones")
         check(accounts(cluster, node)["replies"] < 70 * MIB, accounts(cluster, node))
         check(stalled.read(1), "a client that reads on gets its reply")
-
-
-def has_jemalloc(programs):
-    return b"libjemalloc" in pathlib.Path(programs.vesperd).read_bytes()
 
 
 def fragmentation_lowers_the_limit(programs):

@@ -17,7 +17,7 @@ foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessio
                 'watchdog', 'command_line', 'names', 'clones', 'lost_files', 'sick_member', 'reference', 'help',
                 'volume', 'scheduled_backup', 'etcd_parity', 'io_threads', 'auto_replace', 'empty_directory', 'open_body',
                 'late_volume', 'next_steps', 'tunnel', 'migration', 'init', 'old_copies', 'abandoned',
-                'descendants', 'fork_advice', 'strangers', 'relay',
+                'descendants', 'fork_advice', 'strangers', 'relay', 'long_list',
                 'kv', 'kv_faults', 'kv_watch', 'typed_input', 'output_files', 'process', 'dead_address',
                 'doctor_directory', 'doctor_machine', 'doctor_maintenance', 'doctor_quorum', 'doctor_volume', 'both_apis']
   suites = ['cluster'] + (name in over_each_api ? ['api'] : []) + (name in with_threads ? ['threads'] : [])

@@ -368,6 +368,12 @@ class Cluster:
         return wait_for(tried, seconds, f"an answer for {key}")
 
 
+def has_jemalloc(programs):
+    """False for a build with a sanitizer."""
+    with open(programs.vesperd, "rb") as file:
+        return b"libjemalloc" in file.read()
+
+
 def thread_states(pid):
     states = set()
     for task in os.listdir(f"/proc/{pid}/task"):

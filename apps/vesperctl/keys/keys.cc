@@ -1,5 +1,4 @@
-// The commands that use etcd's API, in its JSON form: get with options, del, txn, compact, watch
-// and lease.
+// The commands that use etcd's API, in its JSON form: del, txn, compact, watch and lease.
 #include <fmt/format.h>
 
 #include <iostream>
@@ -9,6 +8,7 @@
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
 #include "apps/vesperctl/keys/standard_input.h"
+#include "apps/vesperctl/keys/store_request.h"
 #include "apps/vesperctl/keys/transaction_text.h"
 #include "net/json/base64.h"
 #include "net/json/fields.h"
@@ -22,65 +22,31 @@ using net::to_base64;
 
 // --- Replies ---
 
-// The error of a stream is an object.
-std::string error_in(JsonFields reply, const char* usual) {
-  return reply.object("error").text("message", reply.text("error", usual).c_str());
-}
-
-void print_key(JsonFields pair, bool keys_only) {
-  std::cout << net::from_base64(pair.text("key")).value_or("") << '\n';
-  if (!keys_only) std::cout << net::from_base64(pair.text("value")).value_or("") << '\n';
-}
-
-void print_keys(JsonFields range, bool keys_only) {
-  for (const JsonFields each : range.list("kvs")) print_key(each, keys_only);
-}
-
-void print_values(JsonFields range) {
-  for (const JsonFields each : range.list("kvs"))
-    std::cout << net::from_base64(each.text("value")).value_or("") << '\n';
+void print_key(JsonFields pair) {
+  for (const char* part : {"key", "value"})
+    std::cout << net::from_base64(pair.text(part)).value_or("") << '\n';
 }
 
 void print_transaction(JsonFields reply) {
   std::cout << (reply["succeeded"].IsTrue() ? "SUCCESS\n" : "FAILURE\n");
   for (const JsonFields each : reply.list("responses")) {
-    print_keys(each["response_range"], false);
+    for (const JsonFields pair : each.object("response_range").list("kvs")) print_key(pair);
     if (each["response_put"].IsObject()) std::cout << "OK\n";
     const rapidjson::Value& replaced = each.object("response_put")["prev_kv"];
-    if (replaced.IsObject()) print_key(replaced, false);
+    if (replaced.IsObject()) print_key(replaced);
     const rapidjson::Value& deleted = each["response_delete_range"];
     if (deleted.IsObject()) std::cout << JsonFields(deleted).text("deleted", "0") << '\n';
-    for (const JsonFields pair : JsonFields(deleted).list("prev_kvs")) print_key(pair, false);
+    for (const JsonFields pair : JsonFields(deleted).list("prev_kvs")) print_key(pair);
   }
 }
 
-// One attempt: the node itself waits for a leader. Prints the reply if JSON is wanted.
+// Returns an ExitStatus. Prints the reply if JSON is wanted.
 int ask_store(const StoreCommand& options, const std::string& method, JsonObject& request,
               rapidjson::Document& parsed) {
-  // Renewals go on for longer than the timeout, which applies to each of them.
-  const Reply reply =
-      Api(method == "lease/keepalive" ? options.timeout : time_left_of(options.timeout))
-          .send(options.address, "POST", ("/v3/" + method).c_str(), request.finish());
-  const bool reads =
-      method == "kv/range" || method == "lease/timetolive" || method == "lease/leases";
-  const char* const doubt = reads ? "" : "; the request may still take effect";
-  if (reply.delivery != Delivery::kAnswered) {
-    const bool is_sent = reply.delivery == Delivery::kBroken;
-    return unreachable(options.address + (is_sent ? std::string(" did not answer in time") + doubt
-                                                  : " cannot be reached"));
-  }
-  parsed = net::parse_json(reply.body);
-  if (options.json) std::cout << reply.body << (reply.body.ends_with('\n') ? "" : "\n");
-  if (reply.status == 200 &&
-      (JsonFields(parsed)["header"].IsObject() || JsonFields(parsed)["result"].IsObject()))
-    return kSuccess;
-  const bool is_unknown = reply.status == 503 && reply.outcome != "rejected";
-  fail(error_in(parsed, "the reply is not that of a node") + (is_unknown ? doubt : ""));
-  return is_unknown ? kUnreachable : kFail;
-}
-
-std::int64_t number_in(JsonFields object, const char* name) {
-  return std::strtoll(object.text(name).c_str(), nullptr, 10);
+  StoreReply reply = send_to_store(options, method, request);
+  print_if_json(options, reply);
+  parsed = std::move(reply.parsed);
+  return reply.status;
 }
 
 // --- Commands that go on: they wait for a node that restarts ---
@@ -105,12 +71,11 @@ struct WatchPrinter {
     if (result["canceled"].IsTrue()) {
       const std::string gone = fmt::format(
           "revision {} is compacted, and the oldest is {}: get the keys, and watch from there",
-          next, number_in(result, "compact_revision"));
+          next, int64_in(result, "compact_revision"));
       fail(result.text("cancel_reason", gone.c_str()));
       status = kFail;
     }
-    if (next == 0 || !result["created"].IsTrue())
-      next = number_in(result["header"], "revision") + 1;
+    if (next == 0 || !result["created"].IsTrue()) next = int64_in(result["header"], "revision") + 1;
     if (options.json && !result.list("events").empty()) std::cout << line;
     for (const JsonFields event : result.list("events")) {
       if (!status && !options.json) {
@@ -139,7 +104,7 @@ int keep_alive(const LeaseOptions& options) {
       std::this_thread::sleep_for(kReconnectPause);
       continue;
     }
-    const std::int64_t seconds = number_in(JsonFields(reply)["result"], "TTL");
+    const std::int64_t seconds = int64_in(JsonFields(reply)["result"], "TTL");
     if (seconds <= 0) return no_such_lease(options.id);
     if (!options.json) std::cout << fmt::format("lease {:x} lives for {} s\n", options.id, seconds);
     if (!std::cout.flush() || options.once) return kSuccess;
@@ -198,35 +163,20 @@ int run_lease(const LeaseOptions& options) {
   const char* const method = add_lease_request(options, fields);
   rapidjson::Document reply;
   if (const int status = ask_store(options, method, fields, reply)) return status;
-  if (number_in(reply, "TTL") < 0) return no_such_lease(options.id);
+  if (int64_in(reply, "TTL") < 0) return no_such_lease(options.id);
   if (options.json) return kSuccess;
-  if (options.action == kGrant) std::cout << fmt::format("{:x}\n", number_in(reply, "ID"));
+  if (options.action == kGrant) std::cout << fmt::format("{:x}\n", int64_in(reply, "ID"));
   if (options.action == kRevoke || options.action == kPut) std::cout << "OK\n";
   if (options.action == kShow) {
-    std::cout << fmt::format("{} of {} s left\n", number_in(reply, "TTL"),
-                             number_in(reply, "grantedTTL"));
+    std::cout << fmt::format("{} of {} s left\n", int64_in(reply, "TTL"),
+                             int64_in(reply, "grantedTTL"));
   }
   for (const rapidjson::Value& key : JsonFields(reply).list("keys")) {
     if (key.IsString()) std::cout << net::from_base64(key.GetString()).value_or("") << '\n';
   }
   for (const JsonFields each : JsonFields(reply).list("leases"))
-    std::cout << fmt::format("{:x}\n", number_in(each, "ID"));
+    std::cout << fmt::format("{:x}\n", int64_in(each, "ID"));
   return kSuccess;
-}
-
-int run_range(const RangeOptions& options) {
-  JsonObject fields;
-  add_key_range(fields, options.key, options.is_prefix);
-  fields.add("revision", options.revision).add("limit", options.limit);
-  fields.add("keys_only", options.keys_only).add("count_only", options.count_only);
-  rapidjson::Document reply;
-  if (const int status = ask_store(options, "kv/range", fields, reply))
-    return options.value_only ? kUnreachable : status;  // kFail would claim that the key is absent
-  const std::string count = JsonFields(reply).text("count", "0");
-  if (!options.json)
-    options.value_only ? print_values(reply) : print_keys(reply, options.keys_only);
-  if (!options.json && options.count_only) std::cout << count << '\n';
-  return count == "0" && !options.is_prefix && !options.count_only ? kFail : kSuccess;
 }
 
 int run_delete(const KeysOptions& options) {
