@@ -15,7 +15,8 @@ from support.harness import CALM, PATIENCE, Cluster, ask, check, check_equal, ma
 from users_test import add_users, b64, basic, post, request
 
 RECORD = pathlib.Path(__file__).with_name("interfaces.txt")
-SCENARIO_KEYS = pathlib.Path(__file__).resolve().parents[2] / "apps/manual/reference/scenario-keys.md"
+SCENARIO_KEYS = [pathlib.Path(__file__).resolve().parents[2] / name
+                 for name in ("apps/manual/reference/scenario-keys.md", "sim/KNOBS.md")]
 
 
 def released(*kinds):
@@ -62,14 +63,13 @@ def every_action_of_scenarios_exists(programs):
 
 
 def scenario_words():
-    """Returns the keys, choices and quantities in each section of apps/manual/reference/scenario-keys.md. The test
-    sim_scenario_keys checks that this page matches the parser."""
+    """Returns the keys, choices and quantities in each section of the pages SCENARIO_KEYS. The test
+    sim_scenario_keys checks that these pages match the parser."""
     found = {}
-    for section in SCENARIO_KEYS.read_text().split("\n## ")[1:]:
+    for section in (each for page in SCENARIO_KEYS for each in page.read_text().split("\n## ")[1:]):
         title = re.search(r"[\w ]+", section)[0].lower()
         heads = re.findall(r"^ *- (.*?):\s", section, re.MULTILINE | re.DOTALL)
-        # The knobs are keys of [cluster] that have a section of their own.
-        words = found.setdefault("scenario " + ("cluster" if title == "knobs" else title), set())
+        words = found.setdefault("scenario " + title, set())
         words |= set(re.findall(r"`([a-zA-Z][\w-]*)[`=]", " ".join(heads)))
     return found
 

@@ -29,9 +29,12 @@ struct Key {
   bool operator==(const Key&) const = default;
 
   std::string head() const {
-    if (is_required) return fmt::format("**`{}`** ({})", name, value.type);
-    return fmt::format("`{}{}{}` ({})", name, value.usual.empty() ? "" : "=", value.usual,
-                       value.type);
+    // The page's introduction says what a key without a type takes.
+    const bool is_plain =
+        value.type == "text" || (value.type == "boolean" && !is_required && !value.usual.empty());
+    const std::string type = is_plain ? "" : " (" + value.type + ")";
+    if (is_required) return fmt::format("**`{}`**{}", name, type);
+    return fmt::format("`{}{}{}`{}", name, value.usual.empty() ? "" : "=", value.usual, type);
   }
 };
 

@@ -1,7 +1,5 @@
-// Generates apps/manual/reference/scenario-keys.md from the parser's declarations of keys, and
-// fails if the page is stale. The parser reads some keys without a declaration, so this file lists
-// them by hand. To keep the lists current, the test compares each table's keys with the keys that
-// the parser suggests when it refuses an unknown key.
+// Generates apps/manual/reference/scenario-keys.md and sim/KNOBS.md from the parser's declarations
+// of keys, and fails if a page is stale. The parser reads some keys without a declaration, so this file lists them by hand. To keep the lists current, the test compares each table's keys with the keys that the parser suggests when it refuses an unknown key.
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -15,12 +13,14 @@
 #include "sim/scenario/parser.h"
 #include "sim/scenario/random/nemesis.h"
 #include "tests/sim/key_list.h"
+#include "tests/sim/key_pages.h"
 
 namespace vesper::sim::scenario_keys_test {
 namespace {
 
 using key_list::Key;
 using key_list::KeyList;
+using key_pages::Page;
 using Names = std::set<std::string>;
 
 constexpr char kRegenerate[] = "VESPER_WRITE_KEYS=1 meson test -C BUILD_DIR sim_scenario_keys";
@@ -28,9 +28,12 @@ constexpr char kIntroduction[] = R"(# Scenario keys
 
 <!-- Generated from the code by: {} -->
 
-This page lists the words of [the scenario language](../simulate/scenarios.md). Each entry has the
-form `key=default` (type or limits): meaning. Required keys are **bold**. Where the type has a `~`,
-you may also give a range `[low, high]`, from which each seed draws once.
+This page lists the words of [the scenario language](../simulate/scenarios.md), the common ones first. Those that
+serve only vesper's own tests are on [a page for contributors](../../../sim/KNOBS.md).
+
+Each entry has the form `key=default` (type or limits): meaning. Required keys are **bold**. A key without a type takes
+text, unless its default is `true` or `false`. Where the type has a `~`, you may also give a range `[low, high]`, from
+which each seed draws once.
 
 | type | examples |
 |---|---|
@@ -42,10 +45,18 @@ you may also give a range `[low, high]`, from which each seed draws once.
 | [condition](../simulate/scenarios.md#conditions) | `"leader.commit >= 20"` |
 | revision | `5`, `"STEP"` (the revision in the answer to this earlier step), `"STEP + 1"` |
 | operations | `[{{ do = "put", key = "x", value = "2" }}]`; also `get` and `delete` |
-| delay, burst, turns, comparisons, answer | see [inline tables](#inline-tables) |
+| delay, burst, comparisons, answer | see [inline tables](#inline-tables) |
+)";
+constexpr char kKnobsIntroduction[] = R"(# Knobs, and other scenario keys for contributors
+
+<!-- Generated from the code by: {} -->
+
+This page lists the words of the scenario language that serve only vesper's own tests. It continues
+[the manual's list](../apps/manual/reference/scenario-keys.md), which explains the notation and has the keys that
+several actions share. `tests/sim/key_pages.h` decides which page gets a word.
 )";
 
-std::vector<std::string> split(std::string names) {
+std::vector<std::string> names_in(std::string names) {
   std::erase(names, ',');
   std::istringstream in(names);
   return {std::istream_iterator<std::string>(in), {}};
@@ -57,41 +68,9 @@ Names offered(const std::string& text) {
   REQUIRE(!parsed.ok());
   const std::string& message = parsed.error().message;
   REQUIRE_MESSAGE(message.find("unknown key \"zz\"") != std::string::npos, message);
-  const auto names = split(message.substr(message.rfind("one of ") + 7));
+  const auto names = names_in(message.substr(message.rfind("one of ") + 7));
   return {names.begin(), names.end()};
 }
-
-class Page {
- public:
-  std::string text = fmt::format(kIntroduction, kRegenerate, format_duration(bounds::kDay));
-
-  void heading(std::string_view lines) { text += fmt::format("\n{}\n\n", lines); }
-
-  void item(const std::string& head, std::string_view meaning, const std::string& indent = "") {
-    REQUIRE_MESSAGE(!meaning.empty(), (head + " has no meaning: add one to its declaration"));
-    std::string line = fmt::format("{}- {}: {}", indent, head, meaning);
-    while (line.size() > 120) {
-      const std::size_t space = line.rfind(' ', 120);
-      text += line.substr(0, space) + '\n';
-      line = indent + ' ' + line.substr(space);
-    }
-    text += line + '\n';
-  }
-
-  // Adds a section with the keys of `list`. Checks that `list` and `listed` together have exactly
-  // the keys in `accepted`, which come from the parser. The page describes `listed` elsewhere.
-  void table(std::string_view title, const KeyList& list, const Names& accepted,
-             Names listed = {}) {
-    heading(title);
-    for (const Key& key : list.keys) {
-      item(key.head(), key.meaning);
-      listed.insert(key.name);
-    }
-    CHECK_MESSAGE(
-        fmt::to_string(fmt::join(listed, " ")) == fmt::to_string(fmt::join(accepted, " ")),
-        (std::string(title) + ": this generator and the parser have different keys"));
-  }
-};
 
 KeyList fields_of(std::string_view table, auto spec, const Names& required = {}) {
   KeyList list{table};
@@ -99,6 +78,40 @@ KeyList fields_of(std::string_view table, auto spec, const Names& required = {})
   for (Key& key : list.keys) key.is_required = required.contains(key.name);
   return list;
 }
+
+struct Pages : key_pages::Pages {
+  Pages()
+      : key_pages::Pages(fmt::format(kIntroduction, kRegenerate, format_duration(bounds::kDay)),
+                         fmt::format(kKnobsIntroduction, kRegenerate)) {}
+
+  // Checks that `list` and `listed` together have exactly the keys in `accepted`, which come from
+  // the parser. The pages describe `listed` elsewhere.
+  static void compare(const KeyList& list, const Names& accepted, Names listed = {}) {
+    for (const Key& key : list.keys) listed.insert(key.name);
+    CHECK_MESSAGE(
+        fmt::to_string(fmt::join(listed, " ")) == fmt::to_string(fmt::join(accepted, " ")),
+        (std::string(list.table) + ": this generator and the parser have different keys"));
+  }
+
+  // Adds the keys of `list` to the current section, below `paragraph`.
+  void keys(const std::string& paragraph, const KeyList& list, const Names& accepted,
+            Names listed = {}) {
+    compare(list, accepted, std::move(listed));
+    manual.begin_list(paragraph);
+    for (const Key& key : list.keys) page_of(key.name).item(key.head(), key.meaning);
+  }
+
+  // Adds a section for the table of `list`.
+  void table(const std::string& paragraph, const KeyList& list, const Names& accepted,
+             Names listed = {}) {
+    begin_section(fmt::format("`{}`", list.table));
+    keys(paragraph, list, accepted, std::move(listed));
+  }
+
+  void fields(const std::string& name, const std::string& paragraph, const auto& spec) {
+    table(paragraph, fields_of(name, spec), offered(name + "\nzz = 1"));
+  }
+};
 
 KeyList keys_of(std::string_view table, auto spec) {
   KeyList list{table};
@@ -115,13 +128,7 @@ KeyList cluster_keys(bool knobs) {
   return list;
 }
 
-void add_knobs(Page& page) {
-  page.heading("## Knobs\n\nThese keys of `[cluster]` set a node's internal sizes and waits.");
-  for (const Key& key : cluster_keys(/*knobs=*/true).keys)
-    page.item(key.head(), key.meaning.substr(kKnob.size()));
-}
-
-void add_world(Page& page) {
+void add_top_level(Pages& pages) {
   const Scenario usual;
   KeyList top{"scenario"};
   top.add({"version", "version of the language"}, {"1"}, true);
@@ -134,40 +141,48 @@ void add_world(Page& page) {
           usual.duration);
   top.may({"seed_dependent", "the scenario needs this seed"}, usual.seed_dependent);
   top.may({"written_by", "the simulator version that wrote the file"}, usual.written_by);
-  page.table("## Top level", top, offered("zz = 1"),
+  pages.begin_section("Top level");
+  pages.keys("", top, offered("zz = 1"),
              {"cluster", "network", "link", "disk", "clock", "cpu", "clients", "service", "preset",
               "step", "nemesis", "fault", "fault_model", "expect", "final"});
+}
 
-  const auto add = [&](const std::string& table, const char* note, const auto& spec) {
-    page.table("## `" + table + "`" + note, fields_of(table, spec), offered(table + "\nzz = 1"));
-  };
-  Names knobs;
-  for (const Key& key : cluster_keys(/*knobs=*/true).keys) knobs.insert(key.name);
-  page.table("## `[cluster]`\n\nThis table also takes [the knobs](#knobs).",
-             cluster_keys(/*knobs=*/false), offered("[cluster]\nzz = 1"), knobs);
-  add("[network]", "", usual.network);
+void add_cluster(Pages& pages) {
+  const KeyList knobs = cluster_keys(/*knobs=*/true);
+  Names names;
+  for (const Key& key : knobs.keys) names.insert(key.name);
+  pages.table("", cluster_keys(/*knobs=*/false), offered("[cluster]\nzz = 1"), names);
+  pages.knobs.begin_list(
+      "[The knobs](../../../sim/INTERNALS.md#add-a-knob) set a node's internal sizes and waits. "
+      "With 0, a knob has its production value:");
+  for (const Key& key : knobs.keys) pages.knobs.item(key.head(), key.meaning.substr(kKnob.size()));
+}
+
+void add_machines(Pages& pages) {
+  const Scenario usual;
+  pages.fields("[network]", "", usual.network);
   KeyList link{"[[link]]"};
   link.add({"from", "the sender, or a list"}, {"n0, n1, ..., `all`, `rest`"}, true);
   link.add({"to", "the receiver, or a list"}, {"n0, n1, ..., `all`, `rest`"}, true);
   link.may({"lose", "numbers of lost messages, from 1"}, LinkOverride().lose);
-  page.table("## `[[link]]`\n\nThis table overrides any key of `[network]` for one direction.",
-             link, offered("link = [{from = 'n0', to = 'n1', zz = 1}]"), offered("network.zz = 1"));
-  add("[disk]", "\n\n`[disk.n0]` overrides it for one node.", usual.disk);
-  add("[clock]", "\n\n`[clock.n0]` overrides it for one node.", usual.clock);
-  add("[cpu]", "\n\n`[cpu.n0]` overrides it for one node.", usual.cpu);
-  add("[[clients]]", "", ClientsSpec());
-  add("[service]", "", ServiceSpec());
+  pages.table("This table overrides any key of `[network]` for one direction.", link,
+              offered("link = [{from = 'n0', to = 'n1', zz = 1}]"), offered("network.zz = 1"));
+  pages.fields("[disk]", "`[disk.n0]` overrides this table for one node.", usual.disk);
+  pages.fields("[clock]", "`[clock.n0]` overrides this table for one node.", usual.clock);
+  pages.fields("[cpu]", "`[cpu.n0]` overrides this table for one node.", usual.cpu);
+}
 
+void add_preset(Pages& pages) {
   KeyList preset{"[[preset]]"};
   preset.add({"node", "the node that starts with this state"}, {"n0, n1, ..."}, true);
   preset.may({"term", "its term"}, PresetSpec().term);
   preset.add({"vote", "its vote"}, {"n0, n1, ..."});
   preset.may({"entries_terms", "the term of each entry in its Raft log"},
              PresetSpec().entries_terms);
-  page.table("## `[[preset]]`", preset, offered("preset = [{node = 'n0', vote = 'n0', zz = 1}]"));
+  pages.table("", preset, offered("preset = [{node = 'n0', vote = 'n0', zz = 1}]"));
 }
 
-void add_expectations(Page& page) {
+void add_expectations(Pages& pages) {
   const Expectation usual;
   KeyList expect{"[[expect]]"};
   expect.may({"always", "true after every event"}, usual.that);
@@ -181,15 +196,16 @@ void add_expectations(Page& page) {
              usual.optional);
   Names accepted = offered("expect = [{within = '1s', that = 'leader exists', zz = 1}]");
   for (const std::string_view kind : kNames<Expectation::Kind>) accepted.emplace(kind);
-  page.table("## `[[expect]]`\n\nGive exactly one of the first four keys.", expect, accepted);
+  pages.table("Give exactly one of the first four keys.", expect, accepted);
 
   const FinalSpec end;
   KeyList last{"[final]"};
   last.may({"value", "every running node has these values at the end"}, end.values);
   last.may({"that", "true at the end"}, end.that);
   last.may({"linearizable", "checks linearizability"}, end.linearizable);
-  last.may({"causes", "checks [the causes](invariants.md#causes) of what each node does"},
-           end.causes);
+  last.may(
+      {"causes", "checks [the causes](../../../sim/CHECKERS.md#causes) of what each node does"},
+      end.causes);
   last.may({"progress", "checks that a connected quorum serves and agrees"}, end.progress);
   last.may({"recovery", "demands [a full recovery](invariants.md#liveness), as hunts do"},
            end.recovery);
@@ -197,18 +213,18 @@ void add_expectations(Page& page) {
            end.deadlines);
   last.may({"compare_with_dead",
             "demands that machines which are still sick [do little more harm than dead "
-            "ones](invariants.md#sick-or-dead)"},
+            "ones](../../../sim/CHECKERS.md#sick-or-dead)"},
            end.compare_with_dead);
   last.may({"skip", "[invariants that are not judged](../simulate/what-if.md#change-raft)"},
            end.skip);
-  page.table("## `[final]`", last, offered("final.zz = 1"));
+  pages.table("", last, offered("final.zz = 1"));
 }
 
-void add_fault(Page& page) {
+void add_fault(Pages& pages) {
   const CallFault usual;
   KeyList fault{"[[fault]]"};
   fault.add({"on_call", "the call that it hits"}, {"table"}, true);
-  fault.add({"do", "[what happens](../simulate/scenarios.md#faults-of-calls)"},
+  fault.add({"do", "[what happens](../simulate/clients.md#faults-of-calls)"},
             {key_list::words(kCallFaultWords)}, true);
   fault.may({"for", "its length; the default depends on `do`"}, usual.length);
   fault.add({"error", "for `error` and `error_reply`; default: `timeout`"},
@@ -219,24 +235,25 @@ void add_fault(Page& page) {
             usual.ends_with_test);
   fault.may({"optional", "it may [never fire](../simulate/scenarios.md#passing-by-accident)"},
             usual.optional);
-  page.table("## `[[fault]]`", fault, offered("fault = [{do = 'reset', zz = 1}]"));
+  pages.table("", fault, offered("fault = [{do = 'reset', zz = 1}]"));
 
   KeyList aim{"[[fault]].on_call"};
   aim.add({"method", "default: any that the fault fits"}, {key_list::words(kCallMethods)});
   aim.may({"key", "a prefix of one of its keys"}, usual.aim.key);
   aim.may({"nth", "which match it hits"}, usual.aim.nth);
   aim.may({"client", "the named client that makes it"}, usual.aim.client);
-  aim.may({"test", "[the test](../simulate/serve.md#control-faults-from-a-test) that makes it"},
-          usual.aim.test);
-  page.table("### `on_call`", aim, offered("fault = [{do = 'reset', on_call.zz = 1}]"));
+  aim.may(
+      {"test", "[the test](../simulate/serve-control.md#control-faults-from-a-test) that makes it"},
+      usual.aim.test);
+  pages.keys("### `on_call`", aim, offered("fault = [{do = 'reset', on_call.zz = 1}]"));
 
-  page.table(
-      "## `[fault_model]`\n\nThis table limits [the faults that `serve` "
+  pages.table(
+      "This table limits [the faults that `serve` "
       "plans](../simulate/serve.md#say-which-faults-count).",
       fields_of("[fault_model]", FaultModel()), offered("fault_model.zz = 1"));
 }
 
-void add_step(Page& page) {
+void add_step(Pages& pages) {
   const Step usual;
   KeyList step{"[[step]]"};
   step.add({"at", "runs at this time"}, {step.value("at", usual.time).type});
@@ -251,18 +268,19 @@ void add_step(Page& page) {
   step.may({"optional", "the step need not happen, or change anything"}, usual.optional);
   step.may({"keep_quorum", "skips a fault that would leave no healthy quorum"}, usual.keep_quorum);
   step.may({"order",
-            "[random words](../simulate/scenarios.md#what-the-seed-chooses) take the first of "
+            "[random words](../simulate/random-faults.md#what-the-seed-chooses) take the first of "
             "these nodes that fit; default: drawn"},
            usual.order);
   Repetition().keys(step);
-  step.may({"round",
-            "marks a round of [a repeated step](../simulate/scenarios.md#repeated-steps) that is "
-            "written out"},
-           usual.round);
+  step.may(
+      {"round",
+       "marks a round of [a repeated step](../simulate/random-faults.md#repeated-steps) that is "
+       "written out"},
+      usual.round);
   Names accepted = offered("step = [{at = '1s', do = 'pause', node = 'n0', zz = 1}]");
   for (const std::string_view trigger : kNames<Trigger>) accepted.emplace(trigger);
-  page.table("## `[[step]]`\n\nThe first five keys are [triggers](../simulate/scenarios.md#steps).",
-             step, accepted, {"node", "as"});
+  pages.table("The first five keys are [triggers](../simulate/scenarios.md#steps).", step, accepted,
+              {"node", "as"});
 
   KeyList message{"[[step]].on_message"};
   message.add({"type", "default: any except the last three, which are not Raft's"},
@@ -274,7 +292,7 @@ void add_step(Page& page) {
   message.may({"same_instant",
                "counts [what the previous step sends](../simulate/scenarios.md#the-same-instant)"},
               usual.message.same_instant);
-  page.table("### `on_message`", message, offered("[[step]]\non_message.zz = 1"));
+  pages.keys("### `on_message`", message, offered("[[step]]\non_message.zz = 1"));
 
   KeyList disk{"[[step]].on_disk"};
   disk.may({"node", "the disk's owner"}, usual.disk.node);
@@ -282,21 +300,21 @@ void add_step(Page& page) {
   disk.may({"lane", "I/O of the WAL, or other I/O"}, usual.disk.lane);
   disk.may({"nth", "which match triggers the step"}, usual.disk.nth);
   disk.may({"after", "crashes after the operation, not before"}, usual.disk.after);
-  page.table("### `on_disk`", disk, offered("[[step]]\non_disk.zz = 1"));
+  pages.keys("### `on_disk`", disk, offered("[[step]]\non_disk.zz = 1"));
 }
 
-void add_nemesis(Page& page) {
-  page.table(
-      "## `[nemesis]`\n\nThis table turns on [the faults of a "
-      "hunt](../simulate/scenarios.md#the-nemesis).",
+void add_nemesis(Pages& pages) {
+  pages.table(
+      "This table turns on [the faults of a "
+      "hunt](../simulate/random-faults.md#the-nemesis).",
       keys_of("[nemesis]", NemesisSpec()), offered("nemesis.zz = 1"));
   const std::vector<std::string> usual = usual_nemesis_kinds();
   std::vector<std::string> rare = nemesis_kinds();
   std::erase_if(rare,
                 [&](const std::string& kind) { return std::ranges::count(usual, kind) != 0; });
-  page.heading("These are the kinds:");
-  page.item("by default", fmt::format("`{}`", fmt::join(usual, "`, `")));
-  page.item("only if `kinds` names them", fmt::format("`{}`", fmt::join(rare, "`, `")));
+  pages.manual.begin_list("These are the kinds:");
+  pages.manual.item("by default", fmt::format("`{}`", fmt::join(usual, "`, `")));
+  pages.manual.item("only if `kinds` names them", fmt::format("`{}`", fmt::join(rare, "`, `")));
 }
 
 std::vector<Key> keys_of(const Action& action) {
@@ -344,10 +362,18 @@ std::vector<Key> add_shared_keys(Page& page, bool of_clients) {
     if (std::holds_alternative<actions::ByClient>(action) != of_clients) continue;
     for (const Key& key : keys_of(action)) all.push_back(key);
   }
+  constexpr std::string_view kOfNetwork = "see `[network]`";
   Names listed;
+  std::vector<std::string_view> of_network;
   for (const Key& key : all) {
-    if (is_shared(all, key) && listed.insert(key.name).second) page.item(key.head(), key.meaning);
+    if (!is_shared(all, key) || !listed.insert(key.name).second) continue;
+    if (key.meaning == kOfNetwork) {
+      of_network.push_back(key.name);
+    } else {
+      page.item(key.head(), key.meaning);
+    }
   }
+  if (!of_network.empty()) page.item(key_list::words(of_network), kOfNetwork);
   return all;
 }
 
@@ -363,37 +389,49 @@ void add_verbs(Page& page, std::string_view title, const std::vector<Key>& all) 
     std::erase_if(common, [&](const Key& key) { return uses(keys_of(*action), key) == 0; });
   std::vector<std::string_view> names;
   for (const Key& key : common) names.push_back(key.name);
-  page.heading(fmt::format("### {}\n\nEach takes {}.", title, key_list::words(names)));
+  page.begin_list(fmt::format("### {}\n\nEach takes {}.", title, key_list::words(names)));
   for (const Action* action : list) add_action(page, *action, all, common);
 }
 
-void add_all_actions(Page& page) {
-  page.heading("## Actions\n\nSeveral actions share these keys:");
-  std::vector<Key> all = add_shared_keys(page, false);
-  page.heading("Each action has its shared keys in parentheses, and its own keys below it.");
-  std::map<std::string_view, const Action*> by_name;
+void add_actions(Pages& pages) {
+  pages.begin_section("Actions");
+  pages.manual.begin_list(
+      "Each action has its own keys below it, and these shared keys in parentheses:");
+  const std::vector<Key> all = add_shared_keys(pages.manual, false);
+  std::map<std::string, const Action*> by_name;
   for (const Action& each : all_actions()) {
     if (!std::holds_alternative<actions::ByClient>(each))
       by_name.emplace(word_of(each).name, &each);
   }
-  for (const auto& each : by_name) add_action(page, *each.second, all, {});
+  pages.manual.begin_list("### Common actions");
+  for (const char* const name : {"crash", "stop", "restart", "pause", "resume", "partition", "cut",
+                                 "heal", "network", "link", "disk", "calm", "put", "get", "note"}) {
+    add_action(pages.manual, *by_name.at(name), all, {});
+    by_name.erase(name);
+  }
+  pages.manual.begin_list("### Other actions");
+  for (const auto& [name, action] : by_name) add_action(pages.page_of(name), *action, all, {});
+}
 
-  page.heading(
-      "## Actions of named clients\n\nSquare brackets show what `expect` can check, besides "
-      "errors. These keys are shared:");
-  all = add_shared_keys(page, true);
+void add_actions_of_clients(Pages& pages) {
+  pages.begin_section("Actions of named clients");
+  Page& page = pages.manual;
+  page.begin_list(
+      "Square brackets show what `expect` can check, besides errors. These keys are shared:");
+  const std::vector<Key> all = add_shared_keys(page, true);
   add_verbs<verbs::Call>(page, "Requests", all);
   add_verbs<verbs::Stream>(page, "Streams", all);
   add_verbs<verbs::Local>(page, "Actions without an answer", all);
 }
 
-void add_inline_tables(Page& page) {
-  page.table("## Inline tables\n\nA **delay** is a constant duration, or a table with these keys:",
+void add_inline_tables(Pages& pages) {
+  pages.begin_section("Inline tables");
+  pages.keys("A **delay** is a constant duration, or a table with these keys:",
              fields_of("[network].delay", DelaySpec(), {"distribution"}),
              offered("network.delay = {distribution = 'constant', zz = 1}"));
   const Names burst =
       offered("network.burst = {drop = 1, mean_good = '1s', mean_bad = '1s', zz = 1}");
-  page.table("A **burst** has these keys:", fields_of("[network].burst", BurstSpec(), burst),
+  pages.keys("A **burst** has these keys:", fields_of("[network].burst", BurstSpec(), burst),
              burst);
 
   const ClientTurn usual;
@@ -401,50 +439,66 @@ void add_inline_tables(Page& page) {
   turn.needs({"client", "the client's number"}, usual.client);
   turn.needs({"at", "when; in ascending order"}, usual.at);
   turn.needs({"draw", "which of its random numbers choose the operation"}, usual.draw);
-  turn.may({"calls", "only in `[service]`: which RPCs of the turn are made, from 1; default: all"},
-           usual.calls);
-  page.table(
-      "Each item in a list of [**turns**](../simulate/scenarios.md#single-turns-of-random-clients) "
-      "has these keys:",
-      turn, offered("service.only = [{client = 0, at = '1s', draw = 0, zz = 1}]"));
+  turn.may(
+      {"calls", "only in `[service]`: which RPCs of the operation are made, from 1; default: all"},
+      usual.calls);
+  Pages::compare(turn, offered("service.only = [{client = 0, at = '1s', draw = 0, zz = 1}]"));
+  pages.knobs.begin_list(
+      "Each item in a list of [**turns**](../../../sim/SEARCH.md#single-turns-of-random-clients) "
+      "has these keys:");
+  for (const Key& key : turn.keys) pages.knobs.item(key.head(), key.meaning);
 
   const std::string txn = "[[step]]\nclient = 'a'\ndo = 'txn'\n";
-  page.table(
+  pages.keys(
       "Each item in a list of **comparisons** tests one thing, as in `{ key = \"x\", is = \"<\", "
       "version = 3 }`:",
       keys_of("[[step]].if", verbs::Compare()), offered(txn + "if = [{zz = 1}]"));
-  page.table("An **answer** has these keys:", keys_of("[[step]].expect", AnswerSpec()),
+  pages.keys("An **answer** has these keys:", keys_of("[[step]].expect", AnswerSpec()),
              offered(txn + "expect.zz = 1"));
 }
 
-void add_quantities(Page& page) {
-  page.heading("## Quantities\n\nA condition reads a field of a node as `n0.term` or `term(n0)`:");
-  for (const std::string& name : split(field_names()))
-    page.item('`' + name + '`', find_field(name)->meaning);
-  page.heading("It reads a counter of the whole run by its name:");
-  for (const std::string& name : split(counter_names()))
-    page.item('`' + name + '`', find_counter(name)->meaning);
+void add_quantities(Pages& pages) {
+  pages.begin_section("Quantities");
+  pages.begin_list("A condition reads a field of a node as `n0.term` or `term(n0)`:");
+  for (const std::string& name : names_in(field_names()))
+    pages.page_of(name).item('`' + name + '`', find_field(name)->meaning);
+  pages.begin_list("A condition reads a counter of the whole run by its name:");
+  for (const std::string& name : names_in(counter_names()))
+    pages.page_of(name).item('`' + name + '`', find_counter(name)->meaning);
 }
 
-TEST_CASE("scenario-keys.md describes every key that the parser accepts") {
-  Page page;
-  add_world(page);
-  add_expectations(page);
-  add_fault(page);
-  add_step(page);
-  add_nemesis(page);
-  add_all_actions(page);
-  add_inline_tables(page);
-  add_quantities(page);
-  add_knobs(page);
-
+void check_file(const Page& page) {
   const char* folder = std::getenv("VESPER_SCENARIOS");
   REQUIRE_MESSAGE(folder != nullptr, "VESPER_SCENARIOS names the folder of scenarios");
-  const std::string path = std::string(folder) + "/../apps/manual/reference/scenario-keys.md";
-  if (std::getenv("VESPER_WRITE_KEYS") != nullptr) std::ofstream(path) << page.text;
+  const std::string path = std::filesystem::path(folder) / ".." / page.file();
+  if (std::getenv("VESPER_WRITE_KEYS") != nullptr) std::ofstream(path) << page.text();
   std::ostringstream saved;
   saved << std::ifstream(path).rdbuf();
-  if (saved.str() != page.text) FAIL(fmt::format("{} is stale. Run: {}", path, kRegenerate));
+  if (saved.str() != page.text())
+    FAIL_CHECK(fmt::format("{} is stale. Run: {}", path, kRegenerate));
+}
+
+TEST_CASE("scenario-keys.md and KNOBS.md describe every key that the parser accepts") {
+  Pages pages;
+  add_top_level(pages);
+  add_cluster(pages);
+  pages.fields("[[clients]]", "", ClientsSpec());
+  add_step(pages);
+  add_actions(pages);
+  add_expectations(pages);
+  add_quantities(pages);
+  add_machines(pages);
+  add_nemesis(pages);
+  add_actions_of_clients(pages);
+  add_fault(pages);
+  pages.fields("[service]", "", ServiceSpec());
+  add_preset(pages);
+  add_inline_tables(pages);
+
+  CHECK_MESSAGE(pages.unplaced.empty(),
+                fmt::format("kForContributors has unknown words: {}", pages.unplaced));
+  check_file(pages.manual);
+  check_file(pages.knobs);
 }
 
 }  // namespace
