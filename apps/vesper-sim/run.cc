@@ -174,7 +174,7 @@ void print_result(const Form& form, const sim::RunResult& result, double wall) {
   fmt::print("unchecked: for {} ms, {}\n", time,
              result.marks["volume rolled back"] > 0
                  ? "only the invariants of old copies applied, because a volume was rolled back"
-                 : "the safety checkers could not follow a history");
+                 : "the safety checkers could not follow a timeline");
 }
 
 int run_here(const sim::Scenario& scenario, const Form& form, WatchedProcess::Shared& shared,

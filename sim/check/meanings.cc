@@ -97,7 +97,7 @@ constexpr Meaning kMeanings[] = {
      "node has lost or invented a part of its log."},
     {Area::kRaft, "state-machine-safety",
      "All nodes must apply the same entries in the same order, and reach the same state. The "
-     "replicas have diverged."},
+     "members have diverged."},
     {Area::kRaft, "only-client-commands",
      "Each applied put or session must come from a client's request. The cluster has invented or "
      "changed a write."},
@@ -129,7 +129,8 @@ constexpr Meaning kMeanings[] = {
      "new machine could not join."},
     {Area::kRaft, "one-cluster",
      "An empty node must listen for an election timeout before it bootstraps, needs a request, and "
-     "must not form a second cluster. Two clusters would accept writes under the same addresses."},
+     "must not bootstrap a second cluster. Two clusters would accept writes under the same "
+     "addresses."},
     {Area::kRaft, "sound-disk",
      "A node may find its disk corrupt only if a fault has damaged it. The node mistook a crash "
      "for corruption, and no longer votes."},
@@ -255,7 +256,8 @@ constexpr Meaning kMeanings[] = {
      "A healthy leader is deposed, or a cluster stays without one."},
     {Area::kCauses, "handover",
      "A leader must step down without a quorum or with a hung disk, and otherwise only for a later "
-     "term or in an orderly transfer; a node may hand over, or refuse calls, only for an ailment "
+     "term or in an orderly transfer; a node may transfer leadership, or refuse calls, only for an "
+     "ailment "
      "that it has. A healthy member disturbs the cluster, or a sick one keeps its clients."},
     {Area::kCauses, "fence",
      "After an idle time or a graceful stop, a node must restart without a quorum, and it must get "

@@ -145,7 +145,7 @@ struct Alter : OnNodes {
 };
 
 struct Transfer {
-  static constexpr ActionWord kWord{"transfer", "the leader hands over leadership",
+  static constexpr ActionWord kWord{"transfer", "the leader transfers leadership",
                                     "to = \"follower[0]\""};
   static constexpr auto kTraits =
       ActionTraits::fault(Endangers::kTargets, InNemesis::kByDefault, Sends::kAtOnce, EndedBy());

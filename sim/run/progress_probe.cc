@@ -245,7 +245,7 @@ Probed probe_progress(World& world, Crowd& crowd, const ProgressProbe& probe) {
     if (world.had_disaster()) return {.stuck = "no timeline has a connected quorum"};
     const Blame blame = find_blame(world, probe.liveness.faults(), whole_cluster(world));
     if (blame.is_proved) return {.stuck = blame.text};
-    return {.missing = "no majority works, and no fault explains it: " + blame.text};
+    return {.missing = "no quorum works, and no fault explains it: " + blame.text};
   }
   for (const Group& group : groups) {
     Probed probed = GroupProbe(world, crowd, probe, group.nodes.front()).run();

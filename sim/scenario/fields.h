@@ -107,7 +107,7 @@ void visit_fields(Visitor& visitor, ClientsSpec& clients) {
   visitor.field(KeyWord{"lose_requests", "a request is lost"}, clients.lose_requests);
   visitor.field(KeyWord{"lose_answers", "an answer is lost"}, clients.lose_answers);
   visitor.field(KeyWord{"delay", "latency to the nodes; default: as `[network]`"}, clients.delay);
-  visitor.field(KeyWord{"only", "the only turns that they take"}, clients.only);
+  visitor.field(KeyWord{"only", "the only operations that they make"}, clients.only);
 }
 
 template <class Visitor>
@@ -131,7 +131,8 @@ void visit_fields(Visitor& visitor, ServiceSpec& spec) {
                 spec.compact_every);
   visitor.field(KeyWord{"users", "clients log in, while passwords and permissions keep changing"},
                 spec.users);
-  visitor.field(KeyWord{"think_time", "a client's average time between turns"}, spec.think_time);
+  visitor.field(KeyWord{"think_time", "a client's average time between operations"},
+                spec.think_time);
   visitor.field(
       KeyWord{"fault_every", "average time between its pauses, disconnects and crashes; 0s: none"},
       spec.fault_every);
@@ -157,7 +158,7 @@ void visit_fields(Visitor& visitor, ServiceSpec& spec) {
                 spec.keep_alive_window);
   visitor.field(KeyWord{"window_bytes", "a stream's flow-control window"}, spec.window_bytes);
   visitor.field(KeyWord{"call_slots", "concurrent RPCs per connection"}, spec.call_slots);
-  visitor.field(KeyWord{"only", "the only turns that they take"}, spec.only);
+  visitor.field(KeyWord{"only", "the only operations that they make"}, spec.only);
 }
 
 }  // namespace vesper::sim

@@ -180,8 +180,8 @@ class Parser {
     for (const ClientTurn& turn : turns.value_or(ClientTurns())) {
       if (!exists(turn.client))
         reader.problem_at(
-            "only",
-            fmt::format("this table has no client {}: add it, or remove its turns", turn.client));
+            "only", fmt::format("this table has no client {}: add it, or remove its operations",
+                                turn.client));
     }
   }
 

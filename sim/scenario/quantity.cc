@@ -95,7 +95,7 @@ constexpr Counter kCounters[] = {
     {"queued_frames", "messages that waited behind another for bandwidth", &WorldCounts::queued},
     {"queue_overflows", "times that a link dropped its full queue", &WorldCounts::overflows},
     {"late_turns", "turns that waited for a busy CPU", &WorldCounts::late_turns},
-    {"clone_frames", "frames from copies of machines", &WorldCounts::clone_frames},
+    {"clone_frames", "messages from copies of machines", &WorldCounts::clone_frames},
     {"machine_moves", "moves that the cluster has recorded", &WorldCounts::moves},
     {"latency.p50", "the clients' median [latency](../simulate/what-if.md#latency-and-outages)",
      nullptr, Measure::kLatencyP50},

@@ -239,7 +239,7 @@ void TableReader::read(const toml::node& node, std::string_view key, ClientTurns
     }
     inner.finish();
     if (!out.empty() && turn.at < out.back().at)
-      inner.problem_at("at", "expected no earlier time than that of the turn before");
+      inner.problem_at("at", "expected no earlier time than that of the item before");
     out.push_back(std::move(turn));
   }
 }
@@ -301,13 +301,13 @@ void TableReader::read(const toml::node& node, std::string_view key,
 void TableReader::read(const toml::node& node, std::string_view key, std::vector<FrameSpan>& out) {
   const toml::array* array = node.as_array();
   if (array == nullptr || array->empty()) {
-    return wanted(node, key, "a list of frames, such as [\"3\", \"5..8\", \"12..\"]");
+    return wanted(node, key, "a list of message numbers, such as [\"3\", \"5..8\", \"12..\"]");
   }
   for (const toml::node& item : *array) {
     const Result<FrameSpan> parsed = parse_frame_span(item.value_or(std::string_view()));
     if (!parsed.ok()) return wrong(item, key, parsed.error());
     if (!out.empty() && parsed.value().first <= out.back().last) {
-      return wanted(item, key, "frames in ascending order");
+      return wanted(item, key, "message numbers in ascending order");
     }
     out.push_back(parsed.value());
   }

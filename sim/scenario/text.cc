@@ -208,7 +208,9 @@ std::string format_parts(Parts parts) {
 }
 
 Result<FrameSpan> parse_frame_span(std::string_view text) {
-  const auto problem = [&] { return expected("frames such as \"3\", \"5..8\" or \"12..\"", text); };
+  const auto problem = [&] {
+    return expected("message numbers such as \"3\", \"5..8\" or \"12..\"", text);
+  };
   const std::size_t dots = text.find("..");
   const auto first = parse_number(text.substr(0, dots), kFrameDigits);
   if (!first || *first == 0) return problem();

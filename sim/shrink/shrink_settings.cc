@@ -21,8 +21,8 @@ const std::vector<Simplification> kUsualSettings = {
     {"the network's repetitions", [](Scenario& s) { s.network.duplicate = Parts{}; }},
     {"the network's delays", defaults_in(&Scenario::network, &LinkSpec::delay)},
     {"bursts of loss", [](Scenario& s) { s.network.burst = {}; }},
-    {"corrupted frames", [](Scenario& s) { s.network.corrupt = Parts{}; }},
-    {"old frames", defaults_in(&Scenario::network, &LinkSpec::replay, &LinkSpec::replay_age)},
+    {"corrupted messages", [](Scenario& s) { s.network.corrupt = Parts{}; }},
+    {"old messages", defaults_in(&Scenario::network, &LinkSpec::replay, &LinkSpec::replay_age)},
     {"the links' queues", [](Scenario& s) { s.network.queue = {}; }},
     {"the network's bandwidth", [](Scenario& s) { s.network.bandwidth = {}; }},
     {"the disks' size", [](Scenario& s) { s.disk.size = {}; }},
@@ -70,7 +70,7 @@ const std::vector<Simplification> kUsualSettings = {
     {"--join-timeout", defaults_in(&Scenario::cluster, &ClusterSpec::join_timeout)},
     {"the time to listen before a bootstrap",
      defaults_in(&Scenario::cluster, &ClusterSpec::listen_intervals)},
-    {"the forming of the cluster", [](Scenario& s) { s.cluster.preformed = true; }},
+    {"the cluster's bootstrap", [](Scenario& s) { s.cluster.preformed = true; }},
 };
 
 // For one client group.

@@ -28,7 +28,7 @@ def the_page_follows_a_cluster_through_its_states(programs):
         page.shows("#verdict", f"n{other} does not answer.", "One more failure would stop it.", "vesperctl doctor")
         page.look("node-down")
         cluster.kill(leader)
-        page.shows("#verdict", "No majority: reads and writes fail.")
+        page.shows("#verdict", "No quorum: reads and writes fail.")
         check(page.draws_load(), "the dead leader's requests are still drawn")
         page.look("no-majority")
         flip_first_record(cluster, other)

@@ -91,7 +91,7 @@ class Verdicts(unittest.TestCase):
     def test_only_time_that_the_checkers_cannot_follow_is_unchecked(self):
         scenarios = pathlib.Path(__file__).resolve().parents[2] / "scenarios"
         text, _ = self.hunt(scenarios / "restore_one_by_one.toml", scenarios / "late_volumes_at_two_boots.toml")
-        self.assertIn("3 of 6 seeds had a history that the safety checkers could not follow", text)
+        self.assertIn("3 of 6 seeds had a timeline that the safety checkers could not follow", text)
 
     def test_a_second_cluster_is_allowed_only_while_all_volumes_are_missing(self):
         cluster = 'version = 1\nname = "a"\nduration = "30s"\n[cluster]\nnodes = 3\nspares = 1\npreformed = true\n'

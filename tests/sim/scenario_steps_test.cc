@@ -247,7 +247,7 @@ TEST_CASE("a key without an effect gets a warning") {
 TEST_CASE("a cluster that lacks a founder is reported as not formed") {
   const std::string said = verdict(run("{at='0s', do='crash', node='n4'}", ""));
 
-  check_contains(said, "the cluster has not formed");
+  check_contains(said, "the cluster has not bootstrapped");
   check_contains(said, "n4: it has been down");
   check_contains(said, "preformed = true");
 }

@@ -56,7 +56,7 @@ std::string HuntVerdict::limits() const {
   };
   add_line(unpassed_, "did not pass; the counts are of the others");
   add_line(partly_unchecked_,
-           fmt::format("had a history that the safety checkers could not follow, for {} ms in all",
+           fmt::format("had a timeline that the safety checkers could not follow, for {} ms in all",
                        unchecked_milliseconds_));
   add_line(without_quorum_,
            "were left without a quorum by their faults, and could not test convergence");

@@ -130,7 +130,7 @@ void ReadChecker::on_request_answered(Instant at, NodeId node, RequestId id,
   violations_.set_now(at);
   violations_.report(
       "read-confirmed",
-      fmt::format("{} answers a {}, but no majority has confirmed the leader since it arrived",
+      fmt::format("{} answers a {}, but no quorum has confirmed the leader since it arrived",
                   name_of(node), is_keep_alive ? "keep-alive" : "read"),
       {.nodes = {node}, .witnesses = {{id, "gets an unconfirmed answer"}}});
 }
@@ -154,7 +154,7 @@ std::string ReadChecker::why_unconfirmed(const Asked& get, NodeId leader) const 
                   leader == get.node ? "" : " with a read index from " + name_of(leader));
   const Term led = nodes_[leader.value()].term;
   if (!has_leases_ || led == Term() || led >= get.newest.term)
-    return answer + ", but no majority has confirmed the leader since the get was sent";
+    return answer + ", but no quorum has confirmed the leader since the get was sent";
   return fmt::format(
       "{}. {} relied on its lease as leader of term {}, while {} already led term {}, since {}",
       answer, name_of(leader), led.value(), name_of(get.newest.leader), get.newest.term.value(),

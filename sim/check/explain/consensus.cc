@@ -291,8 +291,9 @@ Clauses commit(const Scene& scene) {
   const raft::Raft& raft = *raft_of(world, *leader);
   Clauses clauses;
   if (const std::optional<NodeId> target = raft::transfer_target(raft)) {
-    clauses.push_back(fmt::format("the leader {} takes no writes while it hands over to {}",
-                                  name_of(*leader), name_of(*target)));
+    clauses.push_back(
+        fmt::format("the leader {} takes no writes while it transfers leadership to {}",
+                    name_of(*leader), name_of(*target)));
   }
   const Instant progressed = scene.chronicle.progressed();
   const auto* const role = std::get_if<raft::Leader>(&raft.role());

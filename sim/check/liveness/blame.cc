@@ -170,7 +170,8 @@ std::optional<std::string> why_not_formed(const World& world, const FaultLedger&
   }
   if (!is_forming || missing.empty()) return std::nullopt;
   return fmt::format(
-      "the cluster has not formed, because that needs all its nodes ({}). Set preformed = true in "
+      "the cluster has not bootstrapped, because that needs all its nodes ({}). Set preformed = "
+      "true in "
       "[cluster], or let the fault come later",
       missing);
 }

@@ -210,7 +210,7 @@ void Liveness::judge_stops(const World& world) {
                          {.nodes = {node}});
     } else if (const Group all = whole_cluster(world);
                situation_.has_majority && !has_quorum(all, at_least(world, Reach::kPoor))) {
-      violations_.report("progress", "no majority works, and no fault explains it: " +
+      violations_.report("progress", "no quorum works, and no fault explains it: " +
                                          find_blame(world, faults_, all).text);
     }
   }

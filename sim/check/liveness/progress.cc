@@ -23,7 +23,7 @@ void ProgressChecker::watch_leader(Instant at, const Situation& situation) {
   const Instant since = std::max(*leaderless_since_, situation.last_fault_at);
   be_quiet_until(since + bounds_.elect);
   if (at - since <= bounds_.elect) return;
-  violations_.report("progress", fmt::format("a majority has been up for {} ms and "
+  violations_.report("progress", fmt::format("a quorum has been up for {} ms and "
                                              "has elected no leader",
                                              (at - since).nanoseconds() / 1'000'000));
 }

@@ -141,7 +141,7 @@ void RateChecker::close_window(Instant at, Flow& flow) {
   if (is_overdue(flow.failing_since, window.tally.successes > 0 || !flow.owes_progress)) {
     violations_.set_now(at);
     violations_.report("progress",
-                       fmt::format("a majority has been up for {} ms and no {} has succeeded",
+                       fmt::format("a quorum has been up for {} ms and no {} has succeeded",
                                    whole_ms(at - *flow.failing_since), flow.name));
   }
   if (is_overdue(flow.poor_since,

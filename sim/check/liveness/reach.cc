@@ -95,7 +95,7 @@ class OneWay {
   std::string losses() const {
     const std::string ends = fmt::format("from {} to {}", name_of(from_), name_of(to_));
     if (world_.network().is_silent(source_, destination_))
-      return "frame after frame is lost " + ends;
+      return "message after message is lost " + ends;
     if (is_withheld()) return "a step drops, holds or delays messages " + ends;
     if (is_partial()) return "long messages or entries are lost " + ends;
     if (arriving_at_worst() == kAllArrive) return {};

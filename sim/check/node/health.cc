@@ -51,11 +51,11 @@ class HealthInvariants final : public NodeInvariants {
     const bool is_of_links =
         handover->why == node::Ailment::kSlow || handover->why == node::Ailment::kCutOff;
     facts_.require(is_of_links || is_true(*handover->why, event.view), "handover",
-                   "hands over because {}, which is not true", describe(*handover->why));
+                   "transfers leadership because {}, which is not true", describe(*handover->why));
     // Other disks work if a voter has passed a speed check, or if they commit without this node's
     // disk.
     facts_.require(is_of_links || !probes().offers.empty() || event.view.commit > rested_last_,
-                   "handover", "hands over without evidence that other disks work");
+                   "handover", "transfers leadership without evidence that other disks work");
     if (handover->why == node::Ailment::kCutOff) facts_.marks.hit("half cut leader handed over");
     if (handover->why == node::Ailment::kSlow)
       facts_.marks.hit(handover->resigns ? Mark("slow leader resigned")
@@ -314,7 +314,7 @@ class HealthInvariants final : public NodeInvariants {
   Overdue lag_{facts_, "handover", "admit that it is behind"};
   Overdue search_{facts_, "handover", "look for a successor while its WAL hangs",
                   node::policy::kQuestionRepeat.in(facts_.config.raft)};
-  Overdue succession_{facts_, "handover", "hand over while its WAL hangs"};
+  Overdue succession_{facts_, "handover", "transfer leadership while its WAL hangs"};
   Overdue repair_{facts_, "upkeep", "end its doubt"};
   Overdue stop_{facts_, "fence", "get ready to stop"};
   Overdue spin_{facts_, "wakeup", "sleep",

@@ -46,7 +46,8 @@ void Leadership::judge_handover(const node::HandsOver& handover) {
   const raft::Raft& raft = *node_.raft();
   const auto require = [&](bool holds, const char* otherwise) {
     if (holds) return;
-    violations_.blame({id_}, "handover", " hands over to {}, {}", name_of(handover.to), otherwise);
+    violations_.blame({id_}, "handover", " transfers leadership to {}, {}", name_of(handover.to),
+                      otherwise);
   };
   if (handover.resigns) resigned_in_ = raft.term();
   transfer_began_ = node_.now();

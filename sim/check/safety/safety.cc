@@ -135,7 +135,7 @@ void SafetyChecker::on_corrupted(Instant at, NodeId from, NodeId to, ByteView fr
   violations_.set_now(at);
   if (!left_trace) return;
   violations_.report("frame-integrity",
-                     fmt::format("n{} acts on a corrupted frame of {} bytes from n{}", to.value(),
+                     fmt::format("n{} acts on a corrupted message of {} bytes from n{}", to.value(),
                                  frame.size(), from.value()),
                      {.nodes = {to, from}});
 }
@@ -161,7 +161,7 @@ void SafetyChecker::on_node_event(Instant at, const node::NodeEvent& event) {
       event.view.cluster != cluster_) {
     violations_.blame(
         {event.view.id}, "one-cluster",
-        " has an empty disk, and forms a second cluster instead of waiting for the first");
+        " has an empty disk, and bootstraps a second cluster instead of waiting for the first");
   }
   terms_.on_view(event.view);
   if (const auto* doubt = std::get_if<node::InDoubt>(&event.body)) {

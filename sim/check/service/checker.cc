@@ -286,7 +286,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
       if (!life.is_prepared && life.judges.empty() && life.waiting.empty())
         facts_.report("graceful-stop", member, "the node is idle, and does not prepare its stop");
       if (life.must_hand_over)
-        facts_.report("graceful-stop", member, "the leader drains without handing over");
+        facts_.report("graceful-stop", member, "the leader drains without transferring leadership");
       // The uptime may be off by one kUptimeStep at the beginning of the graceful stop, and by
       // another at the end.
       if (life.uptime - life.drained_uptime >
