@@ -46,6 +46,24 @@ std::vector<std::string> scenario_names() {
   return {names.begin(), names.end()};
 }
 
+// The user's own scenarios, then the lessons, then the incidents. The other bundled scenarios are
+// vesper's regression tests.
+std::vector<std::string> featured_names() {
+  const fs::path bundled = bundled_folder();
+  std::vector<std::string> names;
+  if (std::error_code error; !fs::equivalent(kOwnFolder, bundled, error)) {
+    for (const std::string& file : scenario_files_in(kOwnFolder))
+      names.push_back(fs::path(file).stem());
+  }
+  const std::vector<std::string> all = scenario_names();
+  for (const char* const prefix : {"lesson_", "incident_"}) {
+    for (const std::string& name : all) {
+      if (name.starts_with(prefix) && !std::ranges::contains(names, name)) names.push_back(name);
+    }
+  }
+  return names;
+}
+
 std::string where_to_look() {
   const std::string folder = bundled_folder();
   return scenario_files_in(folder).empty()
@@ -81,7 +99,7 @@ Result<std::string> find_scenario(const std::string& name) {
   }
   return invalid(
       fmt::format("{}: neither a file nor a name in the folder scenarios{}\n"
-                  "vesper-sim list shows all names. {}",
+                  "vesper-sim list --all shows all names. {}",
                   name, nearest_scenario(name), where_to_look()));
 }
 
@@ -119,9 +137,12 @@ Result<std::vector<std::string>> known_failures_in(const std::string& folder) {
   return files;
 }
 
-int list_command(const std::string& text) {
-  bool is_found = false;
-  for (const std::string& name : scenario_names()) {
+int list_command(const ListCommand& command) {
+  const std::string& text = command.text;
+  const std::vector<std::string> all = scenario_names();
+  const std::vector<std::string> names = command.all || !text.empty() ? all : featured_names();
+  bool is_found = names.size() < all.size();
+  for (const std::string& name : names) {
     const std::string line = fmt::format("{:<36} {}", name, scenario_title(name));
     if (ascii_lower_case(line).find(ascii_lower_case(text)) == std::string::npos) continue;
     fmt::print("{}\n", line);
@@ -130,6 +151,11 @@ int list_command(const std::string& text) {
   std::fflush(stdout);
   if (!is_found && !text.empty())
     fmt::print(stderr, "{}: no scenario has this in its name or title\n", text);
+  if (names.size() < all.size()) {
+    fmt::print(stderr,
+               "\nvesper-sim list --all shows {} more, and vesper-sim list TEXT searches all.\n",
+               all.size() - names.size());
+  }
   fmt::print(stderr, "{}\n", where_to_look());
   return is_found ? kExitPassed : kExitBadInput;
 }

@@ -186,8 +186,13 @@ struct ReplayCommand {
 };
 int replay_command(const ReplayCommand& command);
 
-// Prints the name and title of each scenario that has this text in them.
-int list_command(const std::string& text);
+struct ListCommand {
+  std::string text;  // searches the names and titles of all scenarios
+  bool all = false;
+};
+// Prints the name and title of each scenario. Without a text or `all`, leaves out the bundled
+// scenarios that are neither lessons nor incidents.
+int list_command(const ListCommand& command);
 
 // Lists what the steps of scenarios can do; for one action, also its keys.
 int words_command(const std::string& action);

@@ -9,7 +9,7 @@ inline const Examples kHelpExamples{
     {"vesper-sim",
      {"vesper-sim list leader", "vesper-sim run leader_crash --html crash.html",
       "vesper-sim hunt --help"}},
-    {"vesper-sim list", {"vesper-sim list incident"}},
+    {"vesper-sim list", {"vesper-sim list", "vesper-sim list snapshot"}},
     {"vesper-sim run", {"vesper-sim run leader_crash --seed 7 --html crash.html"}},
     {"vesper-sim diff", {"vesper-sim diff leader_crash --set cluster.election_timeout_max=2s"}},
     {"vesper-sim hunt",

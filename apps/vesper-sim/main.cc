@@ -517,14 +517,16 @@ void add_check(CLI::App& app, Work& work) {
 }
 
 void add_list(CLI::App& app, Work& work) {
-  auto text = std::make_shared<std::string>();
+  auto command = std::make_shared<ListCommand>();
   CLI::App& list = *app.add_subcommand(
-      "list", "Lists the bundled scenarios and those in ./scenarios, one per line");
-  list.add_option("TEXT", *text, "Shows only the lines with this text, such as incident");
+      "list", "Lists the scenarios in ./scenarios, and the bundled lessons and incidents");
+  list.add_option("TEXT", command->text,
+                  "Searches the names and titles of all scenarios for this text");
+  list.add_flag("--all", command->all, "Also lists the bundled regression tests");
   list.footer(
       "A command that is given NAME takes the first that exists: the file NAME, NAME.toml, "
       "scenarios/NAME.toml, the bundled scenario.");
-  list.callback([text, &work] { work = [text] { return list_command(*text); }; });
+  list.callback([command, &work] { work = [command] { return list_command(*command); }; });
 }
 
 void add_words(CLI::App& app, Work& work) {

@@ -120,7 +120,7 @@ class Installed(unittest.TestCase):
             self.assertEqual(tab.value("[location.hash, contents.open]"), ["#start/install", False])
 
     def test_list_has_one_line_for_each(self):
-        self.assertEqual([name for name, _ in self.listed()], NAMES)
+        self.assertEqual([name for name, _ in self.listed("--all")], NAMES)
         self.assertEqual(list(dict(self.listed("INCIDENT_"))), [name for name in NAMES if "incident_" in name])
         self.assertIn("no scenario has this", self.sim("list", "zebra", status=2).stderr)
 
@@ -152,7 +152,7 @@ class Installed(unittest.TestCase):
         self.assertEqual(re.findall(r"PASS .* seed=(\d+)", self.sim("run", "--all").stdout), ["100"])
         self.sim("run", "incident_paused_lock_holder")
         pathlib.Path("scenarios/broken.toml").write_text("[")
-        listed = self.listed()
+        listed = self.listed("--all")
         self.assertEqual(len(listed), len(NAMES) + 1)
         self.assertIn((NAME, "mine"), listed)
         self.assertIn("scenarios/broken.toml:1:", dict(listed)["broken"])

@@ -127,11 +127,13 @@ class Serve(ServeCase):
         self.assertIn("not a folder", self.serve("--known-failures", "none", *shell(A), status=2))
 
     def test_a_search_goes_on_where_the_last_one_ended(self):
-        search = ["--resume", "plan", "--faults", "lose_reply,lose_request"]
+        search = ["--resume", "plan", "--faults", "lose_reply,lose_request", "--junit", "junit.xml"]
         self.assertIn("FAIL scenario=serve seed=1", self.serve(*search, "--shrink-seconds", "0", *shell(A), status=1))
         text = self.serve(*search, *shell(f"{A}; true"))
-        self.assertRegex(text, r"(?s)seed=2 .*tried: 2 of 2 .*the plan is complete.*seeds=2 ")
-        self.assertRegex(self.serve(*search, *shell(f"{A}; true")), r"(?s)begins it again.*seed=4 ")
+        self.assertRegex(text, r"(?s)tried: 2 of 2 .*the plan is complete.*seeds=2 ")
+        self.assertEqual(re.findall(r'name="serve seed (\d+)', read("junit.xml")), ["2", "3"])
+        self.assertIn("begins it again", self.serve(*search, *shell(f"{A}; true")))
+        self.assertIn('name="serve seed 4"', read("junit.xml"))
         pathlib.Path("plan").write_bytes(pathlib.Path("plan").read_bytes()[:-1])
         self.assertIn("is damaged", self.serve(*search, *shell(A), status=2))
         pathlib.Path("plan").write_text("my notes")
@@ -179,6 +181,18 @@ class Serve(ServeCase):
         self.assertEqual(read("runs"), "1\n2\n")
         self.assertIn("seeds=4 failures=1", self.serve("--keep-going", "--junit", "junit.xml", *words, status=1))
         self.assertEqual(ElementTree.parse("junit.xml").getroot().get("tests"), "4")
+
+    def test_a_passing_search_prints_its_verdict_once(self):
+        text = self.serve("--no-faults", "--seeds", "1..3", *shell(A))
+        self.assertRegex(text, r"(?m)^PASS scenario=serve\nseeds=3 failures=0 .*\n\Z")
+        # On a busy machine, one seed may be printed with a note that the cluster fell behind.
+        self.assertEqual(text.count("PASS "), 1 + text.count("note: the cluster fell"), text)
+
+    def test_a_search_prints_a_repeated_note_once(self):
+        text = self.serve("--no-faults", "--seeds", "1..3", "--record-size", "1kB", *shell(f"{A}; " * 20))
+        self.assertRegex(text, r"PASS scenario=serve seed=1 .*\n(note: .*\n)?note: the recording has only the start")
+        self.assertEqual(text.count("the recording has only"), 1 + len(re.findall("seed=[23] ", text)), text)
+        self.assertLess(text.count("PASS scenario=serve seed="), 3, text)
 
     def test_jobs_run_together_and_end_together(self):
         script = f"if [ $VESPER_SEED = 1 ]; then {FAMILY} wait; fi; until [ -e pids ]; do sleep 0.01; done; false"

@@ -159,6 +159,19 @@ class Commands(unittest.TestCase):
         self.assertEqual((int(suite.get("tests")), int(suite.get("failures"))), (len(suite), len(suite.findall("*/failure"))))
         return {case.get("name"): case.findtext("failure") for case in suite}
 
+    def test_list_shows_own_scenarios_then_lessons_then_incidents(self):
+        def names(*arguments):
+            return [line.split()[0] for line in self.output_of("list", *arguments, status=0).splitlines()]
+        bundled = sorted(file.stem for file in pathlib.Path(__file__).resolve().parents[2].glob("scenarios/*.toml"))
+        featured = [name for kind in ("lesson_", "incident_") for name in bundled if name.startswith(kind)]
+        self.assertEqual(names(), featured)
+        self.assertEqual(names("--all"), bundled)
+        self.assertIn("leader_crash", names("LEADER_CR"))
+        (self.folder / "scenarios").mkdir()
+        for name in ("mine", "leader_crash"):
+            (self.folder / f"scenarios/{name}.toml").write_text(FILES["good.toml"])
+        self.assertEqual(names(), ["leader_crash", "mine", *featured])
+
     def test_junit_has_a_case_for_each_scenario(self):
         cases = self.junit_of("run", "good.toml", "broken.toml", "<&\x01", status=2)
         self.assertIsNone(cases["good"])

@@ -248,6 +248,8 @@ class Shards(unittest.TestCase):
         self.shards("r", 2, "luck.toml", "--seeds", "1..12")
         merged = self.expect(1, "replay: vesper-sim run luck.toml --seed ", "merge", "r")
         failed = re.findall(r"^FAIL scenario=luck seed=(\d+)", merged.stdout, re.MULTILINE)
+        for seeds in re.findall(r"^the same cause as seed \d+: seeds? (.*)", merged.stdout, re.MULTILINE):
+            failed += seeds.split(", ")
         self.assertTrue(0 < len(failed) < 12, failed)
         runs = [json.loads(line) for shard in range(2) for line in self.lines(f"r/shard_{shard}_of_2.jsonl")[1:-1]]
         self.assertEqual({str(run["seed"]) for run in runs if not run["passed"]}, set(failed))

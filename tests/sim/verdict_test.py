@@ -202,7 +202,19 @@ class Verdicts(unittest.TestCase):
     def test_a_hunt_explains_a_cause_once(self):
         self.write([], ["never='leader exists'"])
         said = self.sim("hunt", "a.toml", "--seeds", "1..3", status=1)
-        self.assertEqual([said.count(each) for each in ("\nfound: ", "\nas in seed 1: ", "\nreplay: ")], [1, 2, 3])
+        self.assertEqual([said.count(each) for each in ("\nfound: ", "\nFAIL ", "\nreplay: ")], [1, 1, 1])
+        self.assertIn("\nthe same cause as seed 1: seeds 2, 3\n", said)
+
+    def test_a_hunt_saves_and_counts_the_seeds_that_it_does_not_explain(self):
+        self.write([], ["never='leader exists'"])
+        said = self.sim("hunt", "a.toml", "--seeds", "1..2", "--write-failures", "found", status=1)
+        self.assertEqual([said.count(each) for each in ("\nscenario: ", "\npicture: ")], [1, 1])
+        self.assertIn("as seed 1: seed 2; saved in found\n", said)
+        self.assertEqual(sorted(file.name for file in self.folder.glob("found/*")),
+                         ["a_1.html", "a_1.toml", "a_2.html", "a_2.toml"])
+        hunt = ["hunt", "a.toml", "--seeds", "1..23"]
+        self.assertIn(", 20, 21, and 2 more, which --statistics lists\n", self.sim(*hunt, status=1))
+        self.assertIn(", 20, 21, 22, 23\n", self.sim(*hunt, "--statistics", status=1))
 
     def test_each_action_is_named_when_it_changes_nothing(self):
         for steps in IDLE:
@@ -288,7 +300,7 @@ class Verdicts(unittest.TestCase):
             self.sim(*hunt, shard, "--strict", status=1)
         self.sim(*hunt, "0/2", status=2)
         merged = self.sim("merge", "shards", "--json", status=1)
-        self.assertIn("--seed 3 --strict", merged)
+        self.assertRegex(merged, r"(?s)--seed 1 --strict\n.*the same cause as seed 1: seeds 2, 3\b")
         self.assertEqual(json.loads(merged.splitlines()[-1])["remarks"], [
             {"scenario": "a.toml", "kind": "no effect", "line": 6, "text": "the step heal at 300ms changed nothing",
              "seeds": 3, "first_seed": 1}])

@@ -97,19 +97,22 @@ bool write_picture(const sim::Scenario& scenario, const sim::RunResult& known,
   int status = 0;
   waitpid(pid, &status, 0);
   if (!WIFEXITED(status) || WEXITSTATUS(status) == kEndedAgain) {
-    fmt::print(notes, "picture: none, because the run ended its process again\n");
+    if (notes != nullptr)
+      fmt::print(notes, "picture: none, because the run ended its process again\n");
     return true;
   }
   if (WEXITSTATUS(status) != 0) return false;
-  fmt::print(notes, "picture: {}\n", file);
+  if (notes != nullptr) fmt::print(notes, "picture: {}\n", file);
   return true;
 }
 
 bool write_picture_beside(const sim::Scenario& scenario, const sim::RunResult& known,
-                          const std::string& scenario_file) {
+                          const std::string& scenario_file, std::FILE* notes) {
   const std::string file = picture_beside(scenario_file);
-  if (!is_foreign_file(file, OutputKind::kPicture)) return write_picture(scenario, known, file);
-  fmt::print("picture: none, because {} exists, and is not a picture of a run\n", file);
+  if (!is_foreign_file(file, OutputKind::kPicture))
+    return write_picture(scenario, known, file, notes);
+  if (notes != nullptr)
+    fmt::print(notes, "picture: none, because {} exists, and is not a picture of a run\n", file);
   return true;
 }
 

@@ -11,13 +11,13 @@ namespace vesper::app {
 
 // Repeats the run, in a separate process, and prints where the picture is. `known`: the result of
 // the first run, or as much of it as is known: of a run that ended the process, the event and the
-// violation. False: the file cannot be written.
+// violation. With a null `notes`, prints nothing about the picture. False: the file cannot be written.
 bool write_picture(const sim::Scenario& scenario, const sim::RunResult& known,
                    const std::string& file, std::FILE* notes = stdout,
                    const std::optional<sim::StopPoint>& stop = {});
 // The picture beside a scenario file.
 bool write_picture_beside(const sim::Scenario& scenario, const sim::RunResult& known,
-                          const std::string& scenario_file);
+                          const std::string& scenario_file, std::FILE* notes = stdout);
 // check_outputs() for the scenario that --out names, and for the picture beside that scenario.
 Status check_scenario_output(const std::string& scenario_file, const std::string& input = {});
 // Repeats a replay that ended with `known`.

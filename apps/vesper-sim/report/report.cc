@@ -34,6 +34,8 @@ namespace {
 constexpr std::size_t kFailedSeedsNamed = 100;
 // At most this many are shrunk, because each takes many runs.
 constexpr std::size_t kShrunkMost = 10;
+// Without --statistics, at most this many further seeds are named for each cause and scenario.
+constexpr std::size_t kRepetitionsNamed = 20;
 // At most this many stuck runs are listed.
 constexpr std::size_t kStuckRunsNamed = 20;
 // At most this many poorly served seeds are listed and saved.
@@ -88,10 +90,11 @@ void HuntReport::add_hash(std::uint64_t hash) {
 
 void HuntReport::add_unpassed(std::size_t run, const sim::RunResult& result) {
   if (plan_.is_poorly_served(result)) return add_poor(run, result);
-  announce(run, result);
+  const bool is_printed = announce(run, result);
   if (plan_.is_failure(result)) {
-    const std::string base =
-        options_.write_failures.empty() ? failure_base(run) : write_failure(run, result);
+    const std::string base = options_.write_failures.empty()
+                                 ? failure_base(run)
+                                 : write_failure(run, result, is_printed);
     // Shrinking would itself make steps idle.
     if (result.violation != sim::kStrict) choose_to_shrink(run, result, base);
   }
@@ -119,7 +122,7 @@ void HuntReport::choose_to_shrink(std::size_t run, const sim::RunResult& result,
   to_shrink_.emplace(run, ToShrink{kind, base});
 }
 
-void HuntReport::announce(std::size_t run, const sim::RunResult& result) {
+bool HuntReport::announce(std::size_t run, const sim::RunResult& result) {
   const std::string text =
       fmt::format("{}\nreplay: {}", fail_line(plan_.stem_of(run), result), plan_.replay_of(run));
   const bool has_failed = !is_undecided(result);
@@ -130,12 +133,37 @@ void HuntReport::announce(std::size_t run, const sim::RunResult& result) {
     if (options_.junit != nullptr && has_failed) options_.junit->add_failed(name, 0, text);
     if (options_.junit != nullptr && !has_failed) options_.junit->add_undecided(name, 0, text);
   }
-  progress_.clear();
   const auto [first, is_new] =
-      causes_.try_emplace({kind_of(run, result), sim::reason_of(result)}, result.seed);
-  if (is_new || !has_failed) return fmt::print("{}\n", text);
-  fmt::print("as in seed {}: {}\n{}\nreplay: {}\n", first->second, result.detail,
-             verdict_line(plan_.stem_of(run), result), plan_.replay_of(run));
+      causes_.try_emplace({kind_of(run, result), sim::reason_of(result)}, run);
+  if (has_failed && !is_new) {
+    repetitions_[{first->second, plan_.group_of(run)}].push_back(result.seed);
+    return false;
+  }
+  progress_.clear();
+  fmt::print("{}\n", text);
+  return true;
+}
+
+std::string HuntReport::repetition_report() const {
+  const auto scenario_of = [&](std::size_t run) {
+    if (plan_.scenarios().size() <= 1) return std::string();
+    return " of " + plan_.stem_of(run) + plan_.variation_of(run).options();
+  };
+  std::string text;
+  for (const auto& [key, seeds] : repetitions_) {
+    const auto [first, group] = key;
+    const std::size_t named =
+        options_.statistics ? seeds.size() : std::min(seeds.size(), kRepetitionsNamed);
+    text += fmt::format("the same cause as seed {}{}: seed{} {}{}", plan_.seed_of(first),
+                        scenario_of(first), seeds.size() == 1 ? "" : "s",
+                        fmt::join(seeds | std::views::take(named), ", "),
+                        scenario_of(group * plan_.seeds().count()));
+    if (named < seeds.size())
+      text += fmt::format(", and {} more, which --statistics lists", seeds.size() - named);
+    if (!options_.write_failures.empty()) text += "; saved in " + options_.write_failures;
+    text += '\n';
+  }
+  return text;
 }
 
 void HuntReport::add_poor(std::size_t run, const sim::RunResult& result) {
@@ -204,14 +232,15 @@ std::string HuntReport::scenario_text(std::size_t run, const sim::RunResult& res
   return scenario_file_text(scenario);
 }
 
-std::string HuntReport::write_failure(std::size_t run, const sim::RunResult& result) const {
+std::string HuntReport::write_failure(std::size_t run, const sim::RunResult& result,
+                                      bool names_files) const {
   std::error_code error;
   std::filesystem::create_directories(options_.write_failures, error);
   const std::string text = scenario_text(run, result);
   const std::string path = failure_file(failure_base(run), text);
   if (write_file(path, text)) {
-    fmt::print("scenario: {}\n", path);
-    write_picture_beside(plan_.scenario_of(run), result, path);
+    if (names_files) fmt::print("scenario: {}\n", path);
+    write_picture_beside(plan_.scenario_of(run), result, path, names_files ? stdout : nullptr);
   }
   return std::filesystem::path(path).replace_extension();
 }
@@ -371,6 +400,8 @@ void HuntReport::set_interrupted(std::string_view advice) {
 int HuntReport::finish(double wall) {
   progress_.clear();
   judge_poor_service();
+  fmt::print("{}", repetition_report());
+  std::fflush(stdout);
   if (options_.shrink) shrink_failed();
   if (!options_.json) {
     fmt::print("{}{}{}{}{}{}", tables(), verdict_.text(), clients_.text(),

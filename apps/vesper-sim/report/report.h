@@ -1,4 +1,4 @@
-// The output of a hunt: a line for each failure, then the verdict and the totals.
+// The output of a hunt: a report for each cause of failure, then the verdict and the totals.
 // The results come from the runs (hunt), from a shard's file, or from the files of all shards
 // (merge). The same results always print the same.
 #pragma once
@@ -33,7 +33,7 @@ class HuntReport {
   HuntReport(const HuntPlan& plan, const ReportOptions& options, const Progress& progress)
       : plan_(plan), options_(options), progress_(progress) {}
 
-  // Adds a result, and prints it if it has failed or is undecided.
+  // Adds a result, and prints it if it is undecided, or the first failure with its cause.
   // Requires: calls in the order of runs.
   void take(std::size_t run, const sim::RunResult& result);
   // The parts of take, for results in another order. count may be called in any order; the others
@@ -70,14 +70,16 @@ class HuntReport {
 
   FailureKind kind_of(std::size_t run, const sim::RunResult& result) const;
   void choose_to_shrink(std::size_t run, const sim::RunResult& result, const std::string& base);
-  // Prints a failed or undecided run, and lists it for the summary.
-  void announce(std::size_t run, const sim::RunResult& result);
+  // Lists a failed or undecided run for the summary. Prints the run and returns true, unless an
+  // earlier run has failed with the same cause.
+  bool announce(std::size_t run, const sim::RunResult& result);
   void add_poor(std::size_t run, const sim::RunResult& result);
   void judge_poor_service();
   std::string poor_folder() const;
   std::string poor_base(std::size_t run) const;
   // Without `is_full`, the lists of poor_report and remark_report are cut to fit one screen.
   std::string poor_report(bool is_full) const;
+  std::string repetition_report() const;
   std::string last_line(double wall) const;
   std::string tables() const;
   std::string rate_report() const;
@@ -89,7 +91,7 @@ class HuntReport {
   std::string failure_base(std::size_t run) const;
   std::string scenario_text(std::size_t run, const sim::RunResult& result) const;
   // Returns the file's path without its extension.
-  std::string write_failure(std::size_t run, const sim::RunResult& result) const;
+  std::string write_failure(std::size_t run, const sim::RunResult& result, bool names_files) const;
   void shrink_failed() const;
 
   const HuntPlan& plan_;
@@ -127,8 +129,10 @@ class HuntReport {
   };
   // By scenario and line: how many passed runs have not tested the line.
   std::map<std::pair<std::size_t, std::uint32_t>, std::uint64_t> untested_;
-  // By kind and reason: the first seed, which alone is explained in full.
-  std::map<std::pair<FailureKind, std::string>, std::uint64_t> causes_;
+  // By kind and reason: the first run, which alone is printed.
+  std::map<std::pair<FailureKind, std::string>, std::size_t> causes_;
+  // By that first run, and by scenario: the seeds of the later runs with the same cause.
+  std::map<std::pair<std::size_t, std::size_t>, std::vector<std::uint64_t>> repetitions_;
   // By scenario, line and kind.
   std::map<std::tuple<std::size_t, std::uint32_t, std::string>, Remarked> remarks_;
 };

@@ -9,6 +9,18 @@
 
 namespace vesper::app {
 
+namespace {
+
+std::string verdict_line(const std::string& scenario, const sim::RunResult& result) {
+  const std::string verdict =
+      is_undecided(result) ? fmt::format("UNDECIDED scenario={} seed={}", scenario, result.seed)
+                           : fmt::format("FAIL scenario={} seed={} violation={}", scenario,
+                                         result.seed, result.violation);
+  return fmt::format("{} at={}s event={}", verdict, seconds_text(result.at), result.event);
+}
+
+}  // namespace
+
 std::string fail_line(const std::string& scenario, const sim::RunResult& result) {
   const std::string found = result.found.empty() ? "" : fmt::format("found: {}\n", result.found);
   const std::string line = result.line == 0 ? "" : fmt::format(" (line {})", result.line);
@@ -19,14 +31,6 @@ std::string fail_line(const std::string& scenario, const sim::RunResult& result)
       "{}: {}{}\n{}{}", result.violation, result.detail, line,
       found + result.witnesses + result.explanation + remarks + skipped_line(result.skipped),
       verdict_line(scenario, result));
-}
-
-std::string verdict_line(const std::string& scenario, const sim::RunResult& result) {
-  const std::string verdict =
-      is_undecided(result) ? fmt::format("UNDECIDED scenario={} seed={}", scenario, result.seed)
-                           : fmt::format("FAIL scenario={} seed={} violation={}", scenario,
-                                         result.seed, result.violation);
-  return fmt::format("{} at={}s event={}", verdict, seconds_text(result.at), result.event);
 }
 
 std::string skipped_line(const std::vector<std::string>& invariants) {

@@ -12,8 +12,6 @@ namespace vesper::app {
 // "FAIL scenario=... seed=... violation=... at=... event=...", after lines that say why. For a run
 // without a verdict: "UNDECIDED scenario=... seed=... at=... event=..."
 std::string fail_line(const std::string& scenario, const sim::RunResult& result);
-// Only the last line of fail_line.
-std::string verdict_line(const std::string& scenario, const sim::RunResult& result);
 // "no effect: the step heal at 3s changed nothing (line 8)"
 std::string remark_line(const sim::Remark& remark);
 // One line for each remark, each with its newline.

@@ -9,6 +9,7 @@
 
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/clocks.h"
+#include "apps/vesper-sim/progress.h"
 #include "apps/vesper-sim/report/verdict_lines.h"
 #include "apps/vesper-sim/serve/account.h"
 #include "apps/vesper-sim/serve/causes.h"
@@ -19,8 +20,10 @@
 #include "apps/vesper-sim/serve/reduce.h"
 #include "apps/vesper-sim/serve/search_effort.h"
 #include "apps/vesper-sim/serve/untested_lines.h"
+#include "core/base/text.h"
 #include "core/base/version.h"
 #include "sim/serve/served_scenario.h"
+#include "sim/shrink/same_failure.h"
 
 namespace vesper::app {
 
@@ -67,7 +70,10 @@ class Serving {
     if (runs_ > 1) print_as_text(overlap_);
     print_as_text(failures_ == 0 ? fired_faults() : reports);
     report_untested();
-    if (seeds_.count() > 1 && status_ != kExitBadInput) print_as_text(last_line());
+    if (seeds_.count() == 1 || status_ == kExitBadInput) return status_;
+    if (status_ == kExitPassed && Trials::interruption() == 0)
+      print_as_text(fmt::format("PASS scenario={}\n", name_));
+    print_as_text(last_line());
     return status_;
   }
 
@@ -223,6 +229,18 @@ class Serving {
                                              : fmt::format("{} of {} seeds", runs_, seeds_.count());
   }
 
+  void show_progress() {
+    if (seeds_.count() == 1 || !progress_timer_.take_turn()) return;
+    std::string pairs;
+    if (planner_) {
+      const sim::Planner::Coverage all = planner_->coverage();
+      pairs = fmt::format(", {} of {} pairs tried", all.tried, all.pairs);
+    }
+    print_as_text(fmt::format("progress: {} seeds, {} failed{}, {:.0f} s\n", runs_, failures_,
+                              pairs, progress_timer_.seconds()),
+                  STDERR_FILENO);
+  }
+
   FaultSource source_of(FaultSource::Kind kind) const {
     return {kind, {base_.fault_model.combined_with(command_.model), !command_.no_errors}};
   }
@@ -366,6 +384,7 @@ class Serving {
     const bool goes_on = take(std::move(result));
     if (planner_) save_progress(seed);
     is_stopped_ = !goes_on || status_ == kExitBadInput;
+    if (!is_stopped_) show_progress();
     return !is_stopped_;
   }
 
@@ -420,14 +439,8 @@ class Serving {
       planner_->learn(planned.mapped(), result.report.findings, run.passed || is_known);
     untested_.add(result);
     note_overlap(result);
-    const char* verdict = run.passed ? "PASS" : is_known ? "ACCEPTED" : "FAIL";
-    if (run.passed && seeds_.count() == 1 && !advice_on_untested().empty()) verdict = "UNDECIDED";
     const std::string notes = faults.unfired + result.report.notes;
-    print_as_text(
-        fmt::format("{} scenario={} seed={}{} calls={} faults={} wall={:.3f}s hash={:016x}{}\n{}",
-                    verdict, name_, run.seed, run.passed ? "" : " violation=" + run.violation,
-                    result.report.traffic.calls, faults.effective.size(), result.seconds, run.hash,
-                    overlap_.empty() ? "" : " tests=overlap", notes));
+    print_run(result, is_known, notes);
     if (is_known) {
       ++accepted_;
       junit_.add_skipped(case_of(result), "accepted: " + account_of(result));
@@ -451,6 +464,22 @@ class Serving {
       last_ = std::move(result);
     }
     return command_.keep_going;
+  }
+
+  // Within a search, a run that passes is printed only if it has a note of a new kind.
+  void print_run(const TrialResult& result, bool is_known, const std::string& notes) {
+    const sim::RunResult& run = result.run;
+    bool has_new_note = false;
+    for (const std::string& note : split(notes, '\n'))
+      has_new_note |= printed_notes_.insert(sim::without_numbers(note)).second;
+    if (run.passed && seeds_.count() > 1 && !has_new_note) return;
+    const char* verdict = run.passed ? "PASS" : is_known ? "ACCEPTED" : "FAIL";
+    if (run.passed && seeds_.count() == 1 && !advice_on_untested().empty()) verdict = "UNDECIDED";
+    print_as_text(
+        fmt::format("{} scenario={} seed={}{} calls={} faults={} wall={:.3f}s hash={:016x}{}\n{}",
+                    verdict, name_, run.seed, run.passed ? "" : " violation=" + run.violation,
+                    result.report.traffic.calls, result.report.faults.effective.size(),
+                    result.seconds, run.hash, overlap_.empty() ? "" : " tests=overlap", notes));
   }
 
   void note_overlap(const TrialResult& result) {
@@ -524,11 +553,13 @@ class Serving {
   double rehearsal_seconds_ = 0;
   double waited_out_ = 0;  // seconds that do not count against the default limits of time
   UntestedLines untested_;
-  bool is_stopped_ = false;          // by the result of a run
-  std::uint64_t accepted_ = 0;       // failures that match --accept
-  int tries_ = 0;                    // of a saved failure whose fault has not acted
-  std::string overlap_;              // see TrialResult::overlap
-  std::optional<TrialResult> last_;  // for --record and --html
+  ProgressTimer progress_timer_;
+  std::set<std::string> printed_notes_;  // without their numbers
+  bool is_stopped_ = false;              // by the result of a run
+  std::uint64_t accepted_ = 0;           // failures that match --accept
+  int tries_ = 0;                        // of a saved failure whose fault has not acted
+  std::string overlap_;                  // see TrialResult::overlap
+  std::optional<TrialResult> last_;      // for --record and --html
 };
 
 }  // namespace
