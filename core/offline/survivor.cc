@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "core/node/api/advice.h"
 #include "core/node/log/divergence_note.h"
 
 namespace vesper::node {
@@ -71,12 +70,7 @@ std::string where_newer_data_may_be(const raft::Configuration& members,
                (each.address.empty() ? "" : " at " + each.address);
   }
   if (missing.empty()) return {};
-  return "newer data may exist in the data directories of " + missing +
-         ". Before clients use the new cluster, look for those directories on their machines. " +
-         kWhereDirectoriesHide +
-         ". If you find one, back up and stop the new cluster, whose writes cannot be merged. If "
-         "the old members have a quorum, use their cluster. Otherwise stop them, and give their "
-         "directories to vesperctl recover-with-data-loss";
+  return "newer data may exist in the data directories of " + missing + '.';
 }
 
 }  // namespace vesper::node

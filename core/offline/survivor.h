@@ -47,8 +47,8 @@ struct Survivor {
 Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged,
                                kv::SessionBounds sessions = {});
 
-// Warns of the voters in `members` whose directories a recovery has not `used`, and says where to
-// look for those directories. Empty if the recovery has used the directories of all voters.
+// Warns of the voters in `members` whose directories a recovery has not `used`. Empty if the
+// recovery has used the directories of all voters.
 std::string where_newer_data_may_be(const raft::Configuration& members,
                                     const std::vector<NodeId>& used);
 

@@ -260,7 +260,8 @@ void Process::leave_removed_member(const Error& why) {
       StartLog::Level::kError,
       fmt::format("keep {0} until vesperctl doctor shows that the other members have a quorum. "
                   "Without one, the cluster may need the newer data of a later member that has run "
-                  "on this machine. {1}. With a quorum, move everything in {0} to a folder outside "
+                  "on this machine. {1}. vesperctl doctor DIR says whose directory DIR is. With a "
+                  "quorum, move everything in {0} to a folder outside "
                   "it. Then start the node with --auto-replace if `{2} member list` has a later "
                   "member at its address, and otherwise add it with `{2} member add`",
                   path, kWhereDirectoriesHide, intent_.is_named() ? "etcdctl" : "vesperctl"));

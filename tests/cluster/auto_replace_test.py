@@ -118,7 +118,7 @@ def two_of_five_are_replaced_but_three_need_a_recovery(programs):
             cluster.await_log(node, "may have lost their quorum")
         place = cluster.addresses[4]
         advises(cluster, "waits to replace", "Without a quorum", place)
-        remedy = advises(cluster, "There is no majority", "recover-with-data-loss", place, without="member replace")
+        remedy = advises(cluster, "There is no quorum", "recover-with-data-loss", place, without="member replace")
         check_equal(cluster.ids(4), [0, 1, 2, 5, 6], "the members")
         obey_rebuild(cluster, remedy, "recover-with-data-loss", DIR=[cluster.data_dir(3), cluster.data_dir(4)])
         is_healthy(cluster)

@@ -94,7 +94,7 @@ def a_raise_is_due_or_was_interrupted(programs):
             said = run([programs.vesperctl, "doctor", proxy]).stdout
             check(f"raise it to {later} for good: vesperctl raise-version" in said, said)
         with reporting(cluster, 0, highest_version=later, format=later) as proxy:
-            obey(cluster, advises(cluster, "was interrupted", "Run it again", proxy))
+            obey(cluster, advises(cluster, "was interrupted", "vesperctl raise-version", proxy))
 
 
 if __name__ == "__main__":

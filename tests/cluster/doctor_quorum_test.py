@@ -28,7 +28,7 @@ def a_node_of_the_list_was_never_started(programs):
         cluster.start(0)
         cluster.start(1)
         wait_until(lambda: cluster.status(0) and cluster.status(1), "two nodes")
-        advises(cluster, "has not formed yet", "Start the nodes")
+        advises(cluster, "has not bootstrapped yet", "Start the nodes")
         advises(cluster, "n2 does not answer", "Start each such node")
         cluster.start(2)
         cluster.put_until_done("kept", 1)
@@ -40,7 +40,7 @@ def the_majority_is_down(programs):
         others = set(cluster.up()) - {node}
         for other in others:
             cluster.kill(other)
-        advises(cluster, "There is no majority: it takes 2 of the 3 voters, and 1 can vote", "Bring back the nodes")
+        advises(cluster, "There is no quorum: it takes 2 of the 3 voters, and 1 can vote", "Bring back the nodes")
         done = run([programs.vesperctl, "doctor", cluster.addresses[node].removeprefix("http://"), "--json"])
         said = json.loads(done.stdout)
         check_equal((done.returncode, said["healthy"], len(said["notes"])), (1, False, 1), done.stdout)
@@ -84,7 +84,7 @@ def a_majority_runs_without_links(programs):
         for node in 1, 2:
             cluster.kill(node)
             cluster.start(node, *own_secret(cluster, node))
-        advises(cluster, "A majority answers the doctor, but it has no leader", "the same secret")
+        advises(cluster, "A quorum answers the doctor, but it has no leader", "the same secret")
         for node in 1, 2:
             restart(cluster, node)
 

@@ -11,7 +11,7 @@ from support import members
 from support.certificates import must
 from support.doctor_steps import (REAL_FAULT, RecordingCluster, advises, examine, is_healthy, obey, obey_replace,
                                   patient, restart)
-from support.harness import CALM, ETCDCTL, check_equal, main, run, wait_until
+from support.harness import CALM, ETCDCTL, check, check_equal, main, run, wait_until
 from support.load import Load
 
 
@@ -47,7 +47,7 @@ def two_voters_are_too_few(programs):
         cluster.put_until_done("kept", 1)
         cluster.addresses.append(cluster.spare.pop())
         obey(cluster, advises(cluster, "One more failure", "Add nodes"), NEW_ADDRESS=cluster.addresses[2])
-        cluster.start(2, join=re.findall(r"vesperd 2 --join (\S+),", advises(cluster, "has never started")))
+        cluster.start(2, join=re.findall(r"vesperd 2 --join (\S+)\. ", advises(cluster, "has never started")))
         members.caught_up(cluster, 2)
         advises(cluster, "One more failure", "Make voters of the learners")
         obey(cluster, advises(cluster, "still a learner"))
@@ -149,7 +149,7 @@ def a_member_has_moved(programs):
         cluster.start(node, ip_list=list_with_spare_address(cluster, node))
         cluster.addresses[node] = cluster.spare[0]
         remedy = advises(cluster, f"A second process calls as n{node}", "--endpoints http", cluster.addresses[0])
-        must([*ETCDCTL, *re.findall(r"etcdctl (.*?), ", remedy)[0].split()])
+        must([*ETCDCTL, *re.findall(r"etcdctl (.*?)\. ", remedy)[0].split()])
         pathlib.Path(cluster.ip_list).write_text("\n".join(cluster.addresses))
         restart(cluster, 0)
 
@@ -193,9 +193,13 @@ def without_a_leader_the_doctor_says_to_restart_a_container(programs):
     with RecordingCluster(programs, 2) as cluster:
         cluster.start_all()
         cluster.kill(1)
-        advises(cluster, "There is no majority")
+        advises(cluster, "There is no quorum")
         said = run([programs.vesperctl, "doctor", cluster.addresses[0]]).stdout
         check_equal(said.count("in a container, restart the node"), 1, said)
+        steps = (r"Problem: There is no quorum.*\nRemedy:  1\. systemctl start vesperd\n.*\n"
+                 r" {9}2\. If .*:\n +vesperctl doctor DIR\n.*\n"
+                 r" {9}3\. Only if .*:\n +vesperctl recover-with-data-loss DIR\.\.\. --into NEWDIR --nodes \d\n\n")
+        check(re.search(steps, said), f"the remedy has no numbered steps: {said}")
 
 
 if __name__ == "__main__":

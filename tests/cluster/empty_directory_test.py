@@ -123,12 +123,14 @@ def no_advice_hides_the_newer_data_of_a_wrong_directory(programs):
         cluster.kill(2)
         cluster.mount(2, "volume")
         cluster.start(2, REPLACE)
-        advises(cluster, "There is no majority", "beneath its mount point", cluster.addresses[2])
+        advises(cluster, "There is no quorum", "beneath its mount point", cluster.addresses[2])
         cluster.kill(2)
         recovered = run([programs.vesperctl, "recover-with-data-loss", *map(cluster.data_dir, range(3)),
                          "--into", "new", "--nodes", "3"], cwd=cluster.dir)
         check(f"newer data may exist in the data directories of n3 at {cluster.addresses[0]}" in recovered.stderr,
               recovered.stderr)
+        check("Next steps:\n1. Before clients use the new cluster, look for" in recovered.stderr
+              and "beneath its mount point" in recovered.stderr, recovered.stderr)
 
 
 def the_command_of_member_replace_outlives_a_loss_and_a_restore(programs):
@@ -180,7 +182,7 @@ def the_doctor_sees_both_sides_of_a_split(programs):
         shutil.rmtree(pods.data_dir(2))
         must([programs.vesperctl, "restore", "backup", *pods.identity(2, None)], cwd=pods.dir)
         pods.start(2)
-        advises(pods, "Most of the members' addresses", REPLACE, pods.addresses[2], without="There is no majority")
+        advises(pods, "Most of the members' addresses", REPLACE, pods.addresses[2], without="There is no quorum")
 
 
 def a_recovery_names_the_newer_snapshot_of_an_unusable_directory(programs):

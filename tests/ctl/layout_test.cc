@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+#include "apps/vesperctl/steps.h"
+
 namespace vesper::ctl {
 namespace {
 
@@ -20,8 +22,34 @@ TEST_CASE("a remedy wraps, each branch starts a line, and a command is never bro
         "    Or wait.");
 }
 
-TEST_CASE("without a terminal, a remedy stays one line for scripts") {
+TEST_CASE("without a terminal, a paragraph stays one line") {
   CHECK(lay_out_paragraph("Do: ", kRemedy, 0) == "Do: " + std::string(kRemedy));
+}
+
+Steps two_steps() {
+  return Steps()
+      .run("vesperctl backup ADDRESS FILE", "This saves the keys of the cluster.")
+      .then("If the disk is lost:", "vesperctl restore FILE NEWDIR");
+}
+
+TEST_CASE("steps are numbered, and each command has a line of its own") {
+  CHECK(two_steps().lay_out("Do: ", 32) ==
+        "Do: 1. vesperctl backup ADDRESS FILE\n"
+        "       This saves the keys of\n"
+        "       the cluster.\n"
+        "    2. If the disk is lost:\n"
+        "         vesperctl restore FILE NEWDIR\n");
+}
+
+TEST_CASE("a single step has no number") {
+  CHECK(Steps("Wait.").lay_out("Do: ", 0) == "Do: Wait.\n");
+  CHECK(Steps().run("dmesg").lay_out("Do: ", 0) == "Do: dmesg\n");
+}
+
+TEST_CASE("as a paragraph, a command ends with a full stop, unless nothing follows it") {
+  CHECK(two_steps().paragraph() ==
+        "vesperctl backup ADDRESS FILE. This saves the keys of the cluster. If the disk is lost: "
+        "vesperctl restore FILE NEWDIR");
 }
 
 }  // namespace

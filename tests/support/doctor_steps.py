@@ -2,6 +2,7 @@
 doctor must find nothing, and the cluster must have every acknowledged write."""
 
 import contextlib
+import json
 import pathlib
 import re
 import shlex
@@ -17,14 +18,14 @@ REAL_FAULT = re.compile(r"The disk of n\d is slow|There were \d+ leaders")
 
 def examine(cluster, place):
     """Runs the doctor on `place`, an address or a data directory. Maps each reported problem to its remedy."""
-    done = run([cluster.programs.vesperctl, *getattr(cluster, "client", []), "doctor", place])
+    done = run([cluster.programs.vesperctl, *getattr(cluster, "client", []), "doctor", place, "--json"])
     if done.returncode == 3:  # the node is starting, or the machine has stalled
         return {done.stderr: ""}
-    groups = re.findall(r"^((?:Problem: .*\n)+)Remedy:  (.*)$", done.stdout, re.MULTILINE)
-    check_equal(len({remedy for _, remedy in groups}), len(groups), f"different remedies in {done.stdout}")
-    found = {problem: remedy for lines, remedy in groups for problem in re.findall("Problem: (.*)", lines)}
-    check_equal((done.returncode, "Nothing is wrong." in done.stdout), (int(bool(found)), not found),
-                done.stdout + done.stderr)
+    said = json.loads(done.stdout)
+    groups = said["findings"]
+    check_equal(len({each["remedy"] for each in groups}), len(groups), f"different remedies in {done.stdout}")
+    found = {problem: each["remedy"] for each in groups for problem in each["problems"]}
+    check_equal((done.returncode, said["healthy"]), (int(bool(found)), not found), done.stdout + done.stderr)
     return found
 
 

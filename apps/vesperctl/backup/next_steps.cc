@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "apps/vesperctl/cluster/printed_id.h"
+#include "apps/vesperctl/doctor/layout.h"
 #include "core/base/shell_word.h"
 #include "net/json/json.h"
 
@@ -18,19 +19,9 @@ namespace {
 constexpr const char* kStopOldNodes =
     "Stop all nodes of the old cluster. Keep their files, but never start a node on them again.";
 
-// An instruction, and the commands or table rows below it.
-struct Step {
-  std::string text;
-  std::vector<std::string> lines = {};
-};
-
-void print_steps(const std::vector<Step>& steps) {
+void print_steps(const Steps& steps) {
   std::fflush(stdout);
-  fmt::print(stderr, "\nNext steps:\n");
-  for (std::size_t at = 0; at < steps.size(); ++at) {
-    fmt::print(stderr, "{}. {}\n", at + 1, steps[at].text);
-    for (const std::string& line : steps[at].lines) fmt::print(stderr, "     {}\n", line);
-  }
+  fmt::print(stderr, "\nNext steps:\n{}", steps.lay_out("", width_of_terminal()));
 }
 
 void print_summary(const Restored& made) {
@@ -80,7 +71,7 @@ class ClusterReport {
     for (std::size_t id = 0; id < made.nodes; ++id) members_.push_back(new_member(id));
   }
 
-  void print_json() const {
+  void print_json(const Steps& first) const {
     net::JsonBody json;
     add_summary(made_, json);
     json.add("retired_addresses", placement_.retired_addresses).array("members");
@@ -93,18 +84,18 @@ class ClusterReport {
     }
     fmt::print("{}\n", json.finish());
     warn_of_retired_addresses();
+    if (first != Steps()) print_steps(first);
   }
 
-  void print_text() const {
+  void print_text(Steps steps) const {
     print_summary(made_);
     for (std::size_t id = 0; id < made_.nodes; ++id)
       fmt::print("n{}  {}\n", id, made_.directories[id]);
     std::fflush(stdout);
     warn_of_retired_addresses();
-    std::vector<Step> steps{{kStopOldNodes}, copy_step()};
-    if (!placement_.is_named) steps.push_back(ip_list_step());
-    steps.push_back(start_step());
-    steps.push_back({"Check the new cluster:", {"vesperctl doctor " + client_address()}});
+    steps.then(kStopOldNodes).add(copy_step());
+    if (!placement_.is_named) steps.add(ip_list_step());
+    steps.add(start_step()).then("Check the new cluster:", "vesperctl doctor " + client_address());
     print_steps(steps);
   }
 
@@ -222,9 +213,10 @@ class ClusterReport {
 
 }  // namespace
 
-void report_new_cluster(const Restored& made, const OldCluster& old, bool as_json) {
+void report_new_cluster(const Restored& made, const OldCluster& old, bool as_json,
+                        const Steps& first) {
   const ClusterReport report(made, old);
-  as_json ? report.print_json() : report.print_text();
+  as_json ? report.print_json(first) : report.print_text(first);
 }
 
 void report_new_member(const Restored& made, const NewMember& member, const std::string& restore,
@@ -250,19 +242,19 @@ void report_new_member(const Restored& made, const NewMember& member, const std:
   }
   print_summary(made);
   fmt::print("{}  {}\n", own.name, member.directory);
-  std::vector<Step> steps{{kStopOldNodes}};
+  Steps steps(kStopOldNodes);
   if (!restores.empty()) {
-    steps.push_back(
-        {fmt::format("Restore each other member once, on its machine and from the same backup. DIR "
-                     "is its data directory. Each run must print cluster {:016x}:",
-                     made.cluster.value()),
-         restores});
+    steps.add(Step{
+        fmt::format("Restore each other member once, on its machine and from the same backup. DIR "
+                    "is its data directory. Each run must print cluster {:016x}:",
+                    made.cluster.value()),
+        restores});
   }
-  steps.push_back(
-      {"Give the directory to the user of vesperd. Start this member with these flags, "
-       "and add its other flags, such as those for listening and TLS:",
-       {start}});
-  steps.push_back({"When all members run, check the cluster:", {"vesperctl doctor CLIENT_URL"}});
+  steps.then(
+      "Give the directory to the user of vesperd. Start this member with these flags, "
+      "and add its other flags, such as those for listening and TLS:",
+      start);
+  steps.then("When all members run, check the cluster:", "vesperctl doctor CLIENT_URL");
   print_steps(steps);
 }
 

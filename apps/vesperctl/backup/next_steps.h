@@ -6,10 +6,13 @@
 
 #include "apps/vesperctl/backup/new_cluster.h"
 #include "apps/vesperctl/backup/placement.h"
+#include "apps/vesperctl/steps.h"
 
 namespace vesper::ctl {
 
-void report_new_cluster(const Restored& made, const OldCluster& old, bool as_json);
+// `first` comes before the usual steps, and is printed with JSON too.
+void report_new_cluster(const Restored& made, const OldCluster& old, bool as_json,
+                        const Steps& first = {});
 
 // `restore` is the beginning of the command that restores another member to the same state.
 void report_new_member(const Restored& made, const NewMember& member, const std::string& restore,

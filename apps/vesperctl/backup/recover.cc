@@ -82,9 +82,9 @@ class Recovery {
     const auto made = make_cluster(options_.cluster, {std::move(taken.value().machine), end});
     if (!made.ok()) return made.error();
     std::fflush(stdout);
-    warn_of_newer_data(taken.value().configuration);
+    const Steps search = warn_of_newer_data(taken.value().configuration);
     report_new_cluster(made.value(), old_cluster(taken.value().configuration),
-                       options_.cluster.json);
+                       options_.cluster.json, search);
     return {};
   }
 
@@ -202,8 +202,8 @@ class Recovery {
     return old;
   }
 
-  // `members` are those of the newest directory.
-  void warn_of_newer_data(const raft::Configuration& members) const {
+  // `members` are those of the newest directory. Returns the steps that look for newer data.
+  Steps warn_of_newer_data(const raft::Configuration& members) const {
     std::vector<NodeId> used;
     for (const Found& each : found_) {
       used.push_back(each.node);
@@ -222,14 +222,25 @@ class Recovery {
           name_of(each.node), each.path);
     }
     const std::string newer = node::where_newer_data_may_be(members, used);
-    if (newer.empty()) return;
+    if (newer.empty()) return {};
     // The usual advice prefers the old members' cluster, whose side the operator has just given up.
-    fmt::print(stderr, "vesperctl: warning: {}\n",
-               found_[best_at_].has_stopped_at_fork
-                   ? "other members of this side may have newer data. Recover from the directories "
-                     "of all members that have stopped at the other history, or that have been "
-                     "down since that history began"
-                   : newer);
+    if (found_[best_at_].has_stopped_at_fork) {
+      fmt::print(stderr,
+                 "vesperctl: warning: other members of this side may have newer data. Recover from "
+                 "the directories "
+                 "of all members that have stopped at the other history, or that have been "
+                 "down since that history began\n");
+      return {};
+    }
+    fmt::print(stderr, "vesperctl: warning: {}\n", newer);
+    return Steps()
+        .add(search_for_directories(
+            "Before clients use the new cluster, look for those directories on their machines:"))
+        .then(
+            "If you find one, do not use the new cluster. If it already runs, back it up and stop "
+            "it, "
+            "because its writes cannot be merged. If the old members have a quorum, use their "
+            "cluster. Otherwise stop them, and repeat this recovery with their directories too.");
   }
 
   // A snapshot is a backup, even if the rest of its directory is unusable.

@@ -10,24 +10,39 @@
 
 namespace vesper::ctl {
 
-std::string how_to_settle_fork(const ForkPlaces& at) {
-  return fmt::format(
-      "The two sides cannot be merged, so choose one, and do not empty or overwrite the stopped "
-      "member's data directory meanwhile. First save the running cluster's writes: vesperctl "
-      "backup {0} FILE. Then check the other members' volumes, which are probably old copies. If "
-      "their newest directories still exist, you can give up the running cluster's writes, and "
-      "return to those directories. To do so, stop all nodes, move the old copies to a safe place, "
-      "put the newest directories back, delete the file `{3}` in the stopped member's directory, "
-      "and start all nodes. To keep the running cluster's side, which gives up the stopped "
-      "member's writes, move that member's data directory to a safe place, and start its node on "
-      "an empty one with --auto-replace. When the node votes again, let clients write: etcdctl "
-      "--endpoints {0} alarm disarm. To keep the stopped member's side, which gives up the running "
-      "cluster's writes, stop all nodes, keep their directories, and make a new cluster: vesperctl "
-      "recover-with-data-loss {1} --into NEWDIR --nodes {2}. In that command, also name the "
-      "directory of each other member that has stopped likewise, or that has been down since the "
-      "old copies started. Name no directory of the running cluster. To copy keys from the side "
-      "that you give up, recover or restore that side as a second cluster at other addresses.",
-      at.cluster, at.directory, at.nodes, node::kDivergenceNote);
+Steps how_to_settle_fork(const ForkPlaces& at) {
+  return Steps()
+      .run(fmt::format("vesperctl backup {} FILE", at.cluster),
+           "This saves the running cluster's writes. The two sides cannot be merged, so then take "
+           "only one "
+           "of the three ways below. Do not empty or overwrite the stopped member's data directory "
+           "meanwhile.")
+      .then(fmt::format(
+          "Check the other members' volumes, which are probably old copies. If their newest "
+          "directories still exist, you can give up the running cluster's writes, and return to "
+          "those directories. To do so, stop all nodes, move the old copies to a safe place, put "
+          "the "
+          "newest directories back, delete the file `{}` in the stopped member's directory, and "
+          "start all nodes.",
+          node::kDivergenceNote))
+      .then(
+          "Or keep the running cluster's side, which gives up the stopped member's writes. Move "
+          "that member's data directory to a safe place, and start its node on an empty one with "
+          "--auto-replace. When the node votes again, let clients write:",
+          fmt::format("etcdctl --endpoints {} alarm disarm", at.cluster))
+      .then(
+          "Or keep the stopped member's side, which gives up the running cluster's writes. Stop "
+          "all "
+          "nodes, keep their directories, and make a new cluster:",
+          fmt::format("vesperctl recover-with-data-loss {} --into NEWDIR --nodes {}", at.directory,
+                      at.nodes),
+          "In that command, also name the directory of each other member that has stopped "
+          "likewise, "
+          "or that has been down since the old copies started. Name no directory of the running "
+          "cluster.")
+      .then(
+          "To copy keys from the side that you give up, recover or restore that side as a second "
+          "cluster at other addresses.");
 }
 
 // The leader's status is the newest, but the forks stay known without a leader.
@@ -72,11 +87,15 @@ void Examination::check_forks() {
       continue;
     }
     add(problem,
-        fmt::format(
-            "{0} is no longer a member. Keep its old data directory, which has the only "
-            "copy of its side. To go on without those writes: etcdctl --endpoints {1} alarm "
-            "disarm. To see what that directory has: vesperctl doctor DIR",
-            name, address));
+        Steps()
+            .run(
+                "vesperctl doctor DIR",
+                fmt::format(
+                    "{} is no longer a member. Keep its old data directory DIR, which has the only "
+                    "copy of its side. This command shows what that directory has.",
+                    name))
+            .then("To go on without those writes:",
+                  fmt::format("etcdctl --endpoints {} alarm disarm", address)));
   }
 }
 

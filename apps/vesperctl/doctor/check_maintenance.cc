@@ -16,9 +16,8 @@ namespace {
 constexpr std::int64_t kClockOffsetMs = 2000;
 constexpr std::int64_t kDaySeconds = 86'400;
 constexpr std::int64_t kRenewalDays = 30;
-constexpr const char* kRenew =
-    "Run vesperctl certs node DIR NAME HOST... --renew, and copy the new .crt to the node. It "
-    "needs no restart.";
+constexpr const char* kRenew = "vesperctl certs node DIR NAME HOST... --renew";
+constexpr const char* kCopyRenewed = "Copy the new .crt to the node, which needs no restart.";
 
 std::string describe_seconds(std::uint64_t seconds) {
   if (seconds < 120) return fmt::format("{} s", seconds);
@@ -30,11 +29,12 @@ std::string describe_seconds(std::uint64_t seconds) {
 
 Finding tls_fails(const NodeStatus& node) {
   return {fmt::format("TLS fails: {} {}.", node.address, node.tls_problem),
-          fmt::format("Check the doctor's own --cacert, --cert and --key; vesperctl certs client "
-                      "makes a certificate. If those are right, the node needs a new "
-                      "certificate. {} If the node's certificate is from another authority, also "
-                      "copy the new .key and ca.crt.",
-                      kRenew)};
+          Steps("Check the doctor's own --cacert, --cert and --key; vesperctl certs client makes a "
+                "certificate.")
+              .then("If those are right, the node needs a new certificate:", kRenew)
+              .then(fmt::format("{} If the node's certificate is from another authority, also copy "
+                                "the new .key and ca.crt.",
+                                kCopyRenewed))};
 }
 
 void Examination::check_clock(const Patient& node) {
@@ -43,7 +43,8 @@ void Examination::check_clock(const Patient& node) {
   add(fmt::format("The clock of {} is {} s {} this machine's. Your data is safe, but tokens and "
                   "certificates expire at the wrong time.",
                   node.name(), (std::abs(offset) + 500) / 1000, offset > 0 ? "ahead of" : "behind"),
-      "Set the clock that is wrong, and keep it right: timedatectl set-ntp true");
+      Steps().run("timedatectl set-ntp true",
+                  "Set the clock that is wrong in this way, so that it stays right."));
 }
 
 void Examination::check_certificates() {
@@ -61,16 +62,19 @@ void Examination::check_certificates() {
         days <= kRenewalDays) {
       add(fmt::format("The certificate of {} {}. Then nobody can connect to it.", node.name(),
                       when(days)),
-          kRenew);
+          Steps().run(kRenew).then(kCopyRenewed));
     }
   }
   if (of_authority > kRenewalDays) return;
   add(fmt::format("The certificate of the authority {}. Then all connections fail.",
                   when(of_authority)),
-      "Make a new authority: vesperctl certs authority NEWDIR. Append its ca.crt to the old one "
-      "everywhere. Then replace the certificate and key of each node: vesperctl certs node NEWDIR "
-      "NAME HOST..., and of each client: vesperctl certs client NEWDIR NAME. Last, remove the old "
-      "authority from each ca.crt.");
+      Steps()
+          .run("vesperctl certs authority NEWDIR",
+               "This makes a new authority. Append its ca.crt to the old one everywhere.")
+          .run("vesperctl certs node NEWDIR NAME HOST...",
+               "Replace the certificate and key of each node with these.")
+          .run("vesperctl certs client NEWDIR NAME", "Replace those of each client too.")
+          .then("Remove the old authority from each ca.crt."));
 }
 
 // A member that was down has missed the announcements of some backups. So this check uses the
@@ -88,10 +92,12 @@ void Examination::check_backups() {
     return notes_.push_back("The last scheduled backup is " + age + " old.");
   add(fmt::format("Backups have stopped: the last one is {} old, and the next was due within {}.",
                   age, describe_seconds(last->interval_seconds)),
-      fmt::format("Read the backup job's log (journalctl -u vesper-backup, or kubectl logs), fix "
-                  "the cause, and run the job again. If you stopped the job on purpose, end the "
-                  "schedule with a last backup: vesperctl backup --next-within 0 {} FILE",
-                  leader_->now.address));
+      Steps()
+          .run("journalctl -u vesper-backup",
+               "Read the backup job's log (in Kubernetes, with kubectl logs), fix the cause, and "
+               "run the job again.")
+          .then("If you stopped the job on purpose, end the schedule with a last backup:",
+                fmt::format("vesperctl backup --next-within 0 {} FILE", leader_->now.address)));
 }
 
 std::string Examination::releases() const {
@@ -164,9 +170,9 @@ void Examination::check_cluster_version() {
     };
     return add(fmt::format("The raise to cluster version {} was interrupted.", format),
                can_commit() && count(is_ready) == patients_.size()
-                   ? "Run it again: vesperctl raise-version " + address_
-                   : "A raise needs all members up and upgraded. Mend the nodes that are named "
-                     "above, and run the doctor again.");
+                   ? Steps().run("vesperctl raise-version " + address_)
+                   : Steps("A raise needs all members up and upgraded. Mend the nodes that are "
+                           "named above, and run the doctor again."));
   }
   notes_.push_back(fmt::format(
       "The cluster version is {}, so nodes can still go back to the earlier release. When all "

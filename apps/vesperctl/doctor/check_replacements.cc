@@ -47,15 +47,16 @@ bool Examination::report_replacement(const Patient& node) {
         "read its log.");
     check_disk(node);
   } else {
+    Steps remedy("Start that node with its usual command.");
+    if (can_commit()) {
+      remedy.add(Step{"If its machine is gone for good:",
+                      {fmt::format("vesperctl member remove {} {}", address_for_leader(),
+                                   node.member.id.value()),
+                       replace_command(std::to_string(other->member.id.value()))}});
+    }
     add(fmt::format("{}, but does not answer at {}. Other replacements wait for this one.", problem,
                     node.member.address),
-        "Start that node with its usual command." +
-            (can_commit()
-                 ? fmt::format(
-                       " If its machine is gone for good: vesperctl member remove {} {}. Then: {}",
-                       address_for_leader(), node.member.id.value(),
-                       replace_command(std::to_string(other->member.id.value())))
-                 : ""));
+        remedy);
   }
   return true;
 }
@@ -72,16 +73,15 @@ void Examination::check_completed_replacements() {
         fmt::format("{} of the {} voters have replaced a member within {} hours, because their "
                     "data directories were empty.",
                     replaced, voter_count(), kRecent.count()),
-        "Unless you have changed their machines or disks, check each node's --data-dir, and that "
-        "its volume is mounted there. The directories that are in use now have the newest data, so "
-        "first save a backup: vesperctl backup " +
-            address_ +
-            " FILE. Then correct one node at a "
-            "time: stop it, correct its path or mount, and start it. If it exits with status 3, "
-            "follow "
-            "its log. Go on with the next node only when this one votes. If all paths are right, "
-            "this "
-            "finding ends by itself.");
+        Steps()
+            .run(fmt::format("vesperctl backup {} FILE", address_),
+                 "The directories that are in use now have the newest data, so save it first.")
+            .then("Unless you have changed their machines or disks, check each node's --data-dir, "
+                  "and that its volume is mounted there. If all paths are right, this finding ends "
+                  "by itself.")
+            .then("Correct one node at a time: stop it, correct its path or mount, and start it. "
+                  "If it exits with status 3, follow its log. Go on with the next node only when "
+                  "this one votes."));
   }
   std::uint64_t most = 0;
   for (const Patient& each : patients_) most = std::max(most, each.now.completed_replacements);

@@ -47,7 +47,7 @@ void Examination::check_disk(const Patient& node) {
   } else if (now.is_disk_full) {
     add(fmt::format("The disk of {} is full, so it takes no more writes.{}", node.name(),
                     disk_accounts(now)),
-        kWaysToMakeRoom);
+        how_to_make_room());
   } else if (has_small_disk(now)) {
     add(fmt::format("The disk of {} is small for its keys, so it makes many snapshots.{}",
                     node.name(), disk_accounts(now)),

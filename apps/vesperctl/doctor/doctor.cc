@@ -16,7 +16,7 @@ namespace {
 
 struct Advice {
   std::vector<std::string> problems;
-  std::string remedy;
+  Steps remedy;
 };
 
 std::vector<Advice> group_by_remedy(const std::vector<Finding>& findings) {
@@ -30,13 +30,14 @@ std::vector<Advice> group_by_remedy(const std::vector<Finding>& findings) {
 }
 
 void print_diagnosis(const Diagnosis& found) {
-  const auto laid_out = [width = width_of_terminal()](const char* label, const std::string& text) {
+  const std::size_t width = width_of_terminal();
+  const auto laid_out = [width](const char* label, const std::string& text) {
     return lay_out_paragraph(label, text, width);
   };
   fmt::print("{}\n", found.subject);
   for (const auto& [problems, remedy] : group_by_remedy(found.findings)) {
     for (const std::string& problem : problems) fmt::print("\n{}", laid_out("Problem: ", problem));
-    fmt::print("\n{}\n", laid_out("Remedy:  ", remedy));
+    fmt::print("\n{}", remedy.lay_out("Remedy:  ", width));
   }
   if (found.findings.empty()) fmt::print("Nothing is wrong.\n");
   for (const std::string& note : found.notes) fmt::print("\n{}\n", laid_out("Note:    ", note));
@@ -46,7 +47,7 @@ void print_diagnosis_as_json(const Diagnosis& found) {
   net::JsonBody json;
   json.add("subject", found.subject).add("healthy", found.findings.empty()).array("findings");
   for (const auto& [problems, remedy] : group_by_remedy(found.findings))
-    json.object().add("problems", problems).add("remedy", remedy).end();
+    json.object().add("problems", problems).add("remedy", remedy.paragraph()).end();
   say(json.end().add("notes", found.notes).finish());
 }
 
@@ -65,6 +66,16 @@ std::string describe_retired_folder(const std::string& name, const std::string& 
       name, rounded_size(bytes), shell_word(path));
 }
 
+Steps how_to_make_room() {
+  return Steps(
+             "Free space on that disk, or delete keys and compact. The node then continues by "
+             "itself. "
+             "Do not delete files of the data directory.")
+      .then(
+          "If neither is possible, stop the node, move its oldest segment-*.log files to another "
+          "disk, and leave symbolic links (apps/manual/operate/size.md).");
+}
+
 void check_room(const std::string& whose, std::uint64_t free_bytes, std::uint64_t snapshot_bytes,
                 std::vector<Finding>& findings) {
   // The budget leaves so much of the smallest advisable volume free.
@@ -75,7 +86,7 @@ void check_room(const std::string& whose, std::uint64_t free_bytes, std::uint64_
       {fmt::format(
            "The disk of {} has only {} MiB free. The log and the next snapshot need about {}.",
            whose, free_bytes >> 20, needed_mib),
-       kWaysToMakeRoom});
+       how_to_make_room()});
 }
 
 int run_doctor(const DoctorOptions& options) {

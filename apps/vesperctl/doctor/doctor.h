@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "apps/vesperctl/steps.h"
 #include "core/base/result.h"
 
 namespace vesper::ctl {
@@ -19,7 +20,7 @@ int run_doctor(const DoctorOptions& options);
 
 struct Finding {
   std::string problem;  // what is wrong, and where
-  std::string remedy;
+  Steps remedy;
 };
 struct Diagnosis {
   std::string subject;             // what was looked at
@@ -32,10 +33,7 @@ Result<Diagnosis> examine_cluster(const std::string& address, std::chrono::milli
 Diagnosis examine_directory(const std::string& path, const std::string& wal_directory);
 
 // What to do about a disk that has no room for the next snapshot.
-inline constexpr const char* kWaysToMakeRoom =
-    "Free space on that disk, or delete keys and compact; the node then continues by itself. If "
-    "neither is possible, stop it, move its oldest segment-*.log files to another disk, and leave "
-    "symbolic links (apps/manual/operate/size.md). Do not delete files of the data directory.";
+Steps how_to_make_room();
 
 // The words that a remedy's commands get, already quoted for a shell. Each may be a placeholder.
 struct ForkPlaces {
@@ -43,7 +41,7 @@ struct ForkPlaces {
   std::string directory;  // of the member that has stopped
   std::string nodes;      // how many
 };
-std::string how_to_settle_fork(const ForkPlaces& at);
+Steps how_to_settle_fork(const ForkPlaces& at);
 
 std::string rounded_size(std::uint64_t bytes);
 // A note on a folder `retired-*`. `name` is for the sentence, and `path` for the command.

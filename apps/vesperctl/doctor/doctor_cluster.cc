@@ -185,9 +185,8 @@ Diagnosis Examination::run() {
   note_relayed_members();
   note_protected_mode();
   const auto mentions = [this](std::string_view word) {
-    return std::ranges::any_of(findings_, [word](const Finding& each) {
-      return each.remedy.find(word) != std::string::npos;
-    });
+    return std::ranges::any_of(
+        findings_, [word](const Finding& each) { return each.remedy.paragraph().contains(word); });
   };
   if (mentions("NEW_ADDRESS"))
     notes_.emplace_back(
@@ -223,16 +222,16 @@ Result<Diagnosis> examine_cluster(const std::string& address, std::chrono::milli
     return Diagnosis{"The node at " + address, {tls_fails(first)}};
   }
   if (first.is_protected && !first.is_reachable) {
-    return Diagnosis{
-        "The node at " + address,
-        {{"The node is in protected mode, and refuses clients on this machine.",
-          fmt::format("Run the doctor on the node's own machine. {}.", net::api::kWaysToOpen)}}};
+    return Diagnosis{"The node at " + address,
+                     {{"The node is in protected mode, and refuses clients on this machine.",
+                       Steps("Run the doctor on the node's own machine.")
+                           .then(fmt::format("{}.", net::api::kWaysToOpen))}}};
   }
   if (first.is_searching) {
     return Diagnosis{
         "The node at " + address,
         {{"It has an empty data directory, and looks for its cluster.",
-          std::string(kSearchingNode) + " Run the doctor with the address of another member."}}};
+          how_to_end_search().then("Run the doctor with the address of another member.")}}};
   }
   if (first.is_overloaded) {
     return Diagnosis{

@@ -11,7 +11,6 @@
 #include "apps/vesperctl/doctor/dry_start.h"
 #include "apps/vesperd/foreign_directory.h"
 #include "core/base/shell_word.h"
-#include "core/node/api/advice.h"
 #include "core/node/log/divergence_note.h"
 #include "core/node/log/stored_state.h"
 #include "core/offline/survivor.h"
@@ -45,30 +44,34 @@ std::string how_to_permit(const std::string& path) {
   return "chmod -R u+rwX " + shell_word(path);
 }
 
-std::string how_to_replace(const std::string& id) {
-  return fmt::format(
-      "Keep this directory. If other members have a quorum, start the node on an empty one with "
-      "--auto-replace. To give the "
-      "member's place to another address instead: vesperctl member replace ADDRESS {} NEW_ADDRESS. "
-      "If no majority of the others is left, see vesperctl restore --help and vesperctl "
-      "recover-with-data-loss --help.",
-      id);
+Steps how_to_replace(const std::string& id) {
+  return Steps("Keep this directory.")
+      .then(
+          "If other members have a quorum, start the node on an empty one with --auto-replace. To "
+          "give the member's place to another address instead:",
+          fmt::format("vesperctl member replace ADDRESS {} NEW_ADDRESS", id))
+      .then(
+          "If the others have no quorum, see vesperctl restore --help and vesperctl "
+          "recover-with-data-loss --help.");
 }
 
 Finding unusable(const std::string& path, const Error& error, const std::string& id) {
   const std::string problem = "A node cannot start here: " + error.message + '.';
   if (error.code == ErrorCode::kIo) {
-    return {problem,
-            "Check the path, and that the user of vesperd owns the directory and its files. Run "
-            "the doctor as that user. If the owner lacks permissions: " +
-                how_to_permit(path)};
+    return {problem, Steps("Check the path, and that the user of vesperd owns the directory and "
+                           "its files. Run the doctor as that user.")
+                         .then("If the owner lacks permissions:", how_to_permit(path))};
   }
   if (error.message.ends_with("no other node has a copy")) {
     return {
         problem,
-        fmt::format("Restore a backup with vesperctl restore. Or keep what is intact: vesperctl "
-                    "recover-with-data-loss {} --accept-damaged --into NEWDIR --nodes 1",
-                    shell_word(path))};
+        Steps()
+            .run("vesperctl restore FILE NEWDIR --nodes 1", "This restores a backup.")
+            .then(
+                "Or keep what is intact:",
+                fmt::format(
+                    "vesperctl recover-with-data-loss {} --accept-damaged --into NEWDIR --nodes 1",
+                    shell_word(path)))};
   }
   if (is_other_format(error))
     return {problem,
@@ -116,23 +119,24 @@ bool needs_wal_directory(const std::string& path) {
 
 Finding ask_for_wal_directory(const std::string& path) {
   return {"The directory has a database of etcd, but not its WAL.",
-          fmt::format("If etcd or the restore had a --wal-dir, give the same one to vesperd and to "
-                      "the doctor: vesperctl doctor {} --wal-dir WALDIR. Otherwise restore a "
-                      "snapshot again, into an empty directory.",
-                      shell_word(path))};
+          Steps()
+              .then("If etcd or the restore had a --wal-dir, give the same one to vesperd and to "
+                    "the doctor:",
+                    fmt::format("vesperctl doctor {} --wal-dir WALDIR", shell_word(path)))
+              .then("Otherwise restore a snapshot again, into an empty directory.")};
 }
 
 Finding without_data(const char* problem, const std::string& id) {
-  return {problem,
-          fmt::format("Check the path, and that its disk is mounted. If the node has never been "
-                      "part of a cluster, start the node. If the node's data is lost and the other "
-                      "members have a quorum, start the node with --auto-replace, or replace the "
-                      "member by hand, with an empty data directory: "
-                      "vesperctl member replace ADDRESS {} NEW_ADDRESS. If no member has data, "
-                      "restore a backup (vesperctl restore --help). "
-                      "Otherwise a cluster without a quorum needs recovery, so ask a remaining "
-                      "member: vesperctl doctor ADDRESS",
-                      id)};
+  return {
+      problem,
+      Steps("Check the path, and that its disk is mounted. If the node has never been part of a "
+            "cluster, start the node.")
+          .then("If the node's data is lost and the other members have a quorum, start the node "
+                "with --auto-replace, or replace the member by hand, with an empty data directory:",
+                fmt::format("vesperctl member replace ADDRESS {} NEW_ADDRESS", id))
+          .then("If no member has data, restore a backup (vesperctl restore --help).")
+          .then("Otherwise a cluster without a quorum needs recovery, so ask a remaining member:",
+                "vesperctl doctor ADDRESS")};
 }
 
 // Only the running cluster knows where the two histories part.
@@ -150,10 +154,13 @@ Finding explain_fork(storage::Disk& disk, const std::string& path) {
     nodes = std::to_string(std::ranges::count_if(own.configuration.members(), raft::is_new_voter,
                                                  &raft::Member::standing));
   }
-  return {problem,
-          "To see where the histories part, and which writes only the running cluster has: "
-          "vesperctl doctor ADDRESS. " +
-              how_to_settle_fork({"ADDRESS", shell_word(path), nodes})};
+  return {
+      problem,
+      Steps()
+          .run(
+              "vesperctl doctor ADDRESS",
+              "This shows where the histories part, and which writes only the running cluster has.")
+          .add(how_to_settle_fork({"ADDRESS", shell_word(path), nodes}))};
 }
 
 void examine_node(storage::Disk& disk, const storage::Identity& identity, const std::string& path,
@@ -178,19 +185,20 @@ void examine_node(storage::Disk& disk, const storage::Identity& identity, const 
   if (directory_has(path, storage::kRemovedFile)) {
     found.findings.push_back(
         {fmt::format("The cluster has removed n{}, so this directory is outdated.", id),
-         fmt::format("If a later member has run on this machine, its data directory is newer. {}. "
-                     "Keep both directories until the cluster has a leader: vesperctl doctor "
-                     "ADDRESS",
-                     node::kWhereDirectoriesHide)});
+         Steps()
+             .add(search_for_directories("If a later member has run on this machine, look for its "
+                                         "data directory, which is newer:"))
+             .then("Keep both directories until the cluster has a leader:",
+                   "vesperctl doctor ADDRESS")});
   }
   const storage::RecoveredLog& log = stored.value().log;
   if (log.doubt) {
     found.findings.push_back(
         {"The disk has lost a part of the log: " + storage::describe(*log.doubt) + '.',
-         "If the other members have no leader, first copy this directory, because a start discards "
-         "the intact entries after the damage. Start the node: the leader repairs it, and it does "
-         "not vote until then. Check the disk, "
-         "because it may lose more."});
+         Steps("If the other members have no leader, first copy this directory, because a start "
+               "discards the intact entries after the damage.")
+             .then("Start the node: the leader repairs it, and it does not vote until then.")
+             .then("Check the disk, because it may lose more.")});
   }
   found.subject += fmt::format(", up to entry {}", log.last_index().value());
   found.notes.push_back(
@@ -228,7 +236,9 @@ void check_access(const std::string& path, std::vector<Finding>& findings) {
   if (::statvfs(path.c_str(), &disk) == 0 && (disk.f_flag & ST_RDONLY) != 0) {
     return findings.push_back(
         {"Its file system is read-only. The kernel does that after disk errors.",
-         "Read the kernel's log (dmesg), check the disk, and mount it for writing."});
+         Steps()
+             .run("dmesg", "Read the kernel's log.")
+             .then("Check the disk, and mount it for writing.")});
   }
   check_permissions(path, findings);
   const auto owner = [](const std::filesystem::path& file) {
@@ -252,27 +262,27 @@ std::vector<Finding> explain_mount_markers(const std::string& path) {
     findings.push_back(
         {"A node cannot start here: a volume was mounted over this directory while a node ran in "
          "it.",
-         fmt::format("If the node's --data-dir shows this directory, the volume is missing: mount "
-                     "it, and start the node. Keep this directory if it has writes that the volume "
-                     "lacks. Only if it is the right directory after all: rm {}",
-                     shell_word(path + '/' + storage::kCoveredMarker))});
+         Steps("If the node's --data-dir shows this directory, the volume is missing: mount it, "
+               "and start the node. Keep this directory if it has writes that the volume lacks.")
+             .then("Only if it is the right directory after all:",
+                   "rm " + shell_word(path + '/' + storage::kCoveredMarker))});
   }
   if (directory_has(path, storage::kCoveringMarker) && net::identity_in(path).formed()) {
     findings.push_back(
         {"A node cannot start here: this volume was mounted over a directory with writes that it "
          "may lack.",
-         fmt::format("Those writes stay beneath the mount point (mount --bind / /mnt shows them). "
-                     "To go on with the data on this volume: rm {}",
-                     shell_word(path + '/' + storage::kCoveringMarker))});
+         Steps("Those writes stay beneath the mount point (mount --bind / /mnt shows them).")
+             .then("To go on with the data on this volume:",
+                   "rm " + shell_word(path + '/' + storage::kCoveringMarker))});
   } else if (directory_has(path, storage::kCoveringMarker)) {
     findings.push_back(
         {"A node cannot start here: this volume had no data when it was mounted over a node's "
          "directory with writes.",
-         fmt::format("Copy the node's files from beneath the mount point into this directory "
-                     "(mount --bind / /mnt shows them). Then, or to start without that data: rm -f "
-                     "{} {}",
-                     shell_word(path + '/' + storage::kCoveringMarker),
-                     shell_word(path + '/' + storage::kCoveredMarker))});
+         Steps("Copy the node's files from beneath the mount point into this directory (mount "
+               "--bind / /mnt shows them).")
+             .then("Then, or to start without that data:",
+                   fmt::format("rm -f {} {}", shell_word(path + '/' + storage::kCoveringMarker),
+                               shell_word(path + '/' + storage::kCoveredMarker)))});
   }
   return findings;
 }

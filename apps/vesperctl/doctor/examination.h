@@ -13,11 +13,8 @@ inline constexpr const char* kFewerConnections =
     "Its log names the clients. Let them open fewer, or restart it with a higher --max-connections "
     "and ulimit -n.";
 
-inline constexpr const char* kSearchingNode =
-    "Its log says what it waits for. If its volume is merely not mounted, mount the volume: the "
-    "node then starts on it. Otherwise the node needs a quorum of the other members. A new cluster "
-    "needs all its initial members, and then vesperctl init.";
-
+// For a node with an empty data directory that looks for its cluster.
+Steps how_to_end_search();
 Finding tls_fails(const NodeStatus& node);
 
 struct Patient {
@@ -53,7 +50,7 @@ class Examination {
   Diagnosis run();
 
  private:
-  void add(std::string problem, std::string remedy) {
+  void add(std::string problem, Steps remedy) {
     findings_.push_back({std::move(problem), std::move(remedy)});
   }
   std::size_t count(auto is_it) const {
@@ -97,7 +94,7 @@ class Examination {
   bool can_commit() const;
   std::size_t voter_count() const;
   std::string replace_command(const std::string& id) const;
-  std::string how_to_replace(const std::string& id) const;
+  Steps how_to_replace(const std::string& condition, const std::string& id) const;
   std::string restore_command() const;
   void report_silence(const Patient& node);
   void report_missing_data(const Patient& node);

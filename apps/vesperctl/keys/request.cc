@@ -132,7 +132,7 @@ void Requester::explain_forming() const {
   if (asked.awaits_init) {
     fail("the node waits " + node::waits_for_init(options_.address));
   } else if (asked.phase == "forming") {
-    fail("the cluster is still forming, which needs all its nodes. vesperctl doctor " +
+    fail("the cluster has not bootstrapped yet, which needs all its nodes. vesperctl doctor " +
          options_.address + " names the missing ones");
   }
 }

@@ -17,8 +17,7 @@ inline constexpr const char* kRepairOfLostDisk =
 // A node that has started beside its volume has left its data where nobody expects any.
 inline constexpr const char* kWhereDirectoriesHide =
     "A node logs its data directory at each start: look at every such path, and beneath its mount "
-    "point (mount --bind / /mnt shows what a mount hides). vesperctl doctor DIR says whose "
-    "directory DIR is";
+    "point (mount --bind / /mnt shows what a mount hides)";
 
 // Follows the word "waits" for the empty node at this client URL. A boot without the volumes looks
 // like a first start, so the warning comes before the command.
