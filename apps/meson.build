@@ -87,8 +87,6 @@ vesperctl_commands = static_library('vesperctl_commands',
   'vesperctl/cluster/raise_version.cc', 'vesperctl/backup/recover.cc', 'vesperctl/backup/restore.cc',
   'vesperctl/cluster/status.cc', 'vesperctl/keys/words.cc', 'vesperctl/keys/store_request.cc',
   'vesperctl/import/page_range.cc',
-  'vesperctl/undo/plan_file.cc', 'vesperctl/undo/history.cc', 'vesperctl/undo/output.cc', 'vesperctl/undo/past.cc',
-  'vesperctl/undo/plan.cc', 'vesperctl/undo/undo.cc', 'vesperctl/undo/writer.cc',
   dependencies: [net, cli11, httplib, openssl, rapidjson], override_options: cold)
 # These files run for each request or key, so they are optimised.
 vesperctl = executable('vesperctl',
@@ -97,6 +95,8 @@ vesperctl = executable('vesperctl',
   'vesperctl/client/cluster_client.cc', 'vesperctl/backup/export.cc', 'vesperctl/client/grpc_client.cc',
   'vesperctl/client/http_reply.cc', 'vesperctl/import/import.cc', 'vesperctl/backup/new_cluster.cc',
   'vesperctl/keys/request.cc', 'vesperctl/cluster/top.cc', 'vesperctl/backup/wal.cc', 'vesperctl/keys/range.cc',
+  'vesperctl/undo/plan_file.cc', 'vesperctl/undo/history.cc', 'vesperctl/undo/output.cc', 'vesperctl/undo/past.cc',
+  'vesperctl/undo/plan.cc', 'vesperctl/undo/undo.cc', 'vesperctl/undo/writer.cc',
   link_whole: [core_lib, service_lib, net_lib, vesperctl_commands], link_with: [directory_check, usage, version],
   dependencies: [net, httplib, openssl, nghttp2, rapidjson], install: true)
 

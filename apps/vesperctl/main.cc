@@ -1,9 +1,11 @@
 // vesperctl: the command line client. `vesperctl ADDRESS KEY [VALUE]` is the documented form;
 // apps/vesperctl/keys/words.h recognizes and parses it. Everything else is a subcommand.
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <array>
 #include <csignal>
 #include <cstdio>
 #include <filesystem>
@@ -314,6 +316,9 @@ int run_subcommand(const std::vector<std::string>& words) {
 int main(int argc, char** argv) {
   vesper::app::SecretArguments arguments(argc, argv);
   std::signal(SIGPIPE, SIG_IGN);  // writing to a node that has ended is an error to report
+  // The usual buffer of 4 KiB would cost a long listing a system call for every few lines.
+  static std::array<char, std::size_t{64} * 1024> output;
+  if (::isatty(STDOUT_FILENO) == 0) std::setvbuf(stdout, output.data(), _IOFBF, output.size());
   std::vector<std::string> words(arguments.argv() + 1, arguments.argv() + argc);
   if (const vesper::Status used = take_credentials(words); !used.ok())
     return refuse_usage(used.error().message);

@@ -9,7 +9,6 @@
 #include "apps/vesperctl/keys/request.h"
 #include "apps/vesperctl/undo/output.h"
 #include "apps/vesperctl/undo/past.h"
-#include "net/json/base64.h"
 
 namespace vesper::ctl::undoing {
 
@@ -23,8 +22,8 @@ const char* kind_of_change(const kv::Record& record) {
 std::string change_as_json(const kv::Record& record, bool has_value) {
   JsonObject json;
   json.add("revision", record.revision()).add("type", kind_of_change(record));
-  json.add("key", net::to_base64(record.key()));
-  if (has_value) json.add("value", net::to_base64(record.value()));
+  json.add("key", base64_json(record.key()));
+  if (has_value) json.add("value", base64_json(record.value()));
   if (const kv::LeaseId lease = record.fields().lease)
     json.add("lease", fmt::format("{:x}", lease));
   return json.finish();

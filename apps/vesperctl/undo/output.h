@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/base/json_object.h"
 #include "core/base/result.h"
 
 namespace vesper::ctl::undoing {
@@ -13,6 +14,8 @@ namespace vesper::ctl::undoing {
 std::string printable(std::string_view bytes);
 // Like printable(), but shortens a long value to the part where it begins to differ from `other`.
 std::string excerpt(std::string_view value, std::string_view other = {});
+// Returns the bytes as a JSON string in base64.
+RawJson base64_json(std::string_view bytes);
 
 // Errors: kIo, if any of the standard output was lost.
 Status flush_output();

@@ -1,6 +1,7 @@
 #include "apps/vesperctl/undo/past.h"
 
 #include <algorithm>
+#include <deque>
 #include <protozero/pbf_writer.hpp>
 #include <utility>
 
@@ -15,8 +16,6 @@ using namespace importing;
 namespace {
 
 constexpr const char* kRangeMethod = "/etcdserverpb.KV/Range";
-constexpr std::int64_t kPageKeysMax = 2048;
-constexpr std::size_t kPageBytes = 2 * 1024 * 1024;
 
 Error compacted_in(const std::string& source, kv::Revision at) {
   return {
@@ -72,10 +71,18 @@ kv::Record decode_record(std::string_view message, kv::Form form = kv::Form::kTe
 }
 
 kv::Event decode_event(std::string_view message) {
-  const auto form = field_of(message, kEvent["type"]) == 0 ? kv::Form::kText : kv::Form::kTombstone;
-  const std::string_view previous = bytes_at(message, kEvent["prev_kv"]);
-  return {{decode_record(bytes_at(message, kEvent["kv"]), form)},
-          previous.empty() ? kv::Record() : decode_record(previous)};
+  std::int64_t type = 0;
+  std::string_view current, previous;
+  for (FieldReader in(message); in.next();) {
+    in.read(kEvent["type"], type);
+    in.read(kEvent["kv"], current);
+    in.read(kEvent["prev_kv"], previous);
+  }
+  if (previous.empty())
+    return {{decode_record(current, type == 0 ? kv::Form::kText : kv::Form::kTombstone)}};
+  const kv::Record before = decode_record(previous);
+  if (type == 0) return {{decode_record(current)}, before};
+  return {{before, field_of(current, kKeyValue["mod_revision"])}, before};
 }
 
 // Returns two requests: one creates a watcher, and one asks for the watcher's progress. The member
@@ -122,8 +129,8 @@ Result<std::unique_ptr<Past>> open_backup(const BackupFile& file) {
   return std::unique_ptr<Past>(std::make_unique<BackupPast>(file.path, std::move(backup.value())));
 }
 
-LiveCluster::LiveCluster(std::vector<std::string> members, std::chrono::milliseconds timeout)
-    : client_(std::move(members), Api::tls(), {.silence = timeout / 3, .patience = timeout}),
+LiveCluster::LiveCluster(const std::vector<std::string>& members, std::chrono::milliseconds timeout)
+    : client_(members, Api::tls_for(members), {.silence = timeout / 3, .patience = timeout}),
       timeout_(timeout) {
   client_.use(Api::authorization());
 }
@@ -140,7 +147,7 @@ Result<kv::Revision> LiveCluster::revision(kv::KeyRange keys) {
 Result<Page> LiveCluster::page(kv::KeyRange keys, kv::Revision at) {
   Protobuf request;
   request.with(kRangeRequest["key"], keys.key).with(kRangeRequest["range_end"], keys.end);
-  request.with(kRangeRequest["revision"], at).with(kRangeRequest["limit"], page_keys_);
+  request.with(kRangeRequest["revision"], at).with(kRangeRequest["limit"], page_size_.keys());
   const auto reply = client_.ask(kRangeMethod, request.text, net::GrpcCode::kOutOfRange);
   if (!reply.ok()) return reply.error();
   if (reply.value().empty()) return compacted_in("the cluster", at);
@@ -148,10 +155,7 @@ Result<Page> LiveCluster::page(kv::KeyRange keys, kv::Revision at) {
   const auto listed = list_at(reply.value(), kRangeResponse["kvs"]);
   for (const std::string_view each : listed) read.records.push_back(decode_record(each));
   read.has_more = !read.records.empty() && field_of(reply.value(), kRangeResponse["more"]) != 0;
-  if (read.has_more) {
-    page_keys_ = std::clamp<std::int64_t>(
-        reply.value().size() < kPageBytes ? page_keys_ * 2 : page_keys_ / 2, 1, kPageKeysMax);
-  }
+  if (read.has_more) page_size_.adapt(reply.value().size());
   return read;
 }
 
@@ -180,13 +184,9 @@ Result<kv::Revision> LiveCluster::watch(const kv::Interest& interest, Revisions&
                                         const TakeEvent& take) {
   const auto stream =
       client_.open_stream("/etcdserverpb.Watch/Watch", watch_requests(interest, left.first));
-  for (std::vector<kv::Event> events; left.first <= left.last;) {
-    const auto message = stream->take_message();
-    if (!message) {
-      if (stream->is_over) break;
-      client_.wait();
-      continue;
-    }
+  for (std::deque<kv::Event> events; left.first <= left.last;) {
+    const auto message = client_.next_message(*stream);
+    if (!message) break;
     if (const kv::Revision oldest = field_of(*message, kWatchResponse["compact_revision"]))
       return oldest;
     if (field_of(*message, kWatchResponse["canceled"]) != 0) {
@@ -202,8 +202,8 @@ Result<kv::Revision> LiveCluster::watch(const kv::Interest& interest, Revisions&
       break;
     }
     left.first = events.back().revision() + 1;
-    for (const kv::Event& event : std::exchange(events, {})) {
-      if (event.revision() <= left.last) take(event);
+    for (; !events.empty(); events.pop_front()) {
+      if (events.front().revision() <= left.last) take(events.front());
     }
   }
   return kv::Revision{0};

@@ -6,6 +6,7 @@
 
 #include "apps/vesperctl/backup/backup_file.h"
 #include "apps/vesperctl/client/grpc_client.h"
+#include "apps/vesperctl/client/page_size.h"
 #include "apps/vesperctl/undo/options.h"
 #include "core/store/change_reader.h"
 
@@ -62,7 +63,7 @@ Result<std::unique_ptr<Past>> open_backup(const BackupFile& file);
 // not valid protobuf.
 class LiveCluster final : public Past {
  public:
-  LiveCluster(std::vector<std::string> members, std::chrono::milliseconds timeout);
+  LiveCluster(const std::vector<std::string>& members, std::chrono::milliseconds timeout);
 
   Result<kv::Revision> revision(kv::KeyRange keys) override;
   Result<Page> page(kv::KeyRange keys, kv::Revision at) override;
@@ -79,7 +80,7 @@ class LiveCluster final : public Past {
   GrpcClient client_;
   std::chrono::milliseconds timeout_;
   std::int64_t id_ = 0;
-  std::int64_t page_keys_ = 16;
+  PageSize page_size_;
 };
 
 }  // namespace vesper::ctl::undoing

@@ -1,6 +1,8 @@
 #include "apps/vesperctl/undo/plan.h"
 
 #include <algorithm>
+#include <map>
+#include <ranges>
 #include <utility>
 
 #include "apps/vesperctl/commands.h"
@@ -22,7 +24,7 @@ bool have_same_value(const kv::Record& a, const kv::Record& b) {
 // would be held again, and no client would release it.
 bool may_be_lock(const Repair& repair) {
   if (!repair.found)
-    return repair.lease != 0 && repair.key.ends_with(fmt::format("/{:x}", repair.lease));
+    return repair.lease != 0 && repair.key().ends_with(fmt::format("/{:x}", repair.lease));
   const kv::LeaseId holder = repair.found.fields().lease;
   return holder != 0 && holder != repair.lease;
 }
@@ -35,76 +37,89 @@ bool Plan::is_as_wanted(const Repair& repair) const {
                            repair.found.form() == repair.wanted.form());
 }
 
-Repair& Plan::add(std::string_view key, const kv::Record& wanted) {
-  const auto [entry, is_new] = by_key_.try_emplace(std::string(key));
-  if (is_new) entry->second = {entry->first, wanted, wanted ? wanted.fields().lease : 0};
-  return entry->second;
+// Requires: the keys are added in ascending order.
+Repair& Plan::add(const kv::Record& named, const kv::Record& wanted) {
+  return *order_.emplace_back(
+      &repairs_.emplace_back(named, wanted, wanted ? wanted.fields().lease : 0));
 }
 
-void Plan::list() {
-  std::erase_if(by_key_, [](const auto& each) { return each.second.fate == Fate::kRestored; });
-  order_.clear();
-  for (auto& [key, repair] : by_key_) order_.push_back(&repair);
+void Plan::drop_restored() {
+  std::erase_if(order_, [](const Repair* each) { return each->fate == Fate::kRestored; });
 }
 
 Status Plan::take_back(Past& source) {
-  std::map<Repair*, kv::Record> results;  // each key's state right after the revision
+  std::deque<kv::Event> events;
   const auto read =
       source.read_changes({.keys = keys_.range(), .wants_previous = true}, {until_, until_},
-                          [&](const kv::Event& each) {
-                            results[&add(each.key(), each.previous)] =
-                                each.change.is_deletion() ? kv::Record() : each.change.record;
-                          });
+                          [&](const kv::Event& each) { events.push_back(each); });
   if (!read.ok()) return read.error();
   // Check that the previous revision is not compacted. The check comes after reading the events,
   // because an event silently omits a previous value that was compacted in the meantime.
   if (const auto before = source.page({keys_.range().key, {}}, until_ - 1); !before.ok())
     return before.error();
-  if (by_key_.empty()) {
+  if (events.empty()) {
     return Error{
         ErrorCode::kInvalid,
         fmt::format("revision {} changed none of the keys; see vesperctl history", until_)};
   }
-  list();
+  if (!std::ranges::is_sorted(events, {}, &kv::Event::key))
+    std::ranges::stable_sort(events, {}, &kv::Event::key);
+  std::vector<kv::Record> results;  // each key's state right after the revision
+  for (; !events.empty(); events.pop_front()) {
+    const auto& [change, previous] = events.front();
+    // A transaction may change a key twice.
+    if (order_.empty() || order_.back()->key() != change.record.key()) {
+      add(change.record, previous);
+      results.emplace_back();
+    }
+    results.back() = change.is_deletion() ? kv::Record() : change.record;
+  }
   VESPER_TRY(read_current(order_));
   VESPER_TRY(judge(order_));
   // Skip a key whose current value differs from its value right after the undone revision. With a
   // backup as the source, this comparison also detects changes that the cluster has compacted.
-  for (const auto& [repair, result] : results) {
+  for (const auto& [repair, result] : std::views::zip(order_, results)) {
     if (repair->is_pending() && !have_same_value(result, repair->found))
       repair->fate = Fate::kChanged;
   }
   if (&source != &cluster_) VESPER_TRY(read_deletions(source));
-  list();
+  drop_restored();
   return check_deletions();
 }
 
 Status Plan::return_to(Past& source, kv::Revision to) {
-  VESPER_TRY(source.read_keys(keys_.range(), to,
-                              [this](const kv::Record& each) { add(each.key(), each); }));
-  VESPER_TRY(cluster_.read_keys(keys_.range(), Past::kNewest, [this](const kv::Record& each) {
-    Repair& repair = add(each.key(), {});
-    repair.found = each;
-    if (is_as_wanted(repair)) by_key_.erase(by_key_.find(each.key()));
+  std::deque<kv::Record> old;
+  VESPER_TRY(
+      source.read_keys(keys_.range(), to, [&](const kv::Record& each) { old.push_back(each); }));
+  VESPER_TRY(cluster_.read_keys(keys_.range(), Past::kNewest, [&](const kv::Record& found) {
+    for (; !old.empty() && old.front().key() < found.key(); old.pop_front())
+      add(old.front(), old.front());
+    const bool has_existed = !old.empty() && old.front().key() == found.key();
+    Repair& repair = add(found, has_existed ? old.front() : kv::Record());
+    repair.found = found;
+    if (has_existed) old.pop_front();
+    if (!is_as_wanted(repair)) return;
+    order_.pop_back();
+    repairs_.pop_back();
   }));
-  list();
+  for (; !old.empty(); old.pop_front()) add(old.front(), old.front());
   VESPER_TRY(judge(order_));
-  list();
+  drop_restored();
   return check_deletions();
 }
 
 Status Plan::resume(const SavedPlan& saved) {
-  by_key_.clear();
+  order_.clear();
+  repairs_.clear();
   checked_ = saved.checked;
   for (const auto& [wanted, fate, has_existed] : saved.keys) {
-    Repair& repair = add(wanted.key(), wanted.is_tombstone() ? kv::Record() : wanted);
+    Repair& repair = add(wanted, wanted.is_tombstone() ? kv::Record() : wanted);
     repair.has_existed = has_existed;
     // Keep the saved kChanged, because compaction may have removed the evidence of the change.
     if (fate == Fate::kChanged) repair.fate = fate;
   }
-  list();
   VESPER_TRY(review(order_));
-  list();
+  drop_restored();
   return check_deletions();
 }
 
@@ -116,13 +131,13 @@ Status Plan::review(Repairs some) {
 // Reads the current state of the keys into Repair::found. Each page starts at the next needed key,
 // so most unrelated keys in between are not read.
 Status Plan::read_current(Repairs some) {
-  const std::string end = std::string(some.back()->key) + '\0';
+  const std::string end = std::string(some.back()->key()) + '\0';
   for (auto next = some.begin(); next != some.end();) {
-    const Result<Page> page = cluster_.page({(*next)->key, end}, Past::kNewest);
+    const Result<Page> page = cluster_.page({(*next)->key(), end}, Past::kNewest);
     if (!page.ok()) return page.error();
     for (const kv::Record& record : page.value().records) {
-      for (; next != some.end() && (*next)->key <= record.key(); ++next)
-        (*next)->found = (*next)->key == record.key() ? record : kv::Record();
+      for (; next != some.end() && (*next)->key() <= record.key(); ++next)
+        (*next)->found = (*next)->key() == record.key() ? record : kv::Record();
     }
     for (; next != some.end() && !page.value().has_more; ++next) (*next)->found = {};
   }
@@ -158,16 +173,17 @@ Status Plan::judge(Repairs some) {
 }
 
 Status Plan::check_deletions() {
-  return by_key_.empty() ? Status() : read_deletions(cluster_);
+  return order_.empty() ? Status() : read_deletions(cluster_);
 }
 
 Status Plan::read_deletions(Past& past) {
   const auto newest = past.revision(keys_.range());
   if (!newest.ok()) return newest.error();
   const auto note = [this](const kv::Event& deletion) {
-    const auto entry = by_key_.find(deletion.key());
-    if (entry == by_key_.end() || entry->second.deleted_at != 0) return;
-    Repair& repair = entry->second;
+    const auto place = std::ranges::lower_bound(order_, deletion.key(), {}, &Repair::key);
+    if (place == order_.end() || (*place)->key() != deletion.key() || (*place)->deleted_at != 0)
+      return;
+    Repair& repair = **place;
     repair.deleted_at = deletion.revision();
     // Only a missing key needs this check. The write to an existing key compares the key's mod
     // revision, and so detects a deletion by itself.

@@ -4,7 +4,7 @@
 // the history.
 #pragma once
 
-#include <map>
+#include <deque>
 #include <span>
 
 #include "apps/vesperctl/undo/past.h"
@@ -24,7 +24,7 @@ enum class Fate : std::uint8_t {
 
 // The change that the undo makes to one key. An empty Record means that the key does not exist.
 struct Repair {
-  std::string_view key;  // the plan owns it
+  kv::Record named;  // any version of the key
   kv::Record wanted;
   kv::LeaseId lease = 0;  // the lease that the restored key gets
   kv::Record found;       // the key's current state in the cluster
@@ -33,6 +33,7 @@ struct Repair {
   kv::Revision deleted_at = 0;  // the key's first deletion after `until`
   kv::Revision created_at = 0;  // the revision at which this undo created the key again
 
+  std::string_view key() const { return named.key(); }
   bool is_pending() const { return fate == Fate::kPending; }
 };
 // A list of repairs, sorted by key.
@@ -77,14 +78,18 @@ class Plan {
   Repairs repairs() const { return order_; }
   // Reads the keys again and updates their Fate. Call it after a write of these keys has failed.
   Status review(Repairs some);
+  // Tells the plan that the undo itself has written this revision, which then needs no search.
+  void skip_own_revision(kv::Revision revision) {
+    if (revision == checked_ + 1) checked_ = revision;
+  }
   // Searches the history for deletions after `until`. Prints a warning if compaction may have
   // hidden the deletion of a key that the undo restores.
   Status check_deletions();
 
  private:
   bool is_as_wanted(const Repair& repair) const;
-  Repair& add(std::string_view key, const kv::Record& wanted);
-  void list();
+  Repair& add(const kv::Record& named, const kv::Record& wanted);
+  void drop_restored();
   Status read_current(Repairs some);
   Status judge(Repairs some);
   Status read_deletions(Past& past);
@@ -96,8 +101,8 @@ class Plan {
   const kv::Revision until_;
   kv::Revision checked_;  // the history has been searched for deletions up to here
   bool has_warned_ = false;
-  std::map<std::string, Repair, std::less<>> by_key_;
-  std::vector<Repair*> order_;
+  std::deque<Repair> repairs_;
+  std::vector<Repair*> order_;  // points into repairs_
 };
 
 }  // namespace vesper::ctl::undoing

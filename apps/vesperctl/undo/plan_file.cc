@@ -45,7 +45,7 @@ Status write_plan(const Plan& plan, const std::filesystem::path& path) {
   ByteWriter out(bytes);
   for (const Repair* each : plan.repairs()) {
     const kv::Record record =
-        each->wanted ? each->wanted : kv::Record::tombstone(each->key, plan.until());
+        each->wanted ? each->wanted : kv::Record::tombstone(each->key(), plan.until());
     out.u8(static_cast<std::uint8_t>(each->fate));
     out.u8(each->has_existed ? 1 : 0);
     out.u64(record.hash());

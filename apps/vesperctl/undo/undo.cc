@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <iostream>
 #include <iterator>
+#include <map>
 
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/keys/request.h"
@@ -13,7 +14,6 @@
 #include "apps/vesperctl/undo/writer.h"
 #include "core/base/json_object.h"
 #include "core/base/text.h"
-#include "net/json/base64.h"
 
 namespace vesper::ctl::undoing {
 
@@ -40,7 +40,7 @@ std::string why_skipped(const Repair& repair) {
 }
 
 std::string line_of_repair(const Repair& repair, bool keys_only) {
-  std::string line = fmt::format("{} {}", action_of(repair), printable(repair.key));
+  std::string line = fmt::format("{} {}", action_of(repair), printable(repair.key()));
   if (!repair.is_pending()) return line + ": " + why_skipped(repair);
   const std::string_view wanted = repair.wanted ? repair.wanted.value() : "";
   const std::string_view found = repair.found ? repair.found.value() : "";
@@ -57,10 +57,10 @@ std::string line_of_repair(const Repair& repair, bool keys_only) {
 
 std::string json_of_repair(const Repair& repair, bool keys_only) {
   JsonObject json;
-  json.add("type", action_of(repair)).add("key", net::to_base64(repair.key));
+  json.add("type", action_of(repair)).add("key", base64_json(repair.key()));
   if (!repair.is_pending()) return json.add("reason", why_skipped(repair)).finish();
-  if (repair.wanted && !keys_only) json.add("value", net::to_base64(repair.wanted.value()));
-  if (repair.found && !keys_only) json.add("current_value", net::to_base64(repair.found.value()));
+  if (repair.wanted && !keys_only) json.add("value", base64_json(repair.wanted.value()));
+  if (repair.found && !keys_only) json.add("current_value", base64_json(repair.found.value()));
   if (repair.lease != 0) json.add("lease", fmt::format("{:x}", repair.lease));
   return json.finish();
 }
@@ -162,7 +162,7 @@ bool has_last_copies(const Plan& plan, Past& source, kv::Revision at) {
     return each->fate == kLeaseEnded || each->fate == kMayBeLock || each->fate == kLeaseDenied ||
            each->fate == kTooLarge;
   });
-  return skipped != plan.repairs().end() && !source.page({(*skipped)->key, {}}, at).ok();
+  return skipped != plan.repairs().end() && !source.page({(*skipped)->key(), {}}, at).ok();
 }
 
 // `to` is the revision to return to, and is ignored with --rev. `now` is the cluster's revision.

@@ -20,8 +20,18 @@ class Writer {
   Status run();
 
  private:
+  struct Transaction {
+    std::vector<Repair*> batch;
+    std::string request;
+
+    const char* method() const;
+  };
+
   Status write_round(Repairs round);
-  Status write(Repairs batch, const std::string& request);
+  Transaction take_transaction(Repairs& rest) const;
+  void write_at_once(Repairs round);
+  Status write(const Transaction& transaction);
+  bool note_reply(Repairs batch, std::string_view reply);
   Status retract(Repair& repair);
   Status on_refused(Repairs batch, std::size_t bytes, const Error& error);
 
