@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "core/node/api/advice.h"
 #include "core/offline/survivor.h"
 #include "core/storage/retirement.h"
 #include "core/storage/small_file.h"
@@ -181,8 +182,16 @@ DirectoryPreparer::Batch DirectoryPreparer::force() {
       survivor.identity.cluster.value()));
   if (const std::string newer =
           where_newer_data_may_be(survivor.configuration, {members.members().front().id});
-      !newer.empty())
-    environment_.log.warn(newer);
+      !newer.empty()) {
+    environment_.log.warn(
+        newer +
+        " Before clients use the new cluster, look for those directories on their machines. " +
+        kWhereDirectoriesHide +
+        ". vesperctl doctor DIR says whose directory DIR is. If you find one, back up and stop the "
+        "new cluster, whose writes cannot be merged. If the old members have a quorum, use their "
+        "cluster. Otherwise stop them, and give their directories to vesperctl "
+        "recover-with-data-loss");
+  }
   if (has(storage::kRemovedFile)) {
     environment_.log.warn(
         "the old cluster had removed this member, so this data is outdated. If a later member ran "
