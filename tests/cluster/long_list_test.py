@@ -3,11 +3,14 @@
 import base64
 import contextlib
 import http.server
+import itertools
 import subprocess
 import threading
 
+from support.certificates import SecureCluster, must
 from support.etcd_client import Client, pb, started
-from support.harness import PATIENCE, PATIENCE_MS, ask, check, check_equal, free_ports, has_jemalloc, main, run
+from support.harness import (ETCDCTL, PATIENCE, PATIENCE_MS, ask, check, check_equal, free_ports, has_jemalloc, main,
+                             run)
 
 # Far more than the buffers of a socket and a pipe hold.
 LARGE = {b"p/%04d" % number: b"%04d" % number * 25_000 for number in range(800)}
@@ -108,6 +111,21 @@ def a_compaction_does_not_disturb_a_list_that_has_begun(programs):
         check(rest_of(process) == (text_of(LARGE), "", 0), "the list is not that of its first revision")
 
 
+def a_list_streams_with_tls_and_a_password(programs):
+    """Without the stream, the command would continue with pages, which the compaction ends."""
+    with SecureCluster(programs, 1) as cluster:
+        client = Client(cluster, cluster.start_all())
+        for key, value in LARGE.items():
+            client.put(key, value)
+        etcdctl = [*ETCDCTL, "--endpoints", client.address, *cluster.client]
+        for words in ("user add root:secret", "user grant-role root root", "auth enable"):
+            must([*etcdctl, *words.split()])
+        process = begun(cluster, *cluster.client, "--user", "root:secret")
+        for words in ("del p/ --prefix", f"compact {len(LARGE) + 2} --physical"):
+            must([*etcdctl, "--user", "root:secret", *words.split()])
+        check(rest_of(process) == (text_of(LARGE), "", 0), "the list is not that of its first revision")
+
+
 def a_list_continues_at_its_revision_after_a_restart(programs):
     with node_with(programs, LARGE) as (cluster, client):
         process = begun(cluster)
@@ -134,14 +152,31 @@ def a_proxy_without_grpc_gives_pages_of_one_revision(programs):
     with node_with(programs, pairs) as (_, client):
         with proxy_without_grpc(client.address, lambda: client.put(b"p/099", b"later")) as address:
             check_equal(listed(programs, address), text_of(pairs), "the list")
-        with proxy_without_grpc(client.address, lambda: client.range(b"p/000").count and change_and_compact(client)) \
-                as address:
-            done = run(command(programs, address))
-        check(done.returncode == 3 and "compacted" in done.stderr and "16 of the 100 keys" in done.stderr, done)
+
+
+def a_compaction_before_any_output_restarts_the_list(programs):
+    pairs = {b"p/%03d" % number: b"v" for number in range(100)}
+    with node_with(programs, pairs) as (_, client):
+        def compacting_after(request, *words):
+            answered = itertools.count(1)
+
+            def after_request():
+                if next(answered) == request:
+                    client.put(b"p/099", b"later")
+                    client.kv.Compact(pb.CompactionRequest(revision=client.range(b"p").header.revision))
+            with proxy_without_grpc(client.address, after_request) as address:
+                return run(command(programs, address, *words))
+        done = compacting_after(1)
+        check_equal((done.returncode, done.stdout.encode()), (0, text_of(pairs | {b"p/099": b"later"})), done.stderr)
+        done = compacting_after(1, "--rev", client.range(b"p").header.revision)
+        check(done.returncode == 1 and "compacted" in done.stderr and not done.stdout, done)
+        done = compacting_after(2)
+        check(done.returncode == 3 and "compacted" in done.stderr and "48 of the 100 keys" in done.stderr, done)
 
 
 if __name__ == "__main__":
     main([each_option_prints_what_one_request_returns, a_list_needs_less_memory_than_its_output,
           a_compaction_does_not_disturb_a_list_that_has_begun, a_list_continues_at_its_revision_after_a_restart,
-          a_broken_list_ends_with_a_whole_key_and_status_3, a_proxy_without_grpc_gives_pages_of_one_revision],
+          a_broken_list_ends_with_a_whole_key_and_status_3, a_proxy_without_grpc_gives_pages_of_one_revision,
+          a_compaction_before_any_output_restarts_the_list, a_list_streams_with_tls_and_a_password],
          calm=True)

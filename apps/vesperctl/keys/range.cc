@@ -30,12 +30,11 @@ class List {
         revision_(options.revision),
         left_(options.limit > 0 ? options.limit : INT64_MAX) {}
 
-  int run() {
+  // Returns an ExitStatus. Nullopt, only with `may_start_over`: nothing is printed, because the node
+  // has refused the revision of the first page, as it does after a compaction.
+  std::optional<int> run(bool may_start_over) {
     const StoreReply first = ask_for_page();
-    if (first.status != kSuccess) {
-      print_if_json(options_, first);
-      return options_.value_only ? kUnreachable : first.status;  // kFail would mean: no such key
-    }
+    if (first.status != kSuccess) return refuse(first);
     const net::JsonFields fields = first.parsed;
     const std::int64_t count = int64_in(fields, "count");
     const std::int64_t wanted = left_ = options_.count_only ? 0 : std::min(left_, count);
@@ -45,7 +44,11 @@ class List {
     } else {
       if (options_.json) text_ = first.body.substr(0, first.body.find('[') + 1);
       add_page(first);
-      if (!add_rest()) return give_up(wanted);
+      if (const std::optional<StoreReply> failed = add_rest()) {
+        if (has_printed_ || failed->status == kSuccess) return give_up(wanted);
+        if (failed->status == kFail && may_start_over) return std::nullopt;
+        return refuse(*failed);
+      }
       add_end(count, count > wanted);
       flush();
     }
@@ -53,19 +56,26 @@ class List {
   }
 
  private:
-  // False: a read has failed. If the output fails instead, main() reports that.
-  bool add_rest() {
+  // Returns the reply that has ended the list early, if any. If the output fails instead, main()
+  // reports that. The first page is printed only together with further keys.
+  std::optional<StoreReply> add_rest() {
     for (bool is_stream_useful = true; left_ > 0;) {
       const std::int64_t before = left_;
       if (is_stream_useful) add_stream();
       is_stream_useful = left_ < before;
-      if (left_ == 0 || !flush()) break;
+      if (left_ == 0 || std::ferror(stdout) != 0) break;
       restart_timeout();
-      const StoreReply page = ask_for_page();
-      if (page.status != kSuccess || net::JsonFields(page.parsed).list("kvs").empty()) return false;
+      StoreReply page = ask_for_page();
+      if (page.status != kSuccess || net::JsonFields(page.parsed).list("kvs").empty()) return page;
       add_page(page);
+      if (!flush()) break;
     }
-    return true;
+    return std::nullopt;
+  }
+
+  int refuse(const StoreReply& reply) const {
+    print_if_json(options_, reply);
+    return options_.value_only ? kUnreachable : reply.status;  // kFail would mean: no such key
   }
 
   int give_up(std::int64_t wanted) {
@@ -150,6 +160,7 @@ class List {
   }
 
   bool flush() {
+    has_printed_ = true;
     std::fwrite(text_.data(), 1, text_.size(), stdout);
     text_.clear();
     return std::fflush(stdout) == 0 && std::ferror(stdout) == 0;
@@ -163,6 +174,7 @@ class List {
   PageSize page_size_;
   std::string text_;  // not yet printed; it ends with a whole key and value
   bool is_first_ = true;
+  bool has_printed_ = false;
 };
 
 }  // namespace
@@ -170,5 +182,10 @@ class List {
 }  // namespace vesper::ctl::listing
 
 int vesper::ctl::run_range(const RangeOptions& options) {
-  return listing::List(options).run();
+  constexpr int kAttempts = 5;
+  for (int attempt = 1;; ++attempt) {
+    const bool may_start_over = options.revision <= 0 && attempt < kAttempts;
+    if (const auto status = listing::List(options).run(may_start_over)) return *status;
+    std::fputs("vesperctl: reading the list again, at the newest revision\n", stderr);
+  }
 }
