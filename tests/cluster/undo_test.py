@@ -196,6 +196,18 @@ def a_reply_is_lost_with_the_leader(programs):
         check_equal((other.state(), other.range(b"a").header.revision), (before, mistake + 1), "one write")
 
 
+def a_failure_among_several_transactions_in_flight_loses_nothing(programs):
+    with one_node(programs, "--max-txn-ops", "1000") as store:
+        before = {b"%04d" % number: b"v" for number in range(1000)} | {b"0500": MARK}
+        store.write(before)
+        with relay(store, instead_of_reply=lambda: None) as at:
+            store.ctl(f"undo --rev {store.clear()} --yes", says="1000 undone, 0 skipped", at=at)
+        check_equal(store.state(), before, "the keys after lost replies")
+        with relay(store, before=lambda: store.put(b"0900", b"newer")) as at:
+            store.ctl(f"undo --rev {store.clear()} --yes", INCOMPLETE, "999 undone, 1 skipped", at=at)
+        check_equal(store.state(), before | {b"0900": b"newer"}, "the keys after another client's write")
+
+
 def a_compaction_during_the_run_loses_nothing_and_one_before_it_needs_a_backup(programs):
     with one_node(programs) as store:
         good = store.write(before := {b"a": b"1", b"b": b"2", b"c": b"3"})
@@ -447,7 +459,7 @@ def a_lease_with_foreign_keys_holds_up_only_its_own(programs):
 if __name__ == "__main__":
     main([a_large_delete_stays_in_the_history_until_new_writes_need_its_room, a_saved_plan_outlasts_its_source,
           skipped_values_are_reported_as_kept_only_if_the_plan_was_saved,
-          json_types_return,
+          json_types_return, a_failure_among_several_transactions_in_flight_loses_nothing,
           a_lock_changes_hands_only_on_request, a_lease_with_foreign_keys_holds_up_only_its_own,
           history_is_the_same_in_the_cluster_and_in_its_backups, a_transaction_is_taken_back_only_after_a_yes,
           a_prefix_returns_to_a_revision, keys_that_changed_meanwhile_are_reported_and_kept,

@@ -189,7 +189,7 @@ class Import {
 
   // False: the revision was compacted meanwhile.
   Result<bool> read_pages(std::uint64_t keys) {
-    PageSize size;
+    PageSize size(16'384);
     Progress reading("reading", keys, Progress::Unit::kKeys);
     for (PageRange range; !range.is_done();) {
       Protobuf request;

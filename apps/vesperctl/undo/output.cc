@@ -1,11 +1,8 @@
 #include "apps/vesperctl/undo/output.h"
 
 #include <fmt/format.h>
-#include <utf8cpp/utf8.h>
 
 #include <algorithm>
-#include <array>
-#include <bit>
 #include <iostream>
 #include <protozero/exception.hpp>
 
@@ -16,47 +13,8 @@
 
 namespace vesper::ctl::undoing {
 
-namespace {
-
-// The length of the UTF-8 character that `bytes` begins with. 0: it is ASCII, or is invalid.
-std::size_t multibyte_length(std::string_view bytes) {
-  const auto length =
-      static_cast<std::size_t>(std::countl_one(static_cast<unsigned char>(bytes[0])));
-  if (length < 2 || length > bytes.size()) return 0;
-  return utf8::is_valid(bytes.begin(), bytes.begin() + length) ? length : 0;
-}
-
-}  // namespace
-
-// Escapes as fmt's {:?} does, but several times as fast, because fmt gets only the characters that
-// need Unicode's tables.
 std::string printable(std::string_view bytes) {
-  constexpr std::string_view kSpecial = "\n\r\t\"\\";
-  constexpr std::string_view kLetters = "nrt\"\\";
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  constexpr std::size_t kEscapeBytesMax = 4;  // for each byte
-  std::string text(2 + kEscapeBytesMax * bytes.size(), '"');
-  char* out = text.data() + 1;
-  for (const char* in = bytes.begin(); in != bytes.end();) {
-    const char* const first = in++;
-    const auto byte = static_cast<unsigned char>(*first);
-    if (byte >= ' ' && byte <= '~' && byte != '"' && byte != '\\') {
-      *out++ = *first;
-    } else if (const std::size_t length = multibyte_length({first, bytes.end()}); length > 0) {
-      out = std::ranges::copy(escape_unprintable({first, length}), out).out;
-      in = first + length;
-    } else if (const auto special = std::ranges::find(kSpecial, *first);
-               special != kSpecial.end()) {
-      *out++ = '\\';
-      *out++ = kLetters.begin()[special - kSpecial.begin()];
-    } else {
-      out =
-          std::ranges::copy(std::array{'\\', 'x', kDigits[byte / 16], kDigits[byte % 16]}, out).out;
-    }
-  }
-  *out++ = '"';
-  text.erase(static_cast<std::size_t>(out - text.data()));
-  return text;
+  return fmt::format("{:?}", bytes);
 }
 
 std::string excerpt(std::string_view value, std::string_view other) {

@@ -134,8 +134,8 @@ Result<int> carry_out_plan(LiveCluster& cluster, Plan& plan, PlanFile& file,
   if (!written.ok()) {
     show_summary(
         options,
-        fmt::format("stopped after {} of {} keys: run the command again to continue", restored,
-                    planned.size()),
+        fmt::format("stopped after at least {} of {} keys: run the command again to continue",
+                    restored, planned.size()),
         JsonObject().add("type", "stopped").add("undone", restored).add("planned", planned.size()));
     return written.error();
   }

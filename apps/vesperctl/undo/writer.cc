@@ -100,7 +100,7 @@ void Writer::write_at_once(Repairs round) {
   };
   std::deque<Sent> sent;
   for (std::size_t bytes = 0; !round.empty() || !sent.empty();) {
-    // A call that has ended may show a broken connection.
+    // Read a finished call first, so that nothing more is sent after a failure.
     if (!sent.empty() && (round.empty() || bytes >= kBytesAtOnce || sent.front().call->is_over ||
                           sent.size() == kTransactionsAtOnce)) {
       if (!note_reply(sent.front().batch, cluster_.reply_to(*sent.front().call))) round = {};
