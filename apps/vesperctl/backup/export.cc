@@ -64,13 +64,11 @@ Status prepare_passwords(const std::string& root_hash, kv::Users& users) {
 // The SHA-256 is written last. The partial output of a failed export therefore lacks the hash, and
 // a restore refuses that output.
 Status export_backup(const node::Backup& backup, const ExportOptions& options,
-                     const std::string& root_hash) {
+                     const std::string& root_hash, PartFile& file) {
   const std::string& path = options.file;
   const bool is_piped = path == kStandardStream;
   node::FlatState state = node::flatten(backup.machine, backup.header);
   VESPER_TRY(prepare_passwords(root_hash, state.head.users));
-  PartFile file(path);
-  if (!is_piped) VESPER_TRY(file.begin());
   net::etcd::SnapshotWrapper wrapper;
   std::optional<Progress> progress;
   const auto write = [&](const SharedBytes& piece, std::uint64_t left) -> Status {
@@ -111,10 +109,13 @@ int run_export(const ExportOptions& options) {
                                             : hash_password_in(options.root_password_file);
   if (!root_hash.ok()) return failed(root_hash.error());
   std::error_code ignored;
+  PartFile file(options.file);
   if (options.file == kStandardStream) {
     if (const Status usable = check_standard_output(); !usable.ok()) return failed(usable.error());
   } else if (std::filesystem::equivalent(options.source, options.file, ignored)) {
     return failed({ErrorCode::kInvalid, options.file + " is the source: choose another name"});
+  } else if (const Status begun = file.begin(); !begun.ok()) {
+    return failed(begun.error());
   }
   std::optional<node::Backup> backup;
   if (Api::is_address(options.source)) {
@@ -127,7 +128,7 @@ int run_export(const ExportOptions& options) {
     if (!read.ok()) return failed(read.error());
     backup = std::move(read.value());
   }
-  const Status exported = export_backup(*backup, options, root_hash.value());
+  const Status exported = export_backup(*backup, options, root_hash.value(), file);
   return exported.ok() ? kSuccess : failed(exported.error());
 }
 

@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <cstdlib>
 #include <filesystem>
+#include <utility>
 
 #include "net/disk/file_io.h"
 #include "net/disk/posix_disk.h"
@@ -57,12 +58,10 @@ Status PartFile::begin() {
 Status PartFile::append(std::string_view bytes) {
   constexpr std::size_t kWritebackBytes = std::size_t{4} * 1024 * 1024;
   VESPER_TRY(net::write_all(file_.get(), part_, bytes));
-  unsubmitted_ += bytes.size();
-  if (unsubmitted_ < kWritebackBytes) return {};
-  // Lets the disk work while more bytes are produced, so that sync() has little left. This call
-  // does not wait for the result, so sync() still reports a failed write.
-  ::sync_file_range(file_.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
-  unsubmitted_ = 0;
+  unsubmitted_.size += bytes.size();
+  if (unsubmitted_.size < kWritebackBytes) return {};
+  // The disk works while more bytes are produced, so that sync() has little left.
+  net::begin_write_back(file_.get(), std::exchange(unsubmitted_, {unsubmitted_.end(), 0}));
   return {};
 }
 

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "core/base/result.h"
+#include "core/storage/disk.h"
 #include "net/loop/file_descriptor.h"
 
 namespace vesper::ctl {
@@ -32,7 +33,7 @@ class PartFile {
   std::string name_;
   std::string part_;  // the temporary name
   net::FileDescriptor file_;
-  std::size_t unsubmitted_ = 0;  // bytes that the disk has not been asked to write yet
+  storage::FileRange unsubmitted_;  // the disk has not been asked to write this yet
 };
 
 }  // namespace vesper::ctl
