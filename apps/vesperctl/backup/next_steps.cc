@@ -163,7 +163,7 @@ class ClusterReport {
         "Copy each directory to its machine, and give it to the user of vesperd. To keep a "
         "node's --data-dir, move the old files into a folder retired-NAME inside it, and the new "
         "files into their place (apps/manual/operate/backup.md has the commands)."};
-    if (knows_members()) {
+    if (knows_members() && std::ranges::any_of(placement_.nodes, has_address)) {
       step.text += is_recovery() ? " If a machine is gone, use another address for it below."
                                  : " These are the members at the time of the backup. If one has "
                                    "moved or was replaced since, use today's address below.";
