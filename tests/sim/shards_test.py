@@ -47,6 +47,12 @@ def without_times(text):
     return re.sub(r'events/s=\d+ wall=[\d.]+s|"events_per_second": \d+|"wall": [\d.]+|wall=[\d.]+s', "TIME", text)
 
 
+def failed_seeds_in(output):
+    lists = re.findall(r"^(?:FAIL scenario=luck seed=|the same cause as seed \d+: seeds? )(\d+(?:, \d+)*)", output,
+                       re.MULTILINE)
+    return sorted(int(seed) for seeds in lists for seed in seeds.split(", "))
+
+
 class Shards(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory()
@@ -140,8 +146,9 @@ class Shards(unittest.TestCase):
         self.assertEqual(len({run["seed"] for run in runs}), len(runs))
         self.assertEqual({run["seed"] % 3 for run in runs}, {0, 1, 2})
         failed = sorted(run["seed"] for run in runs if not run["passed"])
-        merged = self.expect(1 if failed else 0, f"seeds={len(runs)} failures={len(failed)} ", "merge", "r")
-        self.assertEqual([int(seed) for seed in re.findall(r"run luck.toml --seed (\d+)", merged.stdout)], failed)
+        merged = self.expect(1 if failed else 0, f"seeds={len(runs)} failures={len(failed)} ", "merge", "r",
+                             "--statistics")
+        self.assertEqual(failed_seeds_in(merged.stdout), failed)
 
         again = self.sim("hunt", *hunt, "--shard", "1/3", "--out", "r/")
         self.assertIn("complete, not run again", again.stderr)
@@ -247,12 +254,10 @@ class Shards(unittest.TestCase):
     def test_failures_are_told_by_every_shard_and_by_merge(self):
         self.shards("r", 2, "luck.toml", "--seeds", "1..12")
         merged = self.expect(1, "replay: vesper-sim run luck.toml --seed ", "merge", "r")
-        failed = re.findall(r"^FAIL scenario=luck seed=(\d+)", merged.stdout, re.MULTILINE)
-        for seeds in re.findall(r"^the same cause as seed \d+: seeds? (.*)", merged.stdout, re.MULTILINE):
-            failed += seeds.split(", ")
+        failed = failed_seeds_in(merged.stdout)
         self.assertTrue(0 < len(failed) < 12, failed)
         runs = [json.loads(line) for shard in range(2) for line in self.lines(f"r/shard_{shard}_of_2.jsonl")[1:-1]]
-        self.assertEqual({str(run["seed"]) for run in runs if not run["passed"]}, set(failed))
+        self.assertEqual({run["seed"] for run in runs if not run["passed"]}, set(failed))
         self.assertTrue(all("replay" in run for run in runs if not run["passed"]))
 
     def test_a_finished_shard_is_not_run_again(self):

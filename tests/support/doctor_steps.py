@@ -56,7 +56,7 @@ def advises(cluster, problem, remedy="", place=None, without=None):
 def command_in(cluster, remedy, name="", **values):
     """Returns the remedy's last `vesperctl NAME` command as a list of arguments. `values` has a word for each
     placeholder, or a list for a placeholder such as DIR..."""
-    text = re.split(r"(?<!\.)\.(?: |$)|, ", remedy[remedy.rindex(f"vesperctl {name}"):])[0]
+    text = re.split(r"(?:(?<!\.)|(?<=\.{3}))\.(?: |$)|, ", remedy[remedy.rindex(f"vesperctl {name}"):])[0]
     command = [cluster.programs.vesperctl]
     for word in shlex.split(text)[1:]:
         command += values[word[:-3]] if word.endswith("...") else [values.get(word, word)]
