@@ -20,10 +20,10 @@ inline constexpr const char* kKnobsFile = "sim/KNOBS.md";
 // By section: the words that serve only vesper's own tests, besides the knobs.
 inline const std::map<std::string, std::string> kForContributors{
     {"`[cluster]`",
-     "call_timeout append_entries_max append_bytes_max inflight_appends_max uncommitted_bytes_max "
+     "append_entries_max append_bytes_max inflight_appends_max uncommitted_bytes_max "
      "segment_bytes sessions_max session_numbers_max snapshot_bytes log_cache_bytes "
-     "snapshot_chunk_bytes turn_delay_max lease_drift_ppm check_interval scrub_pairs "
-     "store_bytes_max history_bytes_max slice_keys slice_pause memory_limit memory_step "
+     "snapshot_chunk_bytes turn_delay_max check_interval scrub_pairs "
+     "store_bytes_max slice_keys slice_pause memory_limit memory_step "
      "memory_swing history_revisions revision_count_interval lease_checkpoint_interval "
      "history_time_protects_watchers named form own_lines_differ fstab init join_timeout "
      "listen_intervals version stored_format"},
@@ -32,8 +32,8 @@ inline const std::map<std::string, std::string> kForContributors{
      "slow_readers boundary_testers operators token_seconds renews_tokens tokens_max bcrypt "
      "passwordless_nodes converts_snapshots short_event_bytes requests_max stream_bytes "
      "message_bytes keep_alive_window window_bytes call_slots only"},
-    {"`[network]`", "drop_bulk corrupt replay replay_age queue"},
-    {"`[final]`", "causes recovery compare_with_dead"},
+    {"`[network]`", "queue"},
+    {"`[final]`", "compare_with_dead"},
     {"Actions",
      "alter clone fail-sync impostor init late-mount lose-volume move raise-version replay stray "
      "wrong-directory"},
