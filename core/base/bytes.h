@@ -171,7 +171,7 @@ class ByteWriter {
   void u16(std::uint16_t value) { put(value); }
   void u32(std::uint32_t value) { put(value); }
   void u64(std::uint64_t value) { put(value); }
-  void bytes(ByteView view) { out_.insert(out_.end(), view.begin(), view.end()); }
+  void bytes(ByteView view);
   void varint(std::uint64_t value) { detail::write_varint(value, *this); }
   // The length as a varint, then the bytes.
   void sized(ByteView view) {

@@ -133,7 +133,7 @@ Status SnapshotDecoder::feed_block(ByteView block) {
   }
   if (blocks_ == 0) payload = payload.subspan(kHeaderBytes);
   checksum_ = crc32c(sum, checksum_);
-  content_.insert(content_.end(), payload.begin(), payload.end());
+  ByteWriter(content_).bytes(payload);
   fed_ += block.size();
   ++blocks_;
   return {};

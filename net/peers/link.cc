@@ -72,7 +72,7 @@ void PeerLink::send(ByteView frame) {
     last_piece_ = waiting_.size();
     waiting_.resize(waiting_.size() + FrameSeal::kBytes);
   }
-  waiting_.insert(waiting_.end(), frame.begin(), frame.end());
+  ByteWriter(waiting_).bytes(frame);
   FrameSeal::set_size(std::span(waiting_).subspan(last_piece_));
 }
 

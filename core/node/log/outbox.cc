@@ -19,7 +19,7 @@ void Outbox::send_by(Instant deadline, NodeId to, ByteView frame) {
   Batch& batch = batches_[to];
   if (batch.bytes.size() + frame.size() > kBatchBytes) return send(to, frame);
   batch.deadline = std::min(batch.deadline, deadline);
-  batch.bytes.insert(batch.bytes.end(), frame.begin(), frame.end());
+  ByteWriter(batch.bytes).bytes(frame);
   batch.sizes.push_back(frame.size());
 }
 
