@@ -67,15 +67,24 @@ void Versions::drop_before(Revision revision) {
 
 // --- Searching ---
 
-KeyTree::Node* KeyTree::child_for(const Node& node, std::string_view key) {
-  const auto after = std::partition_point(node.children.begin() + 1, node.children.end(),
-                                          [&](const Child& child) { return child.least <= key; });
-  return std::prev(after)->node.get();
+KeyTree::Finger KeyTree::descend(std::string_view key) const {
+  Finger found{.leaf = root_.get()};
+  while (!found.leaf->children.empty()) {
+    const std::vector<Child>& children = found.leaf->children;
+    const auto after = std::partition_point(children.begin() + 1, children.end(),
+                                            [&](const Child& child) { return child.least <= key; });
+    if (after != children.end()) found.end = after->least;
+    if (after != children.begin() + 1) found.least = std::prev(after)->least;
+    found.leaf = std::prev(after)->node.get();
+  }
+  return found;
 }
 
 KeyTree::Place KeyTree::find(std::string_view key) const {
-  Node* node = root_.get();
-  while (!node->children.empty()) node = child_for(*node, key);
+  if (!finger_.covers(key)) finger_ = descend(key);
+  Node* const node = finger_.leaf;
+  if (node->next == nullptr && !node->keys.empty() && node->keys.back().key() < key)
+    return {node, node->keys.size()};
   const std::uint8_t tag = tag_of(key);
   for (std::size_t slot = 0; slot < node->keys.size(); ++slot) {
     if (node->tags[slot] != tag) continue;
@@ -91,11 +100,6 @@ KeyTree::Place KeyTree::end() const {
   Node* node = root_.get();
   while (!node->children.empty()) node = node->children.back().node.get();
   return {node, node->keys.size()};
-}
-
-KeyTree::Place KeyTree::find_from_end(std::string_view key) const {
-  const Place last = end();
-  return last.slot_ > 0 && last.leaf_->keys.back().key() < key ? last : find(key);
 }
 
 std::vector<KeyTree::Child>::iterator KeyTree::in_parent(const Node& node) {
@@ -151,6 +155,7 @@ KeyTree::Child KeyTree::split_inner(Node& node) {
 
 // `right` was split from `node`.
 void KeyTree::add_after(Node& node, Child right) {
+  finger_ = {};
   split_counts(node, *right.node);
   const bool was_root = node.parent == nullptr;
   if (was_root) {
@@ -189,6 +194,7 @@ void KeyTree::erase(Place place) {
 }
 
 void KeyTree::remove_empty(Node& node) {
+  finger_ = {};
   Node* const parent = node.parent;
   if (parent == nullptr) {
     node = Node();  // a leaf again

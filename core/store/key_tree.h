@@ -86,8 +86,6 @@ class KeyTree {
   };
 
   Place find(std::string_view key) const;
-  // The same, but much faster if the key comes after all others.
-  Place find_from_end(std::string_view key) const;
   // Requires: `place` is find(record.key()), and the key is not there.
   void insert(Place place, Record record);
   // These five require place.get().
@@ -144,7 +142,18 @@ class KeyTree {
 
     std::size_t slots() const { return keys.size() + children.size(); }
   };
-  static Node* child_for(const Node& node, std::string_view key);
+  // A leaf, and the range of keys whose search leads there. The views are of `Child::least`.
+  struct Finger {
+    Node* leaf = nullptr;
+    std::string_view least;
+    std::string_view end;  // empty: there is no later leaf
+
+    bool covers(std::string_view key) const {
+      return leaf != nullptr && least <= key && (end.empty() || key < end);
+    }
+    bool operator==(const Finger&) const = default;
+  };
+  Finger descend(std::string_view key) const;
   static std::vector<Child>::iterator in_parent(const Node& node);
   static Child split_leaf(Node& leaf);
   static Child split_inner(Node& node);
@@ -174,6 +183,9 @@ class KeyTree {
   static void verify_node(const Node& node, const Node*& last_leaf);
 
   std::unique_ptr<Node> root_ = std::make_unique<Node>();
+  // The result of the last descent, unless a node was added or removed since. Consecutive searches
+  // are often for the same key, or for neighbours, as in a snapshot or a sorted transaction.
+  mutable Finger finger_;
   Revision oldest_ = 0;  // the counts are right from this revision on
 };
 

@@ -151,7 +151,7 @@ class Table {
       if (!next.ok()) return next.error();
       if (!next.value()) return {};
       if (!admit(next.value())) continue;
-      const KeyTree::Place place = tree_.find_from_end(next.value().key());
+      const KeyTree::Place place = tree_.find(next.value().key());
       before_add(place, next.value());
       VESPER_TRY(load_record(place, std::move(next.value())));
     }

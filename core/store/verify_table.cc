@@ -58,6 +58,7 @@ void KeyTree::verify() const {
   const Node* last_leaf = nullptr;
   verify_node(*root_, last_leaf);
   VESPER_CHECK(last_leaf->next == nullptr);
+  VESPER_CHECK(finger_.leaf == nullptr || finger_ == descend(finger_.least));
   verify_past(*root_);
 }
 

@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+#include <set>
+
 #include "core/base/limits.h"
 
 namespace vesper::kv::change_reader_test {
@@ -87,19 +89,33 @@ TEST_CASE("each reader gets the previous record of its own key and revision") {
   table.verify();
 }
 
-TEST_CASE("a search from the end finds the same place as any other search") {
-  Table table;
-  for (int key = 0; key < 2000; key += 2) {
-    for (const int sought : {key / 2, key - 2, key - 1, key, key + 1}) {
-      CHECK(table.tree().find_from_end(name(sought)).get() ==
-            table.tree().find(name(sought)).get());
+TEST_CASE("a search finds its key after any earlier search, while the tree grows and shrinks") {
+  constexpr int kKeys = 3001;  // a prime, so that each step visits all keys
+  for (const int step : {1, kKeys - 1, 37}) {
+    KeyTree tree;
+    std::set<std::string> keys;
+    const auto check_near = [&](int key) {
+      for (const int sought : {key, key + 1, key + 16, key - 1, key - 16, key}) {
+        const Versions* const found = tree.find(name(sought)).get();
+        const auto expected = keys.lower_bound(name(sought));
+        REQUIRE((found ? found->key() : "") == (expected == keys.end() ? "" : *expected));
+      }
+    };
+    for (int i = 0; i < kKeys; ++i) {
+      const std::string key = name(i * step % kKeys);
+      tree.insert(tree.find(key), Record({key, "v", Form::kText, 2, 2, 1}));
+      keys.insert(key);
+      check_near(i * step % kKeys);
     }
-    const Revision at = table.revision() + 1;
-    table.add(table.tree().find_from_end(name(key)),
-              Record({name(key), "v", Form::kText, at, at, 1}));
-    table.commit();
+    tree.verify();
+    tree.forget_before(2);
+    for (int i = 0; i < kKeys; ++i) {
+      tree.erase(tree.find(name(i * step % kKeys)));
+      keys.erase(name(i * step % kKeys));
+      check_near(i * step % kKeys);
+    }
+    tree.verify();
   }
-  table.verify();
 }
 
 }  // namespace
