@@ -518,8 +518,8 @@ void add_check(CLI::App& app, Work& work) {
 
 void add_list(CLI::App& app, Work& work) {
   auto command = std::make_shared<ListCommand>();
-  CLI::App& list = *app.add_subcommand(
-      "list", "Lists the scenarios in ./scenarios, and the bundled lessons and incidents");
+  CLI::App& list =
+      *app.add_subcommand("list", "Lists ./scenarios, and the bundled lessons and incidents");
   list.add_option("TEXT", command->text,
                   "Searches the names and titles of all scenarios for this text");
   list.add_flag("--all", command->all, "Also lists the bundled regression tests");
