@@ -155,7 +155,7 @@ TEST_CASE("a link that loses all frames from some number on separates its nodes"
                                     "[[link]]\nfrom = \"n0\"\nto = \"n1\"\nlose = [\"20..\"]\n" +
                                     step_at("6s", "do = \"crash\"\nnode = \"n2\""));
   CHECK_MESSAGE(result.passed, result.violation << ": " << result.detail);
-  CHECK(result.stuck.find("; n0 and n1 do not hear each other, because frame ") !=
+  CHECK(result.stuck.find("; n0 and n1 do not hear each other, because message ") !=
         std::string::npos);
 }
 
