@@ -81,7 +81,7 @@ def scenario_completion(name: str, found: list) -> str:
   [[ " ${{COMP_WORDS[*]:0:COMP_CWORD}} " != *" -- "* ]] || return 0
   while read -r word _; do
     [[ $word != "$current"* ]] || COMPREPLY+=("$word")
-  done < <("${{COMP_WORDS[0]}}" list 2>/dev/null)
+  done < <("${{COMP_WORDS[0]}}" list --all 2>/dev/null)
   ((${{#COMPREPLY[@]}} > 0)) || return 0
   # Bash offers files by itself only if there is no other offer.
   compopt -o filenames 2>/dev/null
