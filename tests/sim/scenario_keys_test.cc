@@ -1,5 +1,7 @@
 // Generates apps/manual/reference/scenario-keys.md and sim/KNOBS.md from the parser's declarations
-// of keys, and fails if a page is stale. The parser reads some keys without a declaration, so this file lists them by hand. To keep the lists current, the test compares each table's keys with the keys that the parser suggests when it refuses an unknown key.
+// of keys, and fails if a page is stale. The parser reads some keys without a declaration, so this
+// file lists them by hand. To keep the lists current, the test compares each table's keys with the
+// keys that the parser suggests when it refuses an unknown key.
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -28,12 +30,13 @@ constexpr char kIntroduction[] = R"(# Scenario keys
 
 <!-- Generated from the code by: {} -->
 
-This page lists the words of [the scenario language](../simulate/scenarios.md), the common ones first. Those that
-serve only vesper's own tests are on [a page for contributors](../../../sim/KNOBS.md).
+This page lists the words of [the scenario language](../simulate/scenarios.md), the common ones
+first. Those that serve only vesper's own tests are on
+[a page for contributors](../../../sim/KNOBS.md).
 
-Each entry has the form `key=default` (type or limits): meaning. Required keys are **bold**. A key without a type takes
-text, unless its default is `true` or `false`. Where the type has a `~`, you may also give a range `[low, high]`, from
-which each seed draws once.
+Each entry has the form `key=default` (type or limits): meaning. Required keys are **bold**. A key
+without a type takes text, unless its default is `true` or `false`. Where the type has a `~`, you
+may also give a range `[low, high]`, from which each seed draws once.
 
 | type | examples |
 |---|---|
@@ -52,8 +55,8 @@ constexpr char kKnobsIntroduction[] = R"(# Knobs, and other scenario keys for co
 <!-- Generated from the code by: {} -->
 
 This page lists the words of the scenario language that serve only vesper's own tests. It continues
-[the manual's list](../apps/manual/reference/scenario-keys.md), which explains the notation and has the keys that
-several actions share. `tests/sim/key_pages.h` decides which page gets a word.
+[the manual's list](../apps/manual/reference/scenario-keys.md), which explains the notation and has
+the keys that several actions share. `tests/sim/key_pages.h` decides which page gets a word.
 )";
 
 std::vector<std::string> names_in(std::string names) {

@@ -11,7 +11,8 @@ namespace vesper::app {
 
 // Repeats the run, in a separate process, and prints where the picture is. `known`: the result of
 // the first run, or as much of it as is known: of a run that ended the process, the event and the
-// violation. With a null `notes`, prints nothing about the picture. False: the file cannot be written.
+// violation. With a null `notes`, prints nothing about the picture. False: the file cannot be
+// written.
 bool write_picture(const sim::Scenario& scenario, const sim::RunResult& known,
                    const std::string& file, std::FILE* notes = stdout,
                    const std::optional<sim::StopPoint>& stop = {});

@@ -59,8 +59,8 @@ class GrpcClient {
     // The view is valid until the next use of this call or of its client.
     std::optional<std::string_view> take_message();
   };
-  // Waits for the end of a call, and does not repeat it. The reply is empty if the call has failed or
-  // timed out; the request may still take effect.
+  // Waits for the end of a call, and does not repeat it. The reply is empty if the call has failed
+  // or timed out; the request may still take effect.
   std::string_view reply_to(Call& call);
   // Waits for the next message of a stream. Nullopt: the stream is over.
   std::optional<std::string_view> next_message(Call& call);

@@ -1,5 +1,5 @@
-// The `limit` of each request of a paginated read. The sizes of the values are unknown, so the first
-// page is short, and later pages grow or shrink towards a few megabytes.
+// The `limit` of each request of a paginated read. The sizes of the values are unknown, so the
+// first page is short, and later pages grow or shrink towards a few megabytes.
 #pragma once
 
 #include <algorithm>

@@ -1,9 +1,9 @@
 // vesperctl get with range options. A long list is printed while it arrives.
 //
 // The first request uses the JSON form of etcd's API, and asks for a few keys. Its reply fixes the
-// revision and the number of keys. The other keys come by the RPC RangeStream, which is much faster,
-// and which a compaction does not end. If that stream breaks, or a proxy does not carry gRPC, JSON
-// requests continue after the last printed key, at the same revision.
+// revision and the number of keys. The other keys come by the RPC RangeStream, which is much
+// faster, and which a compaction does not end. If that stream breaks, or a proxy does not carry
+// gRPC, JSON requests continue after the last printed key, at the same revision.
 #include <fmt/format.h>
 
 #include <cstdio>
@@ -30,8 +30,8 @@ class List {
         revision_(options.revision),
         left_(options.limit > 0 ? options.limit : INT64_MAX) {}
 
-  // Returns an ExitStatus. Nullopt, only with `may_start_over`: nothing is printed, because the node
-  // has refused the revision of the first page, as it does after a compaction.
+  // Returns an ExitStatus. Nullopt, only with `may_start_over`: nothing is printed, because the
+  // node has refused the revision of the first page, as it does after a compaction.
   std::optional<int> run(bool may_start_over) {
     const StoreReply first = ask_for_page();
     if (first.status != kSuccess) return refuse(first);
