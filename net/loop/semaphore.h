@@ -16,7 +16,7 @@ class Semaphore {
   Semaphore& operator=(const Semaphore&) = delete;
 
   void release() { ::sem_post(&count_); }
-  // Both return false if a signal, or the deadline, has ended the wait first.
+  // acquire() and acquire_until() return false if a signal, or the deadline, has ended the wait.
   bool acquire() { return ::sem_wait(&count_) == 0; }
   bool acquire_until(std::chrono::steady_clock::time_point deadline) {
     const std::chrono::nanoseconds time = deadline.time_since_epoch();

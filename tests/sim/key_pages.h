@@ -106,7 +106,7 @@ class Pages {
     }
   }
 
-  // Both pages have the same titles.
+  // The page of the manual and that for contributors have the same section titles.
   void begin_section(const std::string& title) {
     section_ = title;
     manual.begin_section(title);
