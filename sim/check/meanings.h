@@ -1,6 +1,6 @@
 // What each violation means, for users. This one table feeds `vesper-sim words`, the explanation of
-// a failure, and the lists in apps/manual/reference/invariants.md. tests/house fails if a violation
-// is missing here.
+// a failure, and the lists in apps/manual/reference/invariants.md and sim/CHECKERS.md. tests/house
+// fails if a violation is missing here.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 namespace vesper::sim {
 
 struct Meaning {
-  // Each area has its own list in apps/manual/reference/invariants.md.
+  // Each area has its own list in the manual or in sim/CHECKERS.md.
   enum class Area : std::uint8_t {
     kScenario,
     kProcess,

@@ -1,5 +1,5 @@
 // Carries out the requests that a program under `vesper-sim serve` sends to the control URL, for
-// example to inject a fault or to begin a test (apps/manual/simulate/serve.md).
+// example to inject a fault or to begin a test (apps/manual/simulate/serve-control.md).
 #pragma once
 
 #include "sim/run/driver.h"

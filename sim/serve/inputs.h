@@ -24,8 +24,8 @@ struct Cancel {};
 struct Disconnect {};
 // Ends the run.
 struct Stop {};
-// A request to the control URL (apps/manual/simulate/serve.md); `vesper-sim serve` also makes such
-// requests itself. The result is reported in the same way as the end of a call.
+// A request to the control URL (apps/manual/simulate/serve-control.md); `vesper-sim serve` also
+// makes such requests. The result is reported in the same way as the end of a call.
 struct Control {
   enum class Kind : std::uint8_t { kStep, kFault, kCalm, kTest, kFail, kClear, kModel };
   Kind kind = Kind::kCalm;

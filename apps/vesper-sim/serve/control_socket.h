@@ -1,5 +1,5 @@
 // Serves one connection to the control URL, at which a test requests faults and reports its results
-// (apps/manual/simulate/serve.md). Each HTTP request becomes an input of the simulation.
+// (apps/manual/simulate/serve-control.md). Each HTTP request becomes an input of the run.
 #pragma once
 
 #include "apps/vesper-sim/serve/served_socket.h"

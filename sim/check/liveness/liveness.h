@@ -1,4 +1,4 @@
-// Decides when a cluster must make progress (apps/manual/reference/invariants.md). After each
+// Decides when a cluster must make progress (sim/CHECKERS.md describes the model). After each
 // change of the world, Liveness finds the healthy quorums, and tells the other checkers of this
 // folder which deadlines apply. Liveness checks one invariant itself:
 //   explained-stop  a node stops itself only for a fault, or because it was removed

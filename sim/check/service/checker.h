@@ -1,5 +1,5 @@
 // Checks what clients of the service (etcd's API) see, against the promises of
-// apps/manual/reference/etcd-api.md. apps/manual/reference/invariants.md lists the invariants.
+// apps/manual/reference/etcd-api.md. sim/CHECKERS.md lists the invariants.
 #pragma once
 
 #include "sim/check/clients/calls.h"
