@@ -47,8 +47,14 @@ def all_keys(address, **more):
     return v3(address, "kv/range", key=b64("\0"), range_end=b64("\0"), **more)
 
 
+def old_keys(address):
+    """Returns the keys at an early revision, or None if that revision is compacted, as after a restore."""
+    reply = ask(address, "POST", "/v3/kv/range", {"key": b64("any"), "revision": 15})
+    return None if "has been compacted" in reply.json.get("message", "") else all_keys(address, revision=15)
+
+
 def etcd_state(address):
-    return [all_keys(address), all_keys(address, revision=15), v3(address, "lease/leases"),
+    return [all_keys(address), old_keys(address), v3(address, "lease/leases"),
             v3(address, "auth/user/list"), v3(address, "auth/role/list"), v3(address, "auth/user/get", name="user 1"),
             v3(address, "auth/role/get", role="role 2")]
 

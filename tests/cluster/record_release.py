@@ -156,6 +156,8 @@ def record_restored(programs, release):
     with named_members(programs) as pods:
         expected = unpack(pods, release, "backups")
         restore_members(pods, BACKUPS[0])
+        if format_of(release) > 5:
+            expected["etcd"][1] = None  # the restore has compacted the history
         pack(pods, release, "restored", expected)
         for pod in (0, 1):
             pods.start(pod, *OPTIONS)

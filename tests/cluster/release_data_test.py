@@ -14,7 +14,7 @@ from support import members
 from support.certificates import must
 from support.harness import Cluster, ask, check, check_equal, get, main, run, wait_until
 
-RELEASES = ("2", "3", "4", "5", "5-0762879", "5-f0a20699", "5-49fadc98")  # with etcd's API, which format 1 lacks
+RELEASES = ("2", "3", "4", "5", "5-0762879", "5-f0a20699", "5-49fadc98", "6")  # with etcd's API, which format 1 lacks
 RELEASES_WITH_NAMES = RELEASES[1:]
 RELEASES_WITH_FORCED_CLUSTERS = RELEASES[2:]
 
