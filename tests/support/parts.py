@@ -71,6 +71,7 @@ def last_release(folder):
     must(ROOT / "apps/install-packages", "build")
     must("git", "-C", ROOT, "archive", "--output", folder / "source.tar", LAST_RELEASE)
     must("tar", "xf", "source.tar", cwd=folder)
+    # 0.7.0 was written for GCC 12, which accepts an ill-formed template of RapidJSON without this flag.
     must("meson", "setup", "build", "-Doptimization=0", "-Ddebug=false", "-Dwerror=false", "-Dunity=on",
-         "-Dunity_size=52", cwd=folder)
+         "-Dunity_size=52", "-Dcpp_args=-Wno-template-body", cwd=folder)
     must("ninja", "-C", folder / "build", "apps/vesperd")
