@@ -125,8 +125,8 @@ def a_shard_with_a_failure_is_not_retried_and_both_jobs_fail(programs):
             check(hunt.waiting.poll() is None, "kubectl wait has ended before the last shard")
             hunt.run_pod(f"vesper-hunt-{shard}-", 1)
         report = hunt.merge(1)
-        check_equal(report.count("FAIL scenario=failing "), 24, "the failures in the report")
-        check("\nseeds=48 " in report, report)
+        check_equal(report.count("FAIL scenario=failing "), 1, "the reports of the one cause")
+        check("\nseeds=48 failures=24 " in report, report)
 
 
 main([a_killed_shard_is_resumed_and_the_report_is_that_of_one_hunt,
