@@ -59,10 +59,14 @@ class LoopServer {
   net::HttpServer server;
 };
 
-struct EchoServer : private EchoHandler, LoopServer {
-  explicit EchoServer(net::HttpLimits limits = {})
-      : LoopServer(static_cast<EchoHandler&>(*this), limits) {}
-  EchoHandler& handler = *this;
+// The handler is a member and not a base class, because the constructor of a derived class would
+// write the handler's vtable pointer while the loop's thread already runs.
+struct WithEchoHandler {
+  EchoHandler handler;
+};
+
+struct EchoServer : WithEchoHandler, LoopServer {
+  explicit EchoServer(net::HttpLimits limits = {}) : LoopServer(handler, limits) {}
 };
 
 }  // namespace vesper::net_test
