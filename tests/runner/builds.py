@@ -142,9 +142,11 @@ class SanitizedBuild(Build):
         suites_to_compile = [suite for suite in suites if suite not in ("api", "threads")]
         self.findings = ROOT / f"build-{name}" / "findings"
         options = f"halt_on_error=1:log_path={self.findings}/report"
+        # A node that stops too slowly calls _exit, and joins no thread. Any other unjoined std::thread aborts.
+        exits_at_once = "report_thread_leaks=0"
         environment = {"VESPER_PASSING_CASES": "25", "VESPER_IO_THREADS": "2", "ASAN_OPTIONS": options,
                        "UBSAN_OPTIONS": f"{options}:print_stacktrace=1:suppressions={ROOT}/tests/ubsan.supp",
-                       "TSAN_OPTIONS": f"{options}:suppressions={ROOT}/tests/tsan.supp"}
+                       "TSAN_OPTIONS": f"{options}:{exits_at_once}:suppressions={ROOT}/tests/tsan.supp"}
         super().__init__(name, [f"-Db_sanitize={sanitizers}", *SANITIZED], ["vesperd", "vesperctl"],
                          suites_to_compile, environment=environment, patience=8)
 
