@@ -1,4 +1,4 @@
-# Runs .ci/run on Debian 12. That script installs its own packages; tests/README.md lists its stages.
+# Runs .ci/run on Debian 12. That script installs its own Debian packages; tests/README.md lists its stages.
 name: CI
 
 on:
@@ -31,5 +31,11 @@ jobs:
       # The workspace belongs to the runner's user, but the steps run as root.
       - name: Let git read the workspace
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - name: Install GCC 16, CMake 4.4 and Node.js 26
+        run: .github/install-toolchains
       - name: Build and test
         run: .ci/run
