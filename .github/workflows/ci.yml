@@ -36,6 +36,6 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - name: Install GCC 16, CMake 4.4 and Node.js 26
-        run: .github/install-toolchains
+        run: apps/install-toolchains
       - name: Build and test
         run: .ci/run
