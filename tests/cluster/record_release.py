@@ -10,7 +10,7 @@ import tarfile
 import types
 
 from archives import (ARCHIVES, BACKUPS, OPTIONS, PAIRS, PEER_URLS, VALUES, all_keys, b64, enable_authentication,
-                      etcd_state, format_of, named_members, put_once, restore_members,
+                      etcd_state, format_of, named_members, old_keys, put_once, restore_members,
                       start_two_founders_and_a_later_member, unpack, v3)
 from support.certificates import must
 from support.harness import ETCDCTL, Cluster, ask, check, check_equal, wait_until
@@ -76,6 +76,7 @@ def write_in_steps(cluster, version, after_step):
             delete_and_undo(cluster, address, "key 5")
         after_step(step)
     cluster.put_done("once", "later")
+    check(version == 1 or old_keys(address), "the history to record is compacted")
     return {"clients": clients, "etcd": etcd_state(address) if version > 1 else None}
 
 
@@ -157,7 +158,7 @@ def record_restored(programs, release):
         expected = unpack(pods, release, "backups")
         restore_members(pods, BACKUPS[0])
         if format_of(release) > 5:
-            expected["etcd"][1] = None  # the restore has compacted the history
+            expected["etcd"][1] = None  # the first leader after a restore compacts the history
         pack(pods, release, "restored", expected)
         for pod in (0, 1):
             pods.start(pod, *OPTIONS)

@@ -142,7 +142,7 @@ class SanitizedBuild(Build):
         suites_to_compile = [suite for suite in suites if suite not in ("api", "threads")]
         self.findings = ROOT / f"build-{name}" / "findings"
         options = f"halt_on_error=1:log_path={self.findings}/report"
-        # A node that stops too slowly calls _exit, and joins no thread. Any other unjoined std::thread aborts.
+        # A node that stops too slowly calls _exit, and joins no thread. Destroying an unjoined thread aborts anyway.
         exits_at_once = "report_thread_leaks=0"
         environment = {"VESPER_PASSING_CASES": "25", "VESPER_IO_THREADS": "2", "ASAN_OPTIONS": options,
                        "UBSAN_OPTIONS": f"{options}:print_stacktrace=1:suppressions={ROOT}/tests/ubsan.supp",
