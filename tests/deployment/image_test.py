@@ -13,6 +13,7 @@ from testbed import Testbed, kill, must, wait_ready
 def the_default_command_runs_a_cluster_by_variables_and_the_tools_reach_it(programs):
     with Testbed() as bed:
         image = Image(programs, "--add", shutil.which("etcdctl"), transport="docker-archive")
+        check((image.root / "usr/share/doc/rapidjson-dev/copyright").is_file(), "no notice of a compiled-in library")
         hosts, secret = [bed.add_host(name) for name in "abc"], os.urandom(32).hex()
         bed.name({host.name: host.address for host in hosts})
 
