@@ -52,12 +52,13 @@ class Shrink(unittest.TestCase):
 
     def sim(self, *words, status=1):
         done = subprocess.run([PROGRAM, *words], cwd=self.folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                              text=True, timeout=200, check=False)
+                              text=True, check=False)
         self.assertEqual(done.returncode, status, done.stdout)
         return done.stdout
 
     def shrink(self, *words, status=1):
-        return self.sim("shrink", "slow.toml", "--max-time", "150", *words, status=status)
+        # The result must not depend on the machine's speed, so only meson's timeout ends a slow shrink.
+        return self.sim("shrink", "slow.toml", "--max-time", "3600", *words, status=status)
 
     def small(self):
         return (self.folder / "slow_1_small.toml").read_text()
