@@ -179,8 +179,9 @@ void WorldImpl::crash(Machine& machine, CrashLoss loss, ProcessFault::Kind kind)
   note_roles_changed();
   machine.host.reset();
   machine.is_starting = false;
-  machine.namesake.reset();
-  machine.node.reset();
+  // Observers keep pointers to a node until on_crash, and hear of the lost frames before that call.
+  const std::unique_ptr<node::Node> ended_node = std::move(machine.node);
+  const std::unique_ptr<node::Node> ended_namesake = std::move(machine.namesake);
   machine.is_silenced = false;
   ++machine.life;  // events for the old life are ignored
   machine.is_paused = false;

@@ -81,6 +81,28 @@ TEST_CASE("only a link with a bandwidth keeps each lane in order") {
   CHECK(limited.overtaken == 0);
 }
 
+// If the node is destroyed too early, this test may pass unless it is built with ASan.
+TEST_CASE("an observer can read a crashing node while the node's queued frames are dropped") {
+  struct Reader final : WorldObserver {
+    void on_opened(Instant, const node::Node& node) override { nodes[node.config().id] = &node; }
+    void on_crash(Instant, NodeId node) override { nodes.erase(node); }
+    void on_frame(Instant, const FrameStep& step) override {
+      if (step.kind != FrameStep::Kind::kDropped) return;
+      CHECK(nodes.at(step.from)->config().id == step.from);
+      ++dropped;
+    }
+    std::map<NodeId, const node::Node*> nodes;
+    int dropped = 0;
+  } reader;
+  const auto scenario = parsed(
+      "network.bandwidth = '20kB/s'\n[[clients]]\ncount = 4\nput = 1\nvalue_bytes = 5000\n"
+      "[[step]]\nat = '3s'\ndo = 'crash'\nnode = 'all'");
+
+  run_scenario(scenario.value(), {.seed = 1, .observers = {&reader}});
+
+  CHECK(reader.dropped > 0);
+}
+
 TEST_CASE("no step lifts the bandwidth of a link") {
   Meter meter;
 

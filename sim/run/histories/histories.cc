@@ -308,8 +308,7 @@ void Histories::on_clock_jumped(Instant at, Duration by) {
 
 void Histories::on_frame(Instant at, const FrameStep& step) {
   const NodeId node = step.kind == FrameStep::Kind::kArrived ? step.to : step.from;
-  // A crash destroys the sender's process, and drops its queued frames, before on_crash is called.
-  if (all_.size() > 1 && step.kind != FrameStep::Kind::kDropped) note_frame_cluster(node);
+  if (all_.size() > 1) note_frame_cluster(node);
   if (!has_namesakes_) return of(node).tell<&WorldObserver::on_frame>(at, step);
   FrameStep by_ids = step;
   if (const auto frame = node::decode_frame(SharedBytes::copy_of(step.bytes));
