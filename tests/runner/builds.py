@@ -144,7 +144,8 @@ class SanitizedBuild(Build):
         options = f"halt_on_error=1:log_path={self.findings}/report"
         # A node that stops too slowly calls _exit, and joins no thread. Destroying an unjoined thread aborts anyway.
         exits_at_once = "report_thread_leaks=0"
-        environment = {"VESPER_PASSING_CASES": "25", "VESPER_IO_THREADS": "2", "ASAN_OPTIONS": options,
+        environment = {"VESPER_PASSING_CASES": "25", "VESPER_RESEEDED_STEP": "7", "VESPER_IO_THREADS": "2",
+                       "ASAN_OPTIONS": options,
                        "UBSAN_OPTIONS": f"{options}:print_stacktrace=1:suppressions={ROOT}/tests/ubsan.supp",
                        "TSAN_OPTIONS": f"{options}:{exits_at_once}:suppressions={ROOT}/tests/tsan.supp"}
         super().__init__(name, [f"-Db_sanitize={sanitizers}", *SANITIZED], ["vesperd", "vesperctl"],

@@ -34,6 +34,9 @@ endforeach
 
 test('sim_open', find_program('python3'), args: [files('open_test.py'), vesper_sim], suite: ['sim', 'short'], timeout: 120)
 
+# For the sanitizers, under which the other tests hunt only a few seeds.
+test('sim_hunt', vesper_sim, args: ['hunt', '--seeds', '1001..1100', '--jobs', '1'], suite: 'sim', timeout: 300)
+
 # The command line of vesper-sim.
 test('sim_command', find_program('python3'),
   args: [files('command_test.py'), '--vesper-sim', vesper_sim],

@@ -52,8 +52,8 @@ const RunResult& own_run(const std::string& file) {
 }
 
 // All scenarios and variants take long, so VESPER_SCENARIO_STEP can choose every so many.
-std::uint64_t step() {
-  const char* given = std::getenv("VESPER_SCENARIO_STEP");
+std::uint64_t step(const char* variable = "VESPER_SCENARIO_STEP") {
+  const char* given = std::getenv(variable);
   return given == nullptr ? 1 : std::max(std::strtoull(given, nullptr, 10), 1ULL);
 }
 
@@ -154,7 +154,9 @@ TEST_CASE("every scenario fails if one of its expectations is made wrong") {
 }
 
 TEST_CASE("with another seed a scenario runs differently, and passes unless it says otherwise") {
+  std::uint64_t count = 0;
   for (const std::string& file : files()) {
+    if (count++ % step("VESPER_RESEEDED_STEP") != 0) continue;
     CAPTURE(file);
     Scenario scenario = load(file);
     const std::uint64_t own_seed = scenario.seed;
