@@ -184,8 +184,10 @@ LogAmount LoadChecker::between(Index from, Index to) const {
 LoadChecker::Race LoadChecker::begin_race(const World& world, NodeId member) {
   const NodeId leader = leadership_->leader;
   const Index base = world.view(leader).base;
+  // A member can learn of a commit before its own disk has the entries, and must still write them.
+  const Index written = std::min(world.view(member).commit, world.view(member).durable);
   return {.began = world.now(),
-          .from = std::max(world.view(member).commit, base),
+          .from = std::max(written, base),
           .ahead = Capacity(config_, leader, member).time_for_snapshot(snapshot_bytes_) +
                    world.backlog(leader, member),
           .busy = busy_[leader] + busy_[member],
