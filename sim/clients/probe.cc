@@ -1,6 +1,9 @@
 #include "sim/clients/probe.h"
 
+#include <algorithm>
+
 #include "core/node/driver/backups.h"
+#include "sim/check/liveness/reach.h"
 #include "sim/clients/workload.h"
 
 namespace vesper::sim {
@@ -162,10 +165,19 @@ bool Probe::try_members() {
       return true;
     others.push_back(each.id);
   }
-  if (others.size() + (world.members().is_voter(member_) ? 1 : 0) < 3) return true;
-  if (world.leader() == member_) return call(service::MoveLeader{others.front()});
-  return call(service::UpdateMember{others[world.leader() == others[0] ? 1 : 0],
-                                    "moved" + unique_value(cluster_)});
+  std::vector<NodeId> voters = others;
+  if (world.members().is_voter(member_)) voters.push_back(member_);
+  if (voters.size() < 3) return true;
+  // An earlier probe may have moved the leadership to a member with a broken link.
+  const std::optional<NodeId> leader = world.leader();
+  const auto is_reached = [&](NodeId id) { return !leader || must_cooperate(world, *leader, id); };
+  if (leader == member_)
+    return !is_reached(others.front()) || call(service::MoveLeader{others.front()});
+  const NodeId moved = others[leader == others[0] ? 1 : 0];
+  const auto staying =
+      std::ranges::count_if(voters, [&](NodeId id) { return id != moved && is_reached(id); });
+  return 2 * staying <= std::ssize(voters) ||
+         call(service::UpdateMember{moved, "moved" + unique_value(cluster_)});
 }
 
 }  // namespace vesper::sim

@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 #include "sim/clients/probe.h"
 #include "sim/clients/stock_client.h"
 #include "sim/clients/workloads.h"
@@ -160,12 +158,7 @@ void ServiceRun::probe(const ProgressProbe& how) {
   for (const NodeId id : healthy) {
     if (violation() || !must_serve(id)) continue;
     const Server& server = parts_->cluster.server(id);
-    // The probe of an earlier member may have moved the leadership to a member with a broken link.
-    const bool leader_reaches_all = std::ranges::all_of(healthy, [&](NodeId each) {
-      return must_cooperate(world, world.leader().value_or(*leader), each);
-    });
-    const auto failure =
-        client.try_member(id, parts_->spec.has_clients() && are_all_healthy && leader_reaches_all);
+    const auto failure = client.try_member(id, parts_->spec.has_clients() && are_all_healthy);
     if (failure && must_serve(id))
       return report("call-succeeds", id, "again and again " + *failure,
                     {{CallRef{client.last_call()}, "the last try"}});
