@@ -172,6 +172,12 @@ void LoadChecker::on_applied(Instant at, const node::NodeView& view, const raft:
 
 // --- Catching up ---
 
+// A member can learn of a commit before its own disk has the entries, and must still write them.
+static Index durable_commit(const World& world, NodeId member) {
+  const node::NodeView& view = world.view(member);
+  return std::min(view.commit, view.durable);
+}
+
 LogAmount LoadChecker::between(Index from, Index to) const {
   const auto place = [&](Index index) {
     return static_cast<std::size_t>(std::clamp(index, first_, last_applied()).value() -
@@ -184,10 +190,8 @@ LogAmount LoadChecker::between(Index from, Index to) const {
 LoadChecker::Race LoadChecker::begin_race(const World& world, NodeId member) {
   const NodeId leader = leadership_->leader;
   const Index base = world.view(leader).base;
-  // A member can learn of a commit before its own disk has the entries, and must still write them.
-  const Index written = std::min(world.view(member).commit, world.view(member).durable);
   return {.began = world.now(),
-          .from = std::max(written, base),
+          .from = std::max(durable_commit(world, member), base),
           .ahead = Capacity(config_, leader, member).time_for_snapshot(snapshot_bytes_) +
                    world.backlog(leader, member),
           .busy = busy_[leader] + busy_[member],
@@ -213,7 +217,7 @@ void LoadChecker::watch_member(const World& world, NodeId member) {
     const Duration loss_check = times.waits.of(WaitKind::kLossCheck, times.election_timeout_max);
     race.due = now + std::max(times.election_timeout_max, loss_check) + capacity.round_trip() * 4;
   }
-  const Index reached = world.node(member).raft()->commit();
+  const Index reached = durable_commit(world, member);
   // On a disk of limited size, a node discards entries that a lagging member needs, rather than
   // refuse the writes of clients (apps/manual/operate/size.md).
   const auto is_outgrown = [&](NodeId id) {
