@@ -7,7 +7,7 @@ foreach name : ['calls', 'case', 'cluster', 'pairs', 'remarks', 'verdict']
 endforeach
 
 test('property_release',
-  executable('release', 'release_49fadc98.cc', dependencies: property, override_options: cold),
+  executable('release', 'release_c293ce44.cc', dependencies: property, override_options: cold),
   suite: 'property', timeout: 300, env: {'RC_PARAMS': 'seed=1 max_success=3'})
 
 # By itself, because it includes the example's source.
