@@ -70,7 +70,7 @@ def scenario_words():
         title = re.search(r"[\w ]+", section)[0].lower()
         heads = re.findall(r"^ *- (.*?):\s", section, re.MULTILINE | re.DOTALL)
         words = found.setdefault("scenario " + title, set())
-        words |= set(re.findall(r"`([a-zA-Z][\w-]*)[`=]", " ".join(heads)))
+        words |= set(re.findall(r"`([a-zA-Z][\w.-]*)[`=]", " ".join(heads)))
     return found
 
 
@@ -92,6 +92,7 @@ def make_audited_calls(at, spare):
     leader = post(at, "election/campaign", name=key, lease=lease)["leader"]
     post(at, "election/proclaim", leader=leader, value=key)
     post(at, "election/resign", leader=leader)
+    post(at, "kv/put", key=key, lease=lease)
     post(at, "lease/revoke", ID=lease)
     post(at, "maintenance/alarm", action="DEACTIVATE", alarm="NOSPACE", memberID=1)
     post(at, "maintenance/transfer-leadership", targetID=1)
@@ -100,6 +101,9 @@ def make_audited_calls(at, spare):
     post(at, "cluster/member/remove", ID=learner)
     ask(at, "POST", "/v3/cluster/member/promote", {"ID": learner})
     put(at, "key", 1)
+    for method, path in (("PUT", "/kv/rest"), ("PUT", "/kv/rest?ttl=1000"), ("DELETE", "/kv/rest"),
+                         ("PUT", "/kv/rest"), ("DELETE", "/kv?prefix=rest")):
+        check(ask(at, method, path, "1" if method == "PUT" else None).status < 300, f"{method} {path}")
     add_users(at)
     request(at, "PUT", "key", basic("root", "wrong"))
     post(at, "auth/user/changepw", name="ann", password="new")
@@ -147,7 +151,8 @@ def every_route_exists(programs):
             return True
 
         with grpc.insecure_channel(address.removeprefix("http://"), [("grpc.enable_http_proxy", 0)]) as channel:
-            for method, paths in released("GET", "PUT", "POST", "gRPC"):
+            for method, paths in released("GET", "HEAD", "PUT", "POST", "DELETE", "gRPC"):
+                cluster.put_done("key", "value")  # without the key, /kv/key answers 404 too
                 missing = [path for path in [*sorted(paths), "/never/there"] if not exists(method, path)]
                 check_equal(missing, ["/never/there"], f"unknown to {method}")
 

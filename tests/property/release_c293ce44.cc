@@ -1,4 +1,4 @@
-// Uses every name of <vesper/property.h> as the release 49fadc98 (0.7.0) has it. Users have such
+// Uses every name of <vesper/property.h> as the release c293ce44 (0.8.0) has it. Users have such
 // programs, so this one must compile and pass unchanged.
 #include <vesper/property.h>
 
@@ -17,6 +17,7 @@ static_assert(std::is_base_of_v<CallError, Rejected> && std::is_base_of_v<CallEr
 static_assert(std::is_base_of_v<Rejected, Client::Compacted>);
 static_assert(std::is_same_v<std::underlying_type_t<Client::Watch>, std::uint64_t>);
 static_assert(std::is_same_v<std::underlying_type_t<Lease>, std::int64_t>);
+static_assert(std::is_convertible_v<Whether, Task<bool>>);
 static_assert(Fault::kLong == 8001ms);
 
 // A program's own names do not clash with later ones, and no function gains an overload.
@@ -33,6 +34,10 @@ static_assert(std::is_empty_v<Compacted> && std::is_empty_v<Watch> && std::is_em
 
 Task<std::int64_t> number_at(Client& client, std::string key) {
   co_return (co_await client.get(key)).number();
+}
+
+Whether create(Client& client, const std::string& key) {
+  return client.commit(Txn().if_absent(key).put(key, "1"));
 }
 
 Task<> use_keys(Client& client) {
@@ -55,6 +60,11 @@ Task<> use_keys(Client& client) {
   const KeyValue absent = co_await client.get("absent", Read::kSerializable);
   const std::vector<KeyValue> none = co_await client.list("absent", Read::kSerializable);
   RC_ASSERT(has_existed && !absent.exists() && none.empty());
+
+  const bool is_created = co_await create(client, "keys/c");
+  Task<bool> erasing = client.erase("keys/c");
+  const bool is_erased = co_await erasing;
+  RC_ASSERT(is_created && is_erased);
 }
 
 Task<> use_leases(Client& client) {
@@ -206,6 +216,12 @@ void only_known_outcomes_count(Simulation& simulation, const Plan<int>& plan) {
   });
 }
 
+void a_program_returns_a_call(Simulation& simulation, const Plan<int>& plan) {
+  simulation.given("given", "7");
+  simulation.eventually("it is erased", [](const State& at) { return !at.get("given").exists(); });
+  simulation.run(plan, [](Client& client, int) -> Whether { return client.erase("given"); });
+}
+
 void plans_and_transactions_are_printed(Simulation& simulation, const Plan<int>& plan) {
   std::ostringstream plan_text;
   std::ostringstream txn_text;
@@ -255,6 +271,7 @@ int main() {
   const rc::Gen<int> one = rc::gen::just(1);
   const bool passes =
       check("every call", rc::gen::just(calm_plan()), every_call_works) &&
+      check("a returned call", rc::gen::just(calm_plan()), a_program_returns_a_call) &&
       check("every fault", rc::gen::just(plan_with_every_fault()), only_known_outcomes_count) &&
       check("the default plans", gen::plan(one), only_known_outcomes_count) &&
       check("plans with options", gen::plan(one, options), plans_and_transactions_are_printed);
