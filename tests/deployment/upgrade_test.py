@@ -24,8 +24,12 @@ def old_vesperd():
     return (pathlib.Path(given).resolve() if given else parts.last_release()) / "vesperd"
 
 
+def oldest_version(vesperd):
+    return int(re.search(r"cluster versions (\d+) to", must(vesperd, "--version"))[1])
+
+
 def newest_version(vesperd):
-    return int(re.search(r"cluster versions? (?:\d+ to )?(\d+)", must(vesperd, "--version"))[1])
+    return int(re.search(r"cluster versions \d+ to (\d+)", must(vesperd, "--version"))[1])
 
 
 def wait_for_writes(clients):
@@ -184,11 +188,12 @@ def snapshots_are_sent_between_the_releases_and_after_the_raise(programs):
 
 
 def a_cluster_that_was_never_raised_is_migrated_node_by_node_without_a_lost_or_repeated_write(programs):
-    """Clients write while the old release has a majority, and again when the new one has. The leader is
-    upgraded first, second or last."""
-    for leader, version in enumerate((2, 3, 4)):
-        with old_cluster_under_load(programs, archive=f"format-{version}-of-3.tar.xz") as (cluster, clients):
-            check_equal(cluster.status(0)["cluster_version"], version, "the version under the last release")
+    """The last release runs the cluster at its oldest version, to which it has migrated any older format. Clients write
+    while the old release has a majority, and again when the new one has. The leader is upgraded first, second or
+    last."""
+    for leader, release in enumerate(("2", "4", "5-49fadc98")):
+        with old_cluster_under_load(programs, archive=f"format-{release}-of-3.tar.xz") as (cluster, clients):
+            check_version(cluster, oldest_version(old_vesperd()))
             move_leader(cluster, leader)
             cluster.programs.vesperd = programs.vesperd
             for node in NODES:

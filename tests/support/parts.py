@@ -10,7 +10,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 WORK = ROOT / "build-deployment"
 KUBERNETES = "1.34.3"
-LAST_RELEASE = "49fadc98"  # 0.7.0
+LAST_RELEASE = "c293ce44"  # 0.8.0
 
 
 def must(*command, **options):
@@ -71,7 +71,6 @@ def last_release(folder):
     must(ROOT / "apps/install-packages", "build")
     must("git", "-C", ROOT, "archive", "--output", folder / "source.tar", LAST_RELEASE)
     must("tar", "xf", "source.tar", cwd=folder)
-    # 0.7.0 was written for GCC 12, which accepts an ill-formed template of RapidJSON without this flag.
     must("meson", "setup", "build", "-Doptimization=0", "-Ddebug=false", "-Dwerror=false", "-Dunity=on",
-         "-Dunity_size=52", "-Dcpp_args=-Wno-template-body", cwd=folder)
+         "-Dunity_size=52", cwd=folder)
     must("ninja", "-C", folder / "build", "apps/vesperd")
