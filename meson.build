@@ -37,9 +37,22 @@ if cpp.get_id() == 'gcc' and get_option('optimization') == '3'
                         language: 'cpp')
 endif
 
-# Code that runs once for a command or a scenario compiles in less than half the time without optimisation. It must be
-# linked after the optimised code: of several copies of an inline function, the linker takes the first.
-cold = ['optimization=0']
+# GCC spends a tenth of its time on collecting garbage. With this setting it begins only at 1.5 GB, which a large unit
+# needs anyway.
+if cpp.get_id() == 'gcc' and get_option('unity') == 'on' and get_option('unity_size') >= 128
+  add_project_arguments('--param=ggc-min-heapsize=1500000', language: 'cpp')
+endif
+
+# Code is `cold` if it runs once for a command or a scenario. Without sanitizers, GCC compiles such code quickest at
+# -Og, because at -O0 it emits every function of every template. Cold code must be linked after the optimised code: of
+# several copies of an inline function, the linker takes the first.
+is_sanitized = get_option('b_sanitize') != 'none'
+cold = ['optimization=' + (cpp.get_id() == 'gcc' and get_option('optimization') != '0' and not is_sanitized ? 'g' : '0')]
+# apps/build compiles at -O1, to save time. There, the path of a request in vesperd is `hot` and keeps -O2, while code
+# that is `rare` is treated as cold. At any other level, both are compiled like the rest.
+is_quick = get_option('optimization') == '1' and not is_sanitized
+hot = is_quick ? ['optimization=2'] : []
+rare = is_quick ? cold : []
 
 # For the small units of apps/dev. Without the timestamp, ccache can keep what uses a precompiled header.
 if get_option('b_pch') and cpp.get_id() == 'clang'
@@ -92,6 +105,9 @@ endif
 if missing.length() > 0
   error('these libraries are missing, with their headers: ' + ', '.join(missing) + '. See apps/manual/start/install.md')
 endif
+
+# An assertion is then one call, without a try block. An exception in it fails the whole test case.
+doctest = declare_dependency(dependencies: doctest, compile_args: '-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS')
 
 subdir('core')
 subdir('sim')

@@ -6,24 +6,20 @@ source_id = static_library('source_id', include_directories: root,
 version = static_library('version', include_directories: root,
   sources: vcs_tag(input: 'version.cc.in', output: 'version.cc', fallback: 'unknown',
     command: [meson.current_source_dir() / 'commit-id']))
-usage = static_library('usage', 'help.cc', 'interrupt.cc', 'output_file.cc', 'plain_error.cc', 'quantity.cc',
-  'spelling.cc', dependencies: core, override_options: cold)
-
-etcd_flags = static_library('etcd_flags', 'vesperd/etcd/adapter.cc', 'vesperd/etcd/auth_token.cc',
-  'vesperd/etcd/flags.cc', 'vesperd/etcd/invocation.cc', 'vesperd/etcd/security.cc', 'vesperd/etcd/values.cc',
-  'vesperd/etcd/yaml_file.cc',
-  dependencies: [net, openssl, yaml], override_options: cold)
-
-# vesperd and vesperctl doctor share these checks.
-directory_check = static_library('directory_check', 'vesperd/directory_facts.cc', 'vesperd/etcd_restore.cc',
-  'vesperd/etcd_wal.cc', 'vesperd/foreign_directory.cc', 'vesperd/mounts.cc',
-  dependencies: [net, openssl, rapidjson], override_options: cold)
+# What several programs share: help and errors, the limits of a cgroup, the checks of a data directory, and etcd's flags.
+shared = static_library('vesper_shared',
+  'cgroup.cc', 'help.cc', 'interrupt.cc', 'output_file.cc', 'plain_error.cc', 'quantity.cc', 'spelling.cc',
+  'data_directory/directory_facts.cc', 'data_directory/etcd_restore.cc', 'data_directory/etcd_wal.cc',
+  'data_directory/foreign_directory.cc', 'data_directory/mounts.cc', 'etcd_flags/adapter.cc',
+  'etcd_flags/auth_token.cc', 'etcd_flags/flags.cc', 'etcd_flags/invocation.cc', 'etcd_flags/security.cc',
+  'etcd_flags/values.cc', 'etcd_flags/yaml_file.cc',
+  dependencies: [net, openssl, rapidjson, yaml], override_options: cold)
 
 # jemalloc is faster than glibc's allocator, and returns freed memory to the system without stopping a node.
 # Sanitizers bring their own allocator.
 allocator = []
 sim_allocator = []
-if get_option('b_sanitize') == 'none'
+if not is_sanitized
   allocator = declare_dependency(sources: 'vesperd/allocator.cc', dependencies: jemalloc)
   sim_allocator = declare_dependency(sources: 'vesper-sim/allocator.cc', dependencies: jemalloc)
 endif
@@ -36,32 +32,30 @@ sim_commands = static_library('sim_commands',
   'vesper-sim/explore.cc', 'vesper-sim/files.cc', 'vesper-sim/interrupt.cc', 'vesper-sim/main.cc',
   'vesper-sim/progress.cc', 'vesper-sim/replay.cc', 'vesper-sim/run.cc', 'vesper-sim/scenario_files.cc',
   'vesper-sim/diff.cc', 'vesper-sim/variation.cc', 'vesper-sim/report/client_report.cc',
-  'vesper-sim/trail.cc', 'vesper-sim/verify.cc', 'vesper-sim/watch.cc', 'vesper-sim/words.cc', 'vesperd/cgroup.cc',
+  'vesper-sim/trail.cc', 'vesper-sim/verify.cc', 'vesper-sim/watch.cc', 'vesper-sim/words.cc',
   'vesper-sim/hunt/failure_file.cc', 'vesper-sim/hunt/hunt.cc', 'vesper-sim/hunt/jobs.cc', 'vesper-sim/hunt/merge.cc',
   'vesper-sim/hunt/plan.cc', 'vesper-sim/hunt/shard.cc', 'vesper-sim/hunt/shard_file.cc',
   'vesper-sim/report/hunt_verdict.cc', 'vesper-sim/report/junit.cc', 'vesper-sim/report/matrix.cc',
   'vesper-sim/report/picture.cc', 'vesper-sim/report/report.cc', 'vesper-sim/report/result.cc',
   'vesper-sim/report/verdict_lines.cc', 'vesper-sim/shrink/shrink.cc', 'vesper-sim/shrink/turn_comments.cc',
-  cpp_args: ['-DVESPER_BINDIR="@0@"'.format(get_option('prefix') / get_option('bindir')),
-             '-DVESPER_DATADIR="@0@"'.format(get_option('prefix') / data_dir)],
-  cpp_pch: 'pch/sim.h', dependencies: [sim, cli11, rapidjson], override_options: cold)
-serve_command = static_library('serve_command',
   'vesper-sim/serve/account.cc', 'vesper-sim/serve/cluster_process.cc', 'vesper-sim/serve/control_socket.cc',
   'vesper-sim/serve/program.cc', 'vesper-sim/serve/reduce.cc', 'vesper-sim/serve/serve.cc',
   'vesper-sim/serve/failure_report.cc', 'vesper-sim/serve/progress_file.cc', 'vesper-sim/serve/search.cc',
   'vesper-sim/serve/causes.cc', 'vesper-sim/serve/copies.cc', 'vesper-sim/serve/pace.cc',
   'vesper-sim/serve/giving_up.cc', 'vesper-sim/serve/search_effort.cc', 'vesper-sim/serve/test_overlap.cc',
   'vesper-sim/serve/served_port.cc', 'vesper-sim/serve/stand_in.cc', 'vesper-sim/serve/trial.cc',
-  dependencies: [sim, net, openssl], override_options: cold)
+  cpp_args: ['-DVESPER_BINDIR="@0@"'.format(get_option('prefix') / get_option('bindir')),
+             '-DVESPER_DATADIR="@0@"'.format(get_option('prefix') / data_dir)],
+  cpp_pch: 'pch/sim.h', dependencies: [sim, net, cli11, openssl, rapidjson], override_options: cold)
 vesper_sim = executable('vesper-sim',
   'vesper-sim/serve/live.cc', 'vesper-sim/serve/live_replay.cc', 'vesper-sim/serve/member_socket.cc',
   'vesper-sim/serve/served_socket.cc',
-  link_whole: [core_lib, service_lib, sim_libs, sim_commands, serve_command],
-  link_with: [etcd_flags, source_id, usage, version],
-  # Otherwise libfmt and libstdc++ would call unoptimised copies of their own templates.
+  link_whole: [core_libs, sim_libs, sim_commands],
+  link_with: [shared, source_id, version],
+  # Otherwise libfmt and libstdc++ would call cold copies of their own templates.
   # One flag for each: mold 1.10 never ends on a list.
   link_args: ['-Wl,--exclude-libs=libvesper_sim_cold.a', '-Wl,--exclude-libs=libsim_commands.a',
-              '-Wl,--exclude-libs=libserve_command.a', '-Wl,--exclude-libs=libetcd_flags.a'],
+              '-Wl,--exclude-libs=libvesper_shared.a'],
   dependencies: [sim_allocator, sim, net, openssl, nghttp2], install: true)
 
 vesperctl_commands = static_library('vesperctl_commands',
@@ -97,19 +91,17 @@ vesperctl = executable('vesperctl',
   'vesperctl/keys/request.cc', 'vesperctl/cluster/top.cc', 'vesperctl/backup/wal.cc', 'vesperctl/keys/range.cc',
   'vesperctl/undo/plan_file.cc', 'vesperctl/undo/history.cc', 'vesperctl/undo/output.cc', 'vesperctl/undo/past.cc',
   'vesperctl/undo/plan.cc', 'vesperctl/undo/undo.cc', 'vesperctl/undo/writer.cc',
-  link_whole: [core_lib, service_lib, net_lib, vesperctl_commands], link_with: [directory_check, usage, version],
+  link_whole: [server_libs, vesperctl_commands], link_with: [shared, version],
   dependencies: [net, httplib, openssl, nghttp2, rapidjson], install: true)
 
 vesperd_start = static_library('vesperd_start',
   'vesperd/config_file.cc', 'vesperd/loop_watchdog.cc', 'vesperd/main.cc',
-  'vesperd/cgroup.cc',
   'vesperd/memory_limit.cc', 'vesperd/options.cc', 'vesperd/port.cc', 'vesperd/secret.cc', 'vesperd/settings.cc',
   'vesperd/host.cc', 'vesperd/stop.cc', 'vesperd/notify.cc', 'vesperd/peer_answers.cc',
   'vesperd/watched_path.cc', 'vesperd/endpoint.cc', 'vesperd/peer_listener.cc',
   dependencies: [net, cli11, httplib, openssl, rapidjson], override_options: cold)
 vesperd = executable('vesperd',
-  link_whole: [core_lib, service_lib, net_lib, vesperd_start],
-  link_with: [directory_check, etcd_flags, source_id, usage, version],
+  link_whole: [server_libs, vesperd_start], link_with: [shared, source_id, version],
   dependencies: [allocator, net], install: true)
 
 # playground/build compiles it to WebAssembly. A test program includes it, to check that it still fits the simulator.

@@ -68,7 +68,7 @@ constexpr EventLine kEventLines[] = {
     {"compaction", LogLevel::kInfo, "compacts "},
     {"refuses", LogLevel::kInfo, "refuses "},
     {"replacement", LogLevel::kWarning, "the automatic replacement "}};
-static_assert(std::size(kEventLines) == std::variant_size_v<node::EventBody>);
+static_assert(std::size(kEventLines) == std::variant_size_v<node::EventBody::variant>);
 
 // Ignores errors: there is nowhere to report them.
 void write_whole(std::string_view bytes) {

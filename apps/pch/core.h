@@ -4,5 +4,4 @@
 
 #include <fmt/format.h>
 
-#include "core/node/node.h"
-#include "core/raft/raft.h"
+#include "core/node/replication.h"

@@ -2,8 +2,8 @@
 # It is one archive with all of vesper that it needs.
 property_lib = static_library('vesper_property', property_sources, 'check.cc', 'guard.cc', 'replay.cc', 'trials.cc',
   '../output_file.cc',
-  link_whole: [core_lib, service_lib, sim_libs, source_id],
-  include_directories: root, dependencies: [fmt, rapidjson], install: true)
+  link_whole: [core_libs, sim_libs, source_id],
+  include_directories: root, dependencies: [fmt, rapidjson], override_options: rare, install: true)
 install_headers(property_header, subdir: 'vesper')
 # Relative to the pkg-config file, so that an installation can be moved.
 places = {}

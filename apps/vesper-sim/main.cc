@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 
+#include "apps/cgroup.h"
 #include "apps/command_line.h"
 #include "apps/lack_of_memory.h"
 #include "apps/secret_arguments.h"
@@ -17,7 +18,6 @@
 #include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/unit_options.h"
 #include "apps/vesper-sim/variation_options.h"
-#include "apps/vesperd/cgroup.h"
 #include "sim/scenario/text.h"
 
 namespace vesper::app {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "apps/vesperd/port.h"
+#include "apps/vesperd/secret.h"
 #include "net/server/server.h"
 
 namespace vesper {

@@ -8,8 +8,8 @@
 #include <array>
 #include <ctime>
 
-#include "apps/vesperd/foreign_directory.h"
-#include "apps/vesperd/mounts.h"
+#include "apps/data_directory/foreign_directory.h"
+#include "apps/data_directory/mounts.h"
 #include "apps/vesperd/notify.h"
 #include "apps/vesperd/peer_answers.h"
 #include "core/storage/small_file.h"

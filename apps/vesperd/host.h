@@ -7,8 +7,8 @@
 #include <memory>
 #include <string>
 
-#include "apps/vesperd/directory_facts.h"
-#include "apps/vesperd/etcd_restore.h"
+#include "apps/data_directory/directory_facts.h"
+#include "apps/data_directory/etcd_restore.h"
 #include "apps/vesperd/options.h"
 #include "apps/vesperd/peer_listener.h"
 #include "apps/vesperd/stop.h"

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "apps/vesperd/cgroup.h"
+#include "apps/cgroup.h"
 #include "net/disk/room.h"
 
 namespace vesper {

@@ -1,67 +1,12 @@
-// The configuration of vesperd, checked. It comes from its own options, or from those of etcd
-// (apps/vesperd/etcd).
+// Parses and checks the command line of vesperd, which has its own options or those of etcd
+// (apps/etcd_flags).
 #pragma once
 
-#include <chrono>
 #include <optional>
-#include <string>
-#include <vector>
 
-#include "apps/vesperd/secret.h"
-#include "core/node/members/initial_cluster.h"
-#include "core/node/node.h"
-#include "net/address/ip_list.h"
-#include "net/address/urls.h"
-#include "net/api/router_options.h"
-#include "net/disk/record_file.h"
-#include "net/http/message.h"
-#include "net/tls/node_tls.h"
+#include "apps/vesperd_options.h"
 
 namespace vesper {
-
-struct ListenerOptions {
-  net::ListenUrl address;
-  net::Audience audience = net::Audience::kAll;
-};
-
-struct VesperdOptions {
-  net::Addresses addresses;  // from the ip list; empty: the node joins through `join`
-  std::vector<std::string> join;
-  std::chrono::milliseconds join_timeout{0};
-  std::optional<node::ClusterState> cluster_state;  // of a command with an ip list
-  node::NodeConfig node;
-  std::string data_directory;
-  std::string wal_directory;  // see core/start/facts.h; empty: none
-  std::string bind_host;      // empty: the host of this node's address
-  net::RouterOptions service;
-  SecretOptions secret;
-  net::NodeTls::Options tls;  // of the listeners that serve peers
-  bool is_tls() const {
-    return !tls.files.certificate.empty() || tls.rules.trust == net::Trust::kNobody;
-  }
-  net::HttpLimits http;
-  std::size_t io_threads = 0;
-  net::LogFormat log_format = net::LogFormat::kText;
-  net::RecordFile::Options record;
-  std::optional<node::MemberIdentity> identity;  // instead of an id, `addresses` and `join`
-  std::string memory_source;                     // of node.store.memory_limit, for people
-  std::uint64_t files_max = 0;                   // ProcessLimit::files
-  bool skips_syncs = false;
-  bool forces_new_cluster = false;
-  std::vector<ListenerOptions> listeners;           // empty: one for all, at this node's address
-  std::optional<net::NodeTls::Options> client_tls;  // of the other listeners with https://
-  net::LogLevel log_level = net::LogLevel::kInfo;
-  static constexpr const char* kStandardOutput = "/dev/stdout";
-  std::string log_file;  // empty: standard error
-
-  // For the log, about the options themselves.
-  struct Note {
-    net::LogLevel level;
-    std::string text;
-  };
-  std::vector<Note> notes;
-  void warn(std::string text) { notes.push_back({net::LogLevel::kWarning, std::move(text)}); }
-};
 
 // Either the options, or the exit status if there is nothing to run: 0 after --help and --version,
 // 2 for bad usage or input (reported on standard error).

@@ -3,22 +3,11 @@
 // it.
 #pragma once
 
-#include <optional>
-#include <string>
-
+#include "apps/vesperd_options.h"
 #include "core/base/result.h"
 #include "net/peers/handshake.h"
 
 namespace vesper {
-
-struct SecretOptions {
-  std::string file;          // empty: none was given
-  bool is_insecure = false;  // no secret: whoever reaches the port can be a member
-  // VESPER_PEER_SECRET, perhaps empty. Nullopt: this start does not read it.
-  std::optional<std::string> variable;
-
-  bool is_given() const { return !file.empty() || !variable.value_or("").empty(); }
-};
 
 // It has the secret itself, or the word "insecure". Errors: kInvalid.
 Status read_secret_variable(SecretOptions& options);

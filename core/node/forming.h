@@ -17,9 +17,7 @@
 #include <optional>
 #include <vector>
 
-#include "core/node/api/environment.h"
-#include "core/node/api/requests.h"
-#include "core/node/api/wire.h"
+#include "core/node/context.h"
 #include "core/storage/identity.h"
 #include "core/storage/lineage.h"
 
@@ -76,11 +74,9 @@ class Formation {
   std::vector<Heard> heard_;  // by node id; this node's own element is unused
 };
 
-class Node;
-
-class Forming {
+class Forming final : public CurrentPhase {
  public:
-  explicit Forming(Node& node) : node_(&node) {}
+  explicit Forming(Context& context) : context_(context) {}
 
   // Requires: the directory belongs to no cluster yet; it may have an identity.
   // Errors: kMismatch (the node is to join a cluster, and no member is named).
@@ -92,8 +88,9 @@ class Forming {
     return caller_ && (intervals_to_listen_ > 0 || was_called_by_later_member_);
   }
   bool was_called_by_later_member() const { return was_called_by_later_member_; }
-  // Whether the node's incarnation is durable.
-  bool is_stored() const { return is_stored_; }
+  // See Node for these two.
+  bool awaits_init() const;
+  bool takes_call_for(NodeId member) const;
   void on_frame(const Frame& frame);
   Answer on_bootstrap_request(Instant now);
   void on_disk_done(const Status& status);
@@ -103,6 +100,8 @@ class Forming {
   const Formed& how() const { return how_; }
   // Of its frames, and of a cluster that it forms: the newest, unless a peer speaks an older one.
   ClusterVersion version() const { return version_; }
+  void look(NodeView& view) const override { view.phase = Phase::kForming; }
+  void stamp(Frame& frame) const override;
   void verify() const;
 
  private:
@@ -120,7 +119,7 @@ class Forming {
   void on_form(const Frame& frame, const Form& form);
   void on_refusal(const Frame& frame, const Refusal& refusal);
 
-  Node* node_;
+  Context& context_;
   std::optional<Formation> formation_;  // not set: the node joins a cluster
   std::optional<NodeId> later_member_;  // the last one that has called, of those it does not know
   // Counted in turns, not by the clock: a process that was paused has not listened.

@@ -50,19 +50,19 @@ Role role_of(const raft::Raft& raft) {
 
 // --- Start ---
 
-Replication::Replication(Node& node, AppliedState& state, StoredState& stored)
-    : node_(node),
-      config_(node.config()),
+Replication::Replication(Context& context, AppliedState& state, StoredState& stored)
+    : context_(context),
+      config_(context.config()),
       state_(state),
       snapshots_(std::move(stored.snapshots)),
-      intake_(node.environment().disk, config_.snapshots, config_.sessions,
+      intake_(context.environment().disk, config_.snapshots, config_.sessions,
               config_.store.memory_limit),
       wal_(std::move(stored.log.wal)),
-      reader_(node.environment().disk, wal_),
+      reader_(context.environment().disk, wal_),
       is_end_unmarked_(stored.log.unmarked_after.has_value()),
       doubt_(std::move(stored.log.doubt)),
-      raft_(raft_config(config_, node.environment().random, std::move(stored.members)),
-            stored.log.hard_state, stored.log.whole(), node.now(), snapshots_.newest(),
+      raft_(raft_config(config_, context.environment().random, std::move(stored.members)),
+            stored.log.hard_state, stored.log.whole(), context.now(), snapshots_.newest(),
             raft_doubt(doubt_), stored.log.unmarked_after),
       freshness_({raft_, wal_, state_.applied, state_.machine, read_index_, waiters_},
                  stored.log.commit),
@@ -70,33 +70,34 @@ Replication::Replication(Node& node, AppliedState& state, StoredState& stored)
                 .is_joining = config_.is_joining(),
                 .request_timeout = config_.request_timeout,
                 .hello_interval = config_.hello_interval,
-                .identity = node.identity(),
-                .clock = node.environment().clock,
+                .identity = context.identity(),
+                .clock = context.environment().clock,
                 .raft = raft_,
-                .network = node.environment().network,
-                .disk = node.environment().disk,
-                .peers = node,
-                .reporter = node,
+                .network = context.environment().network,
+                .disk = context.environment().disk,
+                .peers = context,
+                .reporter = context,
                 .waiters = waiters_,
-                .answers = node_.answers()},
-               {config_.profile, config_.initial_cluster, node.identity(), raft_, node},
+                .answers = context_.answers()},
+               {config_.profile, config_.initial_cluster, context.identity(), raft_, context},
                std::move(stored.lineage)),
-      disk_budget_({config_.wal.segment_bytes, config_.sessions, node.environment().disk, raft_,
+      disk_budget_({config_.wal.segment_bytes, config_.sessions, context.environment().disk, raft_,
                     wal_, snapshots_, intake_, state_.machine, state_.applied}),
-      disk_limits_({disk_budget_, raft_, state_.machine, state_.applied, snapshots_, node}),
-      disk_health_({raft_, wal_, snapshots_, intake_, disk_budget_, node}),
-      health_({raft_, state_.applied, wal_, freshness_, disk_health_, node, node}),
+      disk_limits_({disk_budget_, raft_, state_.machine, state_.applied, snapshots_, context}),
+      disk_health_({raft_, wal_, snapshots_, intake_, disk_budget_, context}),
+      health_({raft_, state_.applied, wal_, freshness_, disk_health_, context, context}),
       state_check_({config_.check_interval, config_.scrub_pairs, config_.unwritten_bytes_max, raft_,
-                    wal_, state_.machine, state_.applied, node, node}),
+                    wal_, state_.machine, state_.applied, context, context}),
       admission_({config_.request_timeout, config_.store.call_timeout, config_.unwritten_bytes_max,
                   raft_, wal_, state_.applied, disk_budget_, store_limits(), disk_health_,
                   state_.machine}),
-      upgrade_({kNewestVersion, config_.request_timeout, raft_, wal_, state_.machine, node,
-                waiters_, node.environment().random.draw({Purpose::kTermId, config_.id.value()}, 0),
+      upgrade_({kNewestVersion, config_.request_timeout, raft_, wal_, state_.machine, context,
+                waiters_,
+                context.environment().random.draw({Purpose::kTermId, config_.id.value()}, 0),
                 config_.clock_origin}),
       guard_({raft_, state_.machine}, stored.term_starts),
-      fork_alarm_({raft_, wal_, state_.machine, node}),
-      cold_start_({raft_, node}, cold_start_wait(config_, raft_, format()), node.now()),
+      fork_alarm_({raft_, wal_, state_.machine, context}),
+      cold_start_({raft_, context}, cold_start_wait(config_, raft_, format()), context.now()),
       reported_{.role = Role::kFollower, .term = raft_.term(), .leader = {}},
       reported_snapshot_(state_.applied),
       counts_{.torn_tails = stored.log.torn_tails} {
@@ -114,11 +115,11 @@ void Replication::begin(std::vector<std::string> notes, bool is_doubt_new) {
   }
   upgrade_.raise_format_for({});
   const raft::Log& log = raft_.log();
-  node_.emit(Recovered{.entries = log.last_index().value() - log.base().index.value(),
-                       .term = raft_.term(),
-                       .snapshot = state_.applied,
-                       .notes = std::move(notes)});
-  if (doubt_) node_.emit(InDoubt{*doubt_, is_doubt_new});
+  context_.emit(Recovered{.entries = log.last_index().value() - log.base().index.value(),
+                          .term = raft_.term(),
+                          .snapshot = state_.applied,
+                          .notes = std::move(notes)});
+  if (doubt_) context_.emit(InDoubt{*doubt_, is_doubt_new});
   members_.follow();
 }
 
@@ -153,9 +154,9 @@ void Replication::on_frame(Frame& frame) {
   if (const auto* limit = std::get_if<DiskLimit>(&frame.body))
     return disk_limits_.on_limit(frame.from, *limit);
   if (const auto* probe = std::get_if<LinkProbe>(&frame.body))
-    return health_.on_probe(frame.from, *probe, node_.now());
+    return health_.on_probe(frame.from, *probe, context_.now());
   if (const auto* last = std::get_if<LastEntry>(&frame.body))
-    return cold_start_.on_last_entry(frame.from, *last, node_.now());
+    return cold_start_.on_last_entry(frame.from, *last, context_.now());
   if (auto* notice = std::get_if<ForkNotice>(&frame.body))
     return fork_alarm_.on_notice(frame.from, std::move(*notice));
   if (const auto* history = std::get_if<LeaderHistory>(&frame.body)) {
@@ -171,12 +172,13 @@ void Replication::on_raft_message(Frame& frame) {
   const HistoryGuard::Finding finding = guard_.check(frame);
   if (finding == kForeignStranger) return fork_alarm_.on_stranger(frame.from);
   if (finding == kForeignCandidate) {
-    return node_.ignore(name_of(frame.from) +
-                        " asks for a vote, but has another history than this node: members run on "
-                        "old copies of their directories. If no leader is elected, keep all "
-                        "directories, and choose a side with vesperctl recover-with-data-loss");
+    return context_.ignore(
+        name_of(frame.from) +
+        " asks for a vote, but has another history than this node: members run on "
+        "old copies of their directories. If no leader is elected, keep all "
+        "directories, and choose a side with vesperctl recover-with-data-loss");
   }
-  if (!cold_start_.admits(message, node_.now())) return;
+  if (!cold_start_.admits(message, context_.now())) return;
   if (finding == kLostEntries && raft_.doubt().value_or(Term()) < message.term) {
     const Index commit = std::exchange(std::get<raft::HeartbeatRequest>(message.body).commit, {});
     step(message);
@@ -189,10 +191,10 @@ void Replication::on_raft_message(Frame& frame) {
 }
 
 void Replication::step(raft::Message& message) {
-  if (disk_health_.takes(message, node_.now())) raft_.step(node_.now(), message);
+  if (disk_health_.takes(message, context_.now())) raft_.step(context_.now(), message);
   if (const auto* request = std::get_if<raft::AppendRequest>(&message.body))
     guard_.on_appended(request->entries);
-  health_.on_message(message, node_.now());
+  health_.on_message(message, context_.now());
 }
 
 void Replication::on_disk_done(storage::DiskDone done) {
@@ -201,68 +203,69 @@ void Replication::on_disk_done(storage::DiskDone done) {
   if (done.batch.lane == storage::DiskLane::kBackground) disk_health_.end_background_wait();
   if (done.batch.ticket >= kSnapshotTickets) {
     const Status status = done.batch.ticket >= kIntakeTickets
-                              ? intake_.on_disk_done(done, node_.now(), raft_)
-                              : snapshots_.on_disk_done(std::move(done), node_.now(), raft_);
-    if (!status.ok()) node_.stop(status.error());
+                              ? intake_.on_disk_done(done, context_.now(), raft_)
+                              : snapshots_.on_disk_done(std::move(done), context_.now(), raft_);
+    if (!status.ok()) context_.stop(status.error());
     return;
   }
   if (done.batch.ticket == kLineageTicket) return members_.on_lineage_written(done.status);
   if (done.batch.ticket >= storage::kReaderTickets) {
     auto entries = reader_.on_disk_done(done);
     // Stopping is enough: the next start finds the same damage, and begins the repair.
-    if (!entries.ok()) return node_.stop(entries.error());
+    if (!entries.ok()) return context_.stop(entries.error());
     return raft_.entries_read(std::move(entries.value()));
   }
   const auto durable = wal_.on_disk_done(std::move(done));
-  if (!durable.ok()) return node_.stop(durable.error());
+  if (!durable.ok()) return context_.stop(durable.error());
   if (durable.value() == WriteId()) return;
-  disk_health_.on_log_written(node_.now());
+  disk_health_.on_log_written(context_.now());
   held_.on_durable(durable.value());
   is_end_unmarked_ = false;
-  raft_.persisted(node_.now(), durable.value());
+  raft_.persisted(context_.now(), durable.value());
 }
 
 // --- The requests of operators ---
 
 void Replication::take(RequestId id, const PrepareStop& /*request*/) {
   if (waiters_.has(Pending::kStop))
-    return node_.answers().add(id, Overloaded{Overload::kInProgress});
-  waiters_.add(Pending::kStop, id, node_.now() + config_.request_timeout);
+    return context_.answers().add(id, Overloaded{Overload::kInProgress});
+  waiters_.add(Pending::kStop, id, context_.now() + config_.request_timeout);
 }
 
 void Replication::take(RequestId id, const RaiseVersion& request) {
   if (waiters_.has(Pending::kRaise))
-    return node_.answers().add(id, Overloaded{Overload::kInProgress});
-  upgrade_.take(id, request, node_.now());
+    return context_.answers().add(id, Overloaded{Overload::kInProgress});
+  upgrade_.take(id, request, context_.now());
 }
 
 void Replication::read_snapshot(RequestId id, const ReadSnapshot& request) {
-  const Instant now = node_.now();
+  const Instant now = context_.now();
   const Instant kept_until = now + config_.raft.waits.of(kPartKept);
-  if (node_.stopped() || !snapshots_.read_part(id, request.snapshot, request.offset, kept_until)) {
-    return node_.answers().add(id, SnapshotRead());
+  if (context_.stopped() ||
+      !snapshots_.read_part(id, request.snapshot, request.offset, kept_until)) {
+    return context_.answers().add(id, SnapshotRead());
   }
   waiters_.add_part(id, now + config_.request_timeout);
 }
 
 // The request waits until another node leads, or until the transfer has timed out.
 void Replication::take(RequestId id, const MoveLeader& request) {
-  const Instant now = node_.now();
+  const Instant now = context_.now();
   // A request may still wait for an earlier transfer, if this node was elected again since.
   if (waiters_.has(Pending::kTransfer) && !raft::transfer_target(raft_))
     waiters_.end(Pending::kTransfer, Unknown());
   if (const Status begun = raft_.transfer(now, request.to); !begun.ok()) {
-    return node_.answers().add(id, Impossible{.why = begun.error().message});
+    return context_.answers().add(id, Impossible{.why = begun.error().message});
   }
   waiters_.add(Pending::kTransfer, id, now + config_.request_timeout);
-  node_.emit(HandsOver{*raft::transfer_target(raft_)});
+  context_.emit(HandsOver{*raft::transfer_target(raft_)});
 }
 
 void Replication::follow_transfer() {
   if (raft::transfer_target(raft_)) return;
   if (raft_.is_leader()) {
     // A TimeoutNow may still arrive, so the result is unknown.
-    node_.emit(HandOverFailed());
+    context_.emit(HandOverFailed());
     return waiters_.end(Pending::kTransfer, Unknown());
   }
   if (const auto leader = raft_.leader()) waiters_.end(Pending::kTransfer, LeaderMoved{*leader});
@@ -292,7 +295,7 @@ void Replication::decide(Instant now) {
   disk_health_.run_turn(now);
   // Admission refuses writes while the WAL has a backlog, so a slow disk does not show in the
   // commit latency. The WAL's delay is therefore reported separately.
-  if (raft_.is_leader() && wal_.pending_bytes() > node_.config().unwritten_bytes_max) {
+  if (raft_.is_leader() && wal_.pending_bytes() > context_.config().unwritten_bytes_max) {
     const Duration wait = disk_health_.log_wait(now);
     if (wait > policy::kNoticeableDelay) health_.commit_latency().on_complaint({wait}, now);
   }
@@ -308,8 +311,8 @@ raft::Ready* Replication::replicate(Instant now, std::size_t committed_bytes) {
   if (keeps_snapshots_) keep_snapshots(now);
   send_held(now);
   if (!raft_.collect(ready_, committed_bytes)) return nullptr;
-  const NodeView& view = node_.view();
-  node_.environment().observer.on_ready(view, ready_);
+  const NodeView& view = context_.view();
+  context_.environment().observer.on_ready(view, ready_);
   if (ready_.write != WriteId()) {
     upgrade_.raise_format_for(ready_.entries);
     guard_.on_appended(ready_.entries);
@@ -323,20 +326,20 @@ raft::Ready* Replication::replicate(Instant now, std::size_t committed_bytes) {
 }
 
 void Replication::send(const NodeView& view, const raft::Message& message, Instant now) {
-  node_.environment().observer.on_send(view, message);
+  context_.environment().observer.on_send(view, message);
   scratch_.clear();
-  encode_raft_frame({frame_cluster(), node_.identity().incarnation, format()}, message, scratch_,
+  encode_raft_frame({frame_cluster(), context_.identity().incarnation, format()}, message, scratch_,
                     format() >= kVersion6 ? guard_.starts_for(message, cold_start_.has_had_leader())
                                           : kv::TermStarts());
   if (extends_log(message)) health_.commit_latency().on_sent(message, scratch_.size());
   const Duration delay = pacing_.delay(message, raft_, now);
-  if (delay == Duration()) return node_.outbox().send(message.to, scratch_);
-  node_.outbox().send_by(now + delay, message.to, scratch_);
+  if (delay == Duration()) return context_.outbox().send(message.to, scratch_);
+  context_.outbox().send_by(now + delay, message.to, scratch_);
 }
 
 void Replication::send_held(Instant now) {
   if (!held_.has_due()) return;
-  const NodeView& view = node_.view();
+  const NodeView& view = context_.view();
   while (held_.has_due()) {
     const raft::Message message = held_.take();
     // A message of an earlier term is obsolete, and is dropped. The peer retries, as after any lost
@@ -348,9 +351,9 @@ void Replication::send_held(Instant now) {
 void Replication::on_applied(const raft::Entry& entry, kv::Verdict verdict) {
   state_check_.on_applied(entry);
   snapshots_.on_applied(entry, raft_, state_.machine);
-  NodeView& view = node_.last_view();
+  NodeView& view = context_.last_view();
   look_at_machine(view);
-  Observer& observer = node_.environment().observer;
+  Observer& observer = context_.environment().observer;
   if (!observer.wants_each_state_hash()) return observer.on_applied(view, entry, {verdict, {}});
   view.state_hash = state_.machine.state_hash();
   const auto hash = state_.machine.is_settled() ? std::optional(view.state_hash) : std::nullopt;
@@ -396,13 +399,13 @@ void Replication::flush_log(Instant now) {
   if (flight->ticket == observed_ticket_) return;
   observed_ticket_ = flight->ticket;
   disk_health_.on_log_moved(now);
-  node_.environment().observer.on_log_submitted(node_.view(), flight->ticket, flight->last);
+  context_.environment().observer.on_log_submitted(context_.view(), flight->ticket, flight->last);
 }
 
 void Replication::evict_entries(Instant now) {
   for (const LogPosition needed : raft_.evict(wal_.options().cache_bytes)) reader_.request(needed);
   const bool is_awaited =
-      node_.disk().has_background_work() &&
+      context_.disk().has_background_work() &&
       (waits_for_snapshot() || disk_health_.lacks_room() || sends_any_snapshot(raft_));
   if (reader_.is_reading() || is_awaited) return disk_health_.on_background_wait(now);
   disk_health_.end_background_wait();
@@ -412,7 +415,7 @@ void Replication::conclude(Instant now) {
   members_.speak(now);
   pacing_.end_turn(raft_, now);
   report_role();
-  if (fatal_) return node_.stop(*fatal_);
+  if (fatal_) return context_.stop(*fatal_);
   members_.stop_if_removed();
 }
 
@@ -420,24 +423,24 @@ void Replication::report_role() {
   const Reported current{role_of(raft_), raft_.term(), raft_.leader()};
   if (current == reported_) return;
   reported_ = current;
-  node_.emit(RoleChanged());
+  context_.emit(RoleChanged());
 }
 
 // The note keeps the node from starting again: after a restart, the node might not know that its
 // last entries are committed, and would let the leader replace them.
 void Replication::begin_fork(NodeId leader) {
-  fork_alarm_.begin(leader, guard_.starts(), format() >= kVersion6, node_.now());
-  node_.leave_note({.is_fork = true, .why = fork_alarm_.why()});
+  fork_alarm_.begin(leader, guard_.starts(), format() >= kVersion6, context_.now());
+  context_.leave_note({.is_fork = true, .why = fork_alarm_.why()});
 }
 
 void Replication::report_fork(Instant now) {
-  if (!fork_alarm_.notify(now)) node_.stop({ErrorCode::kDiverged, fork_alarm_.why()});
+  if (!fork_alarm_.notify(now)) context_.stop({ErrorCode::kDiverged, fork_alarm_.why()});
 }
 
 Instant Replication::next_deadline() const {
   if (has_forked()) return fork_alarm_.next_deadline();
   const bool cuts_log = !intake_.is_reloading() && snapshots_.has_more(raft_);
-  if (cuts_log || intake_.has_more()) return node_.now();
+  if (cuts_log || intake_.has_more()) return context_.now();
   return std::min({raft_.next_deadline(), waiters_.next_deadline(), disk_health_.next_deadline(),
                    members_.next_deadline(), cold_start_.next_deadline()});
 }
@@ -519,7 +522,7 @@ void Replication::keep_snapshots(Instant now) {
   intake_.turn();
   if (reported_snapshot_ == before) return;
   reported_snapshot_ = before;
-  node_.emit(HasSnapshot{before, snapshots_.cause_of_newest()});
+  context_.emit(HasSnapshot{before, snapshots_.cause_of_newest()});
 }
 
 void Replication::take_chunk(const raft::ChunkReceived& chunk) {
@@ -528,16 +531,16 @@ void Replication::take_chunk(const raft::ChunkReceived& chunk) {
   const bool stays_small =
       raft_.log().evicted() <= state_.applied &&
       store.memory() + store.keys().history_memory() <= wal_.options().cache_bytes;
-  const Status taken =
-      intake_.take(chunk, node_.identity().cluster, stays_small ? Load::kAtOnce : Load::kFromFile);
+  const Status taken = intake_.take(chunk, context_.identity().cluster,
+                                    stays_small ? Load::kAtOnce : Load::kFromFile);
   if (taken.ok()) return;
   if (taken.error().code == ErrorCode::kLimit) {
     fatal_ = taken.error();
     return;
   }
   raft_.chunk_refused(chunk.snapshot);
-  node_.ignore("a piece of the snapshot up to entry " +
-               std::to_string(chunk.snapshot.last.index.value()) + ": " + taken.error().message);
+  context_.ignore("a piece of the snapshot up to entry " +
+                  std::to_string(chunk.snapshot.last.index.value()) + ": " + taken.error().message);
 }
 
 // Frees the store, to make room for loading the leader's snapshot. After that, Raft must not reject
@@ -559,7 +562,7 @@ Replication::StoreChange Replication::reload(const raft::SnapshotId& id) {
 Replication::StoreChange Replication::restore() {
   const bool has_store = !intake_.is_reloading();
   SnapshotIntake::Whole whole = intake_.take_whole();
-  if (!raft_.restore(node_.now(), whole.id, whole.configuration)) {
+  if (!raft_.restore(context_.now(), whole.id, whole.configuration)) {
     VESPER_CHECK(has_store);
     snapshots_.discard(whole.id);
     intake_.retire(std::move(whole.machine));
@@ -571,8 +574,8 @@ Replication::StoreChange Replication::restore() {
   ++counts_.restored;
   snapshots_.on_installed(whole.id, whole.log_bytes);
   members_.on_restored(state_.applied);
-  node_.environment().observer.on_restored(node_.view(), whole.id.last,
-                                           state_.machine.state_hash());
+  context_.environment().observer.on_restored(context_.view(), whole.id.last,
+                                              state_.machine.state_hash());
   return StoreChange::kReplaced;
 }
 
@@ -600,7 +603,7 @@ void Replication::begin_doubt() {
   }
   doubt_ = std::move(doubt);
   wal_.begin_doubt(*doubt_);
-  node_.emit(InDoubt{*doubt_, true});
+  context_.emit(InDoubt{*doubt_, true});
 }
 
 void Replication::follow_doubt() {
@@ -611,7 +614,7 @@ void Replication::follow_doubt() {
   // The lost entries are restored and durable: the next start need not know of the doubt.
   doubt_.reset();
   wal_.end_doubt();
-  node_.emit(DoubtOver{raft_.commit()});
+  context_.emit(DoubtOver{raft_.commit()});
 }
 
 }  // namespace vesper::node

@@ -4,20 +4,21 @@
 // phases.
 #pragma once
 
+#include "core/node/context.h"
 #include "core/node/flow/admission.h"
 #include "core/node/flow/disk_limits.h"
 #include "core/node/health/health.h"
-#include "core/node/log/cold_start.h"
 #include "core/node/log/consistency.h"
-#include "core/node/log/fork_alarm.h"
 #include "core/node/log/freshness.h"
 #include "core/node/log/held_messages.h"
-#include "core/node/log/history_guard.h"
 #include "core/node/log/pacing.h"
 #include "core/node/log/stored_state.h"
 #include "core/node/members/membership.h"
 #include "core/node/members/upgrade.h"
-#include "core/node/node.h"
+#include "core/node/old_copies/cold_start.h"
+#include "core/node/old_copies/fork_alarm.h"
+#include "core/node/old_copies/history_guard.h"
+#include "core/storage/wal.h"
 
 namespace vesper::node {
 
@@ -31,7 +32,7 @@ struct AppliedState {
 class Replication {
  public:
   // Moves everything out of `stored`, except the state machine.
-  Replication(Node& node, AppliedState& state, StoredState& stored);
+  Replication(Context& context, AppliedState& state, StoredState& stored);
   Replication(const Replication&) = delete;
   Replication& operator=(const Replication&) = delete;
 
@@ -99,7 +100,7 @@ class Replication {
   void on_applied(const raft::Entry& entry, kv::Verdict verdict);
   void stop_after_turn(Error error) { fatal_ = std::move(error); }
 
-  // --- For Node ---
+  // --- For Node and Running ---
 
   const raft::Raft& raft() const { return raft_; }
   ClusterId frame_cluster() const { return members_.frame_cluster(); }
@@ -149,7 +150,7 @@ class Replication {
     std::uint64_t restored = 0;    // snapshots installed
   };
 
-  Node& node_;
+  Context& context_;
   const NodeConfig& config_;
   AppliedState& state_;
   Snapshots snapshots_;
@@ -164,7 +165,7 @@ class Replication {
   HeldMessages held_;
   Pacing pacing_{config_.raft.waits};
   ReadIndex read_index_{raft_};
-  Waiters waiters_{node_.answers()};
+  Waiters waiters_{context_.answers()};
   Freshness freshness_;
   Membership members_;
   DiskBudget disk_budget_;

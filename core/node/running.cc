@@ -22,11 +22,34 @@ Prerequisite prerequisite_of(const Request& request) {
 
 }  // namespace
 
-Running::Running(Node& node, StoredState stored)
-    : node_(node),
+Running::Running(Context& context, StoredState stored)
+    : context_(context),
       state_{std::move(stored.machine), stored.snapshots.newest().last.index},
-      replication_(node, state_, stored),
-      driver_(node, state_, replication_) {}
+      replication_(context, state_, stored),
+      driver_(context, state_, replication_) {}
+
+void Running::look(NodeView& view) const {
+  view.phase = Phase::kRunning;
+  replication_.look(view);
+  if (!is_stranded()) return;
+  // Raft's last state no longer holds.
+  view.role = Role::kFollower;
+  view.leader.reset();
+  view.commit = view.applied;
+  view.is_current = true;
+}
+
+void Running::stamp(Frame& frame) const {
+  VESPER_CHECK(context_.identity().formed());
+  const bool is_plain = std::holds_alternative<Form>(frame.body);
+  frame.cluster = is_plain ? context_.identity().cluster : replication_.frame_cluster();
+  frame.version = replication_.format();
+}
+
+bool Running::is_stranded() const {
+  return context_.stopped() && context_.stop_reason().code == ErrorCode::kVanished &&
+         !replication_.is_reloading();
+}
 
 void Running::on_frame(Frame& frame) {
   if (!replication_.admits(frame)) return;
@@ -41,16 +64,16 @@ std::optional<Answer> Running::refusal_of(const Request& request) const {
   if (needed >= Prerequisite::kKnownLeader && !raft.leader()) return Rejected();
   if (needed == Prerequisite::kLeadership && !raft.is_leader()) return Elsewhere{*raft.leader()};
   const std::size_t waiting = replication_.waiting_requests() + driver_.waiting_requests();
-  if (waiting >= node_.config().waiting_requests_max) return Overloaded{Overload::kRequests};
+  if (waiting >= context_.config().waiting_requests_max) return Overloaded{Overload::kRequests};
   return std::nullopt;
 }
 
 void Running::on_request(RequestId id, const Request& request) {
-  if (auto refusal = refusal_of(request)) return node_.answers().add(id, std::move(*refusal));
+  if (auto refusal = refusal_of(request)) return context_.answers().add(id, std::move(*refusal));
   const auto take = [&](const auto& each) {
     if constexpr (std::is_same_v<decltype(each), const Bootstrap&>) {
-      node_.answers().add(id,
-                          Impossible{name_of(node_.config().id) + " already belongs to a cluster"});
+      context_.answers().add(
+          id, Impossible{name_of(context_.config().id) + " already belongs to a cluster"});
     } else if constexpr (requires(Replication & half) { half.take(RequestId(), each); }) {
       replication_.take(id, each);
     } else {
@@ -63,7 +86,7 @@ void Running::on_request(RequestId id, const Request& request) {
 void Running::on_request_while_stranded(RequestId id, const Request& request) {
   if (is_any_of<ListMembers, OpenBackup, ReadBackup, CloseBackup, ReadSnapshot>(request))
     return on_request(id, request);
-  node_.answers().add(id, Rejected());
+  context_.answers().add(id, Rejected());
 }
 
 void Running::end_requests() {

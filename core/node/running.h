@@ -7,14 +7,15 @@
 
 namespace vesper::node {
 
-class Running {
+class Running final : public CurrentPhase {
  public:
   // Continues from what the data directory holds.
-  Running(Node& node, StoredState stored);
+  Running(Context& context, StoredState stored);
 
   void on_frame(Frame& frame);
   void on_request(RequestId id, const Request& request);
   // See Node::is_stranded.
+  bool is_stranded() const;
   void on_request_while_stranded(RequestId id, const Request& request);
   // The node has stopped.
   void end_requests();
@@ -27,12 +28,14 @@ class Running {
   const kv::StateMachine& machine() const { return state_.machine; }
   Replication& replication() { return replication_; }
   StoreDriver& driver() { return driver_; }
+  void look(NodeView& view) const override;
+  void stamp(Frame& frame) const override;
   void verify() const;
 
  private:
   std::optional<Answer> refusal_of(const Request& request) const;
 
-  Node& node_;
+  Context& context_;
   AppliedState state_;
   Replication replication_;
   StoreDriver driver_;

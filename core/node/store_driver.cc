@@ -21,23 +21,23 @@ Answer answer_to_get(kv::Execution& execution, Index applied) {
 
 }  // namespace
 
-StoreDriver::StoreDriver(Node& node, AppliedState& state, Replication& replication)
-    : node_(node),
+StoreDriver::StoreDriver(Context& context, AppliedState& state, Replication& replication)
+    : context_(context),
       replication_(replication),
       machine_(state.machine),
       applied_(state.applied),
-      backups_({options_, node.config().snapshots.io_bytes(), clock_, machine_,
+      backups_({options_, context.config().snapshots.io_bytes(), clock_, machine_,
                 [this](BackupImage::Form form) { return capture(form); }, answers_,
                 raft_.config().waits}),
       budget_({options_, raft_, machine_,
-               [this] { return backups_.empty() ? 0 : backups_.excess_memory(); }, node}),
-      writes_({options_, clock_, raft_, machine_, applied_, *this, node, answers_, budget_},
-              node.environment().random),
-      forwards_({options_, clock_, raft_, machine_, applied_, *this, node, budget_}),
+               [this] { return backups_.empty() ? 0 : backups_.excess_memory(); }, context}),
+      writes_({options_, clock_, raft_, machine_, applied_, *this, context, answers_, budget_},
+              context.environment().random),
+      forwards_({options_, clock_, raft_, machine_, applied_, *this, context, budget_}),
       reads_({options_, policy::kReadRetry.in(raft_.config()), clock_, machine_, applied_,
               replication.freshness(), replication.read_index(), answers_}),
-      compactor_({options_, raft_, machine_.store(), applied_, *this, budget_, node}),
-      keep_alives_({options_, clock_, raft_, *this, answers_}, node.environment().random),
+      compactor_({options_, raft_, machine_.store(), applied_, *this, budget_, context}),
+      keep_alives_({options_, clock_, raft_, *this, answers_}, context.environment().random),
       lease_timers_(
           {options_, clock_, raft_, machine_, applied_, replication.read_index(), *this, *this}),
       watches_({options_, raft_.config(), clock_, machine_.store(), answers_}) {
@@ -68,7 +68,7 @@ bool StoreDriver::on_frame(NodeId from, FrameBody& body) {
 }
 
 void StoreDriver::send_frame(NodeId to, FrameBody body) {
-  if (to != raft_.id()) return node_.send_frame(to, std::move(body));
+  if (to != raft_.id()) return context_.send_frame(to, std::move(body));
   on_frame(to, body);
 }
 
@@ -118,7 +118,7 @@ void StoreDriver::take(RequestId id, const MakeSnapshot& request) {
   // An empty linearizable read ensures that the snapshot has all acknowledged writes. That works
   // even if RBAC denies the read.
   const auto promise = [this](kv::Execution&, Index applied) { return promise_snapshot(applied); };
-  reads_.add_without_retry(id, {kv::Transaction()}, {}, node_.config().request_timeout, promise);
+  reads_.add_without_retry(id, {kv::Transaction()}, {}, context_.config().request_timeout, promise);
 }
 
 SnapshotPromised StoreDriver::promise_snapshot(Index applied) {
@@ -132,21 +132,21 @@ void StoreDriver::take(RequestId id, const ReadSnapshot& request) {
 }
 
 void StoreDriver::take(RequestId id, const OpenBackup& request) {
-  if (!node_.view().is_current || !machine_.rules().has_revisions)
+  if (!context_.view().is_current || !machine_.rules().has_revisions)
     return answers_.add(id, Rejected());
   backups_.take(id, request);
 }
 
 BackupImage StoreDriver::capture(BackupImage::Form form) const {
-  const storage::SnapshotHeader end{.cluster = node_.identity().cluster,
+  const storage::SnapshotHeader end{.cluster = context_.identity().cluster,
                                     .last = raft_.log().position_at(applied_),
                                     .log_bytes = replication_.log_bytes()};
   return {end, raft_.configurations().at(applied_), machine_, form};
 }
 
 StoreDriver::Urgency StoreDriver::serve_backups(Instant now) {
-  if (promised_ && node_.view().snapshot >= *promised_) promised_.reset();
-  if (promised_ && node_.view().disk_full) {
+  if (promised_ && context_.view().snapshot >= *promised_) promised_.reset();
+  if (promised_ && context_.view().disk_full) {
     promised_.reset();
     backups_.offer();
   }
@@ -178,7 +178,7 @@ void StoreDriver::serve_only_backups(Instant now) {
 void StoreDriver::take(RequestId id, const Get& get) {
   VESPER_CHECK(!get.key.empty() && get.key.size() <= limits::kKeyBytes);
   reads_.add_without_retry(id, {kv::Range{{get.key, {}}}}, get.caller,
-                           node_.config().request_timeout, answer_to_get);
+                           context_.config().request_timeout, answer_to_get);
 }
 
 void StoreDriver::take(RequestId id, const Put& put) {
@@ -189,7 +189,7 @@ void StoreDriver::take(RequestId id, const Put& put) {
                  budget_.keys_max());
   writes_.add(id, {Writes::Kind::kPut,
                    scratch_,
-                   node_.config().request_timeout,
+                   context_.config().request_timeout,
                    /*has_put=*/true,
                    {},
                    put.requester});
@@ -198,7 +198,7 @@ void StoreDriver::take(RequestId id, const Put& put) {
 void StoreDriver::take(RequestId id, const Register& request) {
   scratch_.clear();
   kv::encode_register(scratch_, request.owner);
-  writes_.add(id, {Writes::Kind::kRegister, scratch_, node_.config().request_timeout});
+  writes_.add(id, {Writes::Kind::kRegister, scratch_, context_.config().request_timeout});
 }
 
 // --- Proposing ---
@@ -230,7 +230,7 @@ std::optional<Answer> StoreDriver::propose(Proposal proposal, Instant now) {
 void StoreDriver::apply(raft::Ready* ready) {
   if (ready == nullptr) {
     if (unapplied_.empty()) return;
-    node_.view();  // refreshes the view that the observer gets
+    context_.view();  // refreshes the view that the observer gets
     return apply_slice();
   }
   for (raft::Entry& entry : ready->committed)
@@ -308,7 +308,7 @@ bool StoreDriver::apply(const raft::Entry& entry, kv::Work& work) {
     if (origin && compacts) {
       const auto failure = machine_.execution().failure();
       if (!failure || failure == kv::Failure::kCompacted)
-        compactor_.on_client_compaction(node_.now());
+        compactor_.on_client_compaction(context_.now());
     }
   }
   applied_ = entry.index();
@@ -396,7 +396,7 @@ void StoreDriver::end_requests() {
 }
 
 Instant StoreDriver::next_deadline() const {
-  if (raft_.has_more_committed() && room_to_apply() > 0) return node_.now();
+  if (raft_.has_more_committed() && room_to_apply() > 0) return context_.now();
   return std::min({writes_.next_deadline(), forwards_.next_deadline(), reads_.next_deadline(),
                    keep_alives_.next_deadline(), watches_.next_deadline(), backups_.next_deadline(),
                    next_slice_});

@@ -17,7 +17,7 @@ namespace vesper::node {
 
 class StoreDriver final : private Proposer, private FrameSink {
  public:
-  StoreDriver(Node& node, AppliedState& state, Replication& replication);
+  StoreDriver(Context& context, AppliedState& state, Replication& replication);
   StoreDriver(const StoreDriver&) = delete;
   StoreDriver& operator=(const StoreDriver&) = delete;
 
@@ -94,10 +94,10 @@ class StoreDriver final : private Proposer, private FrameSink {
   // Frees the compacted history that nobody reads. Returns whether work remains.
   bool free(kv::Work& work);
 
-  Node& node_;
-  const StoreOptions& options_ = node_.config().store;
-  const Clock& clock_ = node_.environment().clock;
-  Answers& answers_ = node_.answers();
+  Context& context_;
+  const StoreOptions& options_ = context_.config().store;
+  const Clock& clock_ = context_.environment().clock;
+  Answers& answers_ = context_.answers();
   Replication& replication_;
   raft::Raft& raft_ = replication_.raft();
   kv::StateMachine& machine_;

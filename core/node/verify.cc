@@ -1,6 +1,7 @@
 // The invariants of a node after a turn: each part verifies itself, and its owner checks that the
 // parts agree. Only the simulator and tests check them, so a wrong assertion cannot crash a real
 // node.
+#include "core/node/forming.h"
 #include "core/node/node.h"
 #include "core/node/running.h"
 
@@ -9,8 +10,8 @@ namespace vesper::node {
 // A stopped node is not checked, because it may have stopped in the middle of a change.
 void Node::verify() const {
   if (stopped()) return;
-  outbox_.verify();
-  running_ ? running_->verify() : forming_.verify();
+  context_->outbox().verify();
+  running_ ? running_->verify() : forming_->verify();
 }
 
 void Running::verify() const {

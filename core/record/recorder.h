@@ -4,6 +4,7 @@
 // node: if there is no room, it stops recording and only passes the calls on.
 #pragma once
 
+#include "core/node/api/memory_use.h"
 #include "core/record/values.h"
 #include "core/record/writer.h"
 

@@ -255,10 +255,11 @@ void request_fields(auto& to, auto& request) {
 // An empty request of this kind.
 template <std::size_t kKind = 0>
 std::optional<Request> request_of_kind(std::uint64_t kind) {
-  if constexpr (kKind == std::variant_size_v<Request>) {
+  if constexpr (kKind == std::variant_size_v<Request::variant>) {
     return std::nullopt;
   } else {
-    return kind == kKind ? Request(std::in_place_index<kKind>) : request_of_kind<kKind + 1>(kind);
+    if (kind != kKind) return request_of_kind<kKind + 1>(kind);
+    return std::variant_alternative_t<kKind, Request::variant>();
   }
 }
 

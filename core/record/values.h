@@ -8,7 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "core/node/node.h"
+#include "core/node/api/environment.h"
+#include "core/node/config.h"
 
 namespace vesper::node {
 

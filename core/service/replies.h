@@ -3,6 +3,7 @@
 
 #include <span>
 
+#include "core/base/large_variant.h"
 #include "core/service/requests.h"
 #include "core/service/status.h"
 #include "core/service/unread_events.h"
@@ -123,11 +124,14 @@ struct SnapshotPart {
   bool is_converted = false;  // a SnapshotConverter made the bytes; then `total` is not set
 };
 
-using ReplyBody =
-    std::variant<Done, Executed, node::Answer, WatchCreated, WatchRefused, WatchEnded, WatchEvents,
-                 WatchProgress, LeaseRenewed, LeaseInfo, LeaseList, Locked, Elected, CurrentLeader,
-                 Token, AuthStatus, UserNames, RoleNames, Permissions, MemberList, MemberStatus,
-                 AlarmList, KeysHash, SnapshotPart, Serving>;
+struct ReplyBody final
+    : std::variant<Done, Executed, node::Answer, WatchCreated, WatchRefused, WatchEnded,
+                   WatchEvents, WatchProgress, LeaseRenewed, LeaseInfo, LeaseList, Locked, Elected,
+                   CurrentLeader, Token, AuthStatus, UserNames, RoleNames, Permissions, MemberList,
+                   MemberStatus, AlarmList, KeysHash, SnapshotPart, Serving> {
+  ReplyBody() = default;
+  VESPER_LARGE_VARIANT(ReplyBody);
+};
 
 struct Reply {
   kv::Revision revision = 0;

@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/base/large_variant.h"
 #include "core/base/time.h"
 #include "core/node/api/requests.h"
 #include "core/service/passwords.h"
@@ -140,11 +141,14 @@ struct MoveLeader {
 // Replies: one SnapshotPart after another, until the snapshot is complete.
 struct SaveSnapshot {};
 
-using Request = std::variant<Execute, AskNode, CheckHealth, OpenWatchStream, OpenKeepAliveStream,
-                             GrantLease, GetLease, ListLeases, Campaign, Unlock, Proclaim, Resign,
-                             GetLeader, Authenticate, SetPassword, GetRules, ListMembers, AddMember,
-                             UpdateMember, PromoteMember, RemoveMember, GetStatus, ManageAlarms,
-                             HashKeys, Defragment, MoveLeader, SaveSnapshot, GetServing>;
+struct Request final
+    : std::variant<Execute, AskNode, CheckHealth, OpenWatchStream, OpenKeepAliveStream, GrantLease,
+                   GetLease, ListLeases, Campaign, Unlock, Proclaim, Resign, GetLeader,
+                   Authenticate, SetPassword, GetRules, ListMembers, AddMember, UpdateMember,
+                   PromoteMember, RemoveMember, GetStatus, ManageAlarms, HashKeys, Defragment,
+                   MoveLeader, SaveSnapshot, GetServing> {
+  VESPER_LARGE_VARIANT(Request);
+};
 
 struct CallOptions {
   Credentials credentials;

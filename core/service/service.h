@@ -3,7 +3,7 @@
 // passes in the node's answers, and calls run() after each turn and at next_deadline().
 #pragma once
 
-#include "core/node/node.h"
+#include "core/node/config.h"
 #include "core/service/handler.h"
 #include "core/service/unread_results.h"
 

@@ -5,8 +5,8 @@
 #include "core/base/shell_word.h"
 #include "core/base/text.h"
 #include "core/node/api/advice.h"
+#include "core/node/config.h"
 #include "core/node/members/own_line.h"
-#include "core/node/node.h"
 
 namespace vesper::node {
 

@@ -1,4 +1,4 @@
-// Finds the actions of list.h by name.
+// Makes and copies the actions of list.h, and finds them by name.
 #include <algorithm>
 
 #include "sim/faults/list.h"
@@ -7,16 +7,17 @@ namespace vesper::sim {
 
 namespace {
 
-template <class... Each>
-std::vector<std::variant<Each...>> one_of_each(std::type_identity<std::variant<Each...>>) {
+template <class Variant, class... Each>
+std::vector<Variant> one_of_each(std::type_identity<std::variant<Each...>>) {
   return {Each()...};
 }
 
 std::vector<Action> make_all() {
-  std::vector<Action> all = one_of_each(std::type_identity<Action>());
+  std::vector<Action> all = one_of_each<Action>(std::type_identity<Action::variant>());
   std::erase_if(all,
                 [](const Action& each) { return std::holds_alternative<actions::ByClient>(each); });
-  for (const verbs::Verb& verb : one_of_each(std::type_identity<verbs::Verb>()))
+  using verbs::Verb;
+  for (const Verb& verb : one_of_each<Verb>(std::type_identity<Verb::variant>()))
     all.emplace_back(actions::ByClient{verb});
   return all;
 }
@@ -40,6 +41,12 @@ std::optional<Action> find_client_action(std::string_view name) {
     if (std::holds_alternative<actions::ByClient>(each) && word_of(each).name == name) return each;
   }
   return std::nullopt;
+}
+
+VESPER_DEFINE_LARGE_VARIANT(Action);
+
+namespace verbs {
+VESPER_DEFINE_LARGE_VARIANT(Verb);
 }
 
 }  // namespace vesper::sim

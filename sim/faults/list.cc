@@ -64,7 +64,7 @@ struct ActionList<std::variant<Each...>> {
   }
   static void calm(Stage& stage, NodeId node) { (calm_fault<Each>(stage, node), ...); }
 };
-using AllActions = ActionList<Action>;
+using AllActions = ActionList<Action::variant>;
 static_assert(AllActions::has_all_endings(),
               "an EndedBy names an action that does not exist, or is no ActionTraits::ending");
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "core/node/node.h"
 #include "sim/replay/replay_world.h"
 
 namespace vesper::sim {

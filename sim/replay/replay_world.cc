@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "core/base/text.h"
+#include "core/node/node.h"
 
 extern "C" [[gnu::noinline]] void vesper_replay_stop(std::uint64_t event) {
   asm volatile("" : : "r"(event) : "memory");  // the compiler must not remove the call

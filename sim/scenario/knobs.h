@@ -6,7 +6,7 @@
 
 #include <span>
 
-#include "core/node/node.h"
+#include "core/node/config.h"
 #include "sim/faults/action.h"
 
 namespace vesper::sim {

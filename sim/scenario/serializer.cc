@@ -176,11 +176,8 @@ class FieldTexts {
   std::set<std::string_view> needed;
 };
 
-// Each "KEY = VALUE", except for optional keys that are as in `blank`.
-template <class Each>
-std::vector<std::string> pairs_of(Each each, Each blank = {}) {
-  const FieldTexts said(each);
-  const FieldTexts usual(blank);
+// Each "KEY = VALUE", except for optional keys that are as in `usual`.
+std::vector<std::string> changed_pairs(const FieldTexts& said, const FieldTexts& usual) {
   std::vector<std::string> pairs;
   for (std::size_t i = 0; i < said.texts.size(); ++i) {
     const auto& [key, text] = said.texts[i];
@@ -188,6 +185,11 @@ std::vector<std::string> pairs_of(Each each, Each blank = {}) {
       pairs.push_back(std::string(key) + " = " + text);
   }
   return pairs;
+}
+
+template <class Each>
+std::vector<std::string> pairs_of(Each each, Each blank = {}) {
+  return changed_pairs(FieldTexts(each), FieldTexts(blank));
 }
 
 std::vector<std::string> pairs_of(const actions::ByClient& action) {

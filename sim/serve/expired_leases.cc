@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "core/node/node.h"
+#include "core/store/state_machine.h"
 #include "sim/picture/client_words.h"
 
 namespace vesper::sim {

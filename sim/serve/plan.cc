@@ -8,8 +8,6 @@ namespace vesper::sim {
 
 namespace {
 
-using Harm = Move::Harm;
-
 constexpr std::size_t kStrikesOfTestMax = 32;
 // In any window of this many consecutive calls, at most two calls get a fault, because a correct
 // program may limit its retries.
@@ -25,17 +23,17 @@ constexpr Duration kFaultAllowance = Duration::seconds(3);
 constexpr Duration kUsualFaultTime = Duration::milliseconds(500);
 constexpr Duration kUsualTimeOfCut = Duration::seconds(20);
 
-Harm harm_of_move(std::size_t move) {
+Move::Harm harm_of_move(std::size_t move) {
   return all_moves()[move].harm;
 }
 
 // The ranks let each short move run once, and then each long move, before any move is repeated. A
 // move with a higher Planner::Group::cost is repeated less often.
 Planner::Group group_of_move(std::size_t move) {
-  const Harm harm = harm_of_move(move);
-  if (harm == Harm::kRare) return {move, 0, 4};
-  return harm == Harm::kLong ? Planner::Group{move, kRankOfLongMoves, 30}
-                             : Planner::Group{move, move / 2, kRankOfLongMoves + 1};
+  const Move::Harm harm = harm_of_move(move);
+  if (harm == Move::Harm::kRare) return {move, 0, 4};
+  return harm == Move::Harm::kLong ? Planner::Group{move, kRankOfLongMoves, 30}
+                                   : Planner::Group{move, move / 2, kRankOfLongMoves + 1};
 }
 
 // Returns the planner's group for the fault `second`, which hits the program while it recovers from
@@ -48,18 +46,18 @@ Planner::Group group_of_move(std::size_t move) {
 // that `second` does not queue behind the faults for other recovery calls.
 Planner::Group group_of_recovery(const PlannedFault& first, const PlannedFault& second,
                                  std::size_t failure) {
-  const Harm harm = harm_of_move(first.move);
+  const Move::Harm harm = harm_of_move(first.move);
   const bool is_same = second.move == first.move;
   const bool repeats = is_same && second.fault.aim.method == first.fault.aim.method;
-  const std::uint64_t wait = harm == Harm::kSession || harm == Harm::kRare ? 2 : 16;
+  const std::uint64_t wait = harm == Move::Harm::kSession || harm == Move::Harm::kRare ? 2 : 16;
   const std::uint64_t later = repeats                  ? 0
                               : is_same                ? 4
                               : second.move == failure ? 0
                                                        : 20 + second.move;
   const std::size_t moves = all_moves().size();
-  const std::uint64_t rank = harm == Harm::kRare ? 0 : first.move;
+  const std::uint64_t rank = harm == Move::Harm::kRare ? 0 : first.move;
   return {(first.move + 1) * (moves + 1) + (repeats ? moves : second.move), rank + wait + later,
-          harm == Harm::kLong ? 30u : 8u, true};
+          harm == Move::Harm::kLong ? 30u : 8u, true};
 }
 
 // A correct program does not wait for the end of a lasting cut, but for a few timeouts.
@@ -74,7 +72,7 @@ Duration time_of(const PlannedStrike& strike) {
 
 // `run` has the other strikes in the same test.
 bool has_room(const PlannedRun& run, const PlannedStrike& strike) {
-  const bool needs_recovery = strike.second || harm_of_move(strike.first.move) > Harm::kCall;
+  const bool needs_recovery = strike.second || harm_of_move(strike.first.move) > Move::Harm::kCall;
   std::size_t near = 0;
   for (const PlannedStrike& other : run) {
     const auto [early, late] =

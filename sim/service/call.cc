@@ -17,7 +17,7 @@ constexpr const char* kReplyNames[] = {
     "LeaseList",    "Locked",      "Elected",       "CurrentLeader", "Token",
     "AuthStatus",   "UserNames",   "RoleNames",     "Permissions",   "MemberList",
     "MemberStatus", "AlarmList",   "KeysHash",      "SnapshotPart",  "Serving"};
-static_assert(std::size(kReplyNames) == std::variant_size_v<service::ReplyBody>);
+static_assert(std::size(kReplyNames) == std::variant_size_v<service::ReplyBody::variant>);
 
 // Formats the fields that say what a request, a message or a reply is about.
 constexpr auto kSubject = [](const auto& each) {

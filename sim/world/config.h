@@ -13,7 +13,8 @@
 #include "core/base/check.h"
 #include "core/base/time.h"
 #include "core/base/types.h"
-#include "core/node/node.h"
+#include "core/node/config.h"
+#include "core/raft/ready.h"
 
 namespace vesper::sim {
 

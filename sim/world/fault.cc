@@ -144,4 +144,6 @@ std::uint64_t hash_of(const Fault& fault) {
   return hasher.hash();
 }
 
+VESPER_DEFINE_LARGE_VARIANT(Fault);
+
 }  // namespace vesper::sim

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "core/base/check.h"
+#include "core/base/large_variant.h"
 #include "core/base/types.h"
 #include "sim/world/config.h"
 #include "sim/world/marks.h"
@@ -277,9 +278,13 @@ struct ClockFault {
   ClockChange change;
 };
 
-using Fault = std::variant<Partition, LinkFault, NetworkFault, ProcessFault, TransferAsked,
-                           MembersWanted, DiskFault, DiskFilled, DiskRefuses, WriteAimedAt,
-                           BytesDamaged, WriteMisdirected, WriteLost, NameChanged, ClockFault>;
+struct Fault final
+    : std::variant<Partition, LinkFault, NetworkFault, ProcessFault, TransferAsked, MembersWanted,
+                   DiskFault, DiskFilled, DiskRefuses, WriteAimedAt, BytesDamaged, WriteMisdirected,
+                   WriteLost, NameChanged, ClockFault> {
+  Fault() = default;
+  VESPER_LARGE_VARIANT(Fault);
+};
 
 // "partition n0 n1 | n2 n3 n4", "crash n2", ...
 std::string describe(const Fault& fault);

@@ -12,11 +12,14 @@
 #include "core/base/types.h"
 #include "core/node/api/environment.h"
 #include "core/node/api/wire.h"
-#include "core/node/node.h"
 #include "core/raft/ready.h"
 #include "sim/world/config.h"
 #include "sim/world/fault.h"
 #include "sim/world/machine_id.h"
+
+namespace vesper::node {
+class Node;
+}
 
 namespace vesper::service {
 struct Reply;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/raft/raft.h"
+#include "core/snapshot/snapshots.h"
 #include "core/storage/disk_plan.h"
 #include "core/storage/small_file.h"
 #include "core/store/command.h"

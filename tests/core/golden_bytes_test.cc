@@ -215,7 +215,7 @@ TEST_CASE("every frame has its bytes") {
     CHECK(kind_and_body(row.first) == packed(row.second));
     kinds.insert(row.first.index());
   }
-  CHECK(kinds.size() == std::variant_size_v<FrameBody>);
+  CHECK(kinds.size() == std::variant_size_v<FrameBody::variant>);
   CHECK(kind_and_body(Form{{Incarnation()}, kVersion5, {Incarnation(6)}}) ==
         packed("03 01000000 0000000000000000 0600000000000000"));
   CHECK(kind_and_body(Form{{Incarnation(5)}, migration::kVersion1}) ==

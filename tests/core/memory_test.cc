@@ -3,7 +3,7 @@
 
 #include <fstream>
 
-#include "apps/vesperd/cgroup.h"
+#include "apps/cgroup.h"
 #include "apps/vesperd/io_threads.h"
 #include "apps/vesperd/memory_limit.h"
 #include "core/base/memory_plan.h"

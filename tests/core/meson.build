@@ -8,14 +8,14 @@ property_env = environment({'RC_PARAMS': 'seed=20261123'})
 names = ['base', 'change_reader', 'check', 'codec', 'consistency', 'cost', 'formation', 'full_sessions', 'kv', 'memory', 'mounts', 'operation',
          'random', 'recording', 'service', 'sessions', 'users', 'alarms', 'backup', 'golden_bytes', 'node_parts', 'pacing', 'place', 'words',
          'lease_checkpoint', 'roster', 'own_line', 'verify', 'upgrade', 'flow', 'health', 'leader_driver', 'pages', 'units',
-         'fitness', 'replacements', 'text', 'old_copies']
-sources = ['../../apps/vesperd/cgroup.cc', '../../apps/vesperd/memory_limit.cc', '../../apps/vesperd/mounts.cc',
+         'fitness', 'replacements', 'text', 'old_copies', 'large_variant']
+sources = ['../../apps/cgroup.cc', '../../apps/vesperd/memory_limit.cc', '../../apps/data_directory/mounts.cc',
            '../../net/disk/room.cc', '../storage/memory_disk.cc']
 foreach name : names
   sources += name + '_test.cc'
 endforeach
 cases = static_library('core_cases', sources, dependencies: [core, test_main], override_options: cold)
-core_test = executable('core_test', link_whole: [core_lib, cases], dependencies: [core, test_main])
+core_test = executable('core_test', link_whole: [core_libs, cases], dependencies: [core, test_main])
 foreach name : names
   test('core_' + name, core_test, args: '--source-file=*/' + name + '_test.cc',
     suite: ['core', 'short'], timeout: 60, env: property_env)

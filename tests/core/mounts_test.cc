@@ -1,5 +1,5 @@
 // Which volume a data directory waits for, according to /etc/fstab and the kernel's mounts.
-#include "apps/vesperd/mounts.h"
+#include "apps/data_directory/mounts.h"
 
 #include <doctest/doctest.h>
 #include <unistd.h>

@@ -1,8 +1,8 @@
 // The parts that notice old copies of data directories: the history of terms, its comparison, the
 // alarm, and the cold start.
-#include "core/node/log/cold_start.h"
-#include "core/node/log/fork_alarm.h"
-#include "core/node/log/history_guard.h"
+#include "core/node/old_copies/cold_start.h"
+#include "core/node/old_copies/fork_alarm.h"
+#include "core/node/old_copies/history_guard.h"
 #include "tests/core/node_bench.h"
 
 namespace vesper::node::old_copies_test {

@@ -169,7 +169,7 @@ void check_equal(const NodeConfig& a, const NodeConfig& b) {
 }
 
 Request any_request(const std::string& key, const std::string& value) {
-  switch (*rc::gen::inRange<std::size_t>(0, std::variant_size_v<Request>)) {
+  switch (*rc::gen::inRange<std::size_t>(0, std::variant_size_v<Request::variant>)) {
     case 0:
       return Get{.key = key, .at_follower = *rc::gen::arbitrary<bool>()};
     case 1: {

@@ -3,9 +3,9 @@
 #include <cstdlib>
 #include <set>
 
+#include "apps/etcd_flags/adapter.h"
+#include "apps/etcd_flags/yaml_file.h"
 #include "apps/vesperd/config_file.h"
-#include "apps/vesperd/etcd/adapter.h"
-#include "apps/vesperd/etcd/yaml_file.h"
 #include "core/base/limits.h"
 #include "core/base/text.h"
 #include "net/address/ip_list.h"

@@ -11,7 +11,7 @@ FUNCTION_LINES_MAX = 70
 
 # From the bottom to the top.
 CORE_LAYERS = ("base", "migration", "raft", "store", "storage", "snapshot", "node", "offline", "start", "record", "service")
-NODE_LAYERS = ("api", "log", "flow", "members", "health", "driver")  # the files of core/node itself are on top
+NODE_LAYERS = ("api", "log", "old_copies", "flow", "members", "health", "driver")  # the files of core/node itself are on top
 SIM_LAYERS = ("world", "service", "check", "clients", "faults", "scenario", "run", "picture", "replay", "shrink",
               "explore", "planner", "remarks", "serve", "property")
 NET_LAYERS = ("buffers.", "histogram.", "bolt/", "json/", "etcd_messages/", "etcd_database/", "loop/", "logger.",
@@ -37,6 +37,7 @@ ARROWS = {
     "apps": ("core/", "apps/", "sim/", "net/"),
     "tests": ("core/", "sim/", "net/", "apps/", "tests/"),
 }
+PROGRAMS = ("apps/vesperd/", "apps/vesperctl/", "apps/vesper-sim/")
 # Only here does a program use both sim/ and net/: simulated members answer on real sockets.
 # The precompiled headers belong to no program.
 JOINS_BOTH = ("apps/vesper-sim/serve/", "apps/pch/")
@@ -89,6 +90,10 @@ def folder_of(name):
     return next((folder for folder in ARROWS if name.startswith((folder + "/", folder + "."))), None)
 
 
+def borrows_from_program(name, header):
+    return any(header.startswith(program) and not name.startswith(program) for program in PROGRAMS)
+
+
 def include_arrows(root):
     """Returns the complaints, and the number of includes that were checked."""
     complaints, count = [], 0
@@ -105,6 +110,8 @@ def include_arrows(root):
             count += 1
             if not found.group(1).startswith(ARROWS[folder]):
                 complaints.append(f"{name}:{number}: {folder} must not include {found.group(1)}")
+            if folder == "apps" and borrows_from_program(name, found.group(1)):
+                complaints.append(f"{name}:{number}: move {found.group(1)} out of its program's folder, to share it")
             for world in ("sim", "net"):
                 if folder == "apps" and not name.startswith(JOINS_BOTH) and found.group(1).startswith(world + "/"):
                     programs.setdefault(name.split("/")[1], {})[world] = f"{name}:{number}"
@@ -134,10 +141,13 @@ def determinism(root):
 
 def narrow_inputs(root):
     """The parts of a node get what they need, and never keep their owner."""
-    member = re.compile(r"\bRunning\s*(const\s*)?[&*]\s*(const\s+)?\w+\s*(;|\{|= nullptr;)|reference_wrapper<[\w: ]*\bRunning>")
-    return [f"{name}:{number}: no class may hold a reference or a pointer to Running"
+    member = re.compile(r"\b(Node|Running)\s*(const\s*)?[&*]\s*(const\s+)?\w+\s*(;|\{|= nullptr;)"
+                        r"|reference_wrapper<[\w: ]*\b(Node|Running)>")
+    return [f"{name}:{number}: no class here may hold a reference or a pointer to {owner}"
             for path, name in sources(root) if name.startswith("core/")
-            for number, line in enumerate(without_comments(path.read_text()).splitlines(), 1) if member.search(line)]
+            for number, line in enumerate(without_comments(path.read_text()).splitlines(), 1)
+            if (found := member.search(line)) and ((owner := found[1] or found[5]) == "Running"
+                                                   or name.startswith("core/node/"))]
 
 
 def old_versions(root):

@@ -33,6 +33,8 @@ BROKEN = [
     ("arrows", "net/logger.cc", '#include "net/http/message.h"\n'),
     ("arrows", "net/unlisted/a.h", GOOD_HEADER),
     ("inputs", "core/node/a.h", GOOD_HEADER + "class A {\n  Running& running_;\n};\n"),
+    ("inputs", "core/node/a.h", GOOD_HEADER + "class A {\n  Node* node_;\n};\n"),
+    ("arrows", "apps/vesperctl/a.cc", '#include "apps/vesperd/options.h"\n'),
     ("inputs", "core/service/a.cc", "struct A {\n  const node::Running* owner = nullptr;\n};\n"),
     ("versions", "core/node/a.cc", "bool is_old = machine.version() < migration::kVersion4;\n"),
     ("versions", "core/node/a.cc", "bool is_old = version < ClusterVersion(3);\n"),

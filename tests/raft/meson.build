@@ -7,7 +7,7 @@ foreach name : names
   sources += name + '_test.cc'
 endforeach
 cases = static_library('raft_cases', sources, dependencies: [core, test_main], override_options: cold)
-raft_test = executable('raft_test', link_whole: [core_lib, cases], dependencies: [core, test_main])
+raft_test = executable('raft_test', link_whole: [core_libs, cases], dependencies: [core, test_main])
 foreach name : names
   test('raft_' + name, raft_test, args: '--source-file=*/' + name + '_test.cc',
     suite: ['raft', 'short'], timeout: 60, env: property_env)

@@ -18,7 +18,7 @@ foreach name : names
   sources += name + '_test.cc'
 endforeach
 cases = static_library('sim_cases', sources, dependencies: [sim, test_main, rapidjson], override_options: cold)
-sim_test = executable('sim_test', link_whole: [core_lib, service_lib, sim_libs, cases], dependencies: [sim, test_main, rapidjson])
+sim_test = executable('sim_test', link_whole: [core_libs, sim_libs, cases], dependencies: [sim, test_main, rapidjson])
 foreach name : names
   test('sim_' + name, sim_test, args: '--source-file=*/' + name + '_test.cc',
     suite: name == 'scenario_files' ? ['sim', 'sampled'] : ['sim', 'short'],

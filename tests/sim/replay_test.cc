@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "core/base/hash.h"
+#include "core/node/node.h"
 #include "core/record/recorder.h"
 #include "tests/core/memory_room.h"
 #include "tests/core/properties.h"

@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-#include "core/node/node.h"
+#include "core/node/config.h"
 
 namespace vesper::node::decide_test {
 namespace {

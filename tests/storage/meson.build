@@ -2,7 +2,7 @@ storage_testing = declare_dependency(
   link_with: static_library('vesper_storage_testing',
     'fixture.cc', 'log_history.cc', 'memory_disk.cc', 'old_groups.cc', 'sample_log.cc', 'still_world.cc',
     cpp_args: '-DVESPER_FIXTURES="' + meson.current_source_dir() / 'fixtures' / 'format-2' + '"',
-    include_directories: root, dependencies: [core]),
+    include_directories: root, dependencies: [core], override_options: cold),
   dependencies: [core, test_main])
 
 names = ['data_directory', 'fixture', 'identity', 'restoration', 'snapshot_format', 'snapshots', 'versions', 'wal',
@@ -15,7 +15,7 @@ foreach name : names
   sources += name + '_test.cc'
 endforeach
 cases = static_library('storage_cases', sources, dependencies: storage_testing, override_options: cold)
-storage_test = executable('storage_test', link_whole: [core_lib, cases], dependencies: storage_testing)
+storage_test = executable('storage_test', link_whole: [core_libs, cases], dependencies: storage_testing)
 foreach name : names
   test('storage_' + name, storage_test, args: '--source-file=*/' + name + '_test.cc',
     suite: ['storage', 'short'] + (name in sampled ? ['sampled'] : []), timeout: 600, env: property_env)

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "apps/cgroup.h"
 #include "apps/vesper-sim/clocks.h"
-#include "apps/vesperd/cgroup.h"
 #include "core/base/text.h"
 
 namespace vesper::app {

@@ -8,12 +8,12 @@
 #include <filesystem>
 #include <fstream>
 
+#include "apps/etcd_flags/adapter.h"
+#include "apps/etcd_flags/invocation.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/serve/messages.h"
 #include "apps/vesper-sim/serve/program.h"
-#include "apps/vesperd/etcd/adapter.h"
-#include "apps/vesperd/etcd/invocation.h"
 #include "core/base/shell_word.h"
 #include "core/storage/identity.h"
 

@@ -1,5 +1,5 @@
 // Findings about a member that has stopped because it has entries that the cluster's history lacks
-// (core/node/log/fork_alarm.h). Either way on loses the writes of one side, so each remedy first
+// (core/node/old_copies/fork_alarm.h). Either way on loses the writes of one side, so each remedy first
 // saves that side.
 #include <fmt/format.h>
 

@@ -6,10 +6,10 @@
 
 #include <filesystem>
 
+#include "apps/data_directory/foreign_directory.h"
 #include "apps/vesperctl/backup/ancestry.h"
 #include "apps/vesperctl/doctor/doctor.h"
 #include "apps/vesperctl/doctor/dry_start.h"
-#include "apps/vesperd/foreign_directory.h"
 #include "core/base/shell_word.h"
 #include "core/node/log/divergence_note.h"
 #include "core/node/log/stored_state.h"

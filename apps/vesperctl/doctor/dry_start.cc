@@ -1,7 +1,7 @@
 #include "apps/vesperctl/doctor/dry_start.h"
 
-#include "apps/vesperd/directory_facts.h"
-#include "apps/vesperd/etcd_restore.h"
+#include "apps/data_directory/directory_facts.h"
+#include "apps/data_directory/etcd_restore.h"
 #include "core/start/decide.h"
 #include "core/start/directory.h"
 

@@ -14,6 +14,10 @@
 #include "core/node/api/events.h"
 #include "core/node/api/requests.h"
 
+namespace vesper::raft {
+class Raft;
+}
+
 namespace vesper::node {
 
 class Clock {
@@ -61,6 +65,7 @@ class Clients {
 
 enum class Role : std::uint8_t { kFollower, kPreCandidate, kCandidate, kLeader };
 const char* role_name(Role role);
+Role role_of(const raft::Raft& raft);
 
 enum class Phase : std::uint8_t {
   kForming,  // empty: waits until its cluster is formed, or until a cluster adds it

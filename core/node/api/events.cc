@@ -89,4 +89,6 @@ std::string describe(const EventBody& event) {
   return std::visit(Words{}, event);
 }
 
+VESPER_DEFINE_LARGE_VARIANT(EventBody);
+
 }  // namespace vesper::node

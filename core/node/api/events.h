@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/base/large_variant.h"
 #include "core/node/api/ailment.h"
 #include "core/node/api/overload.h"
 #include "core/raft/configuration.h"
@@ -91,10 +92,13 @@ struct Refuses {
   std::uint64_t count = 0;  // so far, with this reason
 };
 
-using EventBody =
-    std::variant<Waiting, Formed, Recovered, RoleChanged, HandsOver, HandOverFailed, MembersInForce,
-                 HasSnapshot, StateDiffers, InDoubt, DoubtOver, Ignored, Stopped, DiskIsFull,
-                 DiskHasRoom, CompactsForRoom, Refuses, Replaces>;
+struct EventBody final
+    : std::variant<Waiting, Formed, Recovered, RoleChanged, HandsOver, HandOverFailed,
+                   MembersInForce, HasSnapshot, StateDiffers, InDoubt, DoubtOver, Ignored, Stopped,
+                   DiskIsFull, DiskHasRoom, CompactsForRoom, Refuses, Replaces> {
+  EventBody() = default;
+  VESPER_LARGE_VARIANT(EventBody);
+};
 
 // The text after the event's name, such as "to n1" or "for n0, n2". Empty for RoleChanged.
 std::string describe(const EventBody& event);

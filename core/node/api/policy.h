@@ -60,7 +60,7 @@ inline constexpr RelativeWait kLeaseRetry{WaitKind::kLeaseRetry, kHeartbeats};
 // The interval at which a member resends its profile, and a leader its poll for the members'
 // versions. Either message may be lost.
 inline constexpr RelativeWait kMemberRepeat{WaitKind::kMemberRepeat, kHeartbeats};
-// A member that has found a fork tells the cluster for at most this long (log/fork_alarm.h).
+// A member that has found a fork tells the cluster for at most this long (old_copies/fork_alarm.h).
 inline constexpr RelativeWait kForkNotices{WaitKind::kMemberRepeat, kLongElections, {5}};
 // A new member is not replaced automatically until a backoff has passed (members/replacements.h).
 // Each further member at the same address multiplies that address's backoff by

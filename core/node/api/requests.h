@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/base/large_variant.h"
 #include "core/base/time.h"
 #include "core/base/version.h"
 #include "core/node/api/overload.h"
@@ -161,11 +162,14 @@ struct PrepareStop {};
 // empty (core/node/forming.h). The request soon lapses, so repeat it until the cluster exists.
 struct Bootstrap {};
 
-using Request =
-    std::variant<Get, Put, Register, MoveLeader, AddMember, ChangeMembers, ListMembers,
-                 MakeSnapshot, ReadSnapshot, Call, Cancel, KeepAlive, OpenStream, CloseStream,
-                 Watch, Unwatch, Poll, WantProgress, MoveMember, RaiseVersion, PrepareStop,
-                 OpenBackup, ReadBackup, CloseBackup, StillReading, ReplaceMember, Bootstrap>;
+struct Request final
+    : std::variant<Get, Put, Register, MoveLeader, AddMember, ChangeMembers, ListMembers,
+                   MakeSnapshot, ReadSnapshot, Call, Cancel, KeepAlive, OpenStream, CloseStream,
+                   Watch, Unwatch, Poll, WantProgress, MoveMember, RaiseVersion, PrepareStop,
+                   OpenBackup, ReadBackup, CloseBackup, StillReading, ReplaceMember, Bootstrap> {
+  Request() = default;
+  VESPER_LARGE_VARIANT(Request);
+};
 
 // --- Results ---
 
@@ -278,11 +282,14 @@ struct Impossible {
   bool is_for_now = false;  // a later attempt may succeed
 };
 
-using Answer =
-    std::variant<Rejected, Elsewhere, Overloaded, DiskFull, Unknown, PutRefused, Impossible, Got,
-                 PutDone, Registered, LeaderMoved, MembersChanged, MembersListed, SnapshotPromised,
-                 SnapshotRead, Called, Failed, Cancelled, LeaseTime, Watching, Polled,
-                 VersionRaised, ReadyToStop, BackupOpened, BackupRead, Bootstrapping>;
+struct Answer final
+    : std::variant<Rejected, Elsewhere, Overloaded, DiskFull, Unknown, PutRefused, Impossible, Got,
+                   PutDone, Registered, LeaderMoved, MembersChanged, MembersListed,
+                   SnapshotPromised, SnapshotRead, Called, Failed, Cancelled, LeaseTime, Watching,
+                   Polled, VersionRaised, ReadyToStop, BackupOpened, BackupRead, Bootstrapping> {
+  Answer() = default;
+  VESPER_LARGE_VARIANT(Answer);
+};
 
 template <class... Kinds>
 bool is_any_of(const auto& variant) {

@@ -563,4 +563,6 @@ Status decode_frame(const SharedBytes& bytes, Frame& frame) {
   return {};
 }
 
+VESPER_DEFINE_LARGE_VARIANT(FrameBody);
+
 }  // namespace vesper::node

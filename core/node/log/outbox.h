@@ -1,6 +1,6 @@
 // Sends all frames of a node, in order for each peer. A frame may be delayed, to be batched with
 // later frames (pacing.h). Once any frame is sent to a peer, all other frames for that peer are
-// sent in the same turn, so that they share one socket write. Node owns the outbox.
+// sent in the same turn, so that they share one socket write. Context owns the outbox.
 #pragma once
 
 #include <map>

@@ -1,6 +1,5 @@
 #include "core/node/log/stored_state.h"
 
-#include "core/node/log/history_guard.h"
 #include "core/snapshot/store_room.h"
 
 namespace vesper::node {
@@ -169,6 +168,12 @@ Status apply_at_once(const raft::Entry& entry, kv::StateMachine& machine) {
   machine.sweep(work);
   machine.free(INT64_MAX, work);
   return {};
+}
+
+std::optional<kv::TermStart> term_start_of(const raft::Entry& entry) {
+  const auto raise = entry.has_command() ? kv::decode_raise(entry.payload()) : std::nullopt;
+  if (!raise || raise->id == 0) return std::nullopt;
+  return kv::TermStart{entry.term(), entry.index(), raise->id};
 }
 
 Error unreadable_entry(const raft::Entry& entry, const Error& why) {

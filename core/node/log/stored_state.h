@@ -45,6 +45,9 @@ Result<StoredState> read_stored_state(storage::Disk& disk, const storage::Identi
 // Errors: the result of unreadable_entry.
 Status apply_at_once(const raft::Entry& entry, kv::StateMachine& machine);
 
+// Nullopt: the entry has no id.
+std::optional<kv::TermStart> term_start_of(const raft::Entry& entry);
+
 // Names an entry whose command this program cannot apply, and says what to do.
 Error unreadable_entry(const raft::Entry& entry, const Error& why);
 

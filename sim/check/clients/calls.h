@@ -9,6 +9,7 @@
 // leases.h lists more.
 #pragma once
 
+#include "core/node/node.h"
 #include "sim/check/clients/evidence.h"
 #include "sim/check/clients/leases.h"
 #include "sim/check/safety/altered.h"

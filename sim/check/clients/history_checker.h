@@ -9,6 +9,7 @@
 #include <deque>
 #include <optional>
 
+#include "core/store/store.h"
 #include "sim/check/clients/history.h"
 #include "sim/check/clients/witness.h"
 #include "sim/check/violation.h"

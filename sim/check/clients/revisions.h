@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/node/node.h"
 #include "core/snapshot/loader.h"
 #include "sim/check/violation.h"
 

@@ -296,10 +296,10 @@ struct Root : Own {
   static_assert(kEnd <= kInputsMax, "raise kInputsMax");
   static void add(const auto& value, Marks& marks) { Own::mark(value, kFirst, marks); }
 };
-using Requests = Root<Bits<service::Request>, 0>;
+using Requests = Root<VariantBits<service::Request::variant>, 0>;
 using Options = Root<Bits<service::CallOptions>, Requests::kEnd>;
 using Messages = Root<Bits<service::Message>, Options::kEnd>;
-using NodeRequests = Root<VariantBits<node::Request>, Messages::kEnd>;
+using NodeRequests = Root<VariantBits<node::Request::variant>, Messages::kEnd>;
 using Operations = Root<Bits<decltype(kv::Operation::what)>, NodeRequests::kEnd>;
 using Compares = Root<Bits<kv::Compare>, Operations::kEnd>;
 

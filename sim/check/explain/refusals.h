@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "core/node/node.h"
 #include "sim/world/observer.h"
 
 namespace vesper::sim {

@@ -1,5 +1,7 @@
 #include "sim/check/liveness/progress.h"
 
+#include "core/node/node.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>

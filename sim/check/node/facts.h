@@ -7,7 +7,9 @@
 #include <bitset>
 
 #include "core/node/api/disk_use.h"
+#include "core/node/node.h"
 #include "core/raft/raft.h"
+#include "core/store/state_machine.h"
 #include "sim/check/violation.h"
 #include "sim/world/disk.h"
 #include "sim/world/marks.h"

@@ -16,6 +16,7 @@
 #include <string>
 
 #include "core/storage/wal.h"
+#include "core/store/state_machine.h"
 #include "sim/check/node/facts.h"
 
 namespace vesper::sim {

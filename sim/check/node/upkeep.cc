@@ -7,6 +7,7 @@
 //   upkeep            profiles are published, learners promoted and states compared in time
 //   status            the node's NodeView agrees with its Raft state and its state machine
 #include "core/node/members/changes.h"
+#include "core/storage/lineage.h"
 #include "sim/check/node/facts.h"
 
 namespace vesper::sim {

@@ -1,6 +1,8 @@
 #include "sim/check/node/verifier.h"
 
+#include "core/node/node.h"
 #include "core/raft/raft.h"
+#include "core/store/state_machine.h"
 
 namespace vesper::sim {
 

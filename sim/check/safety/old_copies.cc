@@ -6,6 +6,7 @@
 #include "core/node/node.h"
 #include "core/raft/quorum.h"
 #include "core/raft/raft.h"
+#include "core/store/state_machine.h"
 
 namespace vesper::sim {
 

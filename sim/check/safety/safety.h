@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "core/node/node.h"
 #include "sim/check/safety/applied.h"
 #include "sim/check/safety/logs.h"
 #include "sim/check/safety/terms.h"

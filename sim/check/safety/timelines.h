@@ -23,6 +23,7 @@
 #include <set>
 #include <vector>
 
+#include "core/store/state_machine.h"
 #include "sim/check/safety/new_clusters.h"
 #include "sim/check/violation.h"
 #include "sim/world/config.h"

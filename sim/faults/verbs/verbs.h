@@ -6,6 +6,7 @@
 
 #include <variant>
 
+#include "core/base/large_variant.h"
 #include "sim/faults/action.h"
 
 namespace vesper::sim::verbs {
@@ -424,10 +425,13 @@ struct Crash : Local {
   static constexpr ActionWord kWord{"crash", "loses its calls, watches and keep-alives", ""};
 };
 
-using Verb = std::variant<Put, Get, Delete, Txn, Compact, Watch, Progress, Grant, KeepAlive,
-                          TimeToLive, Revoke, LetExpire, Lock, Unlock, Campaign, Proclaim, Resign,
-                          Leader, Observe, Login, AddUser, SetPassword, DeleteUser, AddRole,
-                          DeleteRole, GrantRole, RevokeRole, Permit, Auth, Snapshot, Await, Cancel,
-                          Pause, Resume, Disconnect, Crash>;
+struct Verb final : std::variant<Put, Get, Delete, Txn, Compact, Watch, Progress, Grant, KeepAlive,
+                                 TimeToLive, Revoke, LetExpire, Lock, Unlock, Campaign, Proclaim,
+                                 Resign, Leader, Observe, Login, AddUser, SetPassword, DeleteUser,
+                                 AddRole, DeleteRole, GrantRole, RevokeRole, Permit, Auth, Snapshot,
+                                 Await, Cancel, Pause, Resume, Disconnect, Crash> {
+  Verb() = default;
+  VESPER_LARGE_VARIANT(Verb);
+};
 
 }  // namespace vesper::sim::verbs

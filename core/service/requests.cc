@@ -1,0 +1,7 @@
+#include "core/service/requests.h"
+
+namespace vesper::service {
+
+VESPER_DEFINE_LARGE_VARIANT(Request);
+
+}  // namespace vesper::service
