@@ -1,8 +1,6 @@
-"""Links vesper-sim with one bug, and compiles as little as possible for it.
-
-The core is compiled once, file by file, so no object has an inlined copy of another file's function. The files that a
-bug affects are then compiled as one translation unit, which replaces their objects. All objects outside the core come
-from an ordinary build."""
+"""Links vesper-sim with one bug, and compiles as little as possible for it. All objects outside the core come from an
+ordinary build. The optimiser copies functions between the files of a unity build, so no single file of such a build
+can be replaced. There are two ways around that: LibraryBuilder is quicker for a few bugs, and Builder for many."""
 
 import concurrent.futures
 import functools
@@ -17,7 +15,7 @@ from support.linker import Linker
 from support.timed_runs import must
 
 OBJECTS = WORK / "objects"
-PRECOMPILED = '#include <fmt/format.h>\n#include "core/node/node.h"\n'
+PRECOMPILED = '#include <fmt/format.h>\n#include "core/node/replication.h"\n'
 # A bug whose limit is at most this many seeds is compiled without optimisation. Most such bugs are found within 100
 # seeds, so optimising would take more time than it saves.
 SHORT_SEARCH = 3000
@@ -40,8 +38,61 @@ def is_stale(output: Path, source: str) -> bool:
                                       for each in inputs_of(source))
 
 
+def write_bug(planted: planted_patches.Planted, changed: Path) -> set[str]:
+    """Writes the files with the bug to `changed`, which must precede COPY on the include path. Returns their names."""
+    texts = planted_patches.changed_files(planted, COPY)
+    shutil.rmtree(changed, ignore_errors=True)
+    for file, text in texts.items():
+        (changed / file).parent.mkdir(parents=True, exist_ok=True)
+        (changed / file).write_text(text)
+    return set(texts)
+
+
+def write_includes(unit: Path, sources: list[str]) -> None:
+    unit.write_text("".join(f'#include "{source}"\n' for source in sources))
+
+
+def compile_with(linker: Linker, flags: list[str], source: Path, output: Path) -> float:
+    command = [linker.compiler, "-std=c++23", *flags, f"-I{COPY}", "-c", source, "-o", output]
+    return float(must(command, f"compiling {source}", cwd=WORK).cpu)
+
+
+def linker_for(planted: planted_patches.Planted, usual: Linker) -> Linker:
+    return Linker(usual.build, usual.program, planted_runs.TESTS_TARGET) if planted.test else usual
+
+
+class LibraryBuilder:
+    """For each bug, compiles the libraries of the core that it affects. Needs no preparation."""
+
+    def __init__(self, build: Path) -> None:
+        """Ensures: PROGRAM has no bug."""
+        self.linker = Linker(build, PROGRAM)
+        shutil.copy(build / self.linker.target, PROGRAM)
+
+    def plant(self, planted: planted_patches.Planted, program: Path = PROGRAM) -> float:
+        """Like Builder.plant."""
+        changed = program.parent / "changed"
+        files = write_bug(planted, changed)
+        affected = {archive: changed / f"{Path(archive).stem}.o" for archive, sources in self.linker.libraries.items()
+                    if any(inputs_of(source) & files for source in sources)}
+
+        def compile_library(archive: str) -> float:
+            unit = affected[archive].with_suffix(".cc")
+            write_includes(unit, self.linker.libraries[archive])
+            level = "1" if planted.seeds > SHORT_SEARCH else "g"
+            return compile_with(self.linker, [f"-O{level}", f"-I{changed}"], unit, affected[archive])
+
+        with concurrent.futures.ThreadPoolExecutor(int(planted_runs.JOBS)) as pool:
+            cpu = sum(pool.map(compile_library, affected))
+        return cpu + linker_for(planted, self.linker).link(list(affected.values()), *QUICK_LINKER, output=program,
+                                                           replaced=affected)
+
+
 class Builder:
-    def __init__(self, build: Path, shows_progress: bool = False) -> None:
+    """First compiles the whole core file by file, which takes minutes. For each bug, it then compiles only the affected
+    files, as one translation unit that replaces their objects."""
+
+    def __init__(self, build: Path) -> None:
         """Ensures: PROGRAM has no bug."""
         self.linker = Linker(build, PROGRAM)
         self.sources = sorted(path.relative_to(COPY).as_posix() for path in (COPY / "core").rglob("*.cc"))
@@ -53,28 +104,19 @@ class Builder:
             self.compile([f"-O{level}", *early, "-x", "c++-header"], header, header.with_suffix(".h.gch"))
         stale = [source for source in self.sources if is_stale(object_of(source), source)]
         with concurrent.futures.ThreadPoolExecutor(int(planted_runs.JOBS)) as pool:
-            done = pool.map(lambda source: self.compile(["-O1", "-include", "O1.h"], COPY / source, object_of(source)),
-                            stale)
-            for count, _ in enumerate(done, 1):
-                if shows_progress and count % 20 == 0:
-                    print(f"  compiled {count} of the core's {len(stale)} files", flush=True)
+            list(pool.map(lambda source: self.compile(["-O1", "-include", "O1.h"], COPY / source, object_of(source)),
+                          stale))
         self.linker.link([object_of(source) for source in self.sources], *QUICK_LINKER)
 
     def compile(self, flags: list[str], source: Path, output: Path) -> float:
-        command = [self.linker.compiler, "-std=c++23", *flags, f"-I{COPY}", "-c", source, "-o", output]
-        return float(must(command, f"compiling {source}", cwd=OBJECTS).cpu)
+        return compile_with(self.linker, [f"-I{OBJECTS}", *flags], source, output)
 
     def write_unit(self, planted: planted_patches.Planted, changed: Path) -> tuple[Path, list[str]]:
-        """Writes the files with the bug to `changed`, which must precede COPY on the include path. Returns a file that
-        includes all affected sources, and these sources."""
-        texts = planted_patches.changed_files(planted, COPY)
-        shutil.rmtree(changed, ignore_errors=True)
-        for file, text in texts.items():
-            (changed / file).parent.mkdir(parents=True, exist_ok=True)
-            (changed / file).write_text(text)
-        affected = [source for source in self.sources if not inputs_of(source).isdisjoint(texts)]
+        """Calls write_bug. Returns a file that includes all affected sources, and these sources."""
+        files = write_bug(planted, changed)
+        affected = [source for source in self.sources if inputs_of(source) & files]
         unit = changed / "unit.cc"
-        unit.write_text("".join(f'#include "{source}"\n' for source in affected))
+        write_includes(unit, affected)
         return unit, affected
 
     def plant(self, planted: planted_patches.Planted, program: Path = PROGRAM) -> float:
@@ -84,7 +126,7 @@ class Builder:
         unit, affected = self.write_unit(planted, changed)
         output = changed / "unit.o"
         kept = [object_of(source) for source in self.sources if source not in affected]
-        linker = Linker(self.linker.build, program, planted_runs.TESTS_TARGET) if planted.test else self.linker
+        linker = linker_for(planted, self.linker)
         level = 1 if planted.seeds > SHORT_SEARCH else 0
         flags = [f"-O{level}", f"-I{changed}"]
         # The linker keeps the first copy of an inline function. If the bug changes a header, the new object goes first,

@@ -5,17 +5,16 @@ import os
 import pathlib
 import re
 import shutil
+import subprocess
 import sys
 
 from support import browser
-from support.timed_runs import Done, must, run
+from support.timed_runs import Done, run
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-WORK = ROOT / "build-planted"
+BUILD = ROOT / "build-quickstart"
+WORK = BUILD / "planted"
 COPY = WORK / "source"
-# As apps/build does on two cores, and at the same depth, so that ccache has the objects.
-UNITY = ("-Dunity=on", "-Dunity_size=128", "-Db_staticpic=false")
-BUILD = COPY / "build"
 PROGRAM = WORK / "vesper-sim"
 CORRECT_PROGRAM = WORK / "vesper-sim-without-bug"
 TESTS = WORK / "sim_test"
@@ -49,17 +48,15 @@ def sync_copy():
         to.write_bytes(content)
         shutil.copymode(ROOT / path, to)
     for path in COPY.rglob("*"):
-        if path.is_file() and path.relative_to(COPY) not in wanted and not path.is_relative_to(BUILD):
+        if path.is_file() and path.relative_to(COPY) not in wanted:
             path.unlink()
 
 
 def build(*more_targets):
-    """Builds the copy, without a bug."""
-    environment = {**({"CXX": "ccache g++"} if shutil.which("ccache") else {}), **os.environ}
-    again = ["--reconfigure"] if (BUILD / "build.ninja").exists() else []
-    must(["meson", "setup", *again, "-Ddebug=false", *UNITY, BUILD, COPY], "meson setup", env=environment)
-    must(["ninja", "-C", BUILD, "apps/vesper-sim", *more_targets], "the build",
-         env={**os.environ, "CCACHE_BASEDIR": str(COPY)})
+    """Brings the quickstart's build up to date, without a bug."""
+    for command in (["apps/install-packages", "build"], ["apps/build", "apps/vesper-sim", *more_targets]):
+        if subprocess.run(command, cwd=ROOT, stdout=sys.stderr, check=False).returncode != 0:
+            sys.exit(1)
 
 
 def simulate(*arguments, program=PROGRAM):
