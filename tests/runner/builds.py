@@ -7,7 +7,6 @@ import pathlib
 import re
 import shutil
 import subprocess
-import time
 
 from runner.steps import ROOT, run, say, step, watch
 
@@ -18,7 +17,7 @@ SIMULATOR_SUITES = ("sim", "property", "serve")
 # Most of a file's time goes into its headers, so several files are compiled as one.
 UNITY = ("-Dunity=on", "-Dunity_size=128")
 # -g1 gives line numbers in reports.
-SANITIZED = ("-Doptimization=1", "-Db_lundef=false", "-Dcpp_args=-g1", *UNITY)
+SANITIZED = ("-Db_lundef=false", "-Dcpp_args=-g1", *UNITY)
 # Every so many bit flips, and variants of a scenario.
 SAMPLED = {"VESPER_FLIP_STEP": "11", "VESPER_SCENARIO_STEP": "7"}
 
@@ -85,7 +84,6 @@ class Build:
                    f"--timeout-multiplier={self.patience}"]
         for suite in suites:
             command += ["--suite", suite]
-        began = time.monotonic()
         done = watch(command, {**self.environment, **environment}, progress=r" *\d+/\d+ ")
         tally = {name: int(number) for name, number in
                  re.findall(r"^(Ok|Expected Fail|Fail|Unexpected Pass|Skipped|Timeout): +(\d+)", done.stdout,
@@ -96,7 +94,7 @@ class Build:
         if passed + failed == 0 or (done.returncode != 0 and failed == 0):
             failed += 1
         report.count(passed, failed)
-        say(failed == 0, f"{self.name}: {passed} test programs of {', '.join(suites) or 'all suites'}", began)
+        say(failed == 0, f"{self.name}: {passed} test programs of {', '.join(suites) or 'all suites'}", done)
         if failed:
             print(done.stdout[-6000:], flush=True)
             report.failures += self.failures()
@@ -148,8 +146,10 @@ class SanitizedBuild(Build):
                        "ASAN_OPTIONS": options,
                        "UBSAN_OPTIONS": f"{options}:print_stacktrace=1:suppressions={ROOT}/tests/ubsan.supp",
                        "TSAN_OPTIONS": f"{options}:{exits_at_once}:suppressions={ROOT}/tests/tsan.supp"}
-        super().__init__(name, [f"-Db_sanitize={sanitizers}", *SANITIZED], ["vesperd", "vesperctl"],
-                         suites_to_compile, environment=environment, patience=8)
+        # -Og halves the compiler's time. The tests of the API mostly wait, but the other suites need faster code.
+        level = "g" if set(suites) == {"api"} else "1"
+        super().__init__(name, [f"-Db_sanitize={sanitizers}", f"-Doptimization={level}", *SANITIZED],
+                         ["vesperd", "vesperctl"], suites_to_compile, environment=environment, patience=8)
 
     def configure(self):
         if self.program("vesper-sim").is_symlink():

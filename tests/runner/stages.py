@@ -17,7 +17,7 @@ SHORT_LABELS = ("scenarios", "rule tables", "paper sentences", "properties", "lo
 ALL_LABELS = (*SHORT_LABELS, "shard files refused", "hunt engines")
 
 PLAIN_BUILDS = {
-    "clang": lambda: Build("clang", UNITY, PROGRAMS, compiler=CLANG),
+    "clang": lambda: Build("clang", ["-Doptimization=1", *UNITY], PROGRAMS, compiler=CLANG),
     "o3": lambda: Build("o3", ["-Doptimization=3", *UNITY], ["vesper-sim", PROPERTY_LIBRARY]),
     "o0": lambda: Build("o0", ["-Doptimization=0", *UNITY], ["vesper-sim"]),
     "clang-o3": lambda: Build("clang-o3", ["-Doptimization=3", *UNITY], ["vesper-sim"], compiler=CLANG),
@@ -157,10 +157,12 @@ class Runner:
         return self.background.has_built(build) if self.background else build.make(self.jobs)
 
     def run(self):
+        began = time.monotonic()
         # The linters need only the compiler's flags.
         is_ready = self.usual.configure() if self.stages == [LINT] else self.usual.make(self.jobs)
         if not step(self.report, is_ready):
             return self.report.add("no test has run, because the usual build failed")
+        self.report.add(f"the usual build: {time.monotonic() - began:.0f} s")
         if TESTS in self.stages and len(self.stages) > 1:
             linter = self.linter() if LINT in self.stages else None
             self.background = Background(self.builds.values(), linter, self.jobs)

@@ -1,5 +1,7 @@
 """Runs the commands of tests/run, and keeps the report of what has passed."""
 
+import dataclasses
+import os
 import pathlib
 import re
 import subprocess
@@ -23,13 +25,23 @@ class Report:
         self.failed += failed
 
 
-def say(is_good, text, began):
-    print(f"{'ok    ' if is_good else 'FAILED'} {text} ({time.monotonic() - began:.0f} s)", flush=True)
+@dataclasses.dataclass(frozen=True)
+class Done:
+    returncode: int
+    stdout: str
+    seconds: float
+    cpu_seconds: float  # including the command's children
+
+
+def say(is_good, text, done):
+    print(f"{'ok    ' if is_good else 'FAILED'} {text} ({done.seconds:.0f} s; CPU {done.cpu_seconds:.0f} s)",
+          flush=True)
 
 
 def watch(command, environment, progress):
     """Runs a command, and keeps its output. Shows a line that matches `progress` every ten seconds at most."""
-    lines, shown = [], time.monotonic()
+    lines = []
+    began = shown = time.monotonic()
     with subprocess.Popen(command, env=environment, cwd=ROOT, text=True, errors="replace", stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT) as process:
         for line in process.stdout:
@@ -37,14 +49,15 @@ def watch(command, environment, progress):
             if progress and re.match(progress, line) and time.monotonic() - shown > 10:
                 shown = time.monotonic()
                 print("       " + " ".join(line.split())[:110], flush=True)
-    return subprocess.CompletedProcess(command, process.returncode, "".join(lines))
+        _, status, usage = os.wait4(process.pid, 0)
+        process.returncode = os.waitstatus_to_exitcode(status)
+    return Done(process.returncode, "".join(lines), time.monotonic() - began, usage.ru_utime + usage.ru_stime)
 
 
 def run(command, what, environment=None, progress=None):
     """Runs a command. Prints the end of its output if it fails."""
-    began = time.monotonic()
     done = watch(command, environment, progress)
-    say(done.returncode == 0, what, began)
+    say(done.returncode == 0, what, done)
     if done.returncode != 0:
         print(done.stdout[-6000:], flush=True)
     return (done.stdout or " ") if done.returncode == 0 else None
