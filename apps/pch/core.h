@@ -1,5 +1,5 @@
-// The precompiled header with which the script apps/dev builds the core. Every source file must
-// also compile without this header.
+// The precompiled header with which `apps/build --dev` builds the core. Every source file must also
+// compile without this header.
 #pragma once
 
 #include <fmt/format.h>

@@ -1,4 +1,4 @@
-// The precompiled header with which the script apps/dev builds net/. Every source file must also
+// The precompiled header with which `apps/build --dev` builds net/. Every source file must also
 // compile without this header.
 #pragma once
 

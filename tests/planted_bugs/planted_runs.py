@@ -1,4 +1,4 @@
-"""Copies the source, builds it, and runs vesper-sim there."""
+"""Copies the core and the scenarios, and runs vesper-sim beside them."""
 
 import dataclasses
 import os
@@ -19,7 +19,7 @@ PROGRAM = WORK / "vesper-sim"
 CORRECT_PROGRAM = WORK / "vesper-sim-without-bug"
 TESTS = WORK / "sim_test"
 TESTS_TARGET = "tests/sim/sim_test"
-FOLDERS = ("core", "sim", "net", "apps", "tests", "scenarios")
+FOLDERS = ("core", "scenarios")
 JOBS = str(os.cpu_count() or 1)
 SEEDS_BETWEEN_LOOKS = 100  # how often a hunt with a limit looks at its CPU time
 STEPS = re.compile(r"^(before|after): +steps=(\d+) ", re.MULTILINE)
@@ -36,7 +36,7 @@ class Shrunk:
 
 def sync_copy():
     """Makes the copy equal to the source. Writes only files that differ, so that little is built again."""
-    wanted = {pathlib.Path("meson.build"), pathlib.Path("README.md")}
+    wanted = set()
     for folder in FOLDERS:
         wanted |= {path.relative_to(ROOT) for path in (ROOT / folder).rglob("*") if path.is_file()}
     for path in wanted:

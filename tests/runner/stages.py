@@ -17,7 +17,7 @@ SHORT_LABELS = ("scenarios", "rule tables", "paper sentences", "properties", "lo
 ALL_LABELS = (*SHORT_LABELS, "shard files refused", "hunt engines")
 
 PLAIN_BUILDS = {
-    "clang": lambda: Build("clang", ["-Doptimization=1", *UNITY], PROGRAMS, compiler=CLANG),
+    "clang": lambda: Build("clang", UNITY, PROGRAMS, compiler=CLANG),
     "o3": lambda: Build("o3", ["-Doptimization=3", *UNITY], ["vesper-sim", PROPERTY_LIBRARY]),
     "o0": lambda: Build("o0", ["-Doptimization=0", *UNITY], ["vesper-sim"]),
     "clang-o3": lambda: Build("clang-o3", ["-Doptimization=3", *UNITY], ["vesper-sim"], compiler=CLANG),

@@ -1,6 +1,6 @@
 // Findings about a member that has stopped because it has entries that the cluster's history lacks
-// (core/node/old_copies/fork_alarm.h). Either way on loses the writes of one side, so each remedy first
-// saves that side.
+// (core/node/old_copies/fork_alarm.h). Either way on loses the writes of one side, so each
+// remedy first saves that side.
 #include <fmt/format.h>
 
 #include "apps/vesperctl/backup/ancestry.h"

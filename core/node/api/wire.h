@@ -124,7 +124,7 @@ struct LinkProbe {
   std::uint64_t bytes = 0;  // 0 is not encoded
 };
 
-// "My log ends here", from or to a member that has just started (core/node/old_copies/cold_start.h).
+// "My log ends here", from or to a member that has just started (old_copies/cold_start.h).
 struct LastEntry {
   LogPosition position;
   bool may_lead = false;        // the sender is a voter, and not in doubt
@@ -132,7 +132,7 @@ struct LastEntry {
   bool asks = false;            // for the receiver's LastEntry
 };
 
-// "I stop, because my leader's history lacks entries of this log" (core/node/old_copies/fork_alarm.h).
+// "I stop, because my leader's history lacks entries of this log" (old_copies/fork_alarm.h).
 struct ForkNotice {
   Index last;
   std::vector<kv::TermStart> terms;
@@ -160,7 +160,7 @@ struct Frame {
   NodeId to;
   FrameBody body;
   ClusterVersion version = kOldestLiveVersion;
-  // Who has written the entries that a Raft message refers to (core/node/old_copies/history_guard.h).
+  // Who has written the entries that a Raft message refers to (old_copies/history_guard.h).
   std::vector<kv::TermStart> terms = {};
 };
 

@@ -1,10 +1,10 @@
 #include "sim/check/liveness/progress.h"
 
-#include "core/node/node.h"
-
 #include <fmt/format.h>
 
 #include <algorithm>
+
+#include "core/node/node.h"
 
 namespace vesper::sim {
 
