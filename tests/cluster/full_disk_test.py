@@ -48,7 +48,7 @@ def mount(kind, where, image, *form):
 
 def take_all(ballast):
     """Fills the file system completely."""
-    with open(ballast, "wb", buffering=0) as file:
+    with open(ballast, "ab", buffering=0) as file:
         for size in (MIB, 4096, 512, 1):
             try:
                 while file.write(b"b" * size):
@@ -119,6 +119,16 @@ class SmallCluster(Cluster):
             if reply.code == "success":
                 self.acknowledged[key] = VALUE
 
+    def are_all_full_or_refill(self):
+        """A node may have made room with a snapshot, or may not have needed any room yet."""
+        nodes = range(len(self.addresses))
+        if all(self.status(node)["disk_full"] for node in nodes):
+            return True
+        for node in nodes:
+            self.fill(node)
+        self.put_until_refused()
+        return False
+
     def check_all_there(self):
         check(len(self.acknowledged) > 20, f"there was something to lose: {len(self.acknowledged)}")
         for key, value in self.acknowledged.items():
@@ -143,7 +153,7 @@ def all_disks_are_full_then_have_room(programs, kind):
         check("disk is full" in refused.json["error"], f"it says why: {refused}")
         check_equal(refused.outcome, "rejected", "what the refusal promises")
         # All nodes still run and report a full disk, and reads work.
-        wait_until(lambda: all(cluster.status(node)["disk_full"] for node in range(5)), "all report a full disk")
+        wait_until(cluster.are_all_full_or_refill, "all report a full disk")
         check_equal(cluster.get_until_answered("before").json["payload"]["value"], 1, "a read")
         said = run([programs.vesperctl, "status", cluster.addresses[0]]).stdout
         check_equal(said.count("disk full"), 5, f"vesperctl status: {said}")
