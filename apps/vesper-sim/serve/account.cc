@@ -37,9 +37,9 @@ bool repeats_error(const TestResult& test) {
 }  // namespace
 
 std::string tail_of(std::string_view output) {
-  constexpr std::size_t kBytes = 4000;
+  constexpr std::size_t kTailBytes = 4000;
   constexpr int kLines = 30;
-  output.remove_prefix(output.size() - std::min(output.size(), kBytes));
+  output.remove_prefix(output.size() - std::min(output.size(), kTailBytes));
   std::string text;
   for (int lines = 0; lines < kLines && !output.empty(); ++lines) {
     if (output.back() == '\n') output.remove_suffix(1);
