@@ -4,4 +4,5 @@
 
 #include <fmt/format.h>
 
-#include "core/node/replication.h"
+#include "core/node/context.h"
+#include "core/raft/raft.h"

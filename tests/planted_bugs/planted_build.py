@@ -15,7 +15,7 @@ from support.linker import Linker
 from support.timed_runs import must
 
 OBJECTS = WORK / "objects"
-PRECOMPILED = '#include <fmt/format.h>\n#include "core/node/replication.h"\n'
+PRECOMPILED = '#include <fmt/format.h>\n#include "core/node/context.h"\n'
 # A bug whose limit is at most this many seeds is compiled without optimisation. Most such bugs are found within 100
 # seeds, so optimising would take more time than it saves.
 SHORT_SEARCH = 3000
