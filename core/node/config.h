@@ -24,7 +24,7 @@ struct NodeConfig {
   std::vector<std::string> addresses;
   // If cluster_size is 0 and the directory is empty: the members to ask to add this node.
   std::vector<NodeId> join_by;
-  // Its id, configuration and random are set by the Node.
+  // The Node sets the fields `id`, `configuration` and `random` of these Raft options.
   raft::RaftConfig raft;
   storage::WalOptions wal;
   SnapshotOptions snapshots;
@@ -50,7 +50,8 @@ struct NodeConfig {
   // Of a node that is started by name: what it publishes, and its fellow founders, if it is one.
   raft::Profile profile;
   InitialCluster initial_cluster;
-  // It runs at the URLs of this empty founder, but with another token. Its frames do not count.
+  // A cluster that runs at the URLs of this empty founder, but with another token. The node
+  // drops that cluster's frames.
   ClusterId other_cluster;
   // vesperd --auto-replace: an empty node stops if a cluster calls it under another id, or refuses
   // its id. The next process then looks for the right id.

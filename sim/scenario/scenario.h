@@ -112,7 +112,7 @@ struct Repetition {
 // matches no node. An `on_message` step names the ends of the message "sender" and "receiver", also
 // for later steps. An `on_disk` step crashes the node, "writer", exactly at that operation.
 struct Step {
-  // Not inline: each of these instantiates a function for every action.
+  // Not inline: a step has many members, and comparing steps instantiates code for every action.
   Step();
   Step(const Step&);
   Step(Step&&) noexcept;
