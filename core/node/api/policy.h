@@ -77,7 +77,7 @@ inline constexpr std::int64_t kReplacementBackoffFactor = 4;
 // restart.
 inline constexpr FixedWait kLimitInterval{WaitKind::kLimits, Duration::seconds(1)};
 // The interval at which a node measures its volume, to notice the space that other programs take.
-// The node also measures the volume after each new WAL segment.
+// The node also measures the volume after each new WAL segment, and at each kDiskRetry.
 inline constexpr FixedWait kMeasureInterval{WaitKind::kMeasure, Duration::seconds(1)};
 // A disk is crowded if other programs' files leave the node less than 1/kCrowdedDivisor of the
 // volume. A crowded disk counts as failed, so that its lack of space does not stop the other

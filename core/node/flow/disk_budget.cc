@@ -70,7 +70,7 @@ DiskBudget::Relief DiskBudget::account() {
   const Footprint log = in_.wal.footprint();
   const std::uint64_t newest = in_.snapshots.newest().bytes;
   use_.capacity = plan.capacity();
-  if (std::exchange(use_.log, log.allocated) < log.allocated) measure_at_ = Instant();
+  if (std::exchange(use_.log, log.allocated) < log.allocated) measure_soon();
   use_.snapshots = in_.snapshots.file_bytes();
 
   // Segments shrink with the free space, so that a new segment never fills the volume.

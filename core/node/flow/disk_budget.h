@@ -44,6 +44,8 @@ class DiskBudget {
   // Call it after the turn's entries were appended to the WAL. Needs no timer, because heartbeats
   // cause enough turns.
   void run_turn(Instant now);
+  // Makes the next run_turn measure the volume, even if the usual interval has not passed.
+  void measure_soon() { measure_at_ = Instant(); }
 
   enum class Need : std::uint8_t { kPut, kOther };
   enum class Room : std::uint8_t { kNow, kSoon, kNone };

@@ -124,6 +124,7 @@ void DiskHealth::keep_room(Instant now) {
     if (!in_.wal.is_full() || !in_.snapshots.yield_to_log(in_.raft.durable()))
       in_.snapshots.try_again();
     in_.wal.try_again();
+    in_.budget.measure_soon();
     try_at_ = now + pause;
   }
 }
