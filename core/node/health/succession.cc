@@ -77,6 +77,8 @@ void Succession::ask(Workload symptom, Instant now) {
   const bool is_news = !question_ || (is_severe && !question_->is_severe);
   if (is_news || now >= question_->ages_from + question_->rest) {
     const Workload goal = far_better_than(symptom, in_.raft.config());
+    // If some voters have passed, the others may have failed only by chance.
+    const bool asks_soon = is_news || (is_severe && !question_->offers.empty());
     question_ = Question{
         .probe = {LinkProbe::Step::kAsk, LinkProbe::id_at(now), goal.time, goal.bytes},
         .took = symptom.time,
@@ -85,7 +87,7 @@ void Succession::ask(Workload symptom, Instant now) {
         .round = std::get<raft::Leader>(in_.raft.role()).last_round,
         .ages_from = now,
         .repeat_at = now,
-        .rest = is_news
+        .rest = asks_soon
                     ? policy::kFirstRest.in(in_.raft.config())
                     : std::min(question_->rest * 2, policy::kLongestRest.in(in_.raft.config()))};
   }
