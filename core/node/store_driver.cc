@@ -221,8 +221,8 @@ void StoreDriver::decide(Instant now) {
 std::optional<Answer> StoreDriver::propose(Proposal proposal, Instant now) {
   if (proposal.has_put && !backups_.empty())
     budget_.is_tight() ? backups_.on_write_delayed(now) : backups_.on_write_admitted();
-  return replication_.admission().admit(proposal, {unapplied_.size(), room_to_apply(), budget_},
-                                        now);
+  return replication_.admission().admit(
+      proposal, {unapplied_.size(), room_to_apply(), unapplied_memory_, budget_}, now);
 }
 
 // --- Applying ---

@@ -33,7 +33,7 @@ struct Gate : NodeBench {
     const std::vector<std::byte> command = bench::command_of(operation);
     const Index before = raft.log().last_index();
     const std::optional<Answer> refusal = admission.admit(
-        {command, has_put, kind == Kind::kUrgentPut}, {0, room_to_apply, memory}, time);
+        {command, has_put, kind == Kind::kUrgentPut}, {0, room_to_apply, 0, memory}, time);
     admission.verify();
     CHECK(raft.log().last_index() == (refusal ? before : before.next()));
     if (!refusal) return "admitted";

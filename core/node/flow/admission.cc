@@ -31,7 +31,8 @@ std::optional<Answer> Admission::claim_memory(const Proposal& proposal, const Lo
   // applied, so the history of faster followers would otherwise outgrow its limit.
   const bool lags = in_.raft.commit() > in_.applied.plus(load.unapplied) &&
                     (load.room_to_apply == 0 || !in_.raft.has_more_committed());
-  if (proposal.has_put && lags) return Overloaded{Overload::kApply};
+  if (proposal.has_put && (lags || load.memory.exceeds_buffers(load.unapplied_memory)))
+    return Overloaded{Overload::kApply};
   if (proposal.has_put && load.memory.is_tight()) return Overloaded{Overload::kMemory};
   return std::nullopt;
 }

@@ -30,6 +30,7 @@ class Admission {
   struct Load {
     std::size_t unapplied = 0;      // committed entries that the driver has taken from Raft
     std::size_t room_to_apply = 0;  // how many more bytes of entries the driver would take
+    std::size_t unapplied_memory = 0;
     const MemoryBudget& memory;
   };
   // Appends the command, or returns why not. Requires: this node is the leader.

@@ -81,6 +81,10 @@ bool MemoryBudget::is_tight() const {
   return excess() > 0 && (unfreed() > 0 || table().compacted() < table().revision());
 }
 
+bool MemoryBudget::exceeds_buffers(std::uint64_t bytes) const {
+  return bytes > 0 && bytes > MemoryPlan(cluster_limit()).buffers();
+}
+
 bool MemoryBudget::must_pause(ByteView command) const {
   if (unfreed() == 0 || excess() <= MemoryPlan(usable()).buffers()) return false;
   const Result<kv::Command> decoded = kv::decode_command(command);

@@ -42,6 +42,8 @@ class MemoryBudget {
   // Whether the store exceeds its share of memory, and has history that can still be freed. While
   // this is true, a leader accepts no puts.
   bool is_tight() const;
+  // Whether `bytes` are more than the smallest voter has for one kind of buffer.
+  bool exceeds_buffers(std::uint64_t bytes) const;
   // Whether applying this command must wait. A command with a put waits while two conditions hold:
   // the store exceeds its share of memory by more than the margin for writes in flight, and a
   // snapshot or a reader keeps compacted history alive.
