@@ -228,6 +228,15 @@ void Search::on_answer(Result<PeerAnswer> answer) {
   ask_next();
 }
 
+// A leader may not know yet that it is deposed, and that its successor has added this node. So a
+// leader's answer without a place for this node does not end the round of asking.
+bool Search::has_place_in(const PeerAnswer& answer) const {
+  if (intent_.has_join()) return answer.find(intent_.id.value()) != nullptr;
+  const std::optional<storage::Identity>& stored = facts_.own->identity;
+  return own_member(answer, heard_.own_urls, stored) != nullptr &&
+         (intent_.auto_replaces || !lost_member(answer, heard_.own_urls, stored));
+}
+
 void Search::take(PeerAnswer answer) {
   OwnFiles& own = *facts_.own;
   if (intent_.has_join()) {
@@ -263,13 +272,16 @@ void Search::take(PeerAnswer answer) {
   std::optional<PeerAnswer>& best = heard_.answer;
   if (answer.token == 0 && best && best->cluster == answer.cluster) answer.token = best->token;
   const bool needs_token = intent_.is_named() && intent_.may_bootstrap;
-  if (answer.is_of_leader && (answer.token != 0 || !needs_token)) to_ask_.clear();
+  if (answer.is_of_leader && (answer.token != 0 || !needs_token) && has_place_in(answer))
+    to_ask_.clear();
   // A member that has missed its own removal answers for ever, with an old list and no leader.
   const auto freshness = [](const PeerAnswer& of) {
     return std::pair(!of.leader_url.empty(), of.next_id);
   };
   const bool is_older = !heard_.answered_by.empty() && freshness(answer) < freshness(*best);
-  if (answer.is_of_leader || (!has_leaders_answer_ && !is_older)) {
+  const bool is_of_deposed_leader =
+      has_leaders_answer_ && best->cluster == answer.cluster && answer.next_id < best->next_id;
+  if (answer.is_of_leader ? !is_of_deposed_leader : !has_leaders_answer_ && !is_older) {
     has_leaders_answer_ = answer.is_of_leader;
     best = std::move(answer);
     heard_.answered_by = asked_;

@@ -84,6 +84,7 @@ class Search {
   void begin_round();
   void ask_next();
   void add_peers(const raft::Urls& urls);
+  bool has_place_in(const PeerAnswer& answer) const;
   void take(PeerAnswer answer);
   void keep(Result<Place> result, bool keeps_answer);
   bool is_substitute(NodeId id) const;
