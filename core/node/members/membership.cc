@@ -546,7 +546,7 @@ void Membership::speak(Instant now) {
       in_.peers.send_frame(to, refusal);
   }
   publisher_.tell_leader(now);
-  if (!in_force_.is_voter || in_.raft.doubt()) say_hello_without_leader(now);
+  if (!in_force_.is_voter || in_.raft.doubt()) say_hello(now);
   if (now >= next_call_) call_members(now);
 }
 
@@ -582,9 +582,12 @@ void Membership::call_members(Instant now) {
 }
 
 // A voter without a leader campaigns, and is told if it was removed. A learner or a node in doubt
-// (core/raft/doubt.cc) does not campaign, so it says Hello instead.
-void Membership::say_hello_without_leader(Instant now) {
-  if (in_.raft.leader() || now < next_hello_) return;
+// (core/raft/doubt.cc) does not campaign, so it says Hello instead. So does a learner that has
+// joined, if the other members have gone back to old copies, and have added its id again.
+void Membership::say_hello(Instant now) {
+  const raft::Member* const own = in_.raft.configuration().find(in_.raft.id());
+  const bool is_awaited = own != nullptr && !own->has_joined();
+  if ((in_.raft.leader() && !is_awaited) || now < next_hello_) return;
   next_hello_ = now + in_.hello_interval * kLeaderlessHelloIntervals;
   for (const raft::Member& member : in_.raft.configuration().members()) {
     if (member.id == in_.raft.id()) continue;

@@ -121,7 +121,7 @@ class Membership {
   bool is_founder(NodeId id) const;
   bool is_caller() const;
   void call_members(Instant now);
-  void say_hello_without_leader(Instant now);
+  void say_hello(Instant now);
 
   // The membership change that a request waits for.
   struct Change {
