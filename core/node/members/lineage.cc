@@ -21,7 +21,7 @@ bool is_known(Incarnation incarnation) {
 }  // namespace
 
 Lineage::Lineage(const storage::Identity& identity, storage::Founders stored)
-    : cluster_(identity.cluster), merged_(stored) {
+    : cluster_(identity.cluster), merged_(stored), first_hand_(stored.size()) {
   use(std::move(stored));
 }
 
@@ -39,12 +39,13 @@ bool Lineage::is_open() const {
 
 // Whether this node may merge the sender's list. A member of an earlier restore may know no
 // incarnation for this node's id. Its list would then show no conflict, and would pull this node
-// into the earlier restore. So a newly restored member at first accepts from each sender only the
-// sender's own incarnation.
-bool Lineage::trusts(NodeId sender, const storage::Founders& theirs) const {
+// into the earlier restore. So a newly restored member at first accepts a list only if it has
+// heard each incarnation in that list from the member itself.
+bool Lineage::trusts(const storage::Founders& theirs) const {
   if (!is_open() || announcements_ >= kFirstHandAnnouncements) return true;
   for (std::uint32_t id = 0; id < theirs.size(); ++id) {
-    if (is_known(theirs[id]) && !is_known(merged_[id]) && NodeId(id) != sender) return false;
+    if (is_known(theirs[id]) && !is_known(merged_[id]) && theirs[id] != first_hand_[id])
+      return false;
   }
   return true;
 }
@@ -60,7 +61,9 @@ Lineage::Kinship Lineage::on_form(const Frame& frame, const Form& form) {
     is_behind |= is_known(durable_[id]) && !is_known(theirs[id]);
     is_being_stored |= is_known(theirs[id]) && merged_[id] != durable_[id];
   }
-  if (!trusts(frame.from, theirs)) return Kinship::kSame;
+  if (frame.from.value() < theirs.size())
+    first_hand_[frame.from.value()] = theirs[frame.from.value()];
+  if (!trusts(theirs)) return Kinship::kSame;
   for (std::size_t id = 0; id < theirs.size(); ++id)
     merged_[id] = std::max(merged_[id], theirs[id]);
   // kBehind makes this node answer with its durable list. While a part of the sender's list is

@@ -52,12 +52,13 @@ class Lineage {
   void verify() const;
 
  private:
-  bool trusts(NodeId sender, const storage::Founders& theirs) const;
+  bool trusts(const storage::Founders& theirs) const;
   void use(storage::Founders durable);
 
   const ClusterId cluster_;
   storage::Founders durable_;
-  storage::Founders merged_;  // includes `durable_` and `in_flight_`
+  storage::Founders merged_;      // includes `durable_` and `in_flight_`
+  storage::Founders first_hand_;  // what each member has last announced as its own incarnation
   std::optional<storage::Founders> in_flight_;
   ClusterId frame_cluster_;
   std::int64_t announcements_ = 0;
