@@ -112,6 +112,12 @@ Result<StoredState> read_files(storage::Disk& disk, const storage::Identity& ide
     const std::uint64_t least = snapshots.recovered_memory();
     return does_not_fit("the store", {least, least + summary.growth()}, options.memory_limit);
   }
+  if (if_damaged == IfDamaged::kGoOnWithOthers && log.value().hard_state.term < snapshot.term) {
+    return Error{ErrorCode::kCorruption,
+                 "the WAL has an earlier term than the snapshot, so the disk has lost a write, and "
+                 "this node may have forgotten a vote. Replace the member. If the cluster has no "
+                 "quorum without it, ask vesperctl doctor"};
+  }
   // If an earlier run has already recorded the loss, is_alone is not checked again. The cluster had
   // other members then, but the entry that lists them may have been dropped since.
   if (if_damaged == IfDamaged::kGoOnWithOthers && log.value().doubt && !suspicion.known &&
