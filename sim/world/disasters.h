@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "core/store/store.h"
@@ -30,9 +31,12 @@ struct Disasters {
   };
 
   std::uint64_t count = 0;
+  bool has_rolled_back = false;  // a volume has gone back to an old copy
   // The cluster that the latest disaster created. World::leader() and members() refer to it.
   std::optional<ClusterId> newest;
   std::optional<Forcing> forcing;
+  // The machine, its life and its term, of the last leader that has committed an entry of its term.
+  std::tuple<MachineId, std::uint32_t, Term> leadership;
   std::vector<ClusterId> clusters;    // all that there have been, oldest first
   std::vector<Incarnation> founders;  // of the newest cluster, if that was bootstrapped
 };

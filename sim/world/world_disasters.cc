@@ -171,6 +171,7 @@ bool World::roll_back(NodeId node) {
   machine.disk.wipe();
   machine.disk.preset(copy->files);
   create_markers(machine);
+  disasters.has_rolled_back = true;
   tell(ProcessFault{ProcessFault::Kind::kRolledBack, node});
   return true;
 }

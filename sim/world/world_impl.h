@@ -161,6 +161,7 @@ class WorldImpl {
   void lose_inbox(Machine& machine);
   bool put_in_inbox(Machine& machine, Machine::Input input);
   void count_verdict(Index index, kv::Verdict verdict);
+  bool has_new_history(const Machine& seen);
   void note_members(const Machine& seen);
   Machine* leading_machine() const;
   void note_roles_changed() {

@@ -396,9 +396,21 @@ void WorldImpl::count_verdict(Index index, kv::Verdict verdict) {
 }
 
 // Updates the committed members if this node knows of newer ones.
+// After a rollback, or a second restore of one backup, the cluster commits the same indexes again.
+// So each leader's first commit then counts, however far an earlier history has got.
+bool WorldImpl::has_new_history(const Machine& seen) {
+  if ((disasters.count == 0 && !disasters.has_rolled_back) || leading_machine() != &seen)
+    return false;
+  const raft::Raft& raft = *seen.node->raft();
+  if (raft.log().term_at(raft.commit()) != raft.term()) return false;
+  const std::tuple leadership(seen.id, seen.life, raft.term());
+  return std::exchange(disasters.leadership, leadership) != leadership;
+}
+
 void WorldImpl::note_members(const Machine& seen) {
   const Machine::Standing& standing = seen.standing;
   if (disasters.forcing) note_forced_cluster(seen);
+  if (has_new_history(seen)) members_known_to = Index();
   if (standing.commit <= members_known_to || !is_in_newest_cluster(seen)) return;
   const Index known = std::exchange(members_known_to, standing.commit);
   // A configuration is no longer in force once another entry is committed in its place.
