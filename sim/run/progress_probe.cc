@@ -73,13 +73,6 @@ std::optional<std::string> wrong_profile(const World& world, NodeId leader, Node
                      known->profile.name, raft::joined(known->profile.client_urls));
 }
 
-// Whether the member has joined with another data directory than its node has now. Such a member
-// cannot catch up, and replacement.h says when it must be replaced.
-bool lacks_directory(const World& world, const raft::Member& member) {
-  return world.node(member.id).raft() == nullptr && member.incarnation != Incarnation() &&
-         member.incarnation != identity_on(world.disk(member.id)).incarnation;
-}
-
 // Which working node disagrees with the leader, and how; nothing if all agree. Only nodes count
 // that the leader reaches at least so well.
 std::optional<std::string> disagreement(const World& world, const Group& group, NodeId leader,
@@ -95,7 +88,6 @@ std::optional<std::string> disagreement(const World& world, const Group& group, 
         std::min(reach_of(world, node), reach_between(world, leader, node)) < least)
       continue;
     const node::NodeView& view = world.view(node);
-    if (lacks_directory(world, *members.find(node))) continue;
     if (view.doubt) return fmt::format("n{} is in doubt about its log", node.value());
     if (view.applied != first.applied) {
       return fmt::format("n{} has applied {} and the leader n{} {}", node.value(),

@@ -117,6 +117,13 @@ Result<SharedBytes> SimDisk::read_range(const std::string& name, storage::FileRa
   if (refusals_[static_cast<std::size_t>(DiskOperation::kRead)].all) {
     return *refusal_of(DiskOperation::kRead, name);
   }
+  // A start that reads its own lost write, without a crash in between, makes the loss a fault.
+  const auto found = names_.find(name);
+  if (late_ && !late_->went_to && found != names_.end() && late_->file == found->second) {
+    misdeeds_.damages.push_back(
+        WriteLost{.node = node_, .offset = late_->offset, .bytes = late_->bytes.size()});
+    late_.reset();
+  }
   return look_at(name, range);
 }
 

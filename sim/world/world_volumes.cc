@@ -37,8 +37,9 @@ IdleVolume WorldImpl::exchange_volume(Machine& machine, IdleVolume next) {
   // A directory that has joined no cluster lacks whatever the member has stored meanwhile.
   if (next.volume.cluster == ClusterId()) {
     machine.volume.member = machine.member;
-    machine.volume.is_wiped = former.volume.is_wiped || cluster != ClusterId();
-    if (cluster != ClusterId()) tell(ProcessFault{ProcessFault::Kind::kDetached, machine.member});
+    const bool has_joined = cluster != ClusterId() || is_recorded(machine, former.volume);
+    machine.volume.is_wiped = former.volume.is_wiped || has_joined;
+    if (has_joined) tell(ProcessFault{ProcessFault::Kind::kDetached, machine.member});
   }
   observers.tell<&WorldObserver::on_volume>(now, machine.member, machine.volume.id);
   claim(machine, machine.volume.member);

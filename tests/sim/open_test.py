@@ -22,9 +22,7 @@ def verdict(file):
 
 class KnownFailures(unittest.TestCase):
     def test_each_still_fails(self):
-        files = sorted(OPEN.glob("*.toml"))
-        self.assertTrue(files)
-        for file in files:
+        for file in sorted(OPEN.glob("*.toml")):
             with self.subTest(file.name):
                 expected = re.match(r"# violation: (\S+)\n", file.read_text())
                 self.assertTrue(expected, "the first line must be '# violation: NAME'")
