@@ -62,7 +62,7 @@ struct NodeConfig {
   // before it helps to elect a leader (old_copies/cold_start.h).
   std::int64_t cold_start_timeouts = 3;
   // The time since 1970 at which the node's clock showed 0. Only the first leader of a restored
-  // cluster needs the date (kv::revision_after_restore).
+  // cluster needs the date (kv::time_of_restore).
   Duration clock_origin;
 
   // The time within which a node answers depends on the kind of the request.

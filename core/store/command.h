@@ -11,8 +11,8 @@
 //                               to the end (operation.h)
 //   u8 9  a put by a user:      the caller as above, then a command 1, 2, 6 or 7
 //   u8 10 raises the cluster version: u32 the version, 3 or more. From version 6 on, also u64 a
-//                               random id and varint the leader's time in microseconds since 1970.
-//                               That form is also the payload of each leader's no-op
+//                               random id and varint the leader's time: microseconds since 1970, or
+//                               kv::time_of_restore. That form is also each leader's no-op
 //   u8 11 a call: varint history_max, then as 8 without its first byte
 //   u8 12 a put: varint memory_max, not 0, then a command 1, 2, 6, 7 or 9
 //   u8 13 a lease checkpoint: varint clock; to the end, for each deadline:

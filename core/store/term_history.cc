@@ -9,8 +9,10 @@ namespace vesper::kv {
 
 namespace {
 
-// Twelve days in microseconds.
+// 127 days in the ticks of time_of_restore.
 constexpr Revision kRevisionGap = Revision{1} << 40;
+constexpr std::int64_t kTickNanoseconds = 10'000;
+constexpr Duration kStartOf2026 = Duration::seconds(1'767'225'600);
 
 Revision read_revision(ByteReader& in) {
   return static_cast<Revision>(in.varint() & INT64_MAX);
@@ -71,6 +73,16 @@ void encode_fork(const Fork& fork, ByteWriter& out) {
 
 Fork read_fork(ByteReader& in) {
   return {NodeId(in.u32()), {Index(in.varint()), read_revision(in)}, Index(in.varint())};
+}
+
+std::uint64_t time_of_restore(Revision revision, Duration date) {
+  // Release 0.8.0 has raised such a store to its time in microseconds since 1970, and may have
+  // restored the same backup before.
+  if (revision >= kExactRevisions) return static_cast<std::uint64_t>(date.nanoseconds() / 1'000);
+  const std::int64_t ticks = (date - kStartOf2026).nanoseconds() / kTickNanoseconds;
+  // A date before 2026 or far ahead counts as a clock that is not set.
+  const bool is_set = ticks >= 0 && ticks < kExactRevisions - kRevisionGap;
+  return static_cast<std::uint64_t>(is_set ? ticks : ticks & (kRevisionGap - 1));
 }
 
 Revision revision_after_restore(Revision revision, std::uint64_t now) {

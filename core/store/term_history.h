@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "core/base/bytes.h"
+#include "core/base/time.h"
 #include "core/base/types.h"
 #include "core/store/record.h"
 
@@ -66,9 +67,16 @@ void encode_fork(const Fork& fork, ByteWriter& out);
 // The caller checks `in.ok()`.
 Fork read_fork(ByteReader& in);
 
-// The revision at which the first leader of a restored cluster goes on. `revision` is the backup's,
-// and `now` the leader's time in microseconds since 1970. A cluster issues less than one revision
-// in a microsecond, so no earlier cluster has reached that time, even if it was restored too.
+// Some clients keep only 14 digits of a number, such as those that use Lua's cjson.
+inline constexpr Revision kExactRevisions = 100'000'000'000'000;
+
+// The time that the first leader of a restored cluster writes into its first entry: tens of
+// microseconds since 2026. `revision` is the backup's, and `date` the time since 1970. On average a
+// cluster issues less than one revision in such a tick, so no earlier cluster has reached that
+// time, even if it was restored too.
+std::uint64_t time_of_restore(Revision revision, Duration date);
+// The revision at which a restored cluster goes on. `now` is the time in that entry, so stored logs
+// depend on this function's results.
 Revision revision_after_restore(Revision revision, std::uint64_t now);
 
 // StateMachine owns this class.

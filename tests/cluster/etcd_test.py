@@ -15,6 +15,7 @@ from support.etcd_client import ALL, Client, error_of, started
 from support.harness import ETCDCTL, Cluster, ask, check, check_equal, get, main, put, run, wait_until, with_lifetime
 
 FORMAT_1 = pathlib.Path(__file__).resolve().parents[1] / "storage" / "fixtures" / "format-1"
+START_OF_2026 = 1_767_225_600
 
 
 def json_and_grpc_give_the_same_answers_of_any_size(programs):
@@ -140,10 +141,11 @@ def history_survives_a_restart_and_a_replay_and_a_restore_ends_it(programs):
         done = run([programs.vesper_sim, "replay", f"{cluster.dir}/recording", "--trace"], errors="replace")
         check(done.returncode == 0 and "put 'k' '2'" in done.stdout, done.stdout[-500:] + done.stderr)
         check_equal(Client(cluster, cluster.start_all()).range(b"k", revision=first).kvs[0].value, b"1", "the old value")
-        began = time.time()
+        began = time.time() - START_OF_2026
         with restored(programs, f"{cluster.dir}/backup") as new:
             check_equal(new.range(b"k").kvs[0], record, "the record")
-            check(began * 10**6 < new.put(b"other") <= time.time() * 10**6 + 1, "the next revision is the leader's time")
+            check(began * 10**5 < new.put(b"other") <= (time.time() - START_OF_2026) * 10**5 + 1,
+                  "the next revision is the leader's time")
             check("compacted" in error_of(new.range, b"k", revision=last + 1), "a revision of the old cluster")
             new.lease.LeaseRevoke(pb.LeaseRevokeRequest(ID=lease))
             check_equal(new.range(b"k").count, 0, "the key of the lease")

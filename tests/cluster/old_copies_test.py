@@ -150,7 +150,7 @@ def no_way_back_issues_a_revision_twice(programs):
             else:
                 cluster.start(0)
             revision = write()
-            check(highest < revision < 2**53, f"way {number}: revision {revision} after {highest}")
+            check(highest < revision < 10**14, f"way {number}: revision {revision} after {highest}")
             highest = revision
 
 

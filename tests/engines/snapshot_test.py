@@ -20,6 +20,7 @@ from support.harness import (ETCDCTL, PATIENCE, Cluster, ask, check, check_equal
 
 ETCDUTL = ["etcdutl"] if shutil.which("etcdutl") else ETCDCTL  # etcd 3.4 has no etcdutl
 ROOT = "--user=root:sésame"
+START_OF_2026 = 1_767_225_600
 KEEP_HISTORY = "--bump-revision=0"
 
 
@@ -213,7 +214,7 @@ def etcds_tools_see_a_bumped_revision(programs):
         with Members(programs, False) as old, Members(programs, False) as new:
             before = old.serve().put(b"k")
             revision = new.serve(saved(old), *flags).range(b"k").header.revision
-            check(revision == before + 1000 if flags else revision > 10**15, f"the revision {revision} with {flags}")
+            check(revision == before + 1000 if flags else 2**40 < revision < 10**14, f"the revision {revision} with {flags}")
             file = saved(new)
             status = json.loads(succeeds(*ETCDUTL, "snapshot", "status", file, "-w", "json").stdout)
             check_equal(status["revision"], revision, "the revision of the file")
@@ -274,14 +275,15 @@ def a_store_that_exceeds_the_buffers_is_saved_and_restored(programs):
         plain = client.range(**ALL)
         plain.DiscardUnknownFields()  # etcd has no mark for a JSON value
         check(back.serve(file).range(**ALL).kvs == plain.kvs, "the keys differ in etcd")
-        restored_at = time.time_ns() // 1000
+        restored_at = (time.time() - START_OF_2026) * 10**5
         succeeds(programs.vesperctl, "restore", file, f"{new.dir}/new", "--nodes=2")
         for node in range(2):
             new.start(node, data_dir=f"{new.dir}/new/n{node}")
         check_equal(new.get_until_answered("json").json, get(old.addresses[0], "json").json, "a JSON value")
         found = Client(new, 0).range(**ALL)
         check(found.kvs == keys, "the keys differ in vesper")
-        check(restored_at <= found.header.revision <= time.time_ns() // 1000, f"the revision {found.header.revision}")
+        check(restored_at <= found.header.revision <= (time.time() - START_OF_2026) * 10**5,
+              f"the revision {found.header.revision}")
 
 
 def vespers_form_can_be_chosen(programs):

@@ -37,10 +37,13 @@ void Upgrade::run_turn(Instant now) {
 // The time is a part of the id, because two copies of a running virtual machine draw the same
 // random numbers.
 std::vector<std::byte> Upgrade::raise_command(Instant now) const {
-  const std::int64_t date = std::max<std::int64_t>((now + in_.clock_origin).nanoseconds(), 0);
-  const auto time = static_cast<std::uint64_t>(date / 1'000);
+  const Duration date = std::max(now - Instant() + in_.clock_origin, Duration());
+  auto time = static_cast<std::uint64_t>(date.nanoseconds() / 1'000);
+  const std::uint64_t id = mix64(in_.random, time) | 1;
+  if (in_.machine.terms().awaits_new_revision())
+    time = kv::time_of_restore(in_.machine.store().keys().revision(), date);
   std::vector<std::byte> command;
-  kv::encode_raise({.to = format(), .id = mix64(in_.random, time) | 1, .time = time}, command);
+  kv::encode_raise({.to = format(), .id = id, .time = time}, command);
   return command;
 }
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "core/store/term_history.h"
 #include "sim/world/disasters.h"
 
 namespace vesper::sim {
@@ -315,6 +316,12 @@ void TimelineChecker::on_applied(Instant at, const node::NodeView& view, const r
 void TimelineChecker::on_issued(NodeId node, TimelineId timeline, kv::Revision revision) {
   Issued& own = issued_[timeline];
   if (own.has_skipped) return;
+  // A client may have chosen a higher revision for the timeline of the backup.
+  const auto has_skipped = [](const auto& each) { return each.second.has_skipped; };
+  if (revision >= kv::kExactRevisions && std::ranges::none_of(issued_, has_skipped)) {
+    violations_.blame({node}, "restored-state", " gives a write the revision {}, of over 14 digits",
+                      revision);
+  }
   own.first = std::min(own.first, revision);
   own.last = std::max(own.last, revision);
   for (const auto& [id, other] : issued_) {
