@@ -180,8 +180,10 @@ bool Node::has_writes() const {
 
 bool Node::takes_call_for(NodeId member) const {
   if (!running_) return forming_->takes_call_for(member);
-  return !stopped() && member != config_.id && !raft()->leader() &&
-         member >= raft()->configuration().next_id();
+  // A sole member always leads, but may have bootstrapped beside the cluster that calls.
+  const NodeId next = raft()->configuration().next_id();
+  return !stopped() && member != config_.id && member >= next &&
+         (!raft()->leader() || next == NodeId(1));
 }
 
 void Node::on_files_gone(Error error) {

@@ -226,6 +226,11 @@ Decision decide(const Intent& intent, const DirectoryFacts& facts, const Heard& 
     return {Decision::Prepare{}, warnings_about(intent, facts)};
   }
   const OwnFiles& own = *facts.own;
+  if (own.has_data() && own.is_second_cluster) {
+    return {Decision::Refuse{
+        {ErrorCode::kMismatch, "another cluster has had a member at this node's address. " +
+                                   std::string(kRepairOfSecondCluster)}}};
+  }
   if (own.has_data() && intent.is_named()) return {Decision::Run{restart_by_name(intent, own)}};
   if (own.has_data() && intent.has_ip_list()) return {Decision::Run{restart_by_line(intent, own)}};
   if (intent.has_ip_list() && !intent.auto_replaces) return begin(intent, own, heard);

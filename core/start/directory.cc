@@ -118,16 +118,30 @@ DirectoryPreparer::Batch DirectoryPreparer::adopt() {
   RestorationPlan plan = read.value().value_or(RestorationPlan());
   VESPER_TRY(plan.check_snapshot(environment_.disk, files_, wal_));
   const std::size_t initial_size = plan.identity.founders.size();
+  // Each other member may have been restored in the same way, as a cluster of its own.
+  const std::size_t named = intent_.is_named() ? intent_.initial_cluster.members().size() : 0;
+  const bool is_alone_on_purpose =
+      plan.kind == RestorationPlan::Kind::kForced || intent_.forces_new_cluster;
+  if (named > initial_size && !is_alone_on_purpose) {
+    return Error{
+        ErrorCode::kMismatch,
+        fmt::format("the data directory was restored as a cluster of {}, but --initial-cluster "
+                    "names {} members, which would not share one store. Restore each member again, "
+                    "with its --name, --initial-advertise-peer-urls and this --initial-cluster. Or "
+                    "name only the restored members there, and add the others with `etcdctl member "
+                    "add`",
+                    initial_size, named)};
+  }
   if (!intent_.is_named() || plan.kind != RestorationPlan::Kind::kNumbered || initial_size == 1 ||
       plan.founding == intent_.initial_cluster.digest())
     return storage::remove_file(kRestoredPlan);
-  if (intent_.initial_cluster.members().size() != initial_size) {
+  if (named != initial_size) {
     return Error{
         ErrorCode::kMismatch,
         fmt::format("the data directory was restored for {0} nodes, but the initial cluster "
                     "has {1}: name exactly {0} members in --initial-cluster, or make the "
                     "directories again with --nodes {1}",
-                    initial_size, intent_.initial_cluster.members().size())};
+                    initial_size, named)};
   }
   const Result<NodeId>& id = intent_.id;
   if (!id.ok()) return id.error();

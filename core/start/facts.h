@@ -31,6 +31,7 @@ struct OwnFiles {
   std::optional<PeerAnswer> members;  // storage::kMembersFile
   std::string founding_line;          // storage::kFoundingFile
   bool was_called = false;            // storage::kCalledFile
+  bool is_second_cluster = false;     // storage::kSecondClusterFile
 
   bool has_data() const { return identity && identity->formed(); }
 };

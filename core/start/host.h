@@ -56,6 +56,9 @@ struct NodeStatus {
   bool may_meet_other_restore = false;
   // How many members its cluster has ever had; 0: the node is no voter.
   std::uint32_t members_ever = 0;
+  // The node serves a cluster that it has bootstrapped, and to which no member has been added.
+  bool may_be_second_cluster = false;
+  raft::Urls foreign_callers = {};  // of other clusters; filled in only if that is true
   // The next two are filled in only if the node has no leader, or has stopped.
   std::string url = {};
   std::vector<Peer> peers = {};

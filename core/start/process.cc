@@ -31,6 +31,17 @@ bool shows_removal(const NodeStatus& own, std::optional<NodeId> asked, const Pee
          later != nullptr && later->id > own.id;
 }
 
+// Whether this node would not have bootstrapped its cluster, had it heard of `list` in time. Only
+// a cluster with added members can go on without the initial ones. A leftover node of an old
+// cluster must not stop several members, so their rival also needs a leader.
+bool shows_second_cluster(const NodeStatus& own, const Intent& intent, const Place& place,
+                          const PeerAnswer& list) {
+  return own.may_be_second_cluster && list.cluster != own.cluster &&
+         list.next_id.value() > own.members_ever && list.cluster != place.other_cluster &&
+         !has_other_token(list, intent, {}) && lost_member(list, intent.own_urls, {}) &&
+         (own.members_ever == 1 || list.is_of_leader || !list.leader_url.empty());
+}
+
 }  // namespace
 
 bool is_of_cluster(const SharedBytes& frame) {
@@ -49,6 +60,15 @@ NodeStatus status_of(const Node& node, const std::function<std::string(NodeId)>&
   const raft::Raft* const raft = node.raft();
   if (raft != nullptr && view.is_voter)
     status.members_ever = raft->configuration().next_id().value();
+  // Old members may still call after a restore, whose indexes begin above the gap.
+  status.may_be_second_cluster = status.has_leader && view.last.value() < kRestorationGap &&
+                                 status.members_ever == node.identity().founders.size();
+  if (status.may_be_second_cluster) {
+    for (const NodeId caller : node.foreign_callers()) {
+      if (std::string url = url_of(caller); !url.empty())
+        status.foreign_callers.push_back(std::move(url));
+    }
+  }
   if (status.has_leader) return status;
   status.may_meet_other_restore = view.last == view.base || !node.foreign_callers().empty();
   status.url = url_of(view.id);
@@ -160,7 +180,14 @@ void Process::on_node_started() {
 void Process::watch_node() {
   asks_at_ = host_.clock().now() + kQuestionPause;
   const NodeStatus node = host_.node_status();
-  const raft::Urls callers = host_.take_callers();
+  raft::Urls callers = host_.take_callers();
+  callers.append_range(node.foreign_callers);
+  if (node.may_be_second_cluster && !callers.empty()) {
+    asks_at_ = Instant::never();
+    asked_.reset();
+    asked_url_ = callers[questions_++ % callers.size()];
+    return host_.ask(asked_url_);
+  }
   const bool is_member = node.cluster != ClusterId();
   const bool is_bootstrapping = intent_.is_named() && place().is_in_initial_cluster;
   if (node.is_stranded || node.peers.empty() || (!is_member && !is_bootstrapping)) return;
@@ -178,6 +205,7 @@ void Process::watch_node() {
 
 void Process::judge_answer(std::optional<NodeId> asked, const PeerAnswer& list) {
   const NodeStatus node = host_.node_status();
+  if (shows_second_cluster(node, intent_, place(), list)) return leave_second_cluster();
   if (node.has_leader || node.is_stranded) return;
   if (node.cluster != ClusterId()) {
     if (shows_removal(node, asked, list))
@@ -249,6 +277,18 @@ void Process::leave_covered_directory(const Error& why) {
                         "keep it. "
                       : "",
                   storage::kCoveredMarker));
+}
+
+// Without the note, each restart would serve until the other cluster calls again.
+void Process::leave_second_cluster() {
+  const Error why{ErrorCode::kMismatch,
+                  fmt::format("{} belongs to another cluster, which has a member at this node's "
+                              "address. {}",
+                              asked_url_, kRepairOfSecondCluster)};
+  if (host_.covering_cluster()) return leave_covered_directory(why);
+  end("ended", why);
+  if (const Status noted = host_.mark_own_directory(storage::kSecondClusterFile); !noted.ok())
+    host_.warn("cannot leave a marker: " + noted.error().message);
 }
 
 void Process::leave_removed_member(const Error& why) {

@@ -61,6 +61,7 @@ class Process {
   void warn_of_old_directory(const std::string& member);
   void leave_covered_directory(const Error& why);
   void remember_caller();
+  void leave_second_cluster();
   void leave_removed_member(const Error& why);
   void end(const char* what, const Error& why, int status = Ending::kFailed);
 
@@ -70,7 +71,8 @@ class Process {
   Ending ending_;
   std::optional<Search> search_;
 
-  // A node without a leader asks one peer after another whether it is in the right cluster.
+  // A node without a leader asks one peer after another whether it is in the right cluster. A
+  // node that has bootstrapped its cluster asks the callers from other clusters.
   Instant asks_at_ = Instant::never();
   std::size_t questions_ = 0;    // selects the next peer to ask, round-robin
   std::optional<NodeId> asked_;  // not set: the node has asked a caller that it does not know

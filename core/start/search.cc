@@ -151,6 +151,9 @@ Status Search::read_own_files() {
   const auto called = storage::read_if_there(host_.disk(), storage::kCalledFile);
   if (!called.ok()) return called.error();
   own.was_called = called.value().has_value();
+  const auto second = storage::read_if_there(host_.disk(), storage::kSecondClusterFile);
+  if (!second.ok()) return second.error();
+  own.is_second_cluster = second.value().has_value();
   facts_.own = std::move(own);
   return {};
 }

@@ -25,6 +25,9 @@ inline constexpr const char* kRemovedFile = "removed";
 // A member that is no initial member has called this empty node, so its cluster exists, whatever
 // the initial members say at a later start.
 inline constexpr const char* kCalledFile = "cluster-exists";
+// The node has bootstrapped this directory's cluster, and another cluster has a member at its
+// address. A start refuses the directory, because both clusters could acknowledge writes.
+inline constexpr const char* kSecondClusterFile = "second-cluster";
 
 // A mount has covered this directory while its node ran. A start refuses the directory, because
 // the volume's directory is probably the right one. The operator deletes the marker.
@@ -44,7 +47,7 @@ inline bool is_note(std::string_view name) {
   if (name.ends_with(".tmp")) name.remove_suffix(4);
   return name == kMembersFile || name == kAddressFile || name == kFoundingFile ||
          name == kForcedFile || name == kSubstituteFile || name == kRemovedFile ||
-         name == kCalledFile;
+         name == kCalledFile || name == kSecondClusterFile;
 }
 
 }  // namespace vesper::storage

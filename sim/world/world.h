@@ -166,7 +166,7 @@ class World : private WorldImpl {
   // Whether the node's last command names another member than the one at its machine, or forces a
   // cluster without data.
   bool has_wrong_command(NodeId node) const;
-  // Whether the directory at the node's path has a marker of a late mount.
+  // Whether the directory at the node's path has a marker of a late mount or a second cluster.
   bool is_marked(NodeId node) const;
   // Whether the directory that the cluster has recorded for the node's machine is on a volume that
   // the machine's path does not show.
@@ -214,8 +214,8 @@ class World : private WorldImpl {
   // Kills the process, and adds --force-new-cluster to its command. The operator removes the flag
   // once a node runs, unless `keeps_flag`. False: the node has been in no cluster.
   bool force_new_cluster(NodeId node, bool keeps_flag = false);
-  // Copies the machine's own volume as it is now, if that volume is mounted and has a member's
-  // data.
+  // Copies the machine's own volume as it is now, if that volume is mounted and has a node's
+  // identity.
   void copy_volume(NodeId node);
   // Kills the process, and puts the last copy of the volume back. False: there is no such copy.
   bool roll_back(NodeId node);

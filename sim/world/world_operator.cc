@@ -131,7 +131,9 @@ bool World::has_wrong_command(NodeId node) const {
 }
 
 bool World::is_marked(NodeId node) const {
-  return has_marker(machine_of(node));
+  const Machine& machine = machine_of(node);
+  return has_marker(machine) ||
+         (disasters.clusters.size() > 1 && machine.disk.has_file(storage::kSecondClusterFile));
 }
 
 bool World::hides_member(NodeId node) const {

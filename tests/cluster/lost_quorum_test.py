@@ -160,6 +160,7 @@ def one_restored_member_grows_again(programs):
         cluster.lose(*ALL)
         cluster.restore_by_etcd(1, "--initial-cluster-token=k8s_etcd", alone=True)
         pathlib.Path(cluster.data_dir(1), "name").write_text("m1")
+        cluster.does_not_start(1, "names 3 members, which would not share one store")
         cluster.begin_all(FORCE, f"--initial-cluster=m1={cluster.peers[1]}", "--initial-cluster-state=existing",
                           nodes=[1])
         check_equal(cluster.names(1), ["m1"], "the members")

@@ -6,7 +6,7 @@ import os
 import shutil
 import subprocess
 
-from support.harness import PATIENCE, Cluster, ask, check, check_equal, main, put, run, wait_until
+from support.harness import PATIENCE, Cluster, ask, check, check_equal, main, run, wait_until
 from support.members import REMOVED, add, at, caught_up, done, member, members, promote, remove, standings
 
 
@@ -101,7 +101,7 @@ def wiped_founders_form_no_second_cluster(programs):
             check_equal(cluster.get_until_answered("k", 10).code, "success", "the others still have the key")
 
 
-def a_leftover_member_does_not_stop_a_new_cluster(programs):
+def a_wiped_founder_leaves_its_second_cluster_when_a_later_member_calls(programs):
     with Cluster(programs, nodes=1, spare=1) as cluster:
         cluster.start_all()
         leftover = add(cluster)
@@ -112,8 +112,13 @@ def a_leftover_member_does_not_stop_a_new_cluster(programs):
         cluster.start(0)
         wait_until(lambda: (cluster.status(0) or {}).get("role") == "leader", "a new cluster begins")
         cluster.resume(leftover)
-        wait_until(lambda: cluster.log(0).count("belongs to another cluster") >= 2, "the leftover calls")
-        check_equal(put(cluster.addresses[0], "k", 1).code, "success", "a put in the new cluster")
+        check_equal(cluster.processes[0].wait(PATIENCE), 1, "the status of the founder")
+        check("bootstrapped a second cluster" in cluster.log(0), "the founder names the cause")
+        cluster.kill(leftover)
+        ends(cluster, 0, 1, "delete the file second-cluster")
+        os.remove(cluster.data_dir(0) + "/second-cluster")
+        cluster.start(0)
+        cluster.put_done("k", "in the new cluster")
 
 
 def a_lost_disk_is_replaced_at_its_own_address(programs):
@@ -258,7 +263,7 @@ main([
     a_removed_node_that_comes_back_is_refused,
     an_empty_directory_takes_no_members_place,
     wiped_founders_form_no_second_cluster,
-    a_leftover_member_does_not_stop_a_new_cluster,
+    a_wiped_founder_leaves_its_second_cluster_when_a_later_member_calls,
     a_lost_disk_is_replaced_at_its_own_address,
     what_a_member_command_cannot_do,
     bad_words_are_refused,

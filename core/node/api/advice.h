@@ -14,6 +14,14 @@ inline constexpr const char* kRepairOfLostDisk =
     "--auto-replace to this node's command (or use vesperctl member replace). That needs a quorum "
     "of the other members; without one, ask vesperctl doctor";
 
+// Follows the statement that another cluster has a member at the address of a bootstrapped node.
+inline constexpr const char* kRepairOfSecondCluster =
+    "This node has probably bootstrapped a second cluster on an empty directory. Check --data-dir, "
+    "and that its volume is mounted. Keep this directory, which may have writes that the other "
+    "cluster lacks. If the member's data is lost for good, start the node on an empty directory "
+    "with --auto-replace. If instead this node's cluster is the right one, stop the other "
+    "cluster's members, and delete the file second-cluster in the data directory";
+
 // A node that has started beside its volume has left its data where nobody expects any.
 inline constexpr const char* kWhereDirectoriesHide =
     "A node logs its data directory at each start: look at every such path, and beneath its mount "
