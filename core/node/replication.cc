@@ -32,10 +32,10 @@ bool sends_any_snapshot(const raft::Raft& raft) {
          });
 }
 
-// A cluster without a term has no writes to lose, and members below version 6 may not read a
-// LastEntry.
-Duration cold_start_wait(const NodeConfig& config, const raft::Raft& raft, ClusterVersion format) {
-  if (raft.term() == Term() || format < kVersion6) return {};
+// Members below version 6 may not read a LastEntry. A node without a term waits too, because its
+// directory may be a copy from before the first election.
+Duration cold_start_wait(const NodeConfig& config, ClusterVersion format) {
+  if (format < kVersion6) return {};
   return config.raft.election_timeout_min * config.cold_start_timeouts;
 }
 
@@ -97,7 +97,7 @@ Replication::Replication(Context& context, AppliedState& state, StoredState& sto
                 config_.clock_origin}),
       guard_({raft_, state_.machine}, stored.term_starts),
       fork_alarm_({raft_, wal_, state_.machine, context}),
-      cold_start_({raft_, context}, cold_start_wait(config_, raft_, format()), context.now()),
+      cold_start_({raft_, context}, cold_start_wait(config_, format()), context.now()),
       reported_{.role = Role::kFollower, .term = raft_.term(), .leader = {}},
       reported_snapshot_(state_.applied),
       counts_{.torn_tails = stored.log.torn_tails} {
@@ -127,6 +127,7 @@ void Replication::begin(std::vector<std::string> notes, bool is_doubt_new) {
 
 bool Replication::admits(const Frame& frame) {
   const bool is_ours = frame.cluster == frame_cluster();
+  if (is_ours) cold_start_.on_frame_from(frame.from, context_.now());
   if (has_forked()) {
     if (is_ours && std::holds_alternative<ForkNoted>(frame.body)) fork_alarm_.on_noted();
   } else if (const auto* hello = std::get_if<Hello>(&frame.body)) {

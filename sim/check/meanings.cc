@@ -276,8 +276,8 @@ constexpr Meaning kMeanings[] = {
      "each node, and must stay in its timeline. Two timelines have mixed."},
     {Area::kDisaster, "restored-state",
      "A restored or forced cluster must have the contents of its backup or disk, their revision, "
-     "the members that were asked for, the newest version and no alarm. The recovery has "
-     "lost or changed data."},
+     "the members that were asked for, the newest version and no alarm. Its revisions must stay "
+     "below 10^14. The recovery has lost or changed data, or clients would round revisions."},
     {Area::kDisaster, "revision-once",
      "A restored or forced cluster must not issue a revision that an earlier cluster has issued. A "
      "client's stale compare-and-set could succeed."},
@@ -286,9 +286,10 @@ constexpr Meaning kMeanings[] = {
      "committed entry, or serve under a leader that lacks such an entry. An acknowledged write "
      "would be undone unnoticed."},
     {Area::kDisaster, "newest-log-elected",
-     "For three election timeouts after a cold start, a member must not vote for a log that is "
-     "older than that of a running voter. Old copies would outvote the only member that has the "
-     "newest writes."},
+     "A member that has just started must not vote for a log that is older than that of a running "
+     "voter which it knows, or which has called it. That holds for three election timeouts, and "
+     "for two more if the voter has reported its log. Old copies would outvote the only member "
+     "that has the newest writes."},
     {Area::kDisaster, "quorum-stops",
      "No member may stop itself while it is in a connected quorum, or awaits its first leader "
      "after a restore. A stale directory has brought down a sound member."},

@@ -152,7 +152,8 @@ void WorldImpl::note_force_flag(Machine& machine) {
 void World::copy_volume(NodeId node) {
   if (!is_present(node)) return;
   Machine& machine = machine_of(node);
-  if (machine.absent || machine.namesake || machine.disk.is_unlinked() || !has_data(machine.disk))
+  if (machine.absent || machine.namesake || machine.disk.is_unlinked() ||
+      !machine.disk.has_file(storage::kIdentityFile))
     return;
   machine.volume_copy = {machine.volume, machine.disk.copy_of_files()};
   tell(ProcessFault{ProcessFault::Kind::kVolumeCopied, node});

@@ -94,6 +94,26 @@ TEST_CASE("two restores of one backup begin apart, whatever the backup's revisio
   }
 }
 
+TEST_CASE("a restore keeps the revision below 10^14, and begins above an earlier restore") {
+  const auto first_revision = [](kv::Revision backup, std::int64_t seconds) {
+    return kv::revision_after_restore(backup,
+                                      kv::time_of_restore(backup, Duration::seconds(seconds)));
+  };
+  constexpr std::int64_t kYear = 365 * 24 * 3600;
+  // 1970, March 2026, 2027, 2056 and 2070.
+  for (const std::int64_t date : {std::int64_t{60}, 56 * kYear + kYear / 4, 57 * kYear + kYear / 2,
+                                  86 * kYear, 100 * kYear}) {
+    CAPTURE(date);
+    const kv::Revision first = first_revision(5, date);
+    CHECK(first > kv::Revision{1} << 40);
+    CHECK(first_revision(5, date + 1) == first + 100'000);
+    CHECK(first_revision(first + 100, date + 1) > first + 100);
+    CHECK(first_revision(first + 100, date + 1) < kv::kExactRevisions);
+  }
+  // A store that release 0.8.0 has restored keeps its clock.
+  CHECK(first_revision(1'790'000'000'000'000, 1'800'000'000) == 1'800'000'000'000'000);
+}
+
 // --- The comparison ---
 
 // n0 has entries 1 to 3 of term 1, which are committed, and entries 4 and 5 of term 2.
@@ -231,19 +251,36 @@ TEST_CASE_FIXTURE(Starting, "a starting member waits for all voters, but only fo
   CHECK_FALSE(cold.admits({NodeId(1), NodeId(0), Term(1), raft::PreVoteReply{true}}, time));
   CHECK(helps(kEmpty, ms(1500)));
   hear(2, {kEmpty, true});
-  CHECK(helps(kEmpty));
+  CHECK(helps(kEmpty, ms(250)));
+}
+
+TEST_CASE_FIXTURE(Starting,
+                  "a starting member listens for later members, and asks those that call") {
+  hear(1, {kEmpty, true});
+  hear(2, {kEmpty, true});
+  CHECK_FALSE(helps(kEmpty, ms(249)));
+
+  cold.on_frame_from(NodeId(4), time);
+  cold.run_turn(true, time);
+  REQUIRE(sent.size() == 1);
+  CHECK(sent.front().first == NodeId(4));
+  CHECK_FALSE(helps(kEmpty, ms(1499)));
+  hear(4, {kNewer, true});
+  CHECK_FALSE(helps(kEmpty, ms(1500)));
+  CHECK(helps(kNewer, ms(250)));
 }
 
 TEST_CASE_FIXTURE(Starting, "a starting member helps only the newest log, for a bounded time") {
   hear(1, {kEmpty, true});
   hear(2, {kNewer, true});
 
-  CHECK(helps(kNewer));
+  CHECK(helps(kNewer, ms(250)));
   CHECK_FALSE(helps(kEmpty, ms(3499)));
   CHECK(helps(kEmpty, ms(3500)));
 }
 
 TEST_CASE_FIXTURE(Starting, "a request that comes just before the last voter's answer is kept") {
+  time = time + ms(250);
   hear(1, {kEmpty, true});
   REQUIRE_FALSE(helps(kEmpty));
   CHECK(cold.release(time).empty());
@@ -261,7 +298,7 @@ TEST_CASE_FIXTURE(Starting, "nobody waits for a log that cannot be elected") {
   hear(1, {kEmpty, true});
   hear(2, {kNewer, false});
 
-  CHECK(helps(kEmpty));
+  CHECK(helps(kEmpty, ms(250)));
 }
 
 TEST_CASE_FIXTURE(Starting, "a failover does not wait for a silent voter") {

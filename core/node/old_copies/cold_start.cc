@@ -1,12 +1,17 @@
 #include "core/node/old_copies/cold_start.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "core/node/api/policy.h"
 
 namespace vesper::node {
 
 namespace {
+
+// A member that hears no initial member calls five times a second. This time is shorter than the
+// default election timeout, so it does not delay members that start together.
+constexpr Duration kTimeForCalls = Duration::milliseconds(250);
 
 // The end of the log that the message would help to elect, if any. A candidate that a leader has
 // asked to take over is not held up.
@@ -24,19 +29,27 @@ std::optional<LogPosition> log_helped_by(const raft::Message& message, LogPositi
 ColdStart::ColdStart(const Inputs& inputs, Duration wait, Instant now)
     : in_(inputs),
       wait_(wait),
+      listens_until_(now + std::min(wait, kTimeForCalls)),
       silent_until_(now + wait),
       ends_at_(silent_until_),
       ask_at_(wait > Duration() ? now : Instant::never()) {}
 
-bool ColdStart::is_unheard(const raft::Member& member) const {
-  return member.id != in_.raft.id() && in_.raft.configuration().is_voter(member.id) &&
-         !heard_.contains(member.id);
+void ColdStart::note_caller(NodeId caller, Instant now) {
+  if (caller < in_.raft.configuration().next_id() || callers_.size() == limits::kNodes) return;
+  if (callers_.insert(caller).second) ask_at_ = now;
 }
 
-bool ColdStart::has_heard_enough() const {
-  return has_heard_of_leader_ ||
-         std::ranges::none_of(in_.raft.configuration().members(),
-                              [this](const raft::Member& each) { return is_unheard(each); });
+std::vector<NodeId> ColdStart::unheard() const {
+  std::set<NodeId> all = callers_;
+  for (const raft::Member& each : in_.raft.configuration().members()) all.insert(each.id);
+  all.erase(in_.raft.id());
+  std::vector<NodeId> left;
+  std::ranges::set_difference(all, heard_, std::back_inserter(left));
+  return left;
+}
+
+bool ColdStart::has_heard_enough(Instant now) const {
+  return has_heard_of_leader_ || (now >= listens_until_ && unheard().empty());
 }
 
 void ColdStart::on_last_entry(NodeId from, const LastEntry& last, Instant now) {
@@ -58,7 +71,7 @@ bool ColdStart::is_premature(const raft::Message& message, Instant now) const {
   // Raft itself refuses an older log, and a second vote in one term.
   const bool has_voted = message.term == in_.raft.term() && in_.raft.hard_state().vote;
   if (!helped || *helped < own || has_voted) return false;
-  const bool has_waited = has_heard_enough() || now >= silent_until_;
+  const bool has_waited = has_heard_enough(now) || now >= silent_until_;
   return !has_waited || *helped < newest_.value_or(own);
 }
 
@@ -96,18 +109,19 @@ void ColdStart::run_turn(bool may_ask, Instant now) {
   for (const NodeId asker : askers_) in_.peers.send_frame(asker, own_last_entry(false));
   askers_.clear();
   if (now < ask_at_) return;
-  if (!is_waiting(now) || has_heard_enough()) {
+  if (!is_waiting(now) || has_heard_enough(now)) {
     ask_at_ = Instant::never();
     return;
   }
   ask_at_ = now + policy::kMemberRepeat.in(in_.raft.config());
-  for (const raft::Member& each : in_.raft.configuration().members()) {
-    if (may_ask && is_unheard(each)) in_.peers.send_frame(each.id, own_last_entry(true));
-  }
+  if (!may_ask) return;
+  for (const NodeId each : unheard()) in_.peers.send_frame(each, own_last_entry(true));
 }
 
 void ColdStart::verify() const {
   VESPER_CHECK(askers_.empty());
+  VESPER_CHECK(callers_.size() <= limits::kNodes);
+  VESPER_CHECK(listens_until_ <= silent_until_);
   VESPER_CHECK(ends_at_ >= silent_until_);
   VESPER_CHECK(ends_at_ <= silent_until_ + wait_ + in_.raft.config().election_timeout_max * 2);
 }

@@ -110,7 +110,10 @@ void Conduct::on_configuration(Instant at, const node::NodeView& view, Index /*i
 }
 
 void Conduct::on_node_event(Instant at, const node::NodeEvent& event) {
-  if (Process* const process = enter(at, event.view.id)) process->leadership.on_event(event);
+  Process* const process = enter(at, event.view.id);
+  if (process == nullptr) return;
+  if (node::is_any_of<node::Formed>(event.body)) process->elections.on_formed();
+  process->leadership.on_event(event);
 }
 
 void Conduct::on_turn_end(Instant at, const node::Node& node, const SimDisk& disk) {

@@ -28,6 +28,7 @@ class Elections {
   void on_message(const RawMessage& message, ClusterId cluster);
   void on_ready(const node::NodeView& view, const raft::Ready& ready);
   void on_last_entry(const node::LastEntry& last);
+  void on_formed() { started_at_ = node_.now(); }
   void on_refusal_sent(NodeId to);
   void on_turn_end(Instant now, const SimDisk& disk);
 
@@ -61,7 +62,7 @@ class Elections {
   const NodeId id_ = node_.config().id;
   const raft::RaftConfig& config_ = node_.config().raft;
 
-  const Instant started_at_ = node_.now();
+  Instant started_at_ = node_.now();  // or when the empty node joined its cluster
   std::optional<Instant> told_of_newer_at_;
   Instant maybe_led_at_ = node_.now();        // the last message of a leader
   std::optional<Instant> surely_led_at_;      // the last one that the node could not ignore

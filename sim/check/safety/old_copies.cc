@@ -12,8 +12,13 @@ namespace vesper::sim {
 
 namespace {
 
-// The manual promises a wait of so many of the shortest election timeouts.
-constexpr std::int64_t kColdTimeouts = 3;
+// The manual promises these waits: for silent members, and for a voter with a newer log.
+Duration wait_for_silent(const node::Node& node) {
+  return node.config().raft.election_timeout_min * 3;
+}
+Duration wait_for_newer(const node::Node& node) {
+  return wait_for_silent(node) + node.config().raft.election_timeout_max * 2;
+}
 
 }  // namespace
 
@@ -100,16 +105,14 @@ void OldCopiesChecker::on_opened(Instant /*at*/, const node::Node& node) {
   member.chain = std::move(*chain);
   for (Index index = view.applied.next(); index <= view.last; index = index.next())
     member.chain.push_back(mix64(member.chain.back(), log.value().at(index).checksum()));
-  member.opened_with = log.value().last();
-  if (has_rolled_back_ && view.term > Term())
-    member.cold_until = node.now() + node.config().raft.election_timeout_min * kColdTimeouts;
+  begin_cold_start(member);
 }
 
 void OldCopiesChecker::on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) {
   Member& member = members_[view.id.value()];
   if (!is_checking_ || member.process == nullptr) return;
   violations_.set_now(at);
-  if (view.leader) member.cold_until.reset();
+  if (view.leader) member.cold_since.reset();
   if (ready.truncate_from) {
     if (*ready.truncate_from <= member.committed) {
       return violations_.blame({view.id, *ready.truncate_from}, "history-kept",
@@ -194,6 +197,7 @@ void OldCopiesChecker::on_restored(Instant at, const node::NodeView& view, LogPo
 
 // A member that such a comparison outvotes would refuse the recovery of its directory.
 void OldCopiesChecker::on_node_event(Instant at, const node::NodeEvent& event) {
+  if (node::is_any_of<node::Formed>(event.body)) begin_cold_start(members_[event.view.id.value()]);
   const auto* const differs = std::get_if<node::StateDiffers>(&event.body);
   if (!is_checking_ || differs == nullptr) return;
   const Chain& own = members_[event.view.id.value()].chain;
@@ -208,17 +212,35 @@ void OldCopiesChecker::on_node_event(Instant at, const node::NodeEvent& event) {
 
 // --- newest-log-elected ---
 
-// A failover does not wait, and a frame from before the rollback may tell of a log that is gone.
+// The simulator switches the wait off in the first life of an initial member.
+void OldCopiesChecker::begin_cold_start(Member& member) const {
+  if (has_rolled_back_ && member.raft() != nullptr &&
+      member.process->config().cold_start_timeouts > 0)
+    member.cold_since = member.process->now();
+}
+
 void OldCopiesChecker::on_frame(Instant /*at*/, const FrameStep& step) {
   Member& member = members_[step.to.value()];
-  if (step.kind != FrameStep::Kind::kArrived || !member.cold_until) return;
-  const Result<node::Frame> frame = node::decode_frame(SharedBytes::copy_of(step.bytes));
-  const auto* last = frame.ok() ? std::get_if<node::LastEntry>(&frame.value().body) : nullptr;
+  if (step.kind != FrameStep::Kind::kArrived || !member.cold_since) return;
+  const node::Node& node = *member.process;
+  const raft::Raft& raft = *member.raft();
+  if (raft.leader()) return member.cold_since.reset();
+  if (node.now() >= *member.cold_since + wait_for_silent(node)) return;
+  const Result<node::Frame> decoded = node::decode_frame(SharedBytes::copy_of(step.bytes));
+  if (!decoded.ok() || decoded.value().cluster != node.frame_cluster()) return;
+  const node::Frame& frame = decoded.value();
+  const Term next_vote = raft.hard_state().vote ? raft.term().next() : raft.term();
+  const bool is_later_member = frame.from >= raft.configuration().next_id();
+  if (is_later_member) member.callers.try_emplace(frame.from, next_vote);
+  const auto* last = std::get_if<node::LastEntry>(&frame.body);
   if (last == nullptr) return;
-  const Member& sender = members_[frame.value().from.value()];
-  if (last->has_had_leader || sender.opened_with != last->position || !last->may_lead)
-    member.excused.insert(frame.value().from);
+  member.heard.insert(frame.from);
   member.has_heard_of_leader = member.has_heard_of_leader || last->has_had_leader;
+  const raft::Member* const listed = raft.configuration().find(frame.from);
+  const bool is_member =
+      listed != nullptr ? listed->incarnation == frame.incarnation : is_later_member;
+  if (is_member && last->may_lead)
+    member.reported_logs.try_emplace({frame.from, last->position}, next_vote);
 }
 
 void OldCopiesChecker::on_send(Instant at, const node::NodeView& view,
@@ -228,33 +250,42 @@ void OldCopiesChecker::on_send(Instant at, const node::NodeView& view,
   violations_.set_now(at);
   if (const auto* request = std::get_if<raft::VoteRequest>(&message.body)) {
     member.candidacy = request->by_transfer ? std::nullopt : std::optional(request->last_log);
-    check_vote(member, view.id, view.id);
+    check_vote(member, view.id, view.id, message.term);
   } else if (const auto* reply = std::get_if<raft::VoteReply>(&message.body)) {
-    if (reply->granted) check_vote(member, view.id, message.to);
+    if (reply->granted) check_vote(member, view.id, message.to, message.term);
   }
 }
 
-void OldCopiesChecker::check_vote(const Member& voter, NodeId id, NodeId candidate) {
+void OldCopiesChecker::check_vote(const Member& voter, NodeId id, NodeId candidate, Term term) {
   const std::optional<LogPosition> elected = members_[candidate.value()].candidacy;
-  if (!voter.cold_until || voter.has_heard_of_leader || !elected) return;
-  const bool is_over = voter.process->now() >= *voter.cold_until;
-  for (const raft::Member& each : voter.process->raft()->configuration().members()) {
-    const Member& other = members_.at(each.id.value());
-    if (!other.opened_with || voter.excused.contains(each.id)) continue;
-    const raft::Raft& raft = *other.process->raft();
-    if (raft.log().last() != *other.opened_with || raft.doubt() ||
-        !raft.configuration().is_voter(each.id) ||
-        !voter.process->raft()->configuration().is_voter(each.id))
+  if (!voter.cold_since || !elected) return;
+  // A sole voter needs nobody's vote, and campaigns at once.
+  const raft::Configuration& listed = voter.raft()->configuration();
+  if (raft::has_quorum(listed, [&](std::size_t i) { return listed.members()[i].id == id; })) return;
+  const Duration age = voter.process->now() - *voter.cold_since;
+  const auto judge = [&](NodeId other, LogPosition newest) {
+    if (newest <= *elected) return;
+    violations_.blame({id}, "newest-log-elected",
+                      " has just started, and votes for {}, whose log ends with entry {}, although "
+                      "{} runs with a newer log, up to entry {}",
+                      name_of(candidate), elected->index.value(), name_of(other),
+                      newest.index.value());
+  };
+  for (const auto& [log, first_term] : voter.reported_logs) {
+    if (term < first_term || age >= wait_for_newer(*voter.process)) continue;
+    judge(log.first, log.second);
+    if (log.second > voter.raft()->log().last()) marks_.hit("old copies held back");
+  }
+  // A failover does not wait for silent members.
+  if (voter.has_heard_of_leader || age >= wait_for_silent(*voter.process)) return;
+  for (NodeId other; other.value() < members_.size(); other = other.next()) {
+    const raft::Raft* const raft = members_[other.value()].raft();
+    if (raft == nullptr || raft->doubt() || !raft->configuration().is_voter(other) ||
+        voter.heard.contains(other))
       continue;
-    if (*other.opened_with <= *elected) {
-      if (*elected > voter.opened_with) marks_.hit("old copies held back");
-    } else if (!is_over) {
-      violations_.blame({id}, "newest-log-elected",
-                        " has just started, and votes for {}, whose log ends with entry {}, "
-                        "although {} runs with a newer log, up to entry {}",
-                        name_of(candidate), elected->index.value(), name_of(each.id),
-                        other.opened_with->index.value());
-    }
+    const auto call = voter.callers.find(other);
+    if (call != voter.callers.end() ? term >= call->second : listed.find(other) != nullptr)
+      judge(other, raft->log().last());
   }
 }
 

@@ -6,8 +6,8 @@
 //                       to be committed, nor gets a read index from a leader that lacks that entry;
 //                       it compares its store with no member of another history; and no two terms
 //                       have the same id
-//   newest-log-elected  in the first election timeouts of a cold start, a member does not vote for
-//                       a log that is older than that of a running voter
+//   newest-log-elected  a member that has just started does not vote for a log that is older than
+//                       that of a running voter which it knows, or which has called it
 // Both are promises of cluster version 6.
 #pragma once
 
@@ -64,11 +64,13 @@ class OldCopiesChecker final : public Checker {
     Chain chain{0};
     Index committed;
     std::optional<std::uint64_t> leads_as;  // the id in its no-op, until it is seen not to lead
-    // Until then, by the member's clock, the member has to wait for the other voters.
-    std::optional<Instant> cold_until;
-    std::optional<LogPosition> opened_with;
+    // When the member started, by its clock. Not set once the member has had a leader.
+    std::optional<Instant> cold_since;
     bool has_heard_of_leader = false;
-    std::set<NodeId> excused;  // the member has been told of another log than these nodes have
+    std::set<NodeId> heard;  // these nodes have told the member where their logs end
+    // A frame binds only the votes that the member casts after it: those from the Term on.
+    std::map<NodeId, Term> callers;
+    std::map<std::pair<NodeId, LogPosition>, Term> reported_logs;
     // The log for which the member has last asked for votes; none: a leader had asked it to.
     std::optional<LogPosition> candidacy;
 
@@ -82,7 +84,8 @@ class OldCopiesChecker final : public Checker {
   void append(Member& member, const node::NodeView& view, const raft::Entry& entry);
   void follow_commit(Member& member, const node::NodeView& view);
   void check_read(const Member& member, const node::NodeView& view, Index index);
-  void check_vote(const Member& voter, NodeId id, NodeId candidate);
+  void check_vote(const Member& voter, NodeId id, NodeId candidate, Term term);
+  void begin_cold_start(Member& member) const;
 
   std::vector<Member> members_;
   std::map<std::uint64_t, Chain> leaders_;  // each leader's log, by the id in its no-op

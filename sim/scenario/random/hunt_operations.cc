@@ -211,18 +211,31 @@ void force_new_cluster(StepChain& chain, Duration at) {
 }
 
 void roll_back_volumes(StepChain& chain, Duration at) {
-  const std::uint64_t count =
-      chain.percent(70) ? chain.nodes / 2 + 1 : chain.between(1, chain.nodes);
+  std::uint64_t count = chain.percent(70) ? chain.nodes / 2 + 1 : chain.between(1, chain.nodes);
+  // The copies are from before the first election, or lack members that are added later.
+  const bool is_early = chain.percent(20);
+  const bool grows = chain.percent(25);
+  if (grows && !is_early && chain.percent(70)) count = chain.nodes;
   std::vector<Selector> old = chain.shuffled_nodes();
   old.resize(count);
+  if (is_early) {
+    chain.begin(ms(chain.between(10, 150)));
+    chain.then<actions::CopyVolume>().nodes = old;
+  }
   chain.begin(at);
   chain.when<actions::Note>("leader exists and leader.commit > 0");
-  chain.then<actions::CopyVolume>(chain.some_time() / 4).nodes = old;
+  if (!is_early) chain.then<actions::CopyVolume>(chain.some_time() / 4).nodes = old;
+  if (grows) {
+    ClusterSpec& cluster = chain.scenario.cluster;
+    cluster.spares = chain.between(1, 2);
+    chain.then<actions::Members>().nodes = machines_from(0, cluster.machines());
+    chain.when<actions::Note>("changes == 1");
+  }
   // After an election, the old copies will use a term again.
   for (std::uint64_t left = chain.one_of({0, 1, 1, 2}); left > 0; --left)
     chain.then<actions::Transfer>(chain.some_time() / 2);
   chain.then<actions::Note>(chain.election + chain.some_time() / 2);
-  if (chain.percent(80)) chain.on<actions::Crash>(everybody());
+  if (chain.percent(grows || is_early ? 50 : 80)) chain.on<actions::Crash>(everybody());
   chain.then<actions::RollBack>().nodes = old;
   if (chain.percent(55)) chain.then<actions::Note>(chain.percent_of(chain.election, 400, 900));
   if (chain.percent(30)) save_snapshot(chain, the_leader());
