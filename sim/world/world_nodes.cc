@@ -395,7 +395,6 @@ void WorldImpl::count_verdict(Index index, kv::Verdict verdict) {
   if (kv::is_refusal(verdict)) ++counts.refused;
 }
 
-// Updates the committed members if this node knows of newer ones.
 // After a rollback, or a second restore of one backup, the cluster commits the same indexes again.
 // So each leader's first commit then counts, however far an earlier history has got.
 bool WorldImpl::has_new_history(const Machine& seen) {
@@ -407,6 +406,7 @@ bool WorldImpl::has_new_history(const Machine& seen) {
   return std::exchange(disasters.leadership, leadership) != leadership;
 }
 
+// Updates the committed members if this node knows of newer ones.
 void WorldImpl::note_members(const Machine& seen) {
   const Machine::Standing& standing = seen.standing;
   if (disasters.forcing) note_forced_cluster(seen);

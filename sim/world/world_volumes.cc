@@ -37,7 +37,10 @@ IdleVolume WorldImpl::exchange_volume(Machine& machine, IdleVolume next) {
   // A directory that has joined no cluster lacks whatever the member has stored meanwhile.
   if (next.volume.cluster == ClusterId()) {
     machine.volume.member = machine.member;
-    const bool has_joined = cluster != ClusterId() || is_recorded(machine, former.volume);
+    // The cluster may still record the directory of a new member that has greeted it.
+    const bool has_greeted = config.node.auto_replaces && machine.member.value() >= config.nodes &&
+                             former.volume.incarnation != Incarnation();
+    const bool has_joined = cluster != ClusterId() || has_greeted;
     machine.volume.is_wiped = former.volume.is_wiped || has_joined;
     if (has_joined) tell(ProcessFault{ProcessFault::Kind::kDetached, machine.member});
   }
