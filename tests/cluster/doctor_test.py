@@ -77,7 +77,12 @@ def a_node_of_another_cluster_has_a_members_address(programs):
             for each in list(cluster.paused):
                 cluster.resume(each)
             return process
-        stranger = start_stranger("--data-dir", f"{cluster.dir}/stranger")
+        # A stranger that has bootstrapped alone would exit when the members call.
+        for words in ("backup", cluster.addresses[cluster.up()[0]], "seed"), ("restore", "seed", "other", "--nodes=1"):
+            check_equal(run([programs.vesperctl, *words], cwd=cluster.dir).returncode, 0, words[0])
+        stranger = cluster.spawn([programs.vesperd, 0, alone, "--data-dir", f"{cluster.dir}/other/n0"],
+                                 stderr=subprocess.DEVNULL)
+        wait_until(lambda: run([programs.vesperctl, "put", cluster.addresses[node], "k", "1"]).returncode == 0, "it serves")
         remedy = advises(cluster, f"{cluster.addresses[node]} belongs to another cluster", "vesperctl backup")
         advises(cluster, "One more failure", "Mend")
         obey(cluster, remedy, "backup", FILE="stranger.backup")

@@ -385,7 +385,7 @@ def a_backup_needs_a_quorum_unless_it_is_local(programs):
             check_equal(done.returncode, 0, done)
         cluster.lose(1)
         cluster.restore_by_etcd(1, alone=True)
-        cluster.begin_all(nodes=[1])
+        cluster.begin_all(f"--initial-cluster=m1={cluster.peers[1]}", nodes=[1])
         cluster.log_in(1)
         check_equal(cluster.keys(1), ["kept"], "the keys")
 
