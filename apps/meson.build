@@ -44,6 +44,7 @@ sim_commands = static_library('sim_commands',
   'vesper-sim/serve/causes.cc', 'vesper-sim/serve/copies.cc', 'vesper-sim/serve/pace.cc',
   'vesper-sim/serve/giving_up.cc', 'vesper-sim/serve/search_effort.cc', 'vesper-sim/serve/test_overlap.cc',
   'vesper-sim/serve/served_port.cc', 'vesper-sim/serve/stand_in.cc', 'vesper-sim/serve/trial.cc',
+  'vesper-sim/serve/variables.cc',
   cpp_args: ['-DVESPER_BINDIR="@0@"'.format(get_option('prefix') / get_option('bindir')),
              '-DVESPER_DATADIR="@0@"'.format(get_option('prefix') / data_dir)],
   cpp_pch: 'pch/sim.h', dependencies: [sim, net, cli11, openssl, rapidjson], override_options: cold)

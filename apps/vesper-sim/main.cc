@@ -359,9 +359,11 @@ void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words)
   add_serve_outputs(serve, *command);
   serve.footer(
       "The command runs without faults, and then once for each seed, with faults that are planned "
-      "from its calls. It gets the members' URLs in ETCD_ENDPOINTS and ETCDCTL_ENDPOINTS, the "
-      "first member in ETCD_HOST and ETCD_PORT, VESPER_SEED, and the URL VESPER_CONTROL, at which "
-      "tests inject faults. Without a command, the cluster serves until Ctrl-C.\n"
+      "from its calls. It gets the members' URLs in ETCD_ENDPOINTS, ETCDCTL_ENDPOINTS and "
+      "VESPER_ENDPOINTS, the first member in ETCD_HOST and ETCD_PORT, VESPER_SEED, and the URL "
+      "VESPER_CONTROL, at which tests inject faults. It inherits no variable of etcd's or vesper's "
+      "tools that could name a real cluster or its credentials. Without a command, the cluster "
+      "serves until Ctrl-C.\n"
       "Exit status: 0 passed, 1 the command or an expectation failed, 2 bad input, or the command "
       "cannot start or passes without connecting, 3 no verdict: no fault has acted, a line of the "
       "scenario was not tested, a failure did not come again, or time or memory ran out.");

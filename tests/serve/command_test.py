@@ -85,8 +85,35 @@ class Serve(ServeCase):
         self.assertRegex(variables["ETCD_ENDPOINTS"],
                          "^http://{ETCD_HOST}:{ETCD_PORT}(,http://127.0.0.1:[0-9]+){{2}}$".format(**variables))
         self.assertEqual(variables["ETCDCTL_ENDPOINTS"], variables["ETCD_ENDPOINTS"])
+        self.assertEqual(variables["VESPER_ENDPOINTS"], variables["ETCD_ENDPOINTS"])
         self.assertEqual(variables["VESPER_SEED"], "7")
         self.assertEqual(os.listdir(), ["env"])
+
+    def variables_under_serve(self, inherited, *options):
+        text = self.serve("--no-faults", *options, *shell(f"{A}; env >env"),
+                          env={"PATH": os.environ["PATH"], **inherited})
+        return text, dict(re.findall(r"(?m)^(\w+)=(.*)", read("env")))
+
+    def test_the_command_inherits_no_cluster_and_no_credentials(self):
+        replaced = "ETCD_ENDPOINTS ETCD_HOST ETCD_PORT ETCDCTL_ENDPOINTS VESPER_ENDPOINTS VESPER_CONTROL VESPER_SEED"
+        removed = ("ETCD3_HOST ETCDCTL_CACERT ETCDCTL_DISCOVERY_SRV ETCDCTL_ENDPOINT ETCDCTL_PASSWORD ETCDCTL_USER "
+                   "ETCD_INITIAL_CLUSTER ETCD_URL VESPERCTL_CERT VESPERCTL_USER VESPER_PEER_SECRET VESPER_SECRET_FILE")
+        inherited = dict.fromkeys(f"{replaced} {removed} ETCD_MINE".split(), "real")
+        kept = {"ETCDCTL_API": "3", "ETCDCTL_COMMAND_TIMEOUT": "9s", "ETCDCTL": "bin/etcdctl", "OTHER": "1"}
+        text, variables = self.variables_under_serve(inherited | kept, "--env", "ETCD_MINE=chosen")
+        self.assertNotIn("real", variables.values())
+        self.assertEqual(set(variables) & set(inherited), {*replaced.split(), "ETCD_MINE"})
+        self.assertLessEqual(kept.items(), variables.items())
+        self.assertIn(f"does not inherit {', '.join(removed.split())}, which may lead to a real cluster", text)
+
+    def test_no_proxy_gets_the_calls(self):
+        own = "127.0.0.1,localhost"
+        for inherited, expected in (({"http_proxy": "http://proxy"}, {"no_proxy": own, "NO_PROXY": own}),
+                                    ({"NO_PROXY": "a"}, {"no_proxy": f"a,{own}", "NO_PROXY": f"a,{own}"}),
+                                    ({"no_proxy": "*", "no_grpc_proxy": ""}, {"NO_PROXY": "*", "no_grpc_proxy": own})):
+            text, variables = self.variables_under_serve(inherited)
+            self.assertLessEqual((inherited | expected).items(), variables.items())
+            self.assertNotIn("inherit", text)
 
     def test_a_failure_is_shrunk_and_leaves_what_repeats_it(self):
         file = scenario(PAUSE.format("1ms") + lose_replies("abc"))
@@ -261,7 +288,8 @@ class Serve(ServeCase):
 
     def test_without_a_command_it_serves_until_a_signal(self):
         process = self.start(scenario(lose_replies("a")), "--record", "run", "--html", "run.html")
-        variables = process.stdout.readline() + process.stdout.readline()
+        variables = "".join(process.stdout.readline() for _ in range(3))
+        self.assertRegex(variables, r"^ETCD_ENDPOINTS=(.*)\nETCDCTL_ENDPOINTS=\1\nVESPER_ENDPOINTS=\1\n")
         subprocess.run(["sh", "-c", f"{variables}{PUT} ! {A} && {A}"], check=True)
         self.assertIn("was lost", process.stdout.readline())
         os.killpg(process.pid, signal.SIGINT)

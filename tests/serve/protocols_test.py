@@ -4,6 +4,7 @@
 import base64
 import contextlib
 import json
+import os
 import pathlib
 import queue
 import re
@@ -105,6 +106,16 @@ def all_protocols_reach_one_store(programs):
         check_equal(ask(leader, "GET", "/version", headers={"Origin": "null"}).status, 403, "a foreign page")
 
 
+def vesperctl_reaches_the_simulated_cluster_and_no_other(programs):
+    with served(programs) as other, tempfile.TemporaryDirectory() as folder:
+        Client(other, 0).put(b"app/kept")
+        script = '"$0" put app/new 1 && "$0" get app/ --prefix && "$0" del app/ --prefix'
+        done = run([programs.vesper_sim, "serve", "--no-faults", "--", "sh", "-c", script, programs.vesperctl],
+                   cwd=folder, env=os.environ | {"VESPER_ENDPOINTS": other.addresses[0], "VESPERCTL_CACERT": "none"})
+        check(done.returncode == 0 and "app/new" in done.stdout and "app/kept" not in done.stdout, done)
+        check_equal(Client(other, 0).range(b"app/kept").header.revision, 2, "the revision of the other cluster")
+
+
 def a_late_reader_gets_all_long_events(programs):
     with served(programs) as cluster:
         client, values = Client(cluster, 0), [bytes([i]) * 1_000_000 for i in range(8)]
@@ -203,7 +214,8 @@ def a_bad_recording_is_refused(programs):
 
 
 if __name__ == "__main__":
-    main([all_protocols_reach_one_store, a_late_reader_gets_all_long_events,
+    main([all_protocols_reach_one_store, vesperctl_reaches_the_simulated_cluster_and_no_other,
+          a_late_reader_gets_all_long_events,
           a_member_that_is_down_refuses_and_keeps_its_port, silence_includes_pings,
           a_lost_reply_closes_the_socket_and_expectations_see_the_retry, a_program_may_change_the_members,
           drawn_faults_are_replayed, a_bad_recording_is_refused])

@@ -46,7 +46,7 @@ class Suites(ServeCase):
 
     def test_a_cluster_without_a_command_can_be_controlled(self):
         process = self.start("--control")
-        variables = "".join(process.stdout.readline() for _ in range(3))
+        variables = "".join(process.stdout.readline() for _ in range(4))
         subprocess.run(["sh", "-c", variables + control("step", {"do": "pause", "node": "n1"})], check=True)
         self.assertIn("pause n1", process.stdout.readline())
         process.terminate()

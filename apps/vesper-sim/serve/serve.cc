@@ -15,6 +15,7 @@
 #include "apps/vesper-sim/serve/progress_file.h"
 #include "apps/vesper-sim/serve/reduce.h"
 #include "apps/vesper-sim/serve/search.h"
+#include "apps/vesper-sim/serve/variables.h"
 #include "core/base/text.h"
 
 namespace vesper::app {
@@ -163,6 +164,7 @@ int serve_command(const ServeCommand& command) {
   std::ranges::for_each(command.variables, warn_of_unknown_placeholders);
   const ServedSearch search{.scenario = base, .seeds = *seeds, .draws = draws};
   if (const auto wrong = check_options(command, search)) return refuse_input(*wrong);
+  if (has_words) print_as_text(note_on_removed_variables(command), STDERR_FILENO);
   Junit junit;
   const double start = wall_seconds();
   int status = replay_known_failures(command, junit);

@@ -20,6 +20,7 @@
 #include "apps/vesper-sim/serve/messages.h"
 #include "apps/vesper-sim/serve/program.h"
 #include "apps/vesper-sim/serve/test_overlap.h"
+#include "apps/vesper-sim/serve/variables.h"
 #include "core/base/shell_word.h"
 #include "core/base/text.h"
 #include "net/json/json.h"
@@ -49,33 +50,6 @@ constexpr double kErrorSecondsMost = 20;
 
 double limit_after(const TrialResult& usual) {
   return 20 + 3 * usual.seconds;
-}
-
-// The environment variables for the user's command: the defaults, changed by --env and --unset.
-Program::Variables variables_of(const ServeCommand& command, const news::Ready& ready) {
-  const std::string& url = ready.urls.front();
-  const std::map<std::string, std::string> parts{{"{endpoints}", raft::joined(ready.urls)},
-                                                 {"{url}", url},
-                                                 {"{host}", "127.0.0.1"},
-                                                 {"{port}", url.substr(url.rfind(':') + 1)}};
-  std::vector<std::string> wanted{"ETCD_ENDPOINTS", "ETCDCTL_ENDPOINTS", "ETCD_HOST={host}",
-                                  "ETCD_PORT={port}", "VESPER_CONTROL=" + ready.control};
-  // By default, gRPC for Python polls a pending connection only every 5 s, so it reconnects slowly.
-  const std::string poll = "GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS";
-  if (std::getenv(poll.c_str()) == nullptr) wanted.push_back(poll + "=100");
-  wanted.insert(wanted.end(), command.variables.begin(), command.variables.end());
-  Program::Variables variables;
-  for (const std::string& each : wanted) {
-    const std::size_t sign = each.find('=');
-    std::string value = sign == std::string::npos ? "{endpoints}" : each.substr(sign + 1);
-    for (const auto& [name, part] : parts) {
-      for (std::size_t at; (at = value.find(name)) != std::string::npos;)
-        value.replace(at, name.size(), part);
-    }
-    variables[each.substr(0, sign)] = value;
-  }
-  for (const std::string& name : command.unset) variables[name].reset();
-  return variables;
 }
 
 std::string why_not_started(const std::string& name, int error) {
@@ -212,17 +186,8 @@ class Trial {
   void take(const news::Ready& ready) {
     start_ = wall_seconds();
     if (command_.prints_control) print_as_text("VESPER_CONTROL=" + ready.control + '\n');
-    if (command_.words.empty())
-      return print_as_text(
-          fmt::format("ETCD_ENDPOINTS={0}\nETCDCTL_ENDPOINTS={0}\n", raft::joined(ready.urls)));
-    Program::Variables variables = variables_of(command_, ready);
-    variables.try_emplace("VESPER_SEED", std::to_string(result_.scenario.seed));
-    if (const char* const path = std::getenv("PATH"); !folder_.empty()) {
-      variables["PATH"] =
-          folder_ + ':' + variables["PATH"].value_or(path != nullptr ? path : "/usr/bin:/bin");
-      variables.try_emplace("TEST_ASSET_ETCD", folder_ + "/etcd");  // envtest does not search PATH
-    }
-    program_.emplace(command_.words, variables);
+    if (command_.words.empty()) return print_as_text(lines_of_endpoints(ready));
+    program_.emplace(command_.words, variables_of(command_, ready, result_.scenario.seed, folder_));
   }
 
   void take(const news::Fault& fault) {
