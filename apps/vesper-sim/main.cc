@@ -210,8 +210,8 @@ void add_regression_options(CLI::App& serve, ServeCommand& command) {
       ->type_name("FILE");
   serve
       .add_option("--accept", command.accepted,
-                  "Goes on after each failure whose test or message contains this text, and does "
-                  "not count it. Repeat for several")
+                  "Goes on after each failure that has this text in its test's name or in the "
+                  "program's own message, and does not count it. Repeat for several")
       ->allow_extra_args(false)
       ->type_name("TEXT");
   group(serve, "Repeated searches", {"--known-failures", "--resume", "--accept"});

@@ -48,6 +48,23 @@ class Verdicts(ServeCase):
         other = f"{B} || {{ echo a new bug; exit 1; }}; "
         self.assertRegex(self.serve(*words, *shell(other + known), status=1), "(?s)a new bug.* limit=failure\n$")
 
+    def test_only_the_words_of_the_program_are_accepted(self):
+        def serve(text, script, status, more=""):
+            self.serve(scenario(lose_replies("a") + more), "--accept", text, "--shrink-seconds", "0", *script,
+                       status=status)
+
+        post = "curl -s -o /dev/null $VESPER_CONTROL/"
+        serve("status 503", shell(f"{A} || {{ echo sent twice; exit 1; }}"), 1)
+        serve("status 503", shell(f"{A} || {{ echo got status 503; exit 1; }}"), 0)
+        serve("ended the command", shell(f"{A}; kill $$"), 1)
+        serve("left out", shell(f"{post}test -d old; {A}; {post}fail -d {'x' * 5000}"), 1)
+        hang = [scenario(lose_replies("a")), "--timeout", "3", "--shrink-seconds", "0",
+                *shell(f"{post}test -d old; {A}; sleep 99")]
+        hanging = [self.start("--accept", text, *hang) for text in ("still ran", "old")]
+        self.assertEqual([each.wait() for each in hanging], [1, 0])
+        for text in "version", "old bug":  # no text accepts a broken expectation
+            serve(text, shell(f"echo old bug; {A}; {B}; sleep 99"), 1, '[[expect]]\nnever = "version(b) > 0"\n')
+
     def test_an_accepted_test_hides_no_broken_expectation(self):
         post = "curl -s --noproxy '*' $VESPER_CONTROL/"
         script = shell(f"{post}test -d old; {A} || {post}fail -d 'old bug'; {B}; sleep 0.3")

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "apps/vesper-sim/serve/account.h"
+#include "apps/vesper-sim/serve/control_socket.h"
 #include "core/base/text.h"
 #include "sim/shrink/same_failure.h"
 
@@ -28,6 +29,13 @@ std::string message_in(const std::string& output) {
       marked = last;
   }
   return marked.empty() ? last : marked;
+}
+
+// Removes the words with which serve has replaced the middle of a long message.
+std::string without_mark_of_cut(std::string message) {
+  if (const std::size_t at = message.find(kMarkOfCut); at != std::string::npos)
+    message.erase(at, kMarkOfCut.size());
+  return message;
 }
 
 std::string summary_of(const TrialResult& failed) {
@@ -60,19 +68,21 @@ bool is_accepted(const TrialResult& failed, const std::vector<std::string>& text
       return sim::without_numbers(said).contains(sim::without_numbers(text));
     });
   };
-  const std::string remarks = lines_of_remarks(failed.remarks);
-  const bool has_test = std::ranges::any_of(
-      failed.tests, [](const TestResult& test) { return test.failure.has_value(); });
-  const auto is_known = [&](const TestResult& test) {
-    return !test.failure || matches(test.name + ": " + message_in(*test.failure));
-  };
-  if (failed.faults() == 0 || !std::ranges::all_of(failed.tests, is_known)) return false;
-  // A broken expectation or a remark beside an accepted test is a failure of its own.
-  if (has_test)
-    return failed.run.violation == kCommandFailed || matches(failed.run.detail + remarks);
+  const bool hangs = failed.run.violation == kCommandHangs;
+  // A remark or a broken expectation is a failure of its own, whatever the program has printed.
+  if (failed.faults() == 0 || (failed.run.violation != kCommandFailed && !hangs)) return false;
+  bool has_failed_test = false;
+  for (const TestResult& test : failed.tests) {
+    if (!test.failure) continue;
+    has_failed_test = true;
+    const bool has_own_message = !hangs || &test != &failed.tests.back();  // serve describes a hang
+    if (!matches(test.name) &&
+        !(has_own_message && matches(without_mark_of_cut(message_in(*test.failure)))))
+      return false;
+  }
+  if (has_failed_test) return true;
   const TestResult* const cut_off = failed.failed_test();
-  return matches(fmt::format("{} {} {} {}", cut_off == nullptr ? "" : cut_off->name,
-                             failed.run.detail, remarks, message_in(failed.output)));
+  return (cut_off != nullptr && matches(cut_off->name)) || matches(message_in(failed.output));
 }
 
 Causes::Failure::Failure(const TrialResult& failed)

@@ -15,8 +15,9 @@ std::string symptom_of(const TrialResult& failed);
 
 // Whether a text of --accept has a word without digits. Any other text would match every failure.
 bool can_be_accepted(const std::string& text);
-// Whether the run had a fault, and each of its failed tests has a text of --accept in its name or
-// message. Without such tests, the text must be in the violation, a remark or the last output.
+// Whether the command has failed or hung after a fault, and each of its failed tests has a text of
+// --accept in its name or message. Without such tests, the text must be in the message that ends
+// the command's output. The words of serve itself never match.
 bool is_accepted(const TrialResult& failed, const std::vector<std::string>& texts);
 
 class Causes {

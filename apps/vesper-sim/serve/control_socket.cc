@@ -57,7 +57,7 @@ std::string kept_of_failure(std::string_view message) {
   if (message.size() <= 2 * kPartBytes + 100) return std::string(message);
   const std::size_t from = start_of_character(message, kPartBytes);
   const std::size_t to = start_of_character(message, message.size() - kPartBytes);
-  return fmt::format("{} [{} bytes are left out] {}", message.substr(0, from), to - from,
+  return fmt::format("{} [{}{} {}", message.substr(0, from), to - from, kMarkOfCut,
                      message.substr(to));
 }
 

@@ -2,9 +2,14 @@
 // (apps/manual/simulate/serve-control.md). Each HTTP request becomes an input of the run.
 #pragma once
 
+#include <string_view>
+
 #include "apps/vesper-sim/serve/served_socket.h"
 
 namespace vesper::app {
+
+// Follows the number of bytes that were cut out of a long message to /fail.
+inline constexpr std::string_view kMarkOfCut = " bytes are left out]";
 
 class ControlSocket final : public ServedSocket, net::HttpHandler {
  public:

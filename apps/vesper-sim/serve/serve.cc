@@ -62,7 +62,7 @@ std::optional<std::string> check_options(const ServeCommand& command, const Serv
     return "--etcd, --env and --max-time need a command after --";
   if (!has_words && command.run_seconds) return "--run-for needs a command after --";
   if (!std::ranges::all_of(command.accepted, can_be_accepted))
-    return "--accept: give a word of the failure's message, or of its test's name. Words with "
+    return "--accept: give a word of the program's message, or of its test's name. Words with "
            "digits are ignored";
   if (!has_words && (!command.known_failures.empty() || !command.progress_file.empty()))
     return "--known-failures and --resume need a command after --";
