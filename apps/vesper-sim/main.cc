@@ -313,15 +313,15 @@ void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words)
                           "listens on loopback ports. Write the program's command last: serve "
                           "--jobs auto [OPTIONS] [SCENARIO] -- COMMAND...");
   serve.add_option("SCENARIO", command->scenario,
-                   "Scenario file with the cluster, faults and expectations. If it has no fault, "
-                   "--seed and --seeds draw some");
+                   "Scenario file with the cluster, faults and expectations. Its faults, if it has "
+                   "any, replace the planned ones");
   add_served_jobs(serve, *command);
   serve.add_option("--seed", command->seed, "Runs only this seed, and shows the command's output")
       ->check(kSeeds);
   serve
       .add_option("--seeds", command->seeds,
                   "Range of seeds, A..B, both included (default: at least 1..20, and more while "
-                  "pairs are left and time remains; or the seed in the file)")
+                  "pairs are left and time remains; or the seed of a file with faults)")
       ->excludes("--seed");
   serve.add_flag("--no-faults", command->no_faults, "Injects no fault, and by default runs once");
   serve.add_flag(

@@ -186,10 +186,10 @@ class Serve(ServeCase):
         text = self.serve(scenario(lose_replies("a")), *shell(f"{A}; false"), status=1)
         self.assertIn("it also fails without any fault", text)
 
-    def test_expectations_meet_drawn_faults(self):
+    def test_a_scenario_without_faults_gets_a_search(self):
         retry = shell(f"until {A}; do sleep 0.05; done")
-        self.assertIn("no fault fired", self.serve(scenario(ONLY_ONCE), *retry))
-        text = self.serve(scenario(ONLY_ONCE), "--seeds", "1..40", "--jobs", "2", *retry, status=1)
+        self.assertIn(" faults=0 ", self.serve(scenario(ONLY_ONCE), "--no-faults", *retry))
+        text = self.serve(scenario(ONLY_ONCE), "--jobs", "2", *retry, status=1)
         self.assertRegex(text, r"expectation: .* \(line \d+\)")
         self.assertIn("with 1 of", text)
 
@@ -204,8 +204,9 @@ class Serve(ServeCase):
 
     def test_it_stops_at_the_first_failed_seed_unless_told_otherwise(self):
         words = ["--no-faults", "--seeds", "1..4", *shell(f"{A}; echo $VESPER_SEED >>runs; [ $VESPER_SEED != 2 ]")]
-        self.serve(*words, status=1)
-        self.assertEqual(read("runs"), "1\n2\n")
+        rerun = re.search("rerun: vesper-sim serve (.*)", self.serve(*words, status=1))[1]
+        self.serve(*shlex.split(rerun), status=1)  # repeats the one run, although its scenario has no fault
+        self.assertEqual(read("runs"), "1\n2\n2\n")
         self.assertIn("seeds=4 failures=1", self.serve("--keep-going", "--junit", "junit.xml", *words, status=1))
         self.assertEqual(ElementTree.parse("junit.xml").getroot().get("tests"), "4")
 

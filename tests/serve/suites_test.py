@@ -137,7 +137,8 @@ class Suites(ServeCase):
                          [True, False, False, False, True, False, False, True])
 
     def test_a_served_program_may_have_users(self):
-        self.assertNotIn("no effect", self.serve(scenario("[service]\ntoken_seconds = 2\n"), *shell(A)))
+        self.assertNotIn("no effect", self.serve(scenario("[service]\ntoken_seconds = 2\n"), "--no-faults",
+                                                 *shell(A)))
 
     def test_strict_fails_a_scenario_that_tests_nothing(self):
         self.assertIn("violation=strict", self.serve(scenario(lose_replies("b")), "--strict", *shell(A), status=1))

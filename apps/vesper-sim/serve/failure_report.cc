@@ -165,6 +165,10 @@ std::string FailureReporter::rerun_line(const std::string& file, const TrialResu
         search_.first_seed == result.run.seed ? "--seed "
                                               : fmt::format("--seeds {}..", search_.first_seed),
         result.run.seed, command_.no_errors ? " --no-errors" : "", options_for(command_.model));
+  // A scenario without faults would start a search, instead of repeating the one run.
+  const bool needs_faults =
+      file == command_.scenario || !has_file ? search_.injects_faults : has_faults(result.scenario);
+  if (!needs_faults && !command_.words.empty()) line += " --no-faults";
   if (command_.has_stand_in) line += " --etcd";
   if (!command_.fails_on_remarks) line += " --allow-remarks";
   if (command_.run_seconds) line += fmt::format(" --run-for {}", *command_.run_seconds);

@@ -18,6 +18,7 @@ class FailureReporter {
     std::string name;  // begins the names of the saved files
     std::uint64_t first_seed = 0;
     bool draws = false;              // the seeds add faults
+    bool injects_faults = false;     // those of the seeds, or of the scenario
     bool has_passed_calmly = false;  // a run without faults has passed
     bool is_known_failure = false;   // the scenario is a saved failure already
   };

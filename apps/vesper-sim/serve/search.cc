@@ -79,8 +79,10 @@ class Serving {
 
  private:
   FailureReporter reporter() const {
-    return {
-        command_, trials_, {name_, seeds_.first, draws_, planner_.has_value(), is_known_failure_}};
+    const bool injects_faults = draws_ || (!command_.no_faults && has_faults(base_));
+    return {command_,
+            trials_,
+            {name_, seeds_.first, draws_, injects_faults, planner_.has_value(), is_known_failure_}};
   }
 
   std::string last_line() const {
@@ -220,8 +222,9 @@ class Serving {
     if (status_ != kExitPassed || runs_ == 0 || command_.no_faults ||
         (!draws_ && command_.scenario.empty()) || !advice_on_untested().empty())
       return {};
+    const bool lacks_seed = command_.words.empty() && !draws_ && !has_faults(base_);
     return fmt::format("note: no fault fired, so none was tested{}\n",
-                       draws_ || has_faults(base_) ? "" : ". Add some with --seeds");
+                       lacks_seed ? ". Add some with --seed" : "");
   }
 
   std::string progress() const {

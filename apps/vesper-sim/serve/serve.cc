@@ -151,10 +151,8 @@ int serve_command(const ServeCommand& command) {
     return refuse_input(loaded.error().message +
                         (has_words ? "" : "\nA command to test comes after --"));
   const sim::Scenario& base = loaded.value();
-  const bool has_model = base.fault_model.combined_with(command.model) != sim::FaultModel();
-  const bool draws = !command.no_faults && !has_faults(base) &&
-                     (command.seed || command.seeds || !command.progress_file.empty() ||
-                      (has_words && (!has_file || command.no_errors || has_model)));
+  const bool draws =
+      !command.no_faults && !has_faults(base) && (has_words || command.seed || command.seeds);
   const std::uint64_t seed = command.seed.value_or(base.seed);
   const std::optional<Seeds> seeds = command.seeds            ? parse_seeds(*command.seeds)
                                      : draws && !command.seed ? kServedSeeds
