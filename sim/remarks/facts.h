@@ -16,6 +16,10 @@ namespace vesper::sim::remarks {
 // remark. `vesper-sim serve` lets a hanging program run for longer than this.
 inline constexpr Duration kFairTime = Duration::seconds(15);
 
+// A client of gRPC keeps its connection until it exits or is closed. A client of HTTP may use a new
+// connection for each request, so the end of that connection says nothing about the program.
+enum class Transport : std::uint8_t { kGrpc, kHttp };
+
 // Like kv::KeyRange, but owns its strings.
 struct Keys {
   std::string key;

@@ -1,6 +1,7 @@
 #include "sim/remarks/judge.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "sim/picture/picture.h"
 #include "sim/remarks/program.h"
@@ -41,6 +42,7 @@ struct CallJudge::State {
   std::optional<Instant> last_fault;
   std::optional<ClusterId> restored_cluster;
   Instant reviewed_at;
+  std::optional<HttpCall> next_call;
 };
 
 CallJudge::CallJudge(Subject subject) : state_(std::make_unique<State>(State{subject})) {}
@@ -70,12 +72,16 @@ bool CallJudge::needs_time() const {
 
 // --- The program ---
 
+void CallJudge::on_http_call(const HttpCall& call) {
+  state_->next_call = call;
+}
+
 void CallJudge::on_client_step(Instant at, const ClientStep& step) {
   if (step.is_outside != (state_->subject == Subject::kRealProgram) || step.client == kOperatorName)
     return;
   state_->advance(at);
   state_->programs.try_emplace(step.is_outside ? std::string() : step.client, state_->facts)
-      .first->second.take(step);
+      .first->second.take(step, std::exchange(state_->next_call, std::nullopt));
 }
 
 // Handles only CallStep::Noted, which reports a fault of a client or a call, or that one of the

@@ -8,6 +8,7 @@
 #include <memory>
 
 #include "sim/remarks/call_remark.h"
+#include "sim/remarks/http_call.h"
 #include "sim/world/observer.h"
 
 namespace vesper::sim {
@@ -29,6 +30,9 @@ class CallJudge final : public WorldObserver {
   // Whether the run should go on: has_suspicion() is true, or the program may still be about to
   // react to a fault.
   bool needs_time() const;
+
+  // Describes the call that a real program opens next. A call without a description uses gRPC.
+  void on_http_call(const HttpCall& call);
 
   void on_world(const WorldConfig& config) override;
   void on_client_step(Instant at, const ClientStep& step) override;

@@ -66,7 +66,7 @@ void Leases::on_registered(const kv::Put& put) {
     leases_.at(put.lease).key = put.key;
 }
 
-void Leases::on_ended(kv::LeaseId lease, const CallRemark::Source& source) {
+void Leases::on_ended(kv::LeaseId lease, const CallRemark::Source& source, Transport transport) {
   const auto found = leases_.find(lease);
   if (found == leases_.end()) return;  // a test may use a lease that never existed
   refusals_.add({Refusal::Of::kLease, name_of_lease(lease)}, source);
@@ -82,8 +82,10 @@ void Leases::on_ended(kv::LeaseId lease, const CallRemark::Source& source) {
       "the program was told that {} has ended while it was renewing it, and has not written {} "
       "again. A correct client asks for a new lease, and registers the key again",
       name_of_lease(lease), Keys{key}.words());
-  losses_.push_back(
-      {lease, key, {CallRemark::Kind::kLostRegistration, facts_.now - Instant(), source, text}});
+  losses_.push_back({lease,
+                     key,
+                     {CallRemark::Kind::kLostRegistration, facts_.now - Instant(), source, text},
+                     transport});
 }
 
 // --- The verdict ---
@@ -94,7 +96,8 @@ void Leases::on_new_topic() {
 
 void Leases::on_disconnected(const std::string& client) {
   for (Loss& each : losses_) {
-    if (each.remark.source.client == client) each.is_connected = false;
+    if (each.remark.source.client == client && each.transport == Transport::kGrpc)
+      each.is_connected = false;
   }
 }
 

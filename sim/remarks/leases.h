@@ -26,7 +26,7 @@ class Leases {
   void on_alive(kv::LeaseId lease, std::int64_t seconds);
   // A put without a condition has succeeded.
   void on_registered(const kv::Put& put);
-  void on_ended(kv::LeaseId lease, const CallRemark::Source& source);
+  void on_ended(kv::LeaseId lease, const CallRemark::Source& source, Transport transport);
 
   // The program may have turned to other work, such as its next test.
   void on_new_topic();
@@ -49,6 +49,7 @@ class Leases {
     kv::LeaseId lease = 0;
     std::string key;
     CallRemark remark;
+    Transport transport = Transport::kGrpc;
     bool is_connected = true;
   };
 

@@ -28,10 +28,10 @@ bool tells_of(std::string_view message, kv::Failure failure) {
 
 }  // namespace
 
-void Program::take(const ClientStep& step) {
+void Program::take(const ClientStep& step, const std::optional<HttpCall>& http) {
   if (const auto* opened = std::get_if<const Attempt*>(&step.what)) {
     const Attempt& attempt = **opened;
-    return on_open(calls_[attempt.id] = {attempt, {step.client, attempt.call->id}});
+    return on_open(calls_[attempt.id] = {attempt, {step.client, attempt.call->id}, http});
   }
   if (is_any_of<ClientStep::Left, ClientStep::Disconnected>(step.what)) {
     const bool has_left = is_any_of<ClientStep::Left>(step.what);
@@ -56,6 +56,7 @@ void Program::take(const ClientStep& step) {
 
 void Program::on_open(OpenCall& open) {
   const ClientCall& call = *open.attempt.call;
+  if (open.is_read_of_watch_route()) return;
   if (call.decoded) return on_sent(open, call.decoded->operation, /*is_conditional=*/false);
   if (const auto* login = call.as<service::Authenticate>())
     refusals_.end(Refusal::Of::kToken, words_for_user(login->login.user));
@@ -99,7 +100,7 @@ void Program::on_message(const OpenCall& open, const service::Message& message) 
   } else if (const auto* wanted = std::get_if<service::CreateWatch>(&message);
              wanted != nullptr && is_watch_stream) {
     note_topic({wanted->key, wanted->end});
-    watches_.on_create(open.attempt.id, *wanted, open.source);
+    watches_.on_create(open.attempt.id, *wanted, open.source, open.transport());
   }
 }
 
@@ -131,16 +132,20 @@ void Program::on_reply(const OpenCall& open, const service::Reply& reply) {
     return on_executed(open, *done->outcome);
   if (const auto* renewed = std::get_if<service::LeaseRenewed>(&reply.body)) {
     return renewed->seconds > 0 ? leases_.on_alive(renewed->lease, renewed->seconds)
-                                : leases_.on_ended(renewed->lease, open.source);
+                                : leases_.on_ended(renewed->lease, open.source, open.transport());
   }
-  // Replies to the get and put of the REST API (/request) may lack a revision, so the store's
-  // current revision is used instead.
-  if (!call.as<service::AskNode>()) return;
-  const Target target = target_of(call);
-  if (target.writes) return watches_.on_known(facts_.changes.revision());
+  if (const auto* answer = std::get_if<node::Answer>(&reply.body)) on_answer(open, *answer);
+}
+
+// Replies to the get and put of /request lack a revision, so the store's current revision is used
+// instead.
+void Program::on_answer(const OpenCall& open, const node::Answer& answer) {
+  const kv::Revision revision = facts_.changes.revision();
+  const Target target = target_of(*open.attempt.call);
+  if (target.writes) return watches_.on_known(revision);
+  if (!std::holds_alternative<node::Got>(answer)) return;  // a redirect or a failure reads nothing
   for (const std::string_view key : target.keys)
-    watches_.on_read({.keys = {key, {}}, .revision = facts_.changes.revision()},
-                     open.source.client);
+    watches_.on_read({Watches::Read::Kind::kListing, {key, {}}, revision}, open.source.client);
 }
 
 void Program::on_executed(const OpenCall& open, const kv::Outcome& outcome) {
@@ -151,6 +156,11 @@ void Program::on_executed(const OpenCall& open, const kv::Outcome& outcome) {
   if (const auto* granted = std::get_if<kv::Granted>(first))
     return leases_.on_alive(granted->lease, granted->seconds);
   if (const auto* range = call.operation<kv::Range>()) {
+    if (open.is_read_of_watch_route()) {
+      if (open.http->after > outcome.revision)
+        watches_.on_future_revision(range->keys, *open.http->after + 1, open.source);
+      return;
+    }
     const bool lists = !range->count_only && range->revision <= 0;
     return watches_.on_read({lists ? kListing : kOther, range->keys, outcome.revision}, client);
   }
@@ -189,7 +199,7 @@ void Program::on_error(const OpenCall& open, std::string_view message) {
     refusals_.add({Refusal::Of::kRead, Keys::of(range->keys).words(), range->revision},
                   open.source);
   } else if (open.leases.size() == 1 && tells_of(message, kv::Failure::kLeaseNotFound)) {
-    leases_.on_ended(*open.leases.begin(), open.source);
+    leases_.on_ended(*open.leases.begin(), open.source, open.transport());
   } else if (tells_of(message, kv::Failure::kOldPassword)) {
     if (const auto token = refusal_of_token(open.attempt)) refusals_.add(*token, open.source);
   }

@@ -3,6 +3,7 @@
 // about watches, leases and refusals.
 #pragma once
 
+#include "sim/remarks/http_call.h"
 #include "sim/remarks/leases.h"
 #include "sim/remarks/watches.h"
 #include "sim/service/client_step.h"
@@ -15,7 +16,8 @@ class Program {
   Program(const Program&) = delete;
   Program& operator=(const Program&) = delete;
 
-  void take(const ClientStep& step);
+  // `http` is set if the step opens a call that came as an HTTP request.
+  void take(const ClientStep& step, const std::optional<HttpCall>& http);
   // Starts afresh: the program's later calls are judged without regard to its earlier calls.
   void forget();
 
@@ -30,13 +32,18 @@ class Program {
   struct OpenCall {
     Attempt attempt;
     CallRemark::Source source;
+    std::optional<HttpCall> http;
     std::set<kv::LeaseId> leases;  // the leases that the call attaches keys to
+
+    Transport transport() const { return http ? Transport::kHttp : Transport::kGrpc; }
+    bool is_read_of_watch_route() const { return http && http->is_read_of_watch_route; }
   };
 
   void on_open(OpenCall& open);
   void on_sent(OpenCall& open, const kv::Operation& operation, bool is_conditional);
   void on_message(const OpenCall& open, const service::Message& message);
   void on_reply(const OpenCall& open, const service::Reply& reply);
+  void on_answer(const OpenCall& open, const node::Answer& answer);
   void on_executed(const OpenCall& open, const kv::Outcome& outcome);
   void on_transacted(const kv::Transaction& transaction, const Watches::Read& compared,
                      const std::string& client);

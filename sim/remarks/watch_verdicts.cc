@@ -37,10 +37,12 @@ std::optional<CallRemark> Watches::suspicion_of(const Gap& gap) const {
   if (gap.is_lost_revision) {
     remark.kind = kLostRevision;
     remark.text = fmt::format(
-        "the watch of {} waits for revision {}, but a restore has taken the store back to an "
-        "earlier one. A correct client notices that the revision in a reply is lower than its "
-        "own, and reads the keys again",
-        keys, gap.start);
+        "the watch of {} {} revision {}, but a restore has taken the store back to an earlier one. "
+        "A correct client {}",
+        keys, gap.is_refused ? "asked for" : "waits for", gap.start,
+        gap.is_refused ? "reads the keys again after status 410"
+                       : "notices that the revision in a reply is lower than its own, and reads "
+                         "the keys again");
     return remark;
   }
   const std::optional<std::string> missed = facts_.changes.missed(watcher.need, gap.start);
@@ -85,7 +87,8 @@ bool Watches::review(Gap& gap) const {
   if (!suspicion) return false;
   if (!facts_.is_overdue(gap.at)) return true;
   // Nothing watches the keys now. Keep the gap a little longer, in case a new watcher follows.
-  if (!is_watched(gap.watcher.need.keys)) return !facts_.is_overdue(gap.at + kSuccessionTime);
+  if (!gap.is_refused && !is_watched(gap.watcher.need.keys))
+    return !facts_.is_overdue(gap.at + kSuccessionTime);
   suspicion->is_certain = true;
   gap.remark = std::move(suspicion);
   return true;

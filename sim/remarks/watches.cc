@@ -36,7 +36,7 @@ bool Watches::is_watched(const Keys& keys) const {
 // --- A new watcher ---
 
 void Watches::on_create(std::uint64_t stream, const service::CreateWatch& wanted,
-                        const CallRemark::Source& source) {
+                        const CallRemark::Source& source, Transport transport) {
   if (watchers_ == kWatchersMax) {
     forget();
     streams_.clear();
@@ -47,7 +47,8 @@ void Watches::on_create(std::uint64_t stream, const service::CreateWatch& wanted
   Watcher next{
       {{wanted.key, wanted.end}, wanted.interest.skips_puts, wanted.interest.skips_deletes},
       source,
-      std::max<kv::Revision>(wanted.from, 0)};
+      std::max<kv::Revision>(wanted.from, 0),
+      transport};
   if (!refusals_.is_empty())
     refusals_.end_unless({Refusal::Of::kWatch, next.need.keys.words(), next.from});
   continue_orphan(next);
@@ -125,14 +126,28 @@ void Watches::on_created(Watcher& watcher, kv::Revision revision) {
   // future events. Such a program misses nothing.
   const bool continues =
       watcher.basis != Basis::kNothing && (watcher.from > 0 || watcher.has_listed);
-  const bool is_known = std::ranges::any_of(gaps_, [&](const Gap& each) {
-    return each.start == start && each.watcher.need.keys == keys;
-  });
-  if (watcher.is_wanted && !is_known && gaps_.size() < kGapsMax &&
+  if (watcher.is_wanted &&
       (is_lost_revision || (continues && facts_.changes.missed(watcher.need, start))))
-    gaps_.push_back({watcher, start, is_lost_revision, facts_.now});
+    add_gap({watcher, start, is_lost_revision, facts_.now});
   raise_to(watcher.need.after, start - 1);
   watcher.need.known.clear();
+}
+
+void Watches::on_future_revision(kv::KeyRange keys, kv::Revision start,
+                                 const CallRemark::Source& source) {
+  if (has_given_up_ || start - 1 > facts_.lost_revision) return;
+  add_gap({.watcher = {.need = {.keys = Keys::of(keys)}, .source = source},
+           .start = start,
+           .is_lost_revision = true,
+           .at = facts_.now,
+           .is_refused = true});
+}
+
+void Watches::add_gap(Gap gap) {
+  const bool is_known = std::ranges::any_of(gaps_, [&](const Gap& each) {
+    return each.start == gap.start && each.watcher.need.keys == gap.watcher.need.keys;
+  });
+  if (!is_known && gaps_.size() < kGapsMax) gaps_.push_back(std::move(gap));
 }
 
 // --- The life of a watcher ---
@@ -224,7 +239,7 @@ void Watches::on_read(const Read& read, const std::string& client) {
     return true;
   });
   gaps_.remove_if([&](Gap& each) {
-    if (!learns(each.watcher) || read.revision < each.start - 1) return false;
+    if (!learns(each.watcher) || (read.revision < each.start - 1 && !each.is_refused)) return false;
     facts_.withdraw(each.remark, client);
     return true;
   });
@@ -245,8 +260,12 @@ void Watches::on_known(kv::Revision revision) {
 }
 
 // The program has moved on to other keys, so it may no longer need a watcher that a compaction has
-// ended. Only changes from now on count as missed by such a watcher.
+// ended. Only changes from now on count as missed by such a watcher. Likewise, the program may no
+// longer need a watch that was refused.
 void Watches::on_new_topic(kv::KeyRange keys) {
+  gaps_.remove_if([&](const Gap& each) {
+    return each.is_refused && !each.remark && !each.watcher.need.keys.overlaps(keys);
+  });
   for (Orphan& each : orphans_) {
     if (each.end == End::kCompacted && !each.remark && !each.watcher.need.keys.overlaps(keys))
       raise_to(each.watcher.need.after, facts_.changes.revision());
@@ -260,7 +279,8 @@ void Watches::on_left(const std::string& client) {
 
 void Watches::on_disconnected(const std::string& client) {
   for (Orphan& each : orphans_) {
-    if (each.watcher.source.client == client) each.is_connected = false;
+    if (each.watcher.source.client == client && each.watcher.transport == Transport::kGrpc)
+      each.is_connected = false;
   }
 }
 

@@ -35,7 +35,9 @@ class Watches {
 
   // --- Watch streams. `stream` is the Attempt::id of the stream ---
   void on_create(std::uint64_t stream, const service::CreateWatch& wanted,
-                 const CallRemark::Source& source);
+                 const CallRemark::Source& source, Transport transport);
+  // The route /watch has refused a watch from `start`, because the store is not at that revision.
+  void on_future_revision(kv::KeyRange keys, kv::Revision start, const CallRemark::Source& source);
   void on_cancel(std::uint64_t stream, node::WatchId id);
   void on_reply(std::uint64_t stream, const service::Reply& reply);
   enum class End : std::uint8_t { kOnPurpose, kBroken, kCompacted };
@@ -66,6 +68,7 @@ class Watches {
     Need need;
     CallRemark::Source source;
     kv::Revision from = 0;  // the requested start revision; 0: the current revision
+    Transport transport = Transport::kGrpc;
     Basis basis = Basis::kNothing;
     // This watcher, or an earlier watcher that it replaces, followed a Read::Kind::kListing.
     bool has_listed = false;
@@ -91,6 +94,7 @@ class Watches {
     kv::Revision start = 0;
     bool is_lost_revision = false;  // a restore has taken the store back to before `start`
     Instant at;
+    bool is_refused = false;  // by on_future_revision(), so no watcher waits for `start`
     std::optional<CallRemark> remark;
   };
   struct Listing {
@@ -104,6 +108,7 @@ class Watches {
   void continue_orphan(Watcher& next);
   void continue_listing(Watcher& next);
   void on_created(Watcher& watcher, kv::Revision revision);
+  void add_gap(Gap gap);
   void on_watcher_reply(Stream& stream, const service::Reply& reply);
   void orphan(Watcher watcher, End end);
   // Returns false if the orphan or gap can be forgotten.

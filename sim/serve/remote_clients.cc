@@ -155,6 +155,7 @@ void RemoteClients::open(Remote& remote, Input input,
       cluster_.world.now(), CallStep{call->id, CallStep::Began{*call}, remote.name});
   const std::uint64_t connection = input.connection;
   const std::uint64_t number = input.call;
+  on_open(number);
   remote.connection->open(
       {call->id, call, std::move(options), remote.member},
       {[=, this](const service::Reply& reply) { on_reply(connection, number, reply); },

@@ -32,6 +32,8 @@ class RemoteClients : public Driver {
   // none arrives. Called only between the cluster's becoming ready and a Stop. An invalid input
   // counts as a Stop.
   virtual std::optional<recording::Arrival> await(std::uint64_t turn, Instant next) = 0;
+  // Reports a call just before the simulated connection gets it.
+  virtual void on_open(std::uint64_t /*call*/) {}
   virtual void on_reply(std::uint64_t /*connection*/, std::uint64_t /*call*/,
                         const service::Reply& /*reply*/) {}
   // Reports the end of a call, unless the call ended because its connection broke.

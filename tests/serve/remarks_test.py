@@ -1,81 +1,78 @@
 #!/usr/bin/python3
-"""The remarks of vesper-sim serve, --allow-remarks and --run-for. With --daemon, this file is the tested program."""
+"""The remarks of vesper-sim serve on each API, --allow-remarks and --run-for."""
 
-import base64
-import contextlib
-import http.client
-import json
 import os
 import re
 import shlex
-import signal
-import subprocess
 import sys
-import time
 from xml.etree import ElementTree
 
-from command_test import A, PUT, ServeCase, main, read, scenario, shell
+from command_test import A, ServeCase, main, read, shell
 
-DAEMON = ["--", sys.executable, os.path.abspath(__file__), "--daemon"]
-COMPACT = '[[fault]]\non_call = { method = "Watch" }\ndo = "compact"\n'
-REMARK = r'(?m)^remark: abandoned watch at \d+\.\d{3}s \(connection \d+\): the watch of the key "a" was cancelled'
+DAEMONS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "daemons.py")
+# Each row has a program of daemons.py, its remark, and the APIs that have the program's calls. /kv names no leases,
+# and /request neither leases nor revisions.
+MISTAKES = [("watches_with_old_token", "refused token", "grpc v3 kv"),
+            ("reads_with_old_token", "refused token", "grpc v3 kv request"),
+            ("stops_after_compaction", "abandoned watch", "grpc v3 kv"),
+            ("watches_from_now_after_compaction", "skipped events", "grpc v3 kv"),
+            ("watches_from_now_after_break", "skipped events", "grpc v3 kv"),
+            ("takes_redirect_for_read", "skipped events", "request"),
+            ("watches_from_now_after_read", "late watch", "grpc v3 kv request"),
+            ("repeats_compacted_watch", "compaction loop", "grpc v3 kv"),
+            ("repeats_compacted_read", "compaction loop", "grpc v3 kv"),
+            ("keeps_revision_after_restore", "lost revision", "grpc v3 kv"),
+            ("renews_ended_lease", "dead lease", "grpc v3"),
+            ("stops_after_end_of_lease", "lost registration", "grpc v3")]
+REMARK = r'(?m)^remark: abandoned watch at \d+\.\d{3}s \(connection \d+\): the watch of the key "k" was cancelled'
 
 
-def post(path, request):
-    member = http.client.HTTPConnection(os.environ["ETCD_HOST"], int(os.environ["ETCD_PORT"]))
-    member.request("POST", "/v3/" + path, json.dumps(request))
-    return member.getresponse()
+def daemon(*words):
+    return ["--no-faults", "--shrink-seconds", "0", "--", sys.executable, DAEMONS, *words]
 
 
-def daemon(is_fixed):
-    """Watches a key that changes once. Unless `is_fixed`, ignores the message that cancels the watch, as some real
-    clients do."""
-    key = {"key": base64.b64encode(b"a").decode()}
-    # A read during shutdown comes too late to count as a recovery from the cancelled watch.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(post("kv/range", key).status))
-    writer = None
-    while True:
-        revision = int(json.load(post("kv/range", key))["header"]["revision"])
-        writer = writer or subprocess.run(["sh", "-c", PUT + A], check=True)
-        with contextlib.closing(post("watch", {"create_request": {**key, "start_revision": revision + 1}})) as stream:
-            for line in stream:
-                if is_fixed and json.loads(line)["result"].get("canceled"):
-                    break
-            else:
-                time.sleep(600)
+DAEMON = daemon("stops_after_compaction", "v3")
 
 
 class Remarks(ServeCase):
+    def test_each_mistake_gets_its_remark_on_each_api_and_its_fix_gets_none(self):
+        # A remark needs 15 s, so all runs overlap. They start one by one, so that none has to wait for the CPU.
+        runs = []
+        for is_fixed in False, True:
+            for program, remark, apis in MISTAKES:
+                for api in apis.split():
+                    words, junit = [program, api] + ["--fixed"] * is_fixed, f"{len(runs)}.xml"
+                    process = self.start("--run-for", "5", "--strict", "--allow-remarks", "--junit", junit,
+                                         *daemon(*words))
+                    self.assertEqual(process.stdout.readline(), "started\n")
+                    runs.append((words, process, junit, set() if is_fixed else {remark}))
+        for words, process, junit, remarks in runs:
+            with self.subTest(" ".join(words)):
+                text = process.stdout.read()
+                self.assertEqual(process.wait(), 0, text)
+                self.assertIn("\nfired: ", text)
+                for report in text, read(junit):
+                    self.assertEqual(set(re.findall(r"remark: ([a-z ]+) at \d", report)), remarks, text)
+
     def test_a_daemon_fails_by_its_remark_and_the_rerun_line_keeps_the_options(self):
-        text = self.serve(scenario(COMPACT), "--run-for", "1", "--shrink-seconds", "0",
-                          "--junit", "junit.xml", *DAEMON, status=1)
+        text = self.serve("--run-for", "1", "--junit", "junit.xml", *DAEMON, status=1)
         self.assertIn(" violation=remark ", text)
         self.assertRegex(text, REMARK)
         self.assertRegex(ElementTree.parse("junit.xml").find(".//failure").text, REMARK)
         rerun = shlex.split(re.search("(?m)^rerun: (.*)", text)[1])
-        self.assertEqual(rerun[3:5], ["--run-for", "1"])
-
-    def test_an_allowed_remark_is_only_printed(self):
-        text = self.serve(scenario(COMPACT), "--run-for", "1", "--allow-remarks", "--junit", "junit.xml", *DAEMON)
-        self.assertRegex(text, REMARK)
-        self.assertIn("remark: abandoned watch", read("junit.xml"))
+        self.assertEqual(rerun[3:6], ["--no-faults", "--run-for", "1"])
 
     def test_a_remark_explains_a_hang(self):
-        text = self.serve(scenario(COMPACT), "--timeout", "25", "--shrink-seconds", "0", *DAEMON, status=1)
+        text = self.serve("--timeout", "25", *DAEMON, status=1)
         self.assertRegex(text, "remark: the command still ran .* see the remark\n")
         self.assertRegex(text, REMARK)
         self.assertNotIn("raise --timeout", text)
 
     def test_an_early_failure_gets_only_a_suspicion(self):
-        text = self.serve(scenario(COMPACT), "--timeout", "8", "--shrink-seconds", "0", "--fail-on-remarks", *DAEMON,
-                          status=1)
+        text = self.serve("--timeout", "8", "--fail-on-remarks", *DAEMON, status=1)
         self.assertIn(" violation=timeout ", text)
         self.assertIn("\nsuspicion: abandoned watch", text)
         self.assertNotIn("remark: ", text)
-
-    def test_the_corrected_daemon_passes(self):
-        text = self.serve(scenario(COMPACT), "--run-for", "1", "--fail-on-remarks", "--strict", *DAEMON, "--fixed")
-        self.assertNotRegex(text, "remark: |suspicion: ")
 
     def test_a_daemon_may_not_fail_or_stay_away(self):
         failing = shell(A + "; exit 3")
@@ -90,6 +87,4 @@ class Remarks(ServeCase):
 
 
 if __name__ == "__main__":
-    if "--daemon" in sys.argv:
-        daemon("--fixed" in sys.argv)
     main()

@@ -194,6 +194,12 @@ class LiveClients final : public sim::RemoteClients {
     run_.result.steps_run.insert(step);
     RemoteClients::on_step(step);
   }
+  void on_open(std::uint64_t call) override {
+    auto& calls = shared_.http_calls;
+    if (calls.contains(call)) run_.judge.on_http_call(calls.at(call));
+    // Calls arrive in order, so the earlier ones were refused by a broken connection.
+    calls.erase(calls.begin(), calls.upper_bound(call));
+  }
   void on_reply(std::uint64_t connection, std::uint64_t call,
                 const service::Reply& reply) override {
     if (sockets_.contains(connection)) sockets_.at(connection)->on_reply(call, reply);

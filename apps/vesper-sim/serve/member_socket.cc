@@ -43,6 +43,7 @@ std::optional<net::HttpReply> MemberSocket::handle(net::HttpTicket ticket,
   if (is_proxy_check(request)) return net::api::text_reply(200, {});
   if (std::ranges::count(kPathsOfProcess, net::path_of(request.target)) > 0)
     return net::error_reply(404, "a simulated member does not have this path: ask a real vesperd");
+  has_http_client_ = true;
   return serve(*server_, ticket, std::move(request));
 }
 
@@ -58,6 +59,10 @@ service::CallId MemberSocket::open(service::Request&& request, service::CallOpti
   if (execute ? execute->access == kv::Access::kWrite : !call.is_stream())
     responder->on_effect(service::Effect::kPossible);
   calls_.emplace(call.id, std::make_shared<Call>(Call{std::move(responder), call.is_stream()}));
+  const auto watch = std::exchange(watch_, std::nullopt);
+  if (has_http_client_)
+    shared_.http_calls[call.id] =
+        watch && execute ? sim::HttpCall{true, watch->after} : sim::HttpCall();
   // With `rotates`, the member would replace some errors by one that makes etcd's Go client retry
   // at another member. The program under test must get the errors that etcd would return.
   options.rotates = false;
@@ -69,6 +74,7 @@ void MemberSocket::name_next_call(const net::HttpRequest& request) {
   constexpr std::size_t kTargetBytes = 200;
   shared_.rest_calls[shared_.calls + 1] =
       request.method + ' ' + request.target.substr(0, kTargetBytes);
+  if (net::path_of(request.target) == "/watch") watch_ = net::api::KeyWatch::parse(request).value();
 }
 
 void MemberSocket::on_reply(std::uint64_t call, const service::Reply& reply) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "apps/vesper-sim/serve/served_socket.h"
+#include "net/api/rest/key_requests.h"
 #include "sim/service/server.h"
 
 namespace vesper::app {
@@ -49,6 +50,8 @@ class MemberSocket final : public ServedSocket, net::ClientApi {
   const sim::Server& member_;
   mutable node::NodeView view_;  // cached, because a reply may be sent after the member has stopped
   std::map<std::uint64_t, std::shared_ptr<Call>> calls_;
+  bool has_http_client_ = false;             // as opposed to one of gRPC
+  std::optional<net::api::KeyWatch> watch_;  // the request of /watch that the next open() serves
 };
 
 }  // namespace vesper::app

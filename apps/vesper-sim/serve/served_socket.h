@@ -8,6 +8,7 @@
 #include "apps/vesper-sim/serve/served_port.h"
 #include "net/api/client_api.h"
 #include "net/api/own_names.h"
+#include "sim/remarks/http_call.h"
 #include "sim/serve/inputs.h"
 
 namespace vesper::app {
@@ -21,6 +22,8 @@ struct SocketContext {
   std::uint64_t calls = 0;
   // The request line of each open call that serves /kv or /watch, such as "PUT /kv/a".
   std::map<std::uint64_t, std::string> rest_calls;
+  // The calls that came as HTTP requests, until the simulation opens them.
+  std::map<std::uint64_t, sim::HttpCall> http_calls;
   bool has_met_tls = false;  // a client has tried TLS on a plaintext port
 };
 
