@@ -6,6 +6,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import select
 import socket
 import subprocess
@@ -222,22 +223,29 @@ def a_compaction_during_the_run_loses_nothing_and_one_before_it_needs_a_backup(p
         store.ctl(f"undo --rev {mistake} --yes", 1, "backup")
         store.put(b"b", b"new")
         store.compact()
-        for words in (f"--rev {mistake}", f"--prefix '' --to-rev {good}", f"--exact a --to-rev {good} --backup own"):
+        for words in (f"--rev {mistake}", f"--all --to-rev {good}", f"--exact a --to-rev {good} --backup own"):
             store.ctl(f"undo {words} --yes", 1, "is compacted")
         store.ctl(f"undo --rev {mistake} --backup own --yes", INCOMPLETE, "1 undone, 2 skipped")
         check_equal(store.state(), {b"a": b"1", b"b": b"new"}, "the keys")
 
 
-def files_of_each_release_are_a_source(programs):
+def files_of_each_release_are_a_source_if_their_cluster_is_named(programs):
     with one_node(programs) as store:
         folder = pathlib.Path(store.cluster.dir, "old")
         for name in ("1-of-1", "2-of-1", "3-backups"):
             with tarfile.open(pathlib.Path(__file__).parent / f"release_data/format-{name}.tar.xz") as archive:
                 archive.extractall(folder)
         first, second = sorted(folder.glob("data-0/*.snap"))  # a backup is a copy of such a file
+        own = store.cluster.status(0)["cluster"]
         for file in (first, second, folder / "vesper.backup", folder / "etcd.db"):
             store.clear()
-            store.ctl(f"undo --prefix key --backup {file} --yes", says="12 undone")
+            undo = f"undo --prefix key --backup {file} --yes"
+            refusal = run(store.command(undo, None), **store.place)
+            check(refusal.returncode == 1 and f"leads to cluster {own}" in refusal.stderr, refusal)
+            store.ctl(f"{undo} --from-cluster {own}", 1, f"--from-cluster names {own}")
+            check_equal(store.state(), {}, "the keys after the refusals")
+            advice = re.search("--from-cluster .*", refusal.stderr)
+            store.ctl(f"{undo} {advice[0]}", says="12 undone")
             check_equal(store.state()[b"key 6"], b"plain", f"a value from {file.name}")
             store.ctl("history key --prefix", says='"key 6" = "plain"', at=file)
 
@@ -425,7 +433,7 @@ def json_types_return(programs):
         store.ctl(f"undo --rev {store.put(b'a', b'false')} --yes", says="1 undone")
         store.ctl("backup own")
         store.clear()
-        store.ctl("undo --backup own --prefix '' --yes", says="3 undone")
+        store.ctl("undo --backup own --all --yes", says="3 undone")
         check_equal({key: get(store.address, key).json["payload"]["value"] for key in values}, values, "the values")
 
 
@@ -434,7 +442,7 @@ def a_lock_changes_hands_only_on_request(programs):
         for lease in (10, 11):
             store.lease.LeaseGrant(pb.LeaseGrantRequest(ID=lease, TTL=100_000), timeout=PATIENCE)
         store.put(b"leader", b"first", lease=10)
-        undo = f"undo --prefix '' --yes --to-rev {store.put(b'lock/a', lease=10)}"
+        undo = f"undo --all --yes --to-rev {store.put(b'lock/a', lease=10)}"
         store.clear()
         store.put(b"leader", b"second", lease=11)
         store.put(b"lock/b", lease=11)
@@ -465,7 +473,8 @@ if __name__ == "__main__":
           a_prefix_returns_to_a_revision, keys_that_changed_meanwhile_are_reported_and_kept,
           a_key_that_comes_and_goes_just_before_the_write_is_removed_again, a_reply_is_lost_with_the_leader,
           a_compaction_during_the_run_loses_nothing_and_one_before_it_needs_a_backup,
-          files_of_each_release_are_a_source, live_leases_are_attached_and_ended_ones_are_reported,
+          files_of_each_release_are_a_source_if_their_cluster_is_named,
+          live_leases_are_attached_and_ended_ones_are_reported,
           any_bytes_return_and_stay_text_on_the_terminal, writes_fit_the_limits_of_the_cluster,
           a_user_needs_rights_only_for_the_named_keys, mistakes_have_their_exit_status,
           a_delete_of_100_000_keys_is_undone_despite_a_kill_and_a_writer,

@@ -1,4 +1,5 @@
 // The arguments of history and undo.
+#include "apps/unset_variables.h"
 #include "apps/vesperctl/arguments/arguments.h"
 #include "apps/vesperctl/keys/words.h"
 #include "apps/vesperctl/undo/options.h"
@@ -72,13 +73,20 @@ void add_undo(CLI::App& app, Work& work) {
   add_revision(undo, "--until-rev", options->until, "Skip keys that changed after this revision")
       ->excludes(one);
   CLI::Option* const prefix =
-      undo.add_option("--prefix", options->key, "Only keys that begin with this; '' means all");
+      undo.add_option("--prefix", options->key, "Only keys that begin with this");
   CLI::Option* const key =
       undo.add_option("--exact", options->key, "Only this key")->excludes(prefix);
+  const auto all_keys = std::make_shared<bool>();
+  undo.add_flag("--all", *all_keys, "All keys")->excludes(prefix)->excludes(key);
   undo.add_option("--backup", options->backup, "Take the old values from this backup or snapshot")
       ->type_name("FILE");
+  undo.add_option("--from-cluster", options->from_cluster,
+                  "Accept a backup of this other cluster: its id, or etcd for a snapshot of etcd")
+      ->type_name("ID")
+      ->needs("--backup");
   group(undo, "What to undo",
-        {"--rev", "--to-rev", "--until-rev", "--prefix", "--exact", "--backup"});
+        {"--rev", "--to-rev", "--until-rev", "--prefix", "--exact", "--all", "--backup",
+         "--from-cluster"});
   undo.add_flag("--drop-ended-leases", options->drops_ended_leases,
                 "Also restore keys whose lease has ended. They never expire");
   undo.add_flag(
@@ -90,18 +98,16 @@ void add_undo(CLI::App& app, Work& work) {
   undo.footer(
       "It shows the difference and asks. A key that changed meanwhile is skipped, and the exit\n"
       "status is then 4. After an interruption, run the same command again.");
-  undo.callback([options, prefix, key, &undo, &work] {
-    // In other commands, --prefix takes no value. If a user omits the value here, CLI11 takes the
-    // next option as the value, so detect that mistake.
-    require_usage(
-        !options->key.starts_with("--") || undo.get_option_no_throw(options->key) == nullptr,
-        "--prefix and --exact need a value");
+  undo.callback([options, prefix, key, all_keys, &work] {
+    if (prefix->count() > 0 && options->key.empty()) {
+      throw CLI::ValidationError(std::string("--prefix is empty. ") + app::kUnsetVariableHint +
+                                 ". To put back all keys, write --all");
+    }
     options->is_prefix = key->count() == 0;
     require_usage(options->revision != 0 || options->to != 0 || !options->backup.empty(),
                   "say what to undo: --rev, --to-rev or --backup");
-    require_usage(options->revision != 0 || prefix->count() + key->count() > 0,
-                  "say which keys to put back: --prefix or --exact");
-    require_usage(options->is_prefix || !options->key.empty(), "--exact is empty");
+    require_usage(options->revision != 0 || !options->key.empty() || *all_keys,
+                  "say which keys to put back: --prefix, --exact or --all");
     require_usage(options->until == 0 || options->to <= options->until || !options->backup.empty(),
                   "--until-rev is before --to-rev");
     work = [options] { return run_undo(*options); };

@@ -32,6 +32,7 @@ int run_history(const HistoryOptions& options);
 struct UndoOptions : PastOptions {
   std::vector<std::string> members;
   std::string backup;         // empty: the old values come from the cluster
+  std::string from_cluster;   // whose backup the user expects; empty: the cluster's own
   std::int64_t revision = 0;  // --rev: the single revision to undo
   std::int64_t to = 0;
   std::int64_t until = 0;  // --until-rev: changes after this revision are kept

@@ -31,6 +31,9 @@ class BackupPast final : public Past {
       : path_(std::move(path)), backup_(std::move(backup)) {}
 
   Result<kv::Revision> revision(kv::KeyRange /*keys*/) override { return table().revision(); }
+  std::int64_t id() const override {
+    return static_cast<std::int64_t>(backup_.header.cluster.value());
+  }
 
   Result<Page> page(kv::KeyRange keys, kv::Revision at) override {
     if (at == kNewest) at = table().revision();

@@ -43,6 +43,8 @@ class Past {
 
   // Returns the store's newest revision. The user needs permission to read the first key of `keys`.
   virtual Result<kv::Revision> revision(kv::KeyRange keys) = 0;
+  // The cluster's id, or 0 for a snapshot of etcd. Valid once revision() has succeeded.
+  virtual std::int64_t id() const = 0;
   // Returns the first page of the range `keys`, as it was at the revision `at`.
   // Requires: at <= revision(). Errors: kMismatch (`at` is compacted).
   virtual Result<Page> page(kv::KeyRange keys, kv::Revision at) = 0;
@@ -69,9 +71,8 @@ class LiveCluster final : public Past {
   Result<Page> page(kv::KeyRange keys, kv::Revision at) override;
   Result<kv::Revision> read_changes(const kv::Interest& interest, Revisions wanted,
                                     const TakeEvent& take) override;
+  std::int64_t id() const override { return id_; }
 
-  // The cluster's id. Valid once revision() has succeeded.
-  std::int64_t id() const { return id_; }
   GrpcClient& client() { return client_; }
 
  private:

@@ -205,6 +205,30 @@ Result<int> plan_and_write(LiveCluster& cluster, Past& source, const UndoOptions
   return status;
 }
 
+// With the backup of another cluster, an undo would overwrite and delete good keys.
+Status check_origin(const Past& backup, LiveCluster& cluster, const UndoOptions& options) {
+  if (const auto asked = cluster.revision(Selection(options).range()); !asked.ok())
+    return asked.error();
+  const auto id_text = [](const Past& past) {
+    return past.id() == 0 ? "etcd" : fmt::format("{:016x}", static_cast<std::uint64_t>(past.id()));
+  };
+  const std::string origin = id_text(backup);
+  const bool is_named = !options.from_cluster.empty();
+  const std::string expected = is_named ? options.from_cluster : id_text(cluster);
+  if (origin == expected) return {};
+  const std::string found = options.backup +
+                            (backup.id() == 0 ? " is a snapshot of " : " is a backup of cluster ") +
+                            origin;
+  if (is_named) {
+    return invalid(fmt::format("{}, but --from-cluster names {}: check the file and that option",
+                               found, escape_unprintable(expected)));
+  }
+  return invalid(fmt::format(
+      "{}, but the address leads to cluster {}, so nothing was changed. Check the address and the "
+      "file. If both are right, as after a restore or a migration, add --from-cluster {}",
+      found, expected, origin));
+}
+
 Result<int> undo_from(LiveCluster& cluster, Past& source, const UndoOptions& options) {
   const auto newest = newest_of(source, options.backup.empty() ? "the cluster" : options.backup,
                                 options, std::max(options.revision, options.to));
@@ -226,6 +250,7 @@ int vesper::ctl::run_undo(const UndoOptions& options) {
     if (options.backup.empty()) return undoing::undo_from(cluster, cluster, options);
     const auto backup = undoing::open_backup({options.backup, options.skips_hash});
     if (!backup.ok()) return backup.error();
+    VESPER_TRY(undoing::check_origin(*backup.value(), cluster, options));
     return undoing::undo_from(cluster, *backup.value(), options);
   });
 }
