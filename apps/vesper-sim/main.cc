@@ -2,6 +2,7 @@
 // simulator, replays recordings of nodes, checks histories, serves other programs.
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <filesystem>
 #include <functional>
 #include <memory>
 
@@ -10,6 +11,7 @@
 #include "apps/lack_of_memory.h"
 #include "apps/secret_arguments.h"
 #include "apps/standard_output.h"
+#include "apps/unset_variables.h"
 #include "apps/version.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/examples.h"
@@ -41,6 +43,18 @@ CLI::Option& add_junit(CLI::App& app, std::string& file) {
   return *app.add_option("--junit", file, "Also writes the results to this file, as JUnit XML");
 }
 
+// In `hunt --write-failures $UNSET mine.toml`, the scenario would become the folder, and the hunt
+// would pass on random scenarios instead.
+void add_write_failures(CLI::App& app, ReportOptions& report) {
+  app.add_option("--write-failures", report.write_failures,
+                 "Folder to which the scenario of each failed seed is written")
+      ->check([](const std::string& path) {
+        std::error_code ignored;
+        return std::filesystem::is_regular_file(path, ignored) ? path + " is a file; give a folder"
+                                                               : "";
+      });
+}
+
 void add_strict(CLI::App& app, bool& strict) {
   app.add_flag("--strict", strict,
                "Counts each run in which a line of the scenario tests nothing as a failure");
@@ -63,7 +77,8 @@ void add_run(CLI::App& app, Work& work) {
   run.add_option("SCENARIO", command->scenarios,
                  "Scenario files, or names that the command list shows. Without one: the random "
                  "scenario that hunt draws for --seed");
-  run.add_flag("--all", command->all, "Runs all of ./scenarios, or else all bundled ones");
+  run.add_flag("--all", command->all, "Runs all of ./scenarios, or else all bundled ones")
+      ->excludes("SCENARIO");
   run.add_option("--seed", command->seed, "Seed to use instead of the one in the file")
       ->check(kSeeds);
   run.add_option("--trace", command->trace_file,
@@ -121,8 +136,7 @@ void add_hunt(CLI::App& app, Work& work) {
   add_tables(hunt, command->report);
   hunt.add_flag("--stop-at-first", command->stop_at_first,
                 "Stops at the first failed or undecided seed, or once too many are poorly served");
-  hunt.add_option("--write-failures", command->report.write_failures,
-                  "Folder to which the scenario of each failed seed is written");
+  add_write_failures(hunt, command->report);
   hunt.add_flag("--shrink", command->report.shrink,
                 "Also writes a smaller scenario that fails in the same way, for each failed seed");
   CLI::Option& shard = *hunt.add_option(
@@ -382,8 +396,7 @@ void add_merge(CLI::App& app, Work& work) {
       ->required();
   merge.add_flag("--json", command->report.json, "Prints the last line as JSON");
   add_tables(merge, command->report);
-  merge.add_option("--write-failures", command->report.write_failures,
-                   "Folder to which the scenario of each failed seed is written");
+  add_write_failures(merge, command->report);
   merge.add_flag("--shrink", command->report.shrink,
                  "Also writes a smaller scenario that fails in the same way, for each failed seed");
   add_jobs(merge, command->report.jobs, "Number of processes that --shrink runs at the same time");
@@ -455,7 +468,8 @@ void add_verify(CLI::App& app, Work& work) {
   verify.add_option("SCENARIO", command->scenarios,
                     "Scenario files, or names that the command list shows. Without one: the "
                     "random scenarios that hunt draws for --seeds");
-  verify.add_flag("--all", command->all, "Runs all of ./scenarios, or else all bundled ones");
+  verify.add_flag("--all", command->all, "Runs all of ./scenarios, or else all bundled ones")
+      ->excludes("SCENARIO");
   verify.add_option("--seeds", command->seeds,
                     "Range of seeds, A..B, both included (default: the seed in each file)");
   verify.add_option("--against", command->against,
@@ -571,6 +585,7 @@ int run_main(int argc, char** argv) {
       "\n\n"
       "The manual is in share/vesper under the installation's prefix, such as /usr.");
   try {
+    if (!is_serve) refuse_unset_variables(app, {argv, end}, {"TEXT"});
     refuse_ambiguous_values(app, {argv, argv + argc});
     std::vector<std::string> words(argv + std::min(argc, 1), dashes);
     turn_help_into_option(app, words);

@@ -1,5 +1,6 @@
 // vesperctl: the command line client. `vesperctl ADDRESS KEY [VALUE]` is the documented form;
 // apps/vesperctl/keys/words.h recognizes and parses it. Everything else is a subcommand.
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -18,6 +19,7 @@
 #include "apps/secret_arguments.h"
 #include "apps/standard_output.h"
 #include "apps/typed_address.h"
+#include "apps/unset_variables.h"
 #include "apps/version.h"
 #include "apps/vesperctl/arguments/arguments.h"
 #include "apps/vesperctl/arguments/examples.h"
@@ -155,36 +157,55 @@ int print_request_help(const std::string& command) {
 // forgotten the last argument.
 vesper::Result<Endpoints> endpoints_before(const std::string& first) {
   auto endpoints = read_endpoints();
-  if (!is_host_and_port(first)) return endpoints;
-  const std::string doubt =
-      fmt::format("'{}' is not used as ADDRESS, because an argument would then be missing", first);
-  if (!endpoints.ok()) return vesper::invalid(endpoints.error().message + ". " + doubt);
-  if (std::ranges::count(endpoints.value().addresses, full_address(first)) > 0)
-    fail("warning: " + doubt);
-  return endpoints;
+  if (endpoints.ok() || !is_host_and_port(first)) return endpoints;
+  return vesper::invalid(
+      fmt::format("{}. '{}' is not used as ADDRESS, because an argument would then be missing",
+                  endpoints.error().message, first));
 }
 
-// The short form takes any key, so `ADDRESS del name` writes the key del.
-void warn_if_command(const RequestOptions& request) {
+// For a command without an address. `put 10.0.0.1:2379 name` lacks its VALUE, and must not write
+// the key 10.0.0.1:2379 in the cluster of the environment. A `--` shows that the user means a key,
+// unless the key is the address of a member.
+vesper::Status refuse_address_as_key(const std::string& key,
+                                     const std::vector<std::string>& words) {
+  const bool writes = words[0] == "put" || words[0] == "del";
+  const bool is_doubtful = writes && is_evident_address(key) && !std::ranges::contains(words, "--");
+  if (!is_doubtful && !is_listed_address(key)) return {};
+  return vesper::invalid(fmt::format(
+      "'{}' is not used as ADDRESS, because an argument would then be missing. Add that argument. "
+      "For a key of this name, write ADDRESS with its scheme before the key",
+      key));
+}
+
+// In the short form, `ADDRESS backup FILE` would write the key backup, and report a success.
+vesper::Status refuse_command_as_key(const std::string& key) {
   CLI::App app;
   Work unused;
   add_commands(app, unused);
-  if (app.get_subcommands([&](CLI::App* each) { return each->get_name() == request.key; }).empty())
-    return;
-  fail(
-      fmt::format("warning: this {1} the key '{0}'. To run the command {0}, write it before the "
-                  "address. For the key without this warning, use vesperctl {2}",
-                  request.key, request.value ? "writes" : "reads", request.value ? "put" : "get"));
+  if (app.get_subcommands([&](CLI::App* each) { return each->get_name() == key; }).empty())
+    return {};
+  return vesper::invalid(
+      fmt::format("the command {0} must come before the address. For the key '{0}', write "
+                  "vesperctl get ADDRESS {0}, or vesperctl put ADDRESS {0} VALUE",
+                  key));
 }
 
 int run_get_or_put(const std::vector<std::string>& words) {
   if (is_request_help(words)) return print_request_help(words[0]);
   auto options = parse_request(words);
+  if (words[0] != "get" && words[0] != "put" && words.size() > 1) {
+    std::string word = options.ok() ? options.value().key : words[1];
+    // As in `ADDRESS --json status`.
+    if (options.ok() && word.starts_with("--")) word = options.value().value.value_or(word);
+    const vesper::Status clear = refuse_command_as_key(word);
+    if (!clear.ok()) return refuse_usage(clear.error().message);
+  }
   if (!options.ok()) return refuse_usage(options.error().message + "\n\nUsage: " + kRequestUsage);
-  if (words[0] != "get" && words[0] != "put") warn_if_command(options.value());
   if (options.value().address.empty()) {
     const auto endpoints = endpoints_before(options.value().key);
     if (!endpoints.ok()) return refuse_usage(endpoints.error().message);
+    const vesper::Status clear = refuse_address_as_key(options.value().key, words);
+    if (!clear.ok()) return refuse_usage(clear.error().message);
     options.value().address = choose_endpoint(endpoints.value(), options.value().timeout);
   }
   options.value().address = one_of_list(options.value().address, options.value().timeout);
@@ -232,6 +253,13 @@ int report(CLI::App& app, const CLI::ParseError& error) {
   return vesper::app::report_parsing(app, error, kHelpExamples, misplaced_options());
 }
 
+// Throws CLI::ParseError.
+void parse_strictly(CLI::App& app, const std::vector<std::string>& words) {
+  vesper::app::refuse_unset_variables(app, words, {"KEY", "VALUE", "--prefix"});
+  vesper::app::refuse_ambiguous_values(app, words);
+  app.parse(std::vector(words.rbegin(), words.rend()));
+}
+
 // Runs a parsed command, unless one of its ids is ambiguous.
 int run_parsed(CLI::App& command, const std::vector<std::string>& words, const Work& work) {
   const auto has_argument = [&](const char* name) {
@@ -250,7 +278,8 @@ int run_parsed(CLI::App& command, const std::vector<std::string>& words, const W
 
 // Parses the words as if the command had no address argument, and fills it from the environment.
 int run_with_endpoints(const std::vector<std::string>& words, CLI::App& failed) {
-  const auto endpoints = endpoints_before(ambiguous_address(failed, words));
+  const std::string first = ambiguous_address(failed, words);
+  const auto endpoints = endpoints_before(first);
   if (!endpoints.ok())
     return refuse_usage(endpoints.error().message +
                         "\nUsage: " + vesper::app::help_of(failed).usage);
@@ -269,10 +298,13 @@ int run_with_endpoints(const std::vector<std::string>& words, CLI::App& failed) 
   for (std::size_t i = 1; takes_all && i < all.size(); ++i) value += ',' + all[i];
   address.add_result(value);
   try {
-    vesper::app::refuse_ambiguous_values(app, words);
-    app.parse(std::vector(words.rbegin(), words.rend()));
+    parse_strictly(app, words);
   } catch (const CLI::ParseError& error) {
     return report(app, error);
+  }
+  if (command.get_option_no_throw("KEY") != nullptr) {
+    const vesper::Status clear = refuse_address_as_key(first, words);
+    if (!clear.ok()) return refuse_usage(clear.error().message);
   }
   if (name == "export") {
     // In `export BACKUP`, the user may have forgotten FILE. The backup must not be overwritten.
@@ -293,8 +325,7 @@ int run_subcommand(const std::vector<std::string>& words) {
   Work work = [] { return kBadUsage; };
   add_commands(app, work);
   try {
-    vesper::app::refuse_ambiguous_values(app, words);
-    app.parse(std::vector(words.rbegin(), words.rend()));
+    parse_strictly(app, words);
   } catch (const CLI::ParseError& error) {
     // Only an incomplete command line uses the environment, so a valid one keeps its meaning.
     CLI::App& command = vesper::app::chosen_command(app);
@@ -311,10 +342,20 @@ int run_subcommand(const std::vector<std::string>& words) {
   return run_parsed(vesper::app::chosen_command(app), words, work);
 }
 
+// A file or a socket must not get the number of a closed standard stream, or a warning would be
+// written into a backup. A write to a closed standard output still fails.
+void fill_closed_streams() {
+  for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
+    if (::fcntl(stream, F_GETFD) < 0)
+      ::open("/dev/null", stream == STDERR_FILENO ? O_WRONLY : O_RDONLY);
+  }
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
   vesper::app::SecretArguments arguments(argc, argv);
+  fill_closed_streams();
   std::signal(SIGPIPE, SIG_IGN);  // writing to a node that has ended is an error to report
   // The usual buffer of 4 KiB would cost a long listing a system call for every few lines.
   static std::array<char, std::size_t{64} * 1024> output;

@@ -1,10 +1,12 @@
 """Mistyped words, the layout of --help, and vesperctl's address from the environment."""
 
+import itertools
 import os
 import pathlib
 import re
 import shlex
 import socket
+import subprocess
 import tempfile
 
 from support.certificates import SecureCluster, must
@@ -172,7 +174,10 @@ def endpoints_are_read_as_people_write_them(programs):
         for value in (at[7:], at[7:] + "/", f" {down} , {at.upper()}/,\r\n", f"{down} {at}",
                       f"127.0.0.1:{silent.getsockname()[1]},{at}", f"{leaderless.addresses[0]},{at}"):
             expect(programs, "vesperctl get key", 0, "found", VESPER_ENDPOINTS=value, ETCDCTL_ENDPOINTS="bad")
-        expect(programs, "vesperctl get key", 0, "found", VESPER_ENDPOINTS=" ", ETCDCTL_ENDPOINTS=at)
+        expect(programs, "vesperctl get key", 0, "found", ETCDCTL_ENDPOINTS=at)
+        for value in ("", " "):
+            expect(programs, "vesperctl del key", 2, "ENDPOINTS is empty", VESPER_ENDPOINTS=value, ETCDCTL_ENDPOINTS=at)
+        expect(programs, f"vesperctl get {at} key", 0, "found", VESPER_ENDPOINTS="")
         expect(programs, "vesperctl status", 1, "n0", VESPER_ENDPOINTS=f"{down},{leaderless.addresses[0]}")
         expect(programs, "vesperctl status", 3, "no member in VESPER_ENDPOINTS", VESPER_ENDPOINTS=f"{down},{down}")
         for line in ("vesperctl status", "vesperctl get key", "vesperctl member remove 1"):
@@ -211,6 +216,62 @@ def the_environment_overrides_no_address_and_makes_no_mistake_a_put(programs):
         check_equal(must([programs.vesperctl, "get", elsewhere, "", "--prefix", "--count-only"]), "0\n", "keys")
 
 
+def no_option_takes_what_an_unset_variable_leaves(programs):
+    tried, forms = set(), itertools.cycle((" ''", "=", " --help"))
+    with tempfile.TemporaryDirectory() as folder:
+        for command, text in help_texts(programs).items():
+            if command.startswith(("vesperd", "vesper-sim serve", "vesperctl get", "vesperctl put")):
+                continue
+            for flag in re.findall(r"^  (--[\w-]+) (?:TEXT|FILE|DIR|ID|PROGRAM)\b", text, re.MULTILINE):
+                rest = "=" if flag == "--prefix" else next(forms)  # an empty prefix has its own message
+                expect(programs, f"{command} {flag}{rest}", 2, f"{flag}: the value is ", folder,
+                       VESPER_ENDPOINTS="127.0.0.1:1")
+                tried.add(f"{command} {flag}")
+        check({"vesperctl undo --backup", "vesperctl bench --history", "vesper-sim hunt --junit"} <= tried, tried)
+        for line in ("vesperctl certs authority ''", "vesperctl restore file ''", "vesperctl backup ''",
+                     "vesperctl status --user ''", "vesperctl --cacert= status", "vesper-sim run '' --seed 1",
+                     "vesper-sim diff a ''"):
+            expect(programs, line, 2, "the value is empty", folder, VESPER_ENDPOINTS="127.0.0.1:1")
+        check_equal(os.listdir(folder), [], "the files")
+
+
+def a_slip_changes_nothing(programs):
+    with Cluster(programs, 1, spare=1) as cluster, tempfile.TemporaryDirectory() as folder:
+        cluster.start_all()
+        cluster.put_done("key", "value")
+        at, other = cluster.addresses[0][7:], cluster.spare[0][7:]
+        expect(programs, f"vesperctl backup {at} saved", 0, "", folder)
+        for line, text in [
+            ("del '' --prefix", "write del --all"), (f"del {at} '' --prefix", "write del --all"),
+            ("del ''", "KEY is empty"), ("del --prefix", "KEY is missing"), ("del --all=false", "KEY is missing"),
+            ("del '' --all", "excludes"), ("del key --all", "excludes"), ("del --prefix --all", "excludes"),
+            (f"get http://{at} --value-only", "KEY is missing"),
+            ("watch ''", "needs --prefix"), ("undo --to-rev 1 --prefix '' --yes", "write --all"),
+            ("undo --rev 2 --prefix '' --yes", "write --all"),
+            *[(line, "is not used as ADDRESS") for line in
+              (f"put {at} -- key", f"del {other}", f"get {at} --value-only")],
+            *[(line, "must be a path") for line in
+              (f"restore saved {at}", f"restore saved http://{at}", f"export saved {at}", f"backup {other}")],
+        ]:
+            expect(programs, "vesperctl " + line, 2, text, folder, VESPER_ENDPOINTS=at)
+        for line, text in (("run saved --all", "excludes"), ("verify saved --all", "excludes"),
+                           ("hunt --write-failures saved", "saved is a file")):
+            expect(programs, "vesper-sim " + line, 2, text, folder)
+        done = run([programs.vesperctl, "put", other, "key"], stdin=subprocess.DEVNULL,
+                   env={**os.environ, "VESPER_ENDPOINTS": at})
+        check(done.returncode == 2 and "is not used as ADDRESS" in done.stderr, done)
+        check_equal((os.listdir(folder), cluster.status(0)["keys"]), (["saved"], 1), "the files and the keys")
+        expect(programs, "vesperctl get -- --prefix", 1, '"fail"', VESPER_ENDPOINTS=at)
+        expect(programs, "vesperctl del --all", 0, "1", VESPER_ENDPOINTS=at)
+
+        ctl = shlex.quote(str(programs.vesperctl))
+        for command in ("backup", "export"):
+            # With a closed standard error, the warning about this file must not end up in the new file.
+            pathlib.Path(cluster.dir, command).write_text("notes")
+            must(["sh", "-c", f"{ctl} {command} {at} {command} 2>&- && {ctl} history {command} key"], cwd=cluster.dir)
+        check_equal(run(["sh", "-c", f"{ctl} backup {at} - >&-"]).returncode, 1, "without standard output")
+
+
 if __name__ == "__main__":
     main([a_mistyped_word_is_named_with_the_nearest_one, a_misplaced_option_is_not_called_unknown,
           a_program_without_a_command_lists_its_commands, commands_take_what_the_programs_print,
@@ -218,4 +279,5 @@ if __name__ == "__main__":
           the_errors_of_the_parser_are_plain_sentences, typed_text_is_escaped, help_is_grouped_and_fits_100_columns,
           manual_pages_and_completions_have_all_of_the_help, every_command_takes_its_address_from_the_environment,
           endpoints_are_read_as_people_write_them, an_endpoint_without_a_scheme_uses_the_given_certificates,
-          the_environment_overrides_no_address_and_makes_no_mistake_a_put], calm=True)
+          the_environment_overrides_no_address_and_makes_no_mistake_a_put,
+          no_option_takes_what_an_unset_variable_leaves, a_slip_changes_nothing], calm=True)

@@ -122,7 +122,7 @@ def an_import_needs_the_raise_to_version_6(programs):
             cluster.start_all(*OPTIONS)
         source.put_done("key", "value")
         at = target.addresses[0]
-        run([programs.vesperctl, "del", at, "", "--prefix"], check=True)
+        run([programs.vesperctl, "del", at, "--all"], check=True)
         words = [programs.vesperctl, "import", source.addresses[0], at, "--until-quiet", "0"]
         done = run(words)
         check(done.returncode == 1 and f"vesperctl raise-version {at}" in done.stderr and "Empty" not in done.stderr,

@@ -103,7 +103,7 @@ def statuses_tell_success_fail_usage_and_no_node(programs):
         for command, status in [
             ([at, "k", "v"], 0), ([at, "k"], 0), ([at, "nobody"], 1), (["put", at, "k", "w"], 0),
             (["get", at, "k"], 0), (["get", at, "nobody"], 1), (["status", at], 0),
-            ([at, "get", "a value"], 0), ([at, "get"], 0), ([at, "status"], 1), ([at, ""], 2),
+            ([at, "get", "a value"], 2), ([at, "get"], 2), ([at, "status"], 2), ([at, ""], 2),
             ([], 2), ([at], 2), ([at, "k", "v", "more"], 2), (["put", at, "k"], 2),
             ([at[7:], "k"], 0), (["get", "nowhere", "k"], 2), (["dance"], 2),
             (["http://127.0.0.1:99999", "k"], 2), (["http://127.0.0.1:0", "k"], 2),
@@ -159,7 +159,7 @@ def any_key_is_taken_as_it_stands(programs):
     with Cluster(programs, nodes=1) as cluster:
         cluster.start_all()
         at = cluster.addresses[0]
-        for key in ["-k", "-h", "--", "--help", "--timeout", "--timeout=5", "-.5", "get", " k ", "Grüße"]:
+        for key in ["-k", "-h", "--", "--help", "--timeout", "--timeout=5", "-.5", "gets", " k ", "Grüße"]:
             done = run([programs.vesperctl, at, key, "of " + key])
             check_equal((done.returncode, done.stdout), (0, '{"code":"success"}\n'), f"PUT {key!r}")
             check_equal(get(at, key).json["payload"]["value"], "of " + key, "over HTTP")

@@ -15,6 +15,16 @@ namespace {
 constexpr const char* kLocalHelp =
     "Copy what this node has applied, also without a quorum. It may lack acknowledged writes";
 
+// For a path that the command creates. `restore FILE ADDRESS` must not make a folder of that name,
+// and leave the user to think that the cluster was restored.
+std::string check_new_path(const std::string& path) {
+  if (!looks_like_address(path) && !is_evident_address(path.substr(0, path.find(',')))) return {};
+  return fmt::format(
+      "'{0}' is an address, but must be a path: check the arguments. For a path of this name, "
+      "write ./{0}",
+      path);
+}
+
 CLI::Option* add_next_within(CLI::App& command, std::optional<std::chrono::seconds>& interval) {
   const auto set = [&interval](std::int64_t seconds) { interval.emplace(seconds); };
   return with_unit(
@@ -47,6 +57,7 @@ void add_new_cluster(CLI::App& command, const char* directory, NewCluster& clust
                   "Folder to create, with the data directories n0, n1 and so on: one for the "
                   "--data-dir of each node")
       ->type_name("DIR")
+      ->check(check_new_path)
       ->required();
   command
       .add_option("--nodes", cluster.nodes,
@@ -66,10 +77,7 @@ constexpr const char* kSkipHashHelp =
 // Adds the options that restore a single member. They have the same names as in etcdutl.
 void add_restored_member(CLI::App& restore, RestoreOptions::Member& member) {
   const auto add = [&](const char* name, std::string& to, const char* help) {
-    restore.add_option(name, to, help)
-        ->capture_default_str()
-        ->check([](const std::string& text) { return text.empty() ? "needs a value" : ""; })
-        ->excludes(restore.get_option("DIR"));
+    restore.add_option(name, to, help)->capture_default_str()->excludes(restore.get_option("DIR"));
   };
   add("--name", member.name, "Instead of DIR: restore only the member with this name");
   add("--data-dir", member.directory, "Its data directory, missing or empty. Default: NAME.etcd");
@@ -122,6 +130,7 @@ void add_backup(CLI::App& app, Work& work) {
                   "File to write. It gets this name only when it is complete and verified. An "
                   "existing file with other writes is kept as FILE.kept-TIME. With "
                   "--keep, a directory. Use - for standard output")
+      ->check(check_new_path)
       ->required();
   backup.add_flag("--local", options->is_local, kLocalHelp);
   backup
@@ -215,10 +224,6 @@ void add_restore(CLI::App& app, Work& work) {
       ->description("Optional: --bump-revision always compacts")
       ->needs(bump);
   group(restore, "Revisions", {"--bump-revision", "--mark-compacted"});
-  restore.parse_complete_callback([&cluster, directory] {
-    if (directory->count() > 0 && cluster.directory.empty())
-      throw CLI::ValidationError("DIR", "is empty");
-  });
 }
 
 void add_export(CLI::App& app, Work& work) {
@@ -234,6 +239,7 @@ void add_export(CLI::App& app, Work& work) {
       .add_option("FILE", options->file,
                   "File to write. It gets this name only when it is complete. An existing file "
                   "with other writes is kept as FILE.kept-TIME. Use - for standard output")
+      ->check(check_new_path)
       ->required();
   command.add_option("--root-password-file", options->root_password_file,
                      "File with the password that root gets in etcd");

@@ -1,6 +1,7 @@
 // The arguments of the commands for keys, watches and leases.
 #include <charconv>
 
+#include "apps/unset_variables.h"
 #include "apps/vesperctl/arguments/arguments.h"
 
 namespace vesper::ctl {
@@ -15,10 +16,33 @@ CLI::App& add_store_command(CLI::App& app, Work& work, const char* name, const c
   if constexpr (std::is_base_of_v<KeysOptions, Options>) {
     command.add_option("KEY", options->key, "The key, or the prefix")->required();
     command.add_flag("--prefix", options->is_prefix, "All keys that begin with KEY");
+    command.parse_complete_callback([options] {
+      if (options->key.empty() && !options->is_prefix)
+        throw CLI::ValidationError("an empty KEY needs --prefix");
+    });
   }
   command.add_flag("--json", options->json, "Print the reply of etcd's API; bytes are in base64");
   add_timeout(command, options->timeout, "How long to wait for the reply, in ms");
   return command;
+}
+
+void add_delete(CLI::App& app, Work& work) {
+  const auto options = std::make_shared<KeysOptions>();
+  CLI::App& del =
+      add_store_command(app, work, "del", "Delete keys, and print how many", run_delete, options);
+  CLI::Option* const key = del.get_option("KEY")->required(false);
+  const auto select_all = [options] { options->is_prefix = true; };
+  del.add_flag_callback("--all", select_all, "Instead of KEY: all keys of the cluster")
+      ->excludes(key)
+      ->excludes("--prefix");
+  del.parse_complete_callback([options, key, &del] {
+    if (key->count() == 0 && (del.count("--all") == 0 || !options->is_prefix))
+      throw CLI::RequiredError("KEY");
+    if (key->count() > 0 && options->key.empty()) {
+      throw CLI::ValidationError(std::string("KEY is empty. ") + app::kUnsetVariableHint +
+                                 ". To delete all keys, write del --all");
+    }
+  });
 }
 
 }  // namespace
@@ -37,8 +61,7 @@ void add_keys(CLI::App& app, Work& work) {
   group(get, "Range options",
         {"--prefix", "--json", "--rev", "--limit", "--keys-only", "--count-only", "--value-only"});
   app.add_subcommand("put", "Put one key");  // only for --help: run_get_or_put handles it
-  add_store_command(app, work, "del", "Delete keys, and print how many", run_delete,
-                    std::make_shared<KeysOptions>());
+  add_delete(app, work);
 
   const auto lines = std::make_shared<TransactionOptions>();
   CLI::App& txn = add_store_command(
@@ -57,11 +80,13 @@ void add_keys(CLI::App& app, Work& work) {
   txn.footer(
       "Each option can be repeated. Without them, the standard input has the three lists,\n"
       "one item per line, with an empty line after each list, as for etcdctl txn.\n"
+      "Input that ends before the third empty line is refused.\n"
       "Double quotes take the escapes of Go's strings, and single quotes take none.\n"
       "Write -- before a key or value that begins with -. A lease's id is hexadecimal.\n"
       "put takes --lease, --ignore-value, --ignore-lease and --prev-kv.\n"
-      "get and del take RANGE_END after KEY, --prefix or --from-key. del takes --prev-kv,\n"
-      "and get takes --rev, --limit, --keys-only, --sort-by and --order.");
+      "get and del take RANGE_END after KEY, --prefix or --from-key.\n"
+      "del needs --range with RANGE_END. It takes --prev-kv, and --all instead of KEY.\n"
+      "get takes --rev, --limit, --keys-only, --sort-by and --order.");
 
   const auto compact = std::make_shared<CompactOptions>();
   add_store_command(app, work, "compact", "Remove the history before a revision", run_compact,

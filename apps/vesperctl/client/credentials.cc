@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <map>
 
+#include "apps/unset_variables.h"
 #include "apps/vesperctl/client/api.h"
 #include "apps/vesperctl/client/endpoints.h"
 #include "apps/vesperctl/commands.h"
@@ -55,6 +56,8 @@ Status take_options_at(std::size_t at, std::vector<std::string>& words, GivenCre
     const bool is_one_word = equals != std::string::npos;
     if (!is_one_word && at + 1 == words.size()) return invalid(*word + " needs a value");
     *option->second = is_one_word ? word->substr(equals + 1) : word[1];
+    if (option->second->empty())
+      return invalid(option->first + ": the value is empty. " + app::kUnsetVariableHint);
     words.erase(word, word + (is_one_word ? 1 : 2));
   }
   return {};

@@ -1,5 +1,7 @@
 #include "apps/vesperctl/client/endpoints.h"
 
+#include <arpa/inet.h>
+
 #include <algorithm>
 #include <cstdlib>
 
@@ -60,18 +62,34 @@ std::string full_address(const std::string& typed) {
 
 Status refuse_possible_key(const std::string& word) {
   const Result<Endpoints> listed = read_endpoints();
-  if (!app::is_host_and_port(word) || !listed.ok() ||
-      std::ranges::count(listed.value().addresses, full_address(word)) > 0)
-    return {};
+  if (!app::is_host_and_port(word) || !listed.ok() || is_listed_address(word)) return {};
   return invalid("'" + word + "' could be a key or an address, and is not in " +
                  listed.value().variable + ". For an address, write " + full_address(word) +
                  ". For a key, check the number of arguments");
 }
 
+bool is_listed_address(const std::string& word) {
+  const Result<Endpoints> listed = read_endpoints();
+  return app::is_host_and_port(word) && listed.ok() &&
+         std::ranges::contains(listed.value().addresses, full_address(word));
+}
+
+bool is_evident_address(const std::string& word) {
+  if (!app::is_host_and_port(word)) return false;
+  const std::string host = word.substr(0, word.rfind(':'));
+  in_addr ignored{};
+  return host == "localhost" || host.starts_with('[') ||
+         ::inet_pton(AF_INET, host.c_str(), &ignored) == 1 || is_listed_address(word);
+}
+
 Result<Endpoints> read_endpoints() {
-  for (const char* const variable : {"VESPER_ENDPOINTS", "ETCDCTL_ENDPOINTS"}) {
+  for (const std::string variable : {"VESPER_ENDPOINTS", "ETCDCTL_ENDPOINTS"}) {
+    if (std::getenv(variable.c_str()) == nullptr) continue;
     Result<Endpoints> found = endpoints_in(variable);
     if (!found.ok() || !found.value().addresses.empty()) return found;
+    // After VESPER_ENDPOINTS=$UNSET, the next variable may lead to another cluster.
+    return invalid("ADDRESS is missing, and " + variable +
+                   " is empty: list the members in that variable, or unset it");
   }
   return Error{ErrorCode::kInvalid,
                "ADDRESS is missing: give it as http://host:port, or set VESPER_ENDPOINTS"};

@@ -26,12 +26,18 @@ std::string full_address(const std::string& typed);
 // must not send a password to the host `user`. Errors: kInvalid.
 Status refuse_possible_key(const std::string& word);
 
+// Whether the word is host:port, and the environment variable lists that address.
+bool is_listed_address(const std::string& word);
+// Whether the word is host:port, and much more likely an address than a key or a path: the address
+// is listed, or its host is an IP address or localhost. False for user:1 and backup.12:30.
+bool is_evident_address(const std::string& word);
+
 struct Endpoints {
   std::string variable;
   std::vector<std::string> addresses;  // valid, and at least one
 };
 
-// Errors: kInvalid, which names the variable with a bad value, or says how to give an address.
+// Errors: kInvalid, which names an empty or invalid variable, or says how to give an address.
 Result<Endpoints> read_endpoints();
 
 // Returns the first healthy member that knows a leader. The fallbacks are, in order: any member

@@ -212,7 +212,8 @@ bool looks_like_address(const std::string& word) {
 bool is_request(Words words) {
   if (words.empty()) return false;
   if (form_of(words) == Form::kGet && std::any_of(words.begin(), words.end(), is_range_option)) {
-    return parse_request(words).ok();  // then that word is the KEY
+    // Only after -- can that word be the KEY. In `get ADDRESS --value-only`, the KEY is missing.
+    return std::ranges::contains(words, "--") && parse_request(words).ok();
   }
   return form_of(words) != Form::kAny || words[0].starts_with("http") ||
          app::is_host_and_port(words[0]) || is_timeout(words[0]) || words[0] == kFollower;
