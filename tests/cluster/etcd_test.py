@@ -165,7 +165,7 @@ def vesperctl_reads_ranges_deletes_and_runs_transactions(programs):
         create = ["--if", "version(a/1) = 0", "--then", 'put a/1 "x y"', "--then", "put a/2 z", "--else", "get a/1"]
         check_equal(ctl("txn", *create), (0, ["SUCCESS", "OK", "OK"]), "txn")
         check_equal(ctl("txn", *create), (1, ["FAILURE", "a/1", "x y"]), "txn again")
-        check_equal(ctl("txn", input='value("a/1") = "x y"\n\nput b 1\n\n'), (0, ["SUCCESS", "OK"]), "txn from the input")
+        check_equal(ctl("txn", input='value("a/1") = "x y"\n\nput b 1\n\n\n'), (0, ["SUCCESS", "OK"]), "the input")
         check_equal(ctl("txn", "--then", "put a"), (2, []), "a wrong operation")
         check_equal(ctl("txn", "--else", "get a"), (2, []), "a branch that cannot run")
         check_equal(ctl("txn", "--then", "put a 1 --lease=77"), (3, []), "a refusal is no false condition")

@@ -3,6 +3,7 @@
 import json
 import pathlib
 import random
+import re
 import shutil
 import subprocess
 
@@ -43,6 +44,12 @@ def operation(draw):
         ["del", key], ["del", *keys, "--prev-kv"]]))
 
 
+def is_refused_on_purpose(lists):
+    """What etcdctl accepts, although an unset or unquoted variable can cause it."""
+    widened = (re.match(r'del\s+(""\s|.*\sz\s)', line) for lines in lists[1:] for line in lines)
+    return not (lists[0] or lists[1]) or (lists[2] and not lists[0]) or any(widened)
+
+
 def txn_reads_generated_input_as_etcdctl_does(programs):
     """etcdctl talks to etcd if that is installed, and else to a second node."""
     has_etcd = shutil.which("etcd")
@@ -57,8 +64,10 @@ def txn_reads_generated_input_as_etcdctl_does(programs):
                                    "json"]).stdout).get("kvs")
 
         draw, statuses = random.Random(1), []
-        for _ in range(150):
+        while len(statuses) < 150:
             lists = [[make(draw) for _ in range(draw.randrange(3))] for make in (condition, operation, operation)]
+            if is_refused_on_purpose(lists):
+                continue
             text = "".join("".join(line + "\n" for line in lines) + "\n" for lines in lists)
             wanted, found = (subprocess.run(command, input=text.encode(), capture_output=True, timeout=PATIENCE)
                              for command in ([*ETCDCTL, "--endpoints", theirs, "txn"],
@@ -83,13 +92,37 @@ def txn_drops_no_part_of_a_line(programs):
                                     ("--then", "get k --limit 010", "zeros"),
                                     ("--then", "del a z --prefix", "at most one"),
                                     ("--if", 'mod(k) = "1" x', "after the value"),
-                                    ("--if", "mod(k) = one", "not a decimal number"), ("--if", "", "expected a form")):
+                                    ("--if", "mod(k) = one", "not a decimal number"), ("--if", " ", "expected a form")):
             done = run([*txn, option, line])
             check(done.returncode == 2 and cause in done.stderr, done)
         run([programs.vesperctl, "lease", "grant", cluster.addresses[0], "600", "--id", "10"])
         check_equal(run([*txn, "--then", r"put k 'a \n b' --lease 10", "--then", "put n -1"]).returncode, 0, "the puts")
         check_equal(run([*txn, "--if", "lease(k) = 10", "--then", "get k z"]).stdout, "SUCCESS\nk\na \\n b\nn\n-1\n",
                     "the keys")
+
+
+def txn_refuses_a_cut_off_input_and_a_widened_delete(programs):
+    with Cluster(programs, 1) as cluster:
+        cluster.start_all()
+        txn = [programs.vesperctl, "txn", cluster.addresses[0]]
+        whole = "ver(a) = 0\n\nput a 90\nput b 110\n\nget a\n\n"
+        refused = {whole[:size]: "ends early" for size in range(1, len(whole))}
+        refused |= {"\n\n\n": "only empty lines", "\n\nput a 1\n\n\n": "no condition"}
+        for text, cause in refused.items():
+            done = run(txn, input=text)
+            check(done.returncode == 2 and cause in done.stderr, f"{text!r}: {done}")
+        check_equal(run(txn, input=whole).stdout, "SUCCESS\nOK\nOK\n", "the whole input, in a store without a")
+
+        for key in "cd":
+            cluster.put_done(key, "v")
+        for words, cause in {'"" --prefix': "del --all", '"" --from-key': "del --all", '"" z --range': "del --all",
+                             'a "" --range': "is empty", r'"\x00" --from-key': "del --all", "a z": "add --range",
+                             r'"\x00" "\x00" --range': "del --all", "a --range": "needs KEY and RANGE_END",
+                             "a --all": "excludes", "--prefix": "needs KEY"}.items():
+            done = run([*txn, "--then", "del " + words])
+            check(done.returncode == 2 and cause in done.stderr, done)
+        for words in ("a c --range", "--all"):
+            check_equal(run([*txn, "--then", "del " + words]).stdout, "SUCCESS\n2\n", words)
 
 
 def txn_reads_a_pipe_to_its_end(programs):
@@ -159,6 +192,7 @@ if __name__ == "__main__":
     main([
         txn_reads_generated_input_as_etcdctl_does,
         txn_drops_no_part_of_a_line,
+        txn_refuses_a_cut_off_input_and_a_widened_delete,
         txn_reads_a_pipe_to_its_end,
         put_takes_its_value_from_a_pipe_or_after_dashes,
         an_address_that_the_system_would_misread_is_refused,

@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
@@ -86,7 +87,9 @@ Result<TransactionLists> read_lists_from_input(std::chrono::milliseconds patienc
                            "a carriage return within the line: write \\r in double quotes");
     }
   }
-  const auto lines = decode_lines(kInputName, bytes);
+  const Result<std::string> decoded = decode_text(kInputName, bytes);
+  if (!decoded.ok()) return decoded.error();
+  const auto lines = decode_lines(kInputName, decoded.value());
   if (!lines.ok()) return lines.error();
   TransactionLists lists;
   std::size_t items = 0;
@@ -97,6 +100,19 @@ Result<TransactionLists> read_lists_from_input(std::chrono::milliseconds patienc
                            "a fourth list: write only one empty line after each list");
     }
     lists[blank_lines].push_back(text);
+  }
+  const auto whole_lines = static_cast<std::size_t>(std::ranges::count(decoded.value(), '\n'));
+  if (whole_lines < items + lists.size()) {
+    return error_in_line(kInputName, whole_lines + 1,
+                         "the input ends early, so nothing was sent. Check the program that writes "
+                         "it, and put an empty line after each of the three lists");
+  }
+  if (items == 0) return invalid("the standard input has only empty lines, so nothing was sent");
+  // An empty line in the place of a condition moves the operations into the list for a failure.
+  if (lists.front().empty() && !lists.back().empty()) {
+    return invalid(
+        "the standard input has no condition, so its third list could never run. Look for a "
+        "missing condition, or a surplus empty line");
   }
   return lists;
 }

@@ -14,7 +14,8 @@ namespace vesper::ctl {
 Result<std::string> read_value_from_input();
 
 // A blank line ends each list. After the third list, a terminal is not read any further. Any other
-// input has `patience` to end, so that a fourth list is noticed. Errors: kInvalid.
+// input has `patience` to end, so that a fourth list is noticed. Errors: kInvalid, also if the
+// input ends before the third blank line, because its producer may have died.
 Result<TransactionLists> read_lists_from_input(std::chrono::milliseconds patience);
 
 }  // namespace vesper::ctl

@@ -83,13 +83,15 @@ struct OperationFlag {
   const char* field;  // nullptr: the flag changes the range of keys
   std::string_view choices = {};
 };
-constexpr std::array<OperationFlag, 11> kOperationFlags{{
+constexpr std::array<OperationFlag, 13> kOperationFlags{{
     {"put", "--lease", FlagType::kHexadecimal, "lease"},
     {"put", "--ignore-value", FlagType::kSwitch, "ignore_value"},
     {"put", "--ignore-lease", FlagType::kSwitch, "ignore_lease"},
     {"put del", "--prev-kv", FlagType::kSwitch, "prev_kv"},
     {"get del", "--prefix", FlagType::kSwitch, nullptr},
     {"get del", "--from-key", FlagType::kSwitch, nullptr},
+    {"del", "--range", FlagType::kSwitch, nullptr},
+    {"del", "--all", FlagType::kSwitch, nullptr},
     {"get", "--keys-only", FlagType::kSwitch, "keys_only"},
     {"get", "--limit", FlagType::kDecimal, "limit"},
     {"get", "--rev", FlagType::kDecimal, "revision"},
@@ -186,12 +188,34 @@ Status add_put_arguments(JsonObject& json, const OperationLine& put) {
   return {};
 }
 
+// An unset variable, or a key with a blank, must not select more keys than the user means.
+Status refuse_widened_delete(const OperationLine& del) {
+  const std::vector<std::string>& keys = del.arguments;
+  const bool has_end = keys.size() == 2;
+  const std::string zero(1, '\0');
+  if (std::ranges::contains(keys, ""))
+    return invalid("a key is empty. To delete all keys, write del --all");
+  if (keys[0] == zero && (del.has("--from-key") || (has_end && keys[1] == zero)))
+    return invalid("to delete all keys, write del --all");
+  if (has_end == del.has("--range")) return {};
+  return invalid(has_end ? "del takes one KEY, in quotes if the key has blanks. To delete all keys "
+                           "from the first word up to the second, add --range"
+                         : "--range needs KEY and RANGE_END");
+}
+
 Status add_range_arguments(JsonObject& json, const OperationLine& range) {
   const bool is_prefix = range.has("--prefix");
   const bool is_open = range.has("--from-key");
+  if (range.has("--all")) {
+    if (!range.arguments.empty() || is_prefix || is_open || range.has("--range"))
+      return invalid("--all excludes KEY, --prefix, --from-key and --range");
+    add_key_range(json, "", /*is_prefix=*/true);
+    return {};
+  }
   if (range.arguments.empty() || range.arguments.size() + is_prefix + is_open > 2)
     return invalid(range.name +
                    " needs KEY, and at most one of RANGE_END, --prefix and --from-key");
+  if (range.name == "del") VESPER_TRY(refuse_widened_delete(range));
   const std::string& key = range.arguments[0];
   const std::string zero(1, '\0');
   add_key_range(json, is_open && key.empty() ? zero : key, is_prefix);
