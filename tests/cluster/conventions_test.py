@@ -146,14 +146,14 @@ def keys_and_files_may_look_like_host_and_port(programs):
         cluster.start_all()
         at, name = cluster.addresses[0][7:], cluster.spare[0][7:]
         for line in (f"put {name} -- one", f"put {name} -- one --timeout=1m", f"put {name} -- one --timeout 1m",
-                     f"backup {name}"):
+                     f"backup ./{name}"):
             check("warning" not in ctl(cluster, line, VESPER_ENDPOINTS=at).stderr, line)
         for line in (f"get {name}", f"get {name} --prefix", f"get {name} --rev 2", f"get {name} --value-only",
                      f"get {at} {name}", f"{at} {name}", f"history {name}", f"history {name} {name}"):
             check("one" in ctl(cluster, line, VESPER_ENDPOINTS=at).stdout, line)
-        check_equal(ctl(cluster, f"del {name}", VESPER_ENDPOINTS=at).stdout, "1\n", "deleted keys")
+        check_equal(ctl(cluster, f"del -- {name}", VESPER_ENDPOINTS=at).stdout, "1\n", "deleted keys")
         for line in (f"vesperctl put {at} -- key", f"vesperctl del {at}"):
-            expect(programs, line, 0, "is not used as ADDRESS", VESPER_ENDPOINTS=at)
+            expect(programs, line, 2, "is not used as ADDRESS", VESPER_ENDPOINTS=at)
             expect(programs, line, 2, "is not used as ADDRESS")
         expect(programs, f"vesperctl move-leader {at} --timeout soon", 2, "not a time")
         expect(programs, f"vesperctl member remove {at}", 2, "ID is missing")
@@ -175,15 +175,16 @@ def a_script_replaces_a_member_with_tls_and_without_schemes(programs):
                     "the result")
 
 
-def the_short_form_warns_if_its_key_is_a_command(programs):
+def the_short_form_refuses_a_command_as_its_key(programs):
     with Cluster(programs, 1) as cluster:
         cluster.start_all()
         at = cluster.addresses[0]
         for key in {name.split()[0] for name in commands(programs)}:
-            done = ctl(cluster, f"{at} {key} name")
-            check(done.stdout == '{"code":"success"}\n' and f"writes the key '{key}'" in done.stderr, done)
-            check_equal(get(at, key).json["payload"]["value"], "name", key)
-        check("reads the key 'status'" in ctl(cluster, f"{at} status").stderr, "a get")
+            expect(programs, f"vesperctl {at} {key} name", 2, f"the command {key} must come before the address")
+        for line in (f"{at} status", f"{at} del name --prefix", f"--timeout 9s {at} backup file",
+                     f"{at} --json status"):
+            expect(programs, "vesperctl " + line, 2, "must come before the address")
+        check_equal(cluster.status(0)["keys"], 0, "the keys")
         for line in (f"put {at} del name", f"get {at} del", f"{at} name del"):
             check_equal(ctl(cluster, line).stderr, "", line)
 
@@ -276,6 +277,25 @@ def import_reports_its_steps(programs):
                      {"type": "result", "revision": 2, "keys": 1, "leases": 0}], "the report")
 
 
+def import_keeps_json_types(programs):
+    with Cluster(programs, 1) as source, Cluster(programs, 1) as target:
+        source.start_all()
+        target.start_all()
+        values, later = {"flag": False, "text": "false", "list": [1, None]}, {"text": 7, "new": {"a": True}}
+        for key, value in [("flag", "overwritten"), *values.items()]:
+            source.put_done(key, value)
+
+        def copies(keys):
+            return {key: get(target.addresses[0], key).json.get("payload", {}).get("value") for key in keys}
+        copy = target.spawn([programs.vesperctl, "import", source.addresses[0], target.addresses[0]],
+                            stdout=subprocess.PIPE, text=True)
+        check(any(line.startswith("caught up") for line in copy.stdout), "the import catches up")
+        check_equal(copies(values), values, "the first copy")
+        for key, value in later.items():
+            source.put_done(key, value)
+        wait_until(lambda: copies(later) == later, "the later changes arrive with their types")
+
+
 def a_timeout_without_a_unit_is_whole_milliseconds(programs):
     at = f"127.0.0.1:{free_ports(1)[0]}"
     for text in ("5.0", "0.5", "5.", "1e3", "0x1d", "+5"):
@@ -305,11 +325,11 @@ if __name__ == "__main__":
     main([a_key_with_a_surplus_argument_is_not_taken_for_a_host,
           every_size_and_time_takes_a_unit, units_have_their_values, a_doubtful_quantity_is_refused,
           every_command_takes_host_and_port_and_every_report_has_json, keys_and_files_may_look_like_host_and_port,
-          a_script_replaces_a_member_with_tls_and_without_schemes, the_short_form_warns_if_its_key_is_a_command,
+          a_script_replaces_a_member_with_tls_and_without_schemes, the_short_form_refuses_a_command_as_its_key,
           get_and_status_tell_a_script_of_an_outage, bench_prints_the_command_that_deletes_its_keys,
           undo_runs_in_a_service_without_a_home,
           an_ip_list_needs_no_schemes,
           certs_reports_its_files_and_their_expiry,
-          import_reports_its_steps,
+          import_reports_its_steps, import_keeps_json_types,
           a_timeout_without_a_unit_is_whole_milliseconds,
           a_healthy_endpoint_is_preferred], calm=True)

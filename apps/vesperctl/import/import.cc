@@ -38,7 +38,7 @@ using namespace std::chrono_literals;
 
 constexpr const char* kDeleteRange = "/etcdserverpb.KV/DeleteRange";
 // Unlike Txn, this method has room for the mark beside a put of the largest size, and
-// its puts can carry versions.
+// its puts can carry versions and JSON types.
 constexpr const char* kImport = "/vesper.KV/Import";
 // The source never reaches the revisions of the target.
 constexpr kv::Revision kRevisionGap = kv::Revision{1} << 40;
@@ -57,13 +57,16 @@ struct Change {
   std::optional<std::string> value;  // none: it is deleted
   kv::LeaseId lease = 0;
   std::int64_t version = 0;
+  bool is_json = false;       // only a source that is vesper has such values
   bool only_creates = false;  // a later change has the value
 
   static Change of(std::string_view record) {
     return {field_of(record, kKeyValue["mod_revision"]),
             std::string(bytes_at(record, kKeyValue["key"])),
-            std::string(bytes_at(record, kKeyValue["value"])), field_of(record, kKeyValue["lease"]),
-            field_of(record, kKeyValue["version"])};
+            std::string(bytes_at(record, kKeyValue["value"])),
+            field_of(record, kKeyValue["lease"]),
+            field_of(record, kKeyValue["version"]),
+            field_of(record, kIsJsonField) != 0};
   }
   // As a part of a transaction.
   std::string operation() const {
@@ -72,6 +75,7 @@ struct Change {
     if (!value) return Protobuf().with(kRequestOp["request_delete_range"], inner.text).text;
     inner.with(kPutRequest["value"], *value)
         .with(kPutRequest["lease"], lease)
+        .with(kIsJsonField, is_json ? 1 : 0)
         .with(kLeastVersionField, version);
     return Protobuf().with(kRequestOp["request_put"], inner.text).text;
   }
@@ -132,6 +136,7 @@ class Import {
     VESPER_TRY(check_clusters());
     VESPER_TRY(protection_.check());
     VESPER_TRY(check_versions_are_kept());
+    VESPER_TRY(ask_if_types_are_kept());
     VESPER_TRY(read_keys());
     VESPER_TRY(begin());
     while (!is_ready_) {
@@ -202,6 +207,7 @@ class Import {
       const auto listed = list_at(page.value(), kRangeResponse["kvs"]);
       for (const std::string_view record : listed) {
         Change change = Change::of(record);
+        VESPER_TRY(check_type_is_kept(change));
         // The order of creation counts too: it decides who has a lock, or leads an election.
         const kv::Revision created = field_of(record, kKeyValue["create_revision"]);
         // The put that creates a key cannot give it another version than 1.
@@ -257,6 +263,7 @@ class Import {
           return invalid(fmt::format("the old cluster has left out revision {}", received_ - 1));
         }
         if (field_of(event, kEvent["type"]) != 0) change.value.reset();
+        VESPER_TRY(check_type_is_kept(change));
         waiting_.push_back(std::move(change));
       }
     }
@@ -280,17 +287,36 @@ class Import {
         .with(kTxnRequest["success"], own.operation());
   }
 
-  // Sends puts that are never executed, because a transaction without compares succeeds.
+  // Sends a put that is never executed, because a transaction without compares succeeds. The reply
+  // is empty if the target answers with `refusal`.
+  Result<std::string> offer(Change put, net::GrpcCode refusal) {
+    put.key = kMark;
+    put.value = "";
+    return target_.ask(kImport, Protobuf().with(kTxnRequest["failure"], put.operation()).text,
+                       refusal);
+  }
+
+  // A release that ignores the JSON type accepts even an empty text as JSON.
+  Status ask_if_types_are_kept() {
+    const auto malformed = offer({.is_json = true}, net::GrpcCode::kInvalidArgument);
+    if (!malformed.ok()) return malformed.error();
+    keeps_types_ = malformed.value().empty();
+    return {};
+  }
+
+  Status check_type_is_kept(const Change& change) const {
+    if (keeps_types_ || !change.is_json) return {};
+    return invalid(
+        fmt::format("the key {} has a JSON value, which the new cluster would store as text: "
+                    "upgrade all its members to vesper 0.9.0 or later",
+                    quoted_key(change.key)));
+  }
+
   Status check_versions_are_kept() {
-    const auto offer = [this](std::int64_t version, net::GrpcCode refusal) {
-      const Change put{.key = std::string(kMark), .value = "", .version = version};
-      return target_.ask(kImport, Protobuf().with(kTxnRequest["failure"], put.operation()).text,
-                         refusal);
-    };
-    const auto valid = offer(1, net::GrpcCode::kFailedPrecondition);
+    const auto valid = offer({.version = 1}, net::GrpcCode::kFailedPrecondition);
     if (!valid.ok()) return invalid(valid.error().message + "; is it a member of vesper?");
     // A release that does not know the field accepts even a negative version.
-    const auto negative = offer(-1, net::GrpcCode::kInvalidArgument);
+    const auto negative = offer({.version = -1}, net::GrpcCode::kInvalidArgument);
     if (!negative.ok()) return negative.error();
     if (!valid.value().empty() && negative.value().empty()) return {};
     return invalid(fmt::format(
@@ -535,7 +561,8 @@ class Import {
   kv::Revision first_ = 0;        // of the source, whose keys were read
   std::int64_t first_steps_ = 0;  // after which the target has that revision
   GrpcClient::Clock::time_point looks_at_, reports_at_, changed_at_;
-  bool has_copies_ = false;  // whether the target may have keys of this import
+  bool has_copies_ = false;   // whether the target may have keys of this import
+  bool keeps_types_ = false;  // whether the target stores an imported JSON value as JSON
   bool has_caught_up_ = false;
   bool is_ready_ = false;
 };
@@ -561,6 +588,6 @@ int vesper::ctl::run_import(const ImportOptions& options) {
   if (done.ok()) return kSuccess;
   return fail("the import failed: " + done.error().message +
               (copy.has_copies() ? ". Do not switch. Empty the new cluster (vesperctl del ADDRESS "
-                                   "'' --prefix), and begin again"
+                                   "--all), and begin again"
                                  : ""));
 }

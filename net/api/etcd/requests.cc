@@ -32,7 +32,7 @@ class RequestReader {
   kv::Operation transaction(std::string_view bytes);
   kv::Operation compact(std::string_view bytes);
   kv::Operation skip(std::string_view bytes);
-  // A transaction whose puts may raise the versions of their keys.
+  // A transaction whose puts may raise the versions of their keys, and may have JSON values.
   kv::Operation import_keys(std::string_view bytes);
   // A transaction whose puts may have JSON values.
   kv::Operation restore(std::string_view bytes);
@@ -183,6 +183,7 @@ kv::Operation RequestReader::transaction(std::string_view bytes) {
 
 kv::Operation RequestReader::import_keys(std::string_view bytes) {
   takes_versions_ = true;
+  takes_json_ = true;
   return transaction(bytes);
 }
 
