@@ -6,7 +6,7 @@ from pathlib import Path
 
 from archives import OPTIONS, unpack
 from support.certificates import must
-from support.harness import ETCDCTL, Cluster, check, check_equal, flip, main, run
+from support.harness import ETCDCTL, Cluster, ask, check, check_equal, flip, main, run
 
 COMMANDS = (["backup"], ["backup", "--local"], ["export"])
 
@@ -192,6 +192,26 @@ def rotation_keeps_lost_writes_although_the_store_has_passed_them(programs):
         check(f"{damaged['file']} is kept, because it cannot be read" in said, said)
 
 
+def a_backup_from_before_1024_leaders_is_kept_for_that_reason(programs):
+    with Cluster(programs, 2) as cluster:
+        cluster.start_all("--no-fsync")
+        old, _ = rotate(cluster)
+        write(cluster, ["backup"], "file")
+        leader, moves = cluster.wait_settled(), 0
+        while moves < 1030:
+            if ask(cluster.addresses[leader], "POST", "/move-leader", "{}").code == "success":
+                leader, moves = 1 - leader, moves + 1
+                cluster.last_leader = leader
+                cluster.put_done("key", moves)  # commits the leader's first entry
+            else:
+                leader = cluster.wait_settled()
+        for _ in range(2):
+            new, said = rotate(cluster)
+            check(new["protected"] == [old["file"]] and "1024 leaders" in said and "gone back" not in said, said)
+        done = run([programs.vesperctl, "backup", cluster.addresses[0], "file"], cwd=cluster.dir)
+        check(done.returncode == 0 and "1024 leaders" in done.stderr, done)
+
+
 def a_symbolic_link_leads_to_the_file(programs):
     with Cluster(programs, 1) as cluster:
         cluster.start_all()
@@ -207,7 +227,7 @@ def a_symbolic_link_leads_to_the_file(programs):
 
 
 if __name__ == "__main__":
-    main([a_symbolic_link_leads_to_the_file,
+    main([a_symbolic_link_leads_to_the_file, a_backup_from_before_1024_leaders_is_kept_for_that_reason,
           a_nightly_file_survives_a_store_that_went_back, two_histories_that_share_a_name_do_not_fill_the_disk,
           a_file_that_is_not_known_to_be_an_ancestor_stays, a_nightly_file_is_replaced_across_an_upgrade,
           an_export_with_an_invalid_list_of_terms_is_refused, a_corrupt_file_takes_the_place_of_no_kept_ancestor,

@@ -20,6 +20,12 @@ bool descends_from(const Ancestry& later, const Ancestry& earlier) {
   return earlier.has_id() || earlier.cluster == later.cluster;
 }
 
+bool is_too_old_to_compare(const Ancestry& later, const Ancestry& earlier) {
+  return earlier.cluster != ClusterId() && earlier.cluster == later.cluster &&
+         earlier.last.term <= later.last.term &&
+         kv::start_covering(later.starts, earlier.last.index) == nullptr;
+}
+
 std::string last_changed_keys(const kv::StateMachine& machine, kv::Revision revision) {
   constexpr std::size_t kShownKeys = 5;
   const auto& changes = machine.store().keys().changes();

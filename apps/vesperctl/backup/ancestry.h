@@ -27,6 +27,9 @@ inline Ancestry ancestry_of(const storage::SnapshotHeader& end, const kv::TermHi
 // Whether `later` is known to have every entry of `earlier`. A leader's id proves that, also across
 // a restore. If `earlier` has no id, this function trusts the cluster id, the term and the index.
 bool descends_from(const Ancestry& later, const Ancestry& earlier);
+// Whether `later` is of the same cluster and further on, but so many leaders have followed that it
+// no longer lists the leader of the last entry of `earlier`. It may or may not descend from it.
+bool is_too_old_to_compare(const Ancestry& later, const Ancestry& earlier);
 
 // Names the keys that have changed last, for an operator who must choose between two histories.
 // Considers only the changes after `revision`. Empty: the state's history has no such change.

@@ -71,6 +71,12 @@ std::optional<std::string> why_to_keep(const std::string& path, const Ancestry& 
   if (!read.value() || descends_from(newer, *read.value())) return std::nullopt;
   const Ancestry& older = *read.value();
   if (older.cluster == ClusterId()) return "has data of etcd";
+  if (is_too_old_to_compare(newer, older)) {
+    return fmt::format(
+        "is older than the cluster's last {} leaders, so the command cannot check that the new "
+        "file has all its writes",
+        limits::kTermStarts);
+  }
   return fmt::format(
       "has cluster {:016x} up to entry {}, and may have writes that the new file lacks. That is "
       "expected after a restore, and from a member that lags. Otherwise check the address, and "

@@ -12,6 +12,7 @@
 #include <tuple>
 
 #include "apps/vesperctl/backup/replacement.h"
+#include "core/base/limits.h"
 #include "core/base/text.h"
 #include "net/disk/file_io.h"
 #include "net/disk/posix_disk.h"
@@ -26,6 +27,29 @@ Status protect(const std::string& backup) {
   const std::string marker = backup + kProtectedSuffix;
   const net::FileDescriptor file(::open(marker.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
   return file.is_open() ? net::sync_parent(marker) : net::io_error("create", marker);
+}
+
+// Adds the backups that stay to `rotation`, with a warning for each cause. Both lists have the
+// newest backup first.
+void report_kept(const std::vector<std::string>& marked, const std::vector<std::string>& too_old,
+                 Rotation& rotation) {
+  rotation.protected_backups.assign(too_old.rbegin(), too_old.rend());
+  rotation.protected_backups.insert(rotation.protected_backups.end(), marked.rbegin(),
+                                    marked.rend());
+  if (!marked.empty()) {
+    rotation.warnings.push_back(fmt::format(
+        "the store has gone back, for example by a restore. Earlier backups may have writes that "
+        "the store lacks, so they are kept: {} in all, the newest of them {}. A restore from one "
+        "of them would lose the writes made since, which only the store and the newer backups "
+        "have. When you no longer need the kept backups, delete them with their files *{}",
+        marked.size(), marked.front(), kProtectedSuffix));
+  }
+  if (too_old.empty()) return;
+  rotation.warnings.push_back(fmt::format(
+      "a backup lists only the last {} leaders, and the cluster has had more between two backups. "
+      "So the command cannot check that the store has all writes of the earlier backups, and keeps "
+      "them: {} in all, the newest of them {}. Delete them when you no longer need them",
+      limits::kTermStarts, too_old.size(), too_old.front()));
 }
 
 }  // namespace
@@ -94,14 +118,14 @@ Result<Rotation> BackupSeries::rotate(std::size_t keep, Ancestry newest) const {
         "--data-dir and the mounts on all nodes. The other cluster's backups are kept",
         newest_foreign_));
   }
-  std::vector<std::string> rotating;
+  std::vector<std::string> rotating, marked, too_old;
   // Each backup is compared with the next one that rotates, because the first run after a restore
   // may have failed before it wrote markers.
   Ancestry next = std::move(newest);
   for (auto each = older_.rbegin(); each != older_.rend(); ++each) {
     const std::string& path = each->second;
     if (::access((path + kProtectedSuffix).c_str(), F_OK) == 0) {
-      rotation.protected_backups.push_back(path);
+      marked.push_back(path);
       continue;
     }
     const auto read = read_ancestry(path);
@@ -109,24 +133,18 @@ Result<Rotation> BackupSeries::rotate(std::size_t keep, Ancestry newest) const {
       rotation.warnings.push_back(fmt::format(
           "{} is kept, because it cannot be read and may have later writes than the store: {}",
           path, read.error().message));
+    } else if (read.value() && is_too_old_to_compare(next, *read.value())) {
+      too_old.push_back(path);
     } else if (read.value() && !descends_from(next, *read.value())) {
       VESPER_TRY(protect(path));
-      rotation.protected_backups.push_back(path);
+      marked.push_back(path);
     } else {
       next = read.value().value_or(next);
       rotating.push_back(path);
     }
   }
   std::ranges::reverse(rotating);
-  std::ranges::reverse(rotation.protected_backups);
-  if (const auto& kept = rotation.protected_backups; !kept.empty()) {
-    rotation.warnings.push_back(fmt::format(
-        "the store has gone back, for example by a restore. Earlier backups may have writes that "
-        "the store lacks, so they are kept: {} in all, the newest of them {}. A restore from one "
-        "of them would lose the writes made since, which only the store and the newer backups "
-        "have. When you no longer need the kept backups, delete them with their files *{}",
-        kept.size(), kept.back(), kProtectedSuffix));
-  }
+  report_kept(marked, too_old, rotation);
   Status outcome;  // if one file cannot be removed, still remove the others
   for (std::size_t i = 0; i + keep <= rotating.size(); ++i) {
     const std::string& path = rotating[i];

@@ -7,7 +7,8 @@
 // the store has lost. So a backup is removed only if the later ones descend from it (ancestry.h).
 // Any other backup gets a marker, an empty file BACKUP.protected, and no longer takes part in the
 // rotation. Below cluster version 6, the marker is the only lasting evidence, because the store's
-// log soon passes the old position again.
+// log soon passes the old position again. A backup that is too old to compare stays too, but gets
+// no marker, because a marker says that the store has gone back.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +23,7 @@ namespace vesper::ctl {
 
 struct Rotation {
   std::vector<std::string> removed;
-  std::vector<std::string> protected_backups;  // also those that an earlier run has marked
+  std::vector<std::string> protected_backups;  // marked by any run, or too old to compare
   std::vector<std::string> warnings;
 };
 
