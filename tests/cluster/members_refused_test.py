@@ -160,6 +160,7 @@ def what_a_member_command_cannot_do(programs):
             (("promote", here, 9), "n9 is not a member of this cluster"),
             (("add", here, cluster.addresses[1]), f"n1 is already a member at {cluster.addresses[1]}"),
             (("replace", here, 3, cluster.spare[0]), "n3 is not a member of this cluster, and never was"),
+            (("replace", here, 2, cluster.addresses[1]), "n1 is already a voter"),
         ]
         for words, error in refused:
             result = member(cluster, *words)

@@ -254,7 +254,14 @@ int run_member_replace(const MemberOptions& options) {
   const std::string new_address = with_scheme_of_peers(options.new_address, list.value());
   // If both use the same address, the old node must leave first, to tell them apart.
   const MemberLine* leaving = list.value().find(old);
-  if (leaving != nullptr && leaving == list.value().find_at(new_address)) {
+  const MemberLine* there = list.value().find_at(new_address);
+  if (leaving != nullptr && there != nullptr && there != leaving && there->standing == "voter") {
+    return fail(fmt::format(
+        "{0} is already a voter at {1}, so the cluster would lose a member. Check NEW_ADDRESS. If "
+        "{0} is the replacement, remove {2} with vesperctl member remove",
+        name_of(there->id), new_address, name_of(old)));
+  }
+  if (leaving != nullptr && leaving == there) {
     const Status removed = remove(cluster, {old.value()});
     if (!removed.ok()) return fail_with(removed.error());
     report_standing(options, old, "removed");
