@@ -34,13 +34,18 @@ ClientAddress end_of_socket(int socket, int (*look_up)(int, sockaddr*, socklen_t
 
 }  // namespace
 
-// An address that can be bound proves nothing, because ip_nonlocal_bind allows every address.
+// An address that can be bound proves nothing, because ip_nonlocal_bind allows every address. A
+// program that dials another address of its machine gets that address as its source. So a loopback
+// source at such an address shows a forwarder, such as the sidecar of a service mesh.
 ClientAddress ClientAddress::of_socket(int socket) {
   ClientAddress client = end_of_socket(socket, ::getpeername);
   if (client.family == Family::kUnknown) return client;
-  client.is_on_this_machine = client.family == Family::kUnix ||
-                              (client.family == Family::kIpv4 && client.ip[0] == IN_LOOPBACKNET) ||
-                              client.ip == end_of_socket(socket, ::getsockname).ip;
+  const ClientAddress dialled = end_of_socket(socket, ::getsockname);
+  const auto is_ipv4_loopback = [](const ClientAddress& end) {
+    return end.family == Family::kIpv4 && end.ip[0] == IN_LOOPBACKNET;
+  };
+  client.is_on_this_machine = client.family == Family::kUnix || client.ip == dialled.ip ||
+                              (is_ipv4_loopback(client) && is_ipv4_loopback(dialled));
   return client;
 }
 

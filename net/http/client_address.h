@@ -22,7 +22,7 @@ struct ClientAddress {
   std::array<unsigned char, 16> ip{};  // IPv4 uses the first four bytes
   std::uint16_t port = 0;
   Family family = Family::kUnknown;
-  // The address is a loopback address, or the very address at which the client has connected.
+  // Both ends of the connection have the same address, or both have a loopback address.
   bool is_on_this_machine = false;
 };
 

@@ -187,6 +187,7 @@ def a_stranger_gets_only_probes_and_under_rbac_nothing_private(programs):
         check("this node is not" in machine.do(f"curl -s {headers} {address}/members"),
               "another Host with a wrong proof")
         machine.logs("refused request from 192.0.2.100")
+        check(names_the_ways(machine.do(f"curl -s --interface 127.0.0.6 {address}/kv/k")), "a sidecar's request")
         for doctor in (run([programs.vesperctl, "doctor", address]),
                        run([*machine.enter, programs.vesperctl, "doctor", address])):
             check(names_the_ways(" ".join(doctor.stdout.split())), doctor)
@@ -212,6 +213,13 @@ def a_stranger_gets_only_probes_and_under_rbac_nothing_private(programs):
             check(names_the_ways(stream.details()), "the end of the open stream")
             requests.put(None)
         check_equal(ask(address, "GET", "/request?key=k").status, 403, "the status after RBAC is disabled")
+
+
+def a_node_on_all_addresses_serves_loopback(programs):
+    with machines_of(programs, 1, "--bind", "0.0.0.0") as (_, (machine,)):
+        ctl(machine, "put", "k", "secret")
+        for host in ("127.0.0.1", "127.0.1.1"):
+            check_equal(machine.do(f"curl -s -H 'Host: localhost' http://{host}:2379/kv/k"), "secret", host)
 
 
 def an_option_opens_the_node(programs):
@@ -265,7 +273,7 @@ if __name__ == "__main__":
     if os.environ.get("HOSTS_TEST_IS_ISOLATED"):
         must(["ip", "link", "set", "lo", "up"])
         on_machines = [a_stranger_gets_only_probes_and_under_rbac_nothing_private, an_option_opens_the_node,
-                       a_protected_cluster_serves_each_members_machine,
+                       a_node_on_all_addresses_serves_loopback, a_protected_cluster_serves_each_members_machine,
                        a_leader_takes_a_relay_under_the_name_that_its_peers_dial]
     elif run([*ISOLATED, "ip", "link", "add", "type", "veth"]).returncode == 0:
         os.execvpe("unshare", [*ISOLATED, sys.executable, "-B", *sys.argv],
