@@ -80,6 +80,7 @@ foreach variable, library : {
   'wslay': ['libwslay', 'wslay/wslay.h', ['wslay']],
   'zlib': ['zlib', 'zlib.h', ['z']],
   'yaml': ['yaml-0.1', 'yaml.h', ['yaml']],
+  'libmount': ['mount', 'libmount/libmount.h', ['mount']],
   'protozero': ['protozero', 'protozero/pbf_reader.hpp', []],
   'jemalloc': ['jemalloc', 'jemalloc/jemalloc.h', ['jemalloc']],
   'doctest': ['doctest', 'doctest/doctest.h', []],

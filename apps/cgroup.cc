@@ -4,10 +4,9 @@
 
 #include <algorithm>
 #include <fstream>
-#include <iterator>
-#include <sstream>
 #include <thread>
-#include <vector>
+
+#include "apps/mount_table.h"
 
 namespace vesper {
 
@@ -61,18 +60,12 @@ std::uint64_t cpu_limit_in(const std::string& folder) {
 std::optional<std::uint64_t> least_limit(const std::string& root, const std::string& controller,
                                          std::uint64_t (*limit_in)(const std::string& folder)) {
   std::uint64_t least = UINT64_MAX;
-  std::ifstream mounts(root + "/proc/self/mountinfo");
-  for (std::string line; std::getline(mounts, line);) {
-    // ID PARENT DEVICE MOUNTED-GROUP FOLDER ... - TYPE SOURCE OPTIONS
-    std::istringstream in(line);
-    const std::vector<std::string> words(std::istream_iterator<std::string>(in), {});
-    if (words.size() < 10) continue;
-    const std::string& type = words[words.size() - 3];
-    if (type != "cgroup2" && (type != "cgroup" || !lists_controller(words.back(), controller)))
+  for (const MountEntry& mount : read_mount_table(root + "/proc/self/mountinfo")) {
+    if (mount.type != "cgroup2" && (mount.type != "cgroup" || !mount.has_option(controller)))
       continue;
-    const std::string mounted = words[3] == "/" ? "" : words[3];
-    const std::string folder = root + words[4];
-    std::string path = own_cgroup(root, controller, type == "cgroup2");
+    const std::string mounted = mount.root == "/" ? "" : mount.root;
+    const std::string folder = root + mount.target;
+    std::string path = own_cgroup(root, controller, mount.type == "cgroup2");
     path = path.starts_with(mounted + "/") ? path.substr(mounted.size()) : "";
     for (; !path.empty(); path.erase(path.rfind('/')))
       least = std::min(least, limit_in(folder + path));

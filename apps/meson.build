@@ -8,12 +8,12 @@ version = static_library('version', include_directories: root,
     command: [meson.current_source_dir() / 'commit-id']))
 # What several programs share: help and errors, the limits of a cgroup, the checks of a data directory, and etcd's flags.
 shared = static_library('vesper_shared',
-  'cgroup.cc', 'help.cc', 'interrupt.cc', 'output_file.cc', 'plain_error.cc', 'quantity.cc', 'spelling.cc',
-  'data_directory/directory_facts.cc', 'data_directory/etcd_restore.cc', 'data_directory/etcd_wal.cc',
-  'data_directory/foreign_directory.cc', 'data_directory/mounts.cc', 'etcd_flags/adapter.cc',
-  'etcd_flags/auth_token.cc', 'etcd_flags/flags.cc', 'etcd_flags/invocation.cc', 'etcd_flags/security.cc',
-  'etcd_flags/values.cc', 'etcd_flags/yaml_file.cc',
-  dependencies: [net, openssl, rapidjson, yaml], override_options: cold)
+  'cgroup.cc', 'help.cc', 'interrupt.cc', 'mount_table.cc', 'output_file.cc', 'plain_error.cc', 'quantity.cc',
+  'spelling.cc', 'data_directory/directory_facts.cc', 'data_directory/etcd_restore.cc', 'data_directory/etcd_wal.cc',
+  'data_directory/foreign_directory.cc', 'data_directory/mounts.cc',
+  'etcd_flags/adapter.cc', 'etcd_flags/auth_token.cc', 'etcd_flags/flags.cc', 'etcd_flags/invocation.cc',
+  'etcd_flags/security.cc', 'etcd_flags/values.cc', 'etcd_flags/yaml_file.cc',
+  dependencies: [net, libmount, openssl, rapidjson, yaml], override_options: cold)
 
 # jemalloc is faster than glibc's allocator, and returns freed memory to the system without stopping a node.
 # Sanitizers bring their own allocator.

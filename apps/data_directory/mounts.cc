@@ -1,12 +1,11 @@
 #include "apps/data_directory/mounts.h"
 
-#include <mntent.h>
-
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
-#include <memory>
+#include <utility>
 #include <vector>
+
+#include "apps/mount_table.h"
 
 namespace vesper {
 
@@ -28,87 +27,152 @@ Path without_links(const Path& path, int links_left = 40) {
   return resolved;
 }
 
+Path normalized(const Path& path) {
+  return (path / "").lexically_normal().parent_path();
+}
+
 bool is_at_or_above(const Path& folder, const Path& path) {
   return std::ranges::mismatch(folder, path).in1 == folder.end();
 }
 
-// A line of mountinfo. The kernel escapes white space in the paths.
-struct Mount {
-  int id = 0;
-  int parent = 0;
-  std::string device;
-  std::string root;  // the folder of the file system that the mount shows
-  std::string point;
-  std::string rest;
+// Replaces the beginning `from` of `path` by `to`.
+Path rebased(const Path& path, const Path& from, const Path& to) {
+  return normalized(to / path.lexically_relative(from));
+}
+
+// The mounts that the kernel crosses on its way to `path`, the outermost first. A mount that
+// another one hides is not among them, although mountinfo lists it.
+std::vector<const MountEntry*> mounts_towards(const Path& path,
+                                              const std::vector<MountEntry>& mounts) {
+  std::vector<const MountEntry*> crossed;
+  const auto is_next = [&](const MountEntry& each) {
+    if (!crossed.empty()) return each.parent == crossed.back()->id && each.parent != each.id;
+    return each.parent == each.id || !std::ranges::contains(mounts, each.parent, &MountEntry::id);
+  };
+  while (crossed.size() < mounts.size()) {
+    const MountEntry* first = nullptr;
+    for (const MountEntry& each : mounts) {
+      if (is_at_or_above(each.target, path) && is_next(each) &&
+          (first == nullptr || each.target.size() <= first->target.size()))
+        first = &each;
+    }
+    if (first == nullptr) break;
+    crossed.push_back(first);
+  }
+  return crossed;
+}
+
+// A line of fstab.
+struct ListedMount {
+  MountEntry entry;
+  Path point;  // without symbolic links
+
+  bool is_bind() const { return entry.has_option("bind") || entry.has_option("rbind"); }
+  // The path that this bind mount shows at `path`.
+  Path source_of(const Path& path) const {
+    return rebased(path, point, without_links(entry.source));
+  }
 };
 
-std::vector<Mount> mounts_in(const std::string& table) {
-  std::vector<Mount> mounts;
-  std::ifstream in(table);
-  for (Mount each; in >> each.id >> each.parent >> each.device >> each.root >> each.point &&
-                   std::getline(in, each.rest);)
-    mounts.push_back(each);
-  return mounts;
-}
-
-std::string as_in_mountinfo(const Path& path) {
-  std::string text;
-  for (const char each : path.string()) {
-    switch (each) {
-      case ' ':
-        text += "\\040";
-        break;
-      case '\t':
-        text += "\\011";
-        break;
-      case '\n':
-        text += "\\012";
-        break;
-      case '\\':
-        text += "\\134";
-        break;
-      default:
-        text += each;
+// A listed mount point that appears in mountinfo may still lack its volume: another mount may hide
+// the volume, systemd may have bound the bare mount point onto itself (ReadWritePaths=), or a bind
+// mount may have been made while its source was missing. So this class asks which directory a path
+// shows, and whether that directory lies beneath a listed mount point.
+class VolumeCheck {
+ public:
+  explicit VolumeCheck(const MountTables& tables) : mounts_(read_mount_table(tables.mounted)) {
+    if (mounts_.empty()) return;
+    for (MountEntry& entry : read_mount_table(tables.wanted)) {
+      if (!entry.target.starts_with('/')) continue;  // swap space has no mount point
+      // The path of a mounted volume is not resolved, because a network file system may hang.
+      Path point = normalized(entry.target);
+      if (!std::ranges::contains(mounts_, point.string(), &MountEntry::target))
+        point = without_links(point);
+      if (point != "/") listed_.push_back({std::move(entry), std::move(point)});
     }
   }
-  return text;
-}
 
-// For ReadWritePaths= and the like, systemd binds a folder onto itself. That mount is no volume.
-bool is_bound_onto_itself(const Mount& mount, const std::vector<Mount>& all) {
-  // A subvolume of btrfs is a volume, but looks the same if it is mounted at its own path.
-  if (mount.rest.contains(" - btrfs ")) return false;
-  const auto parent = std::ranges::find(all, mount.parent, &Mount::id);
-  if (parent == all.end() || parent->device != mount.device) return false;
-  const Path beneath = parent->root / Path(mount.point).lexically_relative(parent->point);
-  return (beneath / "").lexically_normal() == Path(mount.root) / "";
-}
+  // `followed`: the bind mounts that have led to `path`.
+  using Binds = std::vector<const ListedMount*>;
+  std::string missing_mount(const Path& path, const Binds& followed = {}) const {
+    for (const ListedMount* const each : volumes_of(path, followed)) {
+      if (!each->is_bind() && shows_hidden_volume(path, each->point)) continue;
+      // rbind also repeats the mounts below its source.
+      const Path& deepest = each->entry.has_option("rbind") ? path : each->point;
+      if (!is_beneath_volume(shown_at(each->point), each->point, followed) &&
+          !is_beneath_volume(shown_at(deepest), deepest, followed))
+        continue;
+      // The source of a bind mount must be mounted first.
+      const std::string source =
+          each->is_bind() ? missing_mount(each->source_of(deepest), with(followed, each)) : "";
+      return source.empty() ? each->entry.target : source;
+    }
+    return {};
+  }
 
-bool is_mounted(const Path& point, const std::vector<Mount>& all) {
-  const std::string text = as_in_mountinfo((point / "").lexically_normal().parent_path());
-  return std::ranges::any_of(all, [&](const Mount& each) {
-    return each.point == text && !is_bound_onto_itself(each, all);
-  });
-}
+ private:
+  // A file system, and a directory in it.
+  using Location = std::pair<dev_t, Path>;
+
+  static Binds with(Binds binds, const ListedMount* another) {
+    binds.push_back(another);
+    return binds;
+  }
+
+  // With `without`, returns what `path` would show if nothing were mounted at or below that point.
+  Location shown_at(const Path& path, const Path& without = {}) const {
+    Location shown{0, path};
+    for (const MountEntry* const each : mounts_towards(path, mounts_)) {
+      if (!without.empty() && is_at_or_above(without, each->target)) break;
+      shown = {each->device, rebased(path, each->target, each->root)};
+    }
+    return shown;
+  }
+
+  // The listed mounts at or above `path`, except those that look the same whether mounted or not.
+  std::vector<const ListedMount*> volumes_of(const Path& path, const Binds& followed) const {
+    std::vector<const ListedMount*> volumes;
+    for (const ListedMount& each : listed_) {
+      if (!is_at_or_above(each.point, path) || std::ranges::contains(followed, &each)) continue;
+      const bool is_own_source = each.is_bind() && each.source_of(each.point) == each.point;
+      if (!is_own_source && (each.is_bind() || !has_btrfs_at(each.point))) volumes.push_back(&each);
+    }
+    return volumes;
+  }
+
+  // A subvolume of btrfs may be mounted at its own path, and then looks like a bare mount point.
+  bool has_btrfs_at(const Path& point) const {
+    const std::vector<const MountEntry*> crossed = mounts_towards(point, mounts_);
+    return !crossed.empty() && crossed.back()->target == point && crossed.back()->type == "btrfs";
+  }
+
+  // A sandbox may hide a volume, and bind only a directory of that volume back (systemd's
+  // TemporaryFileSystem= with BindPaths=).
+  bool shows_hidden_volume(const Path& path, const Path& point) const {
+    const dev_t device = shown_at(path).first;
+    return device != shown_at(point).first &&
+           std::ranges::any_of(mounts_, [&](const MountEntry& each) {
+             return each.target == point && each.device == device;
+           });
+  }
+
+  // Whether `path` would show `shown` without one of its volumes.
+  bool is_beneath_volume(const Location& shown, const Path& path, const Binds& followed) const {
+    return std::ranges::any_of(volumes_of(path, followed), [&](const ListedMount* each) {
+      return shown_at(path, each->point) == shown ||
+             (each->is_bind() &&
+              is_beneath_volume(shown, each->source_of(path), with(followed, each)));
+    });
+  }
+
+  const std::vector<MountEntry> mounts_;
+  std::vector<ListedMount> listed_;
+};
 
 }  // namespace
 
 std::string missing_mount_of(const std::string& path, const MountTables& tables) {
-  const std::unique_ptr<FILE, int (*)(FILE*)> wanted(::setmntent(tables.wanted.c_str(), "re"),
-                                                     ::endmntent);
-  const std::vector<Mount> mounts = mounts_in(tables.mounted);
-  if (!wanted || mounts.empty()) return {};
-  const Path directory = without_links(path);
-  while (const mntent* const entry = ::getmntent(wanted.get())) {
-    // Swap space has no mount point.
-    if (entry->mnt_dir[0] != '/' || std::string_view(entry->mnt_fsname) == entry->mnt_dir) continue;
-    // The path of a mounted volume is not resolved, because a network file system may hang.
-    if (is_mounted(entry->mnt_dir, mounts)) continue;
-    const Path point = without_links(entry->mnt_dir);
-    if (point != "/" && is_at_or_above(point, directory) && !is_mounted(point, mounts))
-      return entry->mnt_dir;
-  }
-  return {};
+  return VolumeCheck(tables).missing_mount(without_links(path));
 }
 
 }  // namespace vesper

@@ -11,7 +11,8 @@ struct MountTables {
   std::string mounted = "/proc/self/mountinfo";
 };
 
-// Returns a mount point of `tables.wanted` at or above `path` at which nothing is mounted, or "".
+// Returns a mount point of `tables.wanted` that does not show its volume, and on which `path`
+// depends, directly or through bind mounts. Returns "" if there is none.
 // Neither `path` nor the targets of its symbolic links need to exist.
 std::string missing_mount_of(const std::string& path, const MountTables& tables = {});
 

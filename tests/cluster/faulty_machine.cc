@@ -121,7 +121,9 @@ extern "C" long sysconf(int name) noexcept {
   return ::__sysconf(name);  // the allocator calls this, and dlsym may allocate
 }
 
-extern "C" FILE* fopen(const char* path, const char* mode) {
+// libmount calls the symbol fopen. In this file, that name stands for fopen64.
+extern "C" FILE* plain_fopen(const char* path, const char* mode) __asm__("fopen");
+extern "C" FILE* plain_fopen(const char* path, const char* mode) {
   if (std::string_view(path) == "/proc/self/mountinfo" && has("large-machine")) path = "/dev/null";
   return real<FILE*(const char*, const char*)>(fopen, "fopen64")(path, mode);
 }

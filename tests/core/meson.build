@@ -10,11 +10,11 @@ names = ['base', 'change_reader', 'check', 'codec', 'consistency', 'cost', 'form
          'lease_checkpoint', 'roster', 'own_line', 'verify', 'upgrade', 'flow', 'health', 'leader_driver', 'pages', 'units',
          'fitness', 'replacements', 'text', 'old_copies', 'large_variant']
 sources = ['../../apps/cgroup.cc', '../../apps/vesperd/memory_limit.cc', '../../apps/data_directory/mounts.cc',
-           '../../net/disk/room.cc', '../storage/memory_disk.cc']
+           '../../apps/mount_table.cc', '../../net/disk/room.cc', '../storage/memory_disk.cc']
 foreach name : names
   sources += name + '_test.cc'
 endforeach
-cases = static_library('core_cases', sources, dependencies: [core, test_main], override_options: cold)
+cases = static_library('core_cases', sources, dependencies: [core, libmount, test_main], override_options: cold)
 core_test = executable('core_test', link_whole: [core_libs, cases], dependencies: [core, test_main])
 foreach name : names
   test('core_' + name, core_test, args: '--source-file=*/' + name + '_test.cc',

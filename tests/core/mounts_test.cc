@@ -69,6 +69,54 @@ TEST_CASE_FIXTURE(Machine, "a folder that systemd has bound onto itself is no vo
   CHECK(missing("/vol", "/big /vol none bind\n", "30 20 8:1 /big /vol rw - ext4 a rw\n").empty());
   CHECK(missing("/vol", listed, "30 20 8:1 /vol /vol rw - btrfs a rw,subvol=/vol\n").empty());
   CHECK(missing("/vol", "/vol /vol none bind,noexec\n", bound).empty());
+  CHECK(missing("/vol", "/vol/ //vol none bind,noexec\n", bound).empty());
+  fs::create_symlink("/vol", folder / "link");
+  CHECK(missing("/vol", (folder / "link").string() + " /vol none bind\n", bound).empty());
+}
+
+TEST_CASE_FIXTURE(Machine, "a volume that a later mount of a parent hides is missing") {
+  const std::string listed = "/dev/sdb /srv/data ext4 defaults\n";
+  const std::string hidden =
+      "30 20 8:16 / /srv/data rw - ext4 /dev/sdb rw\n"
+      "31 20 8:32 / /srv rw - ext4 /dev/sdc rw\n";
+  const std::string again = "32 31 8:16 / /srv/data rw - ext4 /dev/sdb rw\n";
+  CHECK(missing("/srv/data/n0", listed, hidden) == "/srv/data");
+  CHECK(missing("/srv/data/n0", listed, hidden + again).empty());
+  const std::string bound_back = "32 31 8:16 /n0 /srv/data/n0 rw - ext4 /dev/sdb rw\n";
+  CHECK(missing("/srv/data/n0", listed, hidden + bound_back).empty());
+}
+
+TEST_CASE_FIXTURE(Machine, "a bind mount must show the volume of its source") {
+  const std::string listed = "/dev/sdb /disk ext4 nofail\n/disk/db /data none bind\n";
+  const std::string disk = "30 20 8:16 / /disk rw - ext4 /dev/sdb rw\n";
+  const std::string early = "31 20 8:1 /disk/db /data rw - ext4 /dev/sda1 rw\n";
+  const std::string bound = "32 20 8:16 /db /data rw - ext4 /dev/sdb rw\n";
+  CHECK(missing("/data/n0", listed) == "/disk");
+  CHECK(missing("/data/n0", listed, early) == "/disk");
+  CHECK(missing("/data/n0", listed, early + disk) == "/data");
+  CHECK(missing("/data/n0", listed, disk) == "/data");
+  CHECK(missing("/data/n0", listed, disk + bound).empty());
+  // systemd's ProtectHome= hides a source in this way.
+  CHECK(missing("/data", listed, bound + "33 20 0:9 /dir /disk ro - tmpfs tmpfs rw\n").empty());
+
+  SUBCASE("through another bind mount") {
+    const std::string chain = listed + "/data /db none bind\n";
+    const std::string stale = "34 20 8:1 /disk/db /db rw - ext4 /dev/sda1 rw\n";
+    CHECK(missing("/db", chain, early + stale) == "/disk");
+    CHECK(missing("/db", chain, disk + bound + stale) == "/db");
+  }
+  SUBCASE("below the source of rbind") {
+    const std::string all = "/dev/sdb /mnt/disk ext4 nofail\n/mnt /data none rbind\n";
+    const std::string top = "31 20 8:1 /mnt /data rw - ext4 /dev/sda1 rw\n";
+    CHECK(missing("/data/disk/n0", all, top) == "/mnt/disk");
+    CHECK(missing("/data/other", all, top).empty());
+    CHECK(missing("/data/disk", all, top + "32 31 8:16 / /data/disk rw - ext4 b rw\n").empty());
+  }
+  SUBCASE("that lies beneath its own mount point") {
+    const std::string inner = "/data/real /data none bind\n";
+    CHECK(missing("/data", inner) == "/data");
+    CHECK(missing("/data", inner, "31 20 8:1 /data/real /data rw - ext4 a rw\n").empty());
+  }
 }
 
 }  // namespace
