@@ -10,7 +10,7 @@ version = static_library('version', include_directories: root,
 shared = static_library('vesper_shared',
   'cgroup.cc', 'help.cc', 'interrupt.cc', 'mount_table.cc', 'output_file.cc', 'plain_error.cc', 'quantity.cc',
   'spelling.cc', 'data_directory/directory_facts.cc', 'data_directory/etcd_restore.cc', 'data_directory/etcd_wal.cc',
-  'data_directory/foreign_directory.cc', 'data_directory/mounts.cc',
+  'data_directory/foreign_directory.cc', 'data_directory/mounts.cc', 'data_directory/user_files.cc',
   'etcd_flags/adapter.cc', 'etcd_flags/auth_token.cc', 'etcd_flags/flags.cc', 'etcd_flags/invocation.cc',
   'etcd_flags/security.cc', 'etcd_flags/values.cc', 'etcd_flags/yaml_file.cc',
   dependencies: [net, libmount, openssl, rapidjson, yaml], override_options: cold)

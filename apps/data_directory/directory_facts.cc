@@ -7,6 +7,7 @@
 
 #include "apps/data_directory/etcd_restore.h"
 #include "apps/data_directory/foreign_directory.h"
+#include "apps/data_directory/user_files.h"
 #include "core/storage/notes.h"
 #include "core/storage/retirement.h"
 #include "net/disk/file_io.h"
@@ -67,6 +68,14 @@ DirectoryLook look_at_directory(const DataPaths& paths, NodeId node) {
   if (restored.ok()) look.restored = std::move(restored.value());
   look.facts.is_restored_by_etcd =
       restored.ok() ? Result<bool>(look.restored.has_value()) : restored.error();
+  // A start that converts etcd's restore overlooks foreign data, but must heed a user's files.
+  if (look.facts.foreign_data.ok() || look.restored) {
+    if (Status usable = refuse_user_files(path, look.restored.has_value()); !usable.ok()) {
+      look.facts.foreign_data = std::move(usable);
+      look.facts.is_restored_by_etcd = false;
+      look.restored.reset();
+    }
+  }
   return look;
 }
 

@@ -96,7 +96,7 @@ def a_restore_is_incomplete_or_damaged(programs):
     for name in "restoring.snap", "restoring":
         with single(programs) as cluster:
             folder = keep_only_a_backup(cluster)
-            (folder / name).write_bytes(b"a part")
+            (folder / name).write_bytes(b"VSP, the beginning of a magic number")
             remedy = advises(cluster, "A node cannot start here", "the restore again", folder)
             check("replace" not in remedy, remedy)
             if "into empty directories" in remedy:

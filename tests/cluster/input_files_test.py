@@ -156,6 +156,36 @@ def a_folder_with_other_data_is_refused_and_left_alone(programs):
         check_equal(set(pathlib.Path(cluster.dir).rglob("*")), before, "the files")
 
 
+def a_users_file_with_a_name_of_vesper_is_never_replaced(programs):
+    notes = ("addresses", "members", "initial-cluster", "forced", "substitute", "removed", "cluster-exists", "identity",
+             "doubt", "diverged", "lineage", "last-writes", "corruptions", "backup-schedule", "restoring")
+    names = (*notes, *(name + ".tmp" for name in notes), "snapshot.tmp", "incoming.tmp", "restoring.snap", "restored",
+             "lock", "member.converted/notes")
+    with Cluster(programs, 1) as cluster:
+        at = cluster.addresses[0]
+        start = [0, cluster.ip_list, "--data-dir"]
+        restore = [programs.vesperctl, "restore", "backup", "--name", "a", "--initial-cluster", f"a={at}",
+                   "--initial-advertise-peer-urls", at, "--segment-size", 1, "--data-dir"]
+        files = [write(cluster, f"mine/{name}", "mine\n") for name in names]
+        refused(cluster, [*start, "mine"], 1, "vesper has not written", *(f"mine/{name}," for name in names))
+
+        # What a crash can leave is no obstacle.
+        for name, content in (("identity.tmp", bytes(64)), ("members.tmp", b""), ("initial-cluster", "0" * 16 + "\n")):
+            write(cluster, f"data-0/{name}", content)
+        cluster.start_all()
+        must([programs.vesperctl, "backup", at, "backup"], cwd=cluster.dir)
+        cluster.kill(0)
+
+        for name in ("addresses", "lock", "restoring.old", "retired-staff"):
+            files.append(write(cluster, f"for-{name}/{name}", "mine\n"))
+            done = run([*restore, f"for-{name}"], cwd=cluster.dir)
+            check(done.returncode != 0 and "is not empty" in done.stderr, done)
+        must([*restore, "restored"], cwd=cluster.dir)
+        files.append(write(cluster, "restored/addresses", "mine\n"))
+        refused(cluster, [*start, "restored"], 1, "vesper has not written restored/addresses")
+        check_equal({pathlib.Path(each).read_text() for each in files}, {"mine\n"}, "the user's files")
+
+
 def harmless_content_and_linked_files_are_accepted(programs):
     with Cluster(programs, 1) as cluster:
         for name in ("lost+found/#12/identity", ".snapshot/old/identity", "README", "certs/ca.crt"):
@@ -178,4 +208,5 @@ if __name__ == "__main__":
     main([a_configuration_is_read_however_it_is_saved, a_doubtful_setting_is_refused_with_its_line,
           nodes_agree_however_their_lists_and_secrets_are_saved, certificates_are_read_however_they_are_saved,
           a_transaction_is_read_whole_or_refused, a_scenario_is_read_however_it_is_saved,
-          a_folder_with_other_data_is_refused_and_left_alone, harmless_content_and_linked_files_are_accepted])
+          a_folder_with_other_data_is_refused_and_left_alone, harmless_content_and_linked_files_are_accepted,
+          a_users_file_with_a_name_of_vesper_is_never_replaced])

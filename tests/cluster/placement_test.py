@@ -71,6 +71,11 @@ def a_restore_of_etcdutl_with_a_wal_dir_is_converted(programs):
               "--initial-cluster=m0=" + cluster.peers[0], "--initial-advertise-peer-urls", cluster.peers[0]],
              cwd=cluster.dir)
         cluster.refuses(cluster.words(), "the same --wal-dir", status=1)
+        for name in ("member/snap/notes", "members"):  # the conversion would delete these
+            mine = pathlib.Path(cluster.data_dir(0), name)
+            mine.write_text("mine")
+            cluster.refuses([*cluster.words(), "--wal-dir=wal"], f"vesper has not written {mine}", status=1)
+            mine.unlink()
         cluster.serve("--wal-dir=wal")
         check_kept(cluster)
         check_equal(list(pathlib.Path(cluster.dir).glob("wal/*.wal")), [], "what is left of etcd's WAL")

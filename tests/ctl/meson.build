@@ -4,5 +4,6 @@ ctl_test = executable('ctl_test',
   'page_range_test.cc', 'system_calls.cc', '../../apps/vesperctl/import/page_range.cc',
   '../../apps/vesperctl/client/http_reply.cc', '../../apps/vesperctl/backup/new_cluster.cc',
   '../../apps/vesperctl/backup/part_file.cc', '../../apps/vesperctl/doctor/layout.cc', '../../apps/vesperctl/steps.cc',
+  '../../apps/data_directory/user_files.cc',
   dependencies: [net, test_main], override_options: cold)
 test('ctl', ctl_test, suite: 'net', timeout: 60)

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "apps/data_directory/user_files.h"
 #include "apps/lack_of_memory.h"
 #include "apps/vesperctl/progress.h"
 #include "core/snapshot/loader.h"
@@ -141,8 +142,11 @@ void settle_mount_markers(const std::filesystem::path& directory) {
 Status refuse_used(const std::string& directory) {
   const auto is_leftover = [](const std::filesystem::path& path) {
     const std::string name = path.filename();
-    return name == "lock" || is_mount_marker(path) || storage::is_retired_folder(name) ||
-           name.starts_with(std::string(node::kRestoringPlan) + ".") || is_left_by_a_start(path);
+    if (std::error_code ignored; std::filesystem::is_directory(path, ignored))
+      return storage::is_retired_folder(name) || (name == "member" && is_left_by_a_start(path));
+    return is_file_of_vesper(path) &&
+           (name == "lock" || is_mount_marker(path) ||
+            name.starts_with(std::string(node::kRestoringPlan) + ".") || is_left_by_a_start(path));
   };
   std::error_code error;
   const bool is_empty = std::ranges::all_of(files_in(directory, error), is_leftover);
