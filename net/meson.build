@@ -47,7 +47,7 @@ net_rare_lib = static_library('vesper_net_rare', cluster_page, openapi,
   'api/members/move_leader.cc', 'api/members/operator_relay.cc', 'api/members/peer_access.cc', 'api/members/relay.cc',
   'api/members/replace_member.cc', 'api/monitor/health.cc', 'api/monitor/memory.cc', 'api/monitor/metrics.cc',
   'api/monitor/status.cc', 'api/monitor/survey.cc', 'api/top/report.cc', 'api/top/top.cc', 'api/etcd/auth_requests.cc',
-  'api/etcd/cluster_requests.cc', 'api/etcd/snapshot_form.cc',
+  'api/etcd/cluster_requests.cc', 'api/etcd/snapshot_form.cc', 'api/refusal_cause.cc',
   kwargs: net_options, override_options: rare)
 net = declare_dependency(link_with: [net_lib, net_rare_lib], dependencies: [core, protozero, rapidjson, threads])
 # All of core and net, in the order of linking.

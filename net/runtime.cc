@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <chrono>
 #include <cstring>
+#include <string_view>
 #include <utility>
 
 #include "core/base/version.h"
@@ -21,6 +22,8 @@ namespace {
 
 // How long a running node may wait for a slow recording disk: too short for anyone to notice.
 constexpr std::chrono::milliseconds kRecordingPatience{50};
+// The words by which the node reports a candidate from the other side of a fork.
+constexpr std::string_view kCandidateOfFork = "has another history";
 
 }  // namespace
 
@@ -308,7 +311,11 @@ void Runtime::on_event(const node::NodeEvent& event) {
         "Before you stop it, run vesperctl backup --local " +
             book_.client_line_of(event.view.id) + " FILE");
   }
-  if (event.view.leader) vitals_.on_leader_known(event.view.term);
+  if (const auto* const ignored = std::get_if<node::Ignored>(&event.body))
+    has_fork_without_quorum_ |= ignored->why.contains(kCandidateOfFork);
+  if (!event.view.leader) return;
+  has_fork_without_quorum_ = false;
+  vitals_.on_leader_known(event.view.term);
 }
 
 void Runtime::on_applied(const node::NodeView& /*view*/, const raft::Entry& entry,

@@ -148,6 +148,8 @@ class Runtime final : public service::Replica,
   bool takes_call_for(NodeId member) const { return node_->takes_call_for(member); }
   Callers& callers() { return callers_; }
   bool awaits_init() const { return node_->awaits_init(); }
+  // Since this node last knew a leader, it has refused its vote to a member with another history.
+  bool has_fork_without_quorum() const { return has_fork_without_quorum_; }
   node::NodeStatus status() const;
   // The last status(), for any thread. Requires: the node has ended.
   const node::NodeStatus& last_status() const { return last_status_; }
@@ -204,6 +206,7 @@ class Runtime final : public service::Replica,
   // The node gets no frames and no completions of its disk, so no entry can commit here.
   bool is_held_ = false;
   bool has_ended_ = false;
+  bool has_fork_without_quorum_ = false;
   Callers callers_;
   node::NodeStatus last_status_;
   std::optional<std::string> known_as_;  // its address in the cluster; none before the start

@@ -34,6 +34,9 @@ class Backend {
     return std::nullopt;
   }
 
+  // Why the member has ended a call with this error (refusal_cause.h). Empty: nothing to add.
+  virtual std::string cause_of(const service::RpcError& /*error*/) const { return {}; }
+
   virtual const node::NodeView& view() const = 0;
   virtual HttpReply health(const api::CheckHealth& check,
                            const std::optional<service::RpcError>& read_error) const = 0;

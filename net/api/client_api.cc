@@ -1,5 +1,6 @@
 #include "net/api/client_api.h"
 
+#include "core/service/answers.h"
 #include "net/api/http_responder.h"
 #include "net/api/rest/keys.h"
 #include "net/api/rest/openapi.h"
@@ -29,9 +30,12 @@ HttpReply version_reply() {
 
 class RouteResponder final : public HttpResponder {
  public:
-  RouteResponder(const ClientApi::Context& context, const CallOrigin& origin, HttpServer& server,
-                 HttpTicket ticket, api::Call call)
-      : HttpResponder(origin, server, ticket), context_(context), call_(std::move(call)) {}
+  RouteResponder(const ClientApi::Context& context, const Backend& backend,
+                 const CallOrigin& origin, HttpServer& server, HttpTicket ticket, api::Call call)
+      : HttpResponder(origin, server, ticket),
+        context_(context),
+        backend_(backend),
+        call_(std::move(call)) {}
 
   // The result holds views into this RouteResponder.
   service::AskNode request() const {
@@ -41,19 +45,25 @@ class RouteResponder final : public HttpResponder {
   void write_reply(const service::Reply& reply) override {
     if (service::is_any_of<api::GetKey, api::PutKey, api::OpenSession>(call_))
       context_.vitals.on_request(duration());
-    const auto encode = [&](const auto& each) {
-      return each.reply(std::get<node::Answer>(reply.body), context_.addresses);
-    };
-    answer(std::visit(encode, call_));
+    const auto& given = std::get<node::Answer>(reply.body);
+    const auto encode = [&](const auto& each) { return each.reply(given, context_.addresses); };
+    if (!service::is_any_of<node::Rejected, node::Failed>(given))
+      return answer(std::visit(encode, call_));
+    refuse(std::visit(encode, call_), service::why_not(given, false));
   }
   void write_end(const service::Ending& ending) override {
     if (!ending.error) return;
-    const bool is_unknown = ending.effect == Effect::kPossible;
-    answer(is_unknown ? api::unknown_reply() : api::not_admitted_reply(*ending.error));
+    if (ending.effect == Effect::kPossible) return answer(api::unknown_reply());
+    refuse(api::not_admitted_reply(*ending.error), *ending.error);
   }
 
  private:
+  void refuse(HttpReply refusal, const service::RpcError& error) {
+    answer(api::with_cause(std::move(refusal), backend_.cause_of(error)));
+  }
+
   const ClientApi::Context& context_;
+  const Backend& backend_;
   const api::Call call_;
 };
 
@@ -154,8 +164,9 @@ std::shared_ptr<RelayedChange> ClientApi::observe_relayed(const HttpRequest& req
 void ClientApi::ask_node(HttpServer& server, HttpTicket ticket, api::Call&& call,
                          service::CallOptions&& options, CallOrigin origin) {
   origin.method = kRouteNames[call.index()];
+  const Backend& backend = *this;
   auto responder =
-      std::make_unique<RouteResponder>(context_, origin, server, ticket, std::move(call));
+      std::make_unique<RouteResponder>(context_, backend, origin, server, ticket, std::move(call));
   service::Request asked = responder->request();
   responder->observe(asked);
   cancel_if_abandoned(ticket, open(std::move(asked), std::move(options), std::move(responder)));

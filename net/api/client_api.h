@@ -34,6 +34,7 @@ class ClientApi : public HttpHandler, protected Backend {
   }
   void on_call(const std::shared_ptr<GrpcCall>& call) override { etcd_.on_grpc(call); }
   void on_call_end(const GrpcCall& call) override { etcd_.on_grpc_end(call); }
+  std::string cause_of_call_error(const GrpcError& error) const override { return cause_of(error); }
   void on_grpc_received(std::size_t bytes) override { etcd_.on_grpc_received(bytes); }
   void on_grpc_sent(std::size_t bytes) override { etcd_.on_grpc_sent(bytes); }
   // `observer` must stay alive until the last call has ended.

@@ -25,8 +25,7 @@ struct NotDoneReply {
   }
   // Reads still work, and the next leader may have space for the write.
   HttpReply operator()(const node::DiskFull&) const {
-    HttpReply reply =
-        error_reply(507, "this node's disk is full: it refuses writes until there is free space");
+    HttpReply reply = error_reply(507, kDiskIsFull);
     reply.headers.emplace_back(kOutcomeHeader, kRejected);
     return reply;
   }
@@ -78,10 +77,20 @@ HttpReply with_outcome(HttpReply reply, bool may_take_effect) {
   return reply;
 }
 
+HttpReply with_cause(HttpReply refusal, const std::string& cause) {
+  if (cause.empty()) return refusal;
+  if (refusal.status == 200) {
+    refusal.headers.emplace_back("Vesper-Cause", cause);
+  } else {
+    refusal.body = error_reply(refusal.status, cause).body;
+  }
+  return refusal;
+}
+
 HttpReply store_full_reply() {
   return with_outcome(error_reply(507,
-                                  "the store is full: delete keys, or raise vesperd "
-                                  "--max-store-size; see also etcdctl alarm list"),
+                                  "the store is full (NOSPACE): delete keys, or raise vesperd "
+                                  "--max-store-size; see also vesperctl doctor"),
                       false);
 }
 

@@ -26,6 +26,11 @@ HttpReply elsewhere_reply(std::string_view leader, std::string_view key = {},
                           std::string_view value = {});
 // Adds the header Vesper-Outcome.
 HttpReply with_outcome(HttpReply reply, bool may_take_effect);
+// Puts `cause`, unless it is empty, into a refusal. A refusal with status 200 keeps its body, which
+// clients of /request may compare, and gets the header Vesper-Cause.
+HttpReply with_cause(HttpReply refusal, const std::string& cause);
+inline constexpr const char* kDiskIsFull =
+    "this node's disk is full: it refuses writes until there is free space";
 HttpReply store_full_reply();
 HttpReply corrupt_reply();
 // 409, with the reason and whether the request may still take effect.

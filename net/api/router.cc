@@ -2,11 +2,13 @@
 
 #include <utility>
 
+#include "core/service/answers.h"
 #include "net/api/etcd/counted_reply.h"
 #include "net/api/etcd/snapshot_form.h"
 #include "net/api/monitor/debug_vars.h"
 #include "net/api/monitor/metrics.h"
 #include "net/api/monitor/status.h"
+#include "net/api/refusal_cause.h"
 #include "net/auth/authorization.h"
 #include "net/page/page.h"
 #include "net/peers/links.h"
@@ -228,13 +230,23 @@ std::optional<HttpReply> Router::on_process_route(api::ProcessRoute route, HttpT
   VESPER_UNREACHABLE();
 }
 
+std::string Router::cause_of(const service::RpcError& error) const {
+  return api::cause_of_refusal(error, runtime_);
+}
+
 const node::NodeView& Router::view() const {
   return runtime_.view();
 }
 
 HttpReply Router::health(const api::CheckHealth& check,
                          const std::optional<service::RpcError>& read_error) const {
-  HttpReply reply = check.reply(runtime_, read_error);
+  // A manual alarm needs no more words than etcd has for it.
+  const kv::StateMachine* const machine = runtime_.machine();
+  const bool has_forked = machine != nullptr && !api::unsettled_forks(*machine).empty();
+  HttpReply reply = check.reply(
+      runtime_, read_error,
+      {.no_leader = cause_of(service::no_leader()),
+       .corruption = has_forked ? cause_of(service::error_of(kv::Failure::kCorrupt)) : ""});
   Vitals& vitals = runtime_.vitals();
   if (check.is_json) ++(reply.status == 200 ? vitals.health_successes : vitals.health_failures);
   return reply;
@@ -322,8 +334,11 @@ std::optional<HttpReply> Router::run_as_root(HttpTicket ticket, const HttpReques
   if (!server_->may_wait(ticket)) return overloaded_reply("too many requests in progress");
   const auto go_on = [this, ticket, action,
                       refuse](const std::optional<service::RpcError>& refusal) {
-    if (refusal && refuse) return refuse(api::not_admitted_reply(*refusal));
-    if (refusal) return server_->answer(ticket, api::not_admitted_reply(*refusal));
+    if (refusal) {
+      const HttpReply reply =
+          api::with_cause(api::not_admitted_reply(*refusal), cause_of(*refusal));
+      return refuse ? refuse(reply) : server_->answer(ticket, reply);
+    }
     server_->is_awaited(ticket) ? action() : server_->answer(ticket, {});
   };
   service::CallOptions options{auth::parse_credentials(request.credentials)};

@@ -67,6 +67,7 @@ class Router : public ClientApi, private service::WallClock, private CallObserve
                                               const ClientAddress& client) override {
     return refusal_of_call(path, client);
   }
+  std::string cause_of(const service::RpcError& error) const override;
   const node::NodeView& view() const override;
   HttpReply health(const api::CheckHealth& check,
                    const std::optional<service::RpcError>& read_error) const override;

@@ -266,8 +266,9 @@ void GrpcCall::send_status(const std::optional<GrpcError>& error, std::string_vi
   code_ = told.code;
   if (code_ == GrpcCode::kUnavailable && context_.handler.sends_clients_away())
     context_.framer.announce_goaway();
-  if (std::exchange(has_response_, true)) return context_.framer.send_trailers(id_, told);
-  context_.framer.send_only_status(id_, told, effect(), http_status);
+  const std::string cause = error ? context_.handler.cause_of_call_error(*error) : std::string();
+  if (std::exchange(has_response_, true)) return context_.framer.send_trailers(id_, told, cause);
+  context_.framer.send_only_status(id_, told, cause, effect(), http_status);
 }
 
 // --- Timeouts, and other early ends ---

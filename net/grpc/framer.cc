@@ -50,19 +50,23 @@ std::string percent_encoded(std::string_view text) {
   return encoded;
 }
 
-// The two headers of a reply, and then its two trailers.
+// The two headers of a reply, and then its trailers. The last trailer is sent only with a cause.
 struct StatusFields {
-  explicit StatusFields(const GrpcError& status, std::string_view http_status = "200")
+  StatusFields(const GrpcError& status, std::string_view why, std::string_view http_status = "200")
       : code(std::to_string(static_cast<int>(status.code))),
         message(percent_encoded(status.message)),
+        cause(percent_encoded(why)),
         all{header(":status", http_status), header("content-type", "application/grpc"),
             code == "0" ? header("grpc-status", "0") : header("grpc-status", code, false),
-            header("grpc-message", message, false)} {}
+            header("grpc-message", message, false), header("vesper-cause", cause, false)} {}
+
+  std::size_t count() const { return all.size() - (cause.empty() ? 1 : 0); }
 
   static constexpr std::size_t kHeaders = 2;
   const std::string code;
   const std::string message;
-  const std::array<nghttp2_nv, 4> all;
+  const std::string cause;
+  const std::array<nghttp2_nv, 5> all;
 };
 
 }  // namespace
@@ -266,22 +270,23 @@ void GrpcFramer::resume(Id id) {
   nghttp2_session_resume_data(session_, id);
 }
 
-void GrpcFramer::send_trailers(Id id, const GrpcError& status) {
-  const StatusFields fields(status);
-  nghttp2_submit_trailer(session_, id, &fields.all[StatusFields::kHeaders],
-                         status.code == GrpcCode::kOk ? 1 : 2);
+void GrpcFramer::send_trailers(Id id, const GrpcError& status, std::string_view cause) {
+  const StatusFields fields(status, cause);
+  nghttp2_submit_trailer(
+      session_, id, &fields.all[StatusFields::kHeaders],
+      status.code == GrpcCode::kOk ? 1 : fields.count() - StatusFields::kHeaders);
 }
 
-void GrpcFramer::send_only_status(Id id, const GrpcError& status, Effect effect,
-                                  std::string_view http_status) {
-  const StatusFields fields(status, http_status);
+void GrpcFramer::send_only_status(Id id, const GrpcError& status, std::string_view cause,
+                                  Effect effect, std::string_view http_status) {
+  const StatusFields fields(status, cause, http_status);
   if (RetryGuard::allows_trailers_only(effect)) {
-    nghttp2_submit_response(session_, id, fields.all.data(), fields.all.size(), nullptr);
+    nghttp2_submit_response(session_, id, fields.all.data(), fields.count(), nullptr);
     return;
   }
   nghttp2_submit_headers(session_, 0, id, nullptr, fields.all.data(), StatusFields::kHeaders,
                          nullptr);
-  send_trailers(id, status);
+  send_trailers(id, status, cause);
 }
 
 void GrpcFramer::refuse(Id id) {

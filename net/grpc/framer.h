@@ -59,10 +59,11 @@ class GrpcFramer {
   // Sends the headers, and then asks the listener for the reply's bytes with take_part().
   void begin_reply(Id id);
   void resume(Id id);
-  void send_trailers(Id id, const GrpcError& status);
+  // `cause`: the text of the trailer vesper-cause; empty: no such trailer.
+  void send_trailers(Id id, const GrpcError& status, std::string_view cause);
   // Answers with a status alone, instead of begin_reply(), resume() and send_trailers().
   // `http_status` is not copied, so it must be a string constant.
-  void send_only_status(Id id, const GrpcError& status, Effect effect,
+  void send_only_status(Id id, const GrpcError& status, std::string_view cause, Effect effect,
                         std::string_view http_status);
   // These functions reset a stream: refuse() with REFUSED_STREAM, fail() with INTERNAL_ERROR, and
   // cancel() with CANCEL, or with INTERNAL_ERROR if the call may have taken effect. After refuse(),

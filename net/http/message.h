@@ -165,6 +165,8 @@ class HttpHandler {
   // Whether clients should use another member. A call that fails with UNAVAILABLE then ends its
   // connection, and new connections are slow to begin (net/grpc/connection.h).
   virtual bool sends_clients_away() const { return false; }
+  // The text of the trailer vesper-cause, for a call that ends with this error. Empty: none.
+  virtual std::string cause_of_call_error(const service::RpcError& /*error*/) const { return {}; }
   // For every call, also for streams and unknown methods.
   virtual void on_call_end(const GrpcCall& /*call*/) {}
   // The bytes of messages, as they travel.

@@ -9,6 +9,7 @@ import subprocess
 from named_members_test import Pods
 from support.certificates import SecureCluster, must
 from support.doctor_steps import RecordingCluster, advises, is_healthy, obey
+from support.etcd_client import Client, cause_of, error_of
 from support.harness import PATIENCE, PATIENCE_MS, ask, check, check_equal, main, put, run, wait_until
 
 EXISTING = "--initial-cluster-state=existing"
@@ -60,6 +61,24 @@ def each_tool_prints_the_command_and_it_works_once(programs):
             cluster.kill(node)
         cluster.start_all(EXISTING)
         is_healthy(cluster)
+
+
+def each_route_names_the_wait_for_init(programs):
+    with RecordingCluster(programs, 1) as cluster:
+        start_empty(cluster, [0], "--call-timeout", "100ms")
+        at = cluster.addresses[0]
+        command = f"vesperctl init '{at}'"
+        for method, target in (("PUT", "/kv/a"), ("GET", "/kv"), ("GET", "/watch?prefix="), ("GET", "/health"),
+                               ("GET", "/readyz"), ("GET", "/readyz/non_learner")):
+            reply = ask(at, method, target, "1" if method == "PUT" else None)
+            check(reply.status == 503 and command in reply.body and "for learner" not in reply.body, (target, reply))
+        for reply in (put(at, "key", 1), ask(at, "GET", "/members"), ask(at, "GET", "/top")):
+            check(reply.json == {"code": "fail"} and command in reply.headers["Vesper-Cause"], reply)
+        error = ask(at, "POST", "/v3/kv/put", {"key": "YQ=="}).json
+        check((error["code"], error["error"]) == (14, "etcdserver: no leader") and command in error["cause"], error)
+        client = Client(cluster, 0)
+        check_equal(error_of(client.put, b"key"), "UNAVAILABLE no leader", "the error of an RPC")
+        check(command in cause_of(client.put, b"key"), "the cause of that error")
 
 
 def init_names_a_node_that_is_down_and_waits_for_it(programs):
@@ -145,4 +164,4 @@ def a_node_that_a_later_member_has_refused_takes_no_init_at_the_next_boot(progra
 main([a_node_that_a_later_member_has_refused_takes_no_init_at_the_next_boot,
       each_tool_prints_the_command_and_it_works_once, init_names_a_node_that_is_down_and_waits_for_it,
       init_names_a_node_with_data_and_one_with_another_list, init_needs_a_certificate_and_ignores_a_password,
-      nodes_with_etcds_flags_and_auto_replace_wait_for_init], calm=True)
+      nodes_with_etcds_flags_and_auto_replace_wait_for_init, each_route_names_the_wait_for_init], calm=True)

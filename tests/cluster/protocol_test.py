@@ -13,7 +13,7 @@ from etcd3.etcdrpc import rpc_pb2 as pb
 
 from grpc_test import KEY, Connection, framed
 from support.certificates import SecureCluster
-from support.etcd_client import ALL, Client, error_of, started
+from support.etcd_client import ALL, Client, cause_of, error_of, started
 from support.harness import (CALM, PATIENCE, TLS_CONTEXTS, ask, check, check_equal, free_ports, main, put, run,
                              wait_until)
 from users_test import b64
@@ -181,7 +181,8 @@ def an_alarm_stops_writes_at_all_members_until_it_is_disarmed(programs):
         check_equal(post(client, "maintenance/alarm", action="ACTIVATE", **alarm)["alarms"], [alarm], "the reply")
         for _ in range(30):
             client.kv.DeleteRange(pb.DeleteRangeRequest(key=b"k"))
-        check_equal(put(client.address, "k", 1).status, 507, "/request")
+        for reply in (put(client.address, "k", 1), ask(client.address, "PUT", "/kv/k", "1")):
+            check(reply.status == 507 and "NOSPACE stops all puts. It was raised by hand" in reply.body, reply)
         cluster.start(late, *options)
         cluster.wait_settled()
         client = Client(cluster, late)
@@ -195,6 +196,7 @@ def an_alarm_stops_writes_at_all_members_until_it_is_disarmed(programs):
         check_equal(statuses(client, *probes), [503, 503, 503, 200, 200], "CORRUPT")
         check_equal(error_of(client.kv.DeleteRange, pb.DeleteRangeRequest(key=b"k")),
                     "DATA_LOSS corrupt cluster", "a delete")
+        check("raised by hand" in cause_of(client.put, b"k"), "the cause of a refused put")
         for each in post(client, "maintenance/alarm")["alarms"]:
             post(client, "maintenance/alarm", action="DEACTIVATE", **each)
         check_equal((client.put(b"k"), statuses(client, "/health")), (2, [200]), "without alarms")

@@ -45,3 +45,12 @@ def error_of(call, *arguments, **more):
     except grpc.RpcError as error:
         return f"{error.code().name} {error.details().removeprefix('etcdserver: ')}"
     raise Failure("the call succeeded")
+
+
+def cause_of(call, *arguments):
+    """The trailer vesper-cause of a call that must fail."""
+    try:
+        call(*arguments)
+    except grpc.RpcError as error:
+        return dict(error.trailing_metadata()).get("vesper-cause", "")
+    raise Failure("the call succeeded")

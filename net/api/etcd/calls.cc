@@ -74,7 +74,7 @@ class Calls::JsonResponder final : public HttpResponder {
   }
   void write_end(const service::Ending& ending) override {
     if (is_about_keys(method_)) calls_.vitals_.on_request(duration());
-    if (ending.error) answer(json_error(*ending.error));
+    if (ending.error) answer(json_error(*ending.error, calls_.backend_.cause_of(*ending.error)));
   }
 
  private:
@@ -113,10 +113,10 @@ class Calls::Stream final : public ServerStream {
   // As in etcd, a request that is not valid JSON gets the plain form.
   HttpReply error_as_reply() const override {
     const bool is_malformed = !has_request_ && error()->code == Code::kInvalidArgument;
-    return method_.has_one_reply() || is_malformed ? json_error(*error())
-                                                   : json_stream_refusal(*error());
+    return method_.has_one_reply() || is_malformed ? json_error(*error(), cause())
+                                                   : json_stream_refusal(*error(), cause());
   }
-  std::string error_as_message() const override { return json_stream_error(*error()); }
+  std::string error_as_message() const override { return json_stream_error(*error(), cause()); }
 
  private:
   // The service may keep it for longer than the stream lives, but does not call it then.
@@ -135,6 +135,8 @@ class Calls::Stream final : public ServerStream {
     Stream& stream;
     std::unique_ptr<RequestShares> request;
   };
+
+  std::string cause() const { return calls_.backend_.cause_of(*error()); }
 
   void on_begin() override {
     if (method_.shape == Shape::kBidiStream) pass_on(method_.open({}), 0);

@@ -39,29 +39,34 @@ int http_status_of(Code code) {
   VESPER_UNREACHABLE();
 }
 
-std::string finish_with_stream_error(JsonObject& json, const service::RpcError& error) {
+std::string finish_with_stream_error(JsonObject& json, const service::RpcError& error,
+                                     std::string_view cause) {
   const int status = http_status_of(error.code);
   json.object("error").add("grpc_code", static_cast<int>(error.code)).add("http_code", status);
-  return json.add("http_status", reason_of(status)).add("message", error.message).finish() + '\n';
+  json.add("http_status", reason_of(status)).add("message", error.message);
+  if (!cause.empty()) json.add("cause", cause);
+  return json.finish() + '\n';
 }
 
 }  // namespace
 
-HttpReply json_error(const service::RpcError& error) {
+HttpReply json_error(const service::RpcError& error, std::string_view cause) {
   JsonBody json;
   json.add("error", error.message).add("message", error.message);
-  return {http_status_of(error.code), json.add("code", static_cast<int>(error.code)).finish()};
+  json.add("code", static_cast<int>(error.code));
+  if (!cause.empty()) json.add("cause", cause);
+  return {http_status_of(error.code), json.finish()};
 }
 
-std::string json_stream_error(const service::RpcError& error) {
+std::string json_stream_error(const service::RpcError& error, std::string_view cause) {
   JsonBody json;
-  return finish_with_stream_error(json, error);
+  return finish_with_stream_error(json, error, cause);
 }
 
-HttpReply json_stream_refusal(const service::RpcError& error) {
+HttpReply json_stream_refusal(const service::RpcError& error, std::string_view cause) {
   JsonBody json;
   json.add("message", error.message).add("code", static_cast<int>(error.code));
-  return {http_status_of(error.code), finish_with_stream_error(json, error)};
+  return {http_status_of(error.code), finish_with_stream_error(json, error, cause)};
 }
 
 }  // namespace vesper::net::etcd

@@ -61,21 +61,29 @@ std::optional<CheckHealth> CheckHealth::parse(std::string_view target) {
 // The check kLocalRead needs no actual read: this code runs on the thread that owns the in-memory
 // store, so any reply shows that the node is alive.
 HttpReply CheckHealth::reply(const service::Replica& node,
-                             const std::optional<service::RpcError>& read_error) const {
+                             const std::optional<service::RpcError>& read_error,
+                             const Causes& causes) const {
   std::array<std::string, kChecks> failures;
   for (const kv::Alarm& each : service::alarms_of(node)) {
     failures[each.kind == kv::AlarmKind::kNoSpace ? kNoSpace : kCorruption] =
         fmt::format("{} {}", is_json ? "ALARM" : "alarm activated:", kv::describe(each.kind));
   }
   if (node.is_stranded()) failures[kCorruption] += ": the files of its data directory are gone";
-  if (read_error) failures[kLinearizableRead] = read_failure(*read_error);
+  if (!causes.corruption.empty()) failures[kCorruption] += ": " + causes.corruption;
+  if (read_error) {
+    failures[kLinearizableRead] = read_failure(*read_error);
+    if (!causes.no_leader.empty()) failures[kLinearizableRead] += ": " + causes.no_leader;
+  }
   if (const auto ailment = node.view().ailment) failures[kLinearizableRead] = describe(*ailment);
   if (is_readiness && node.store() != nullptr && !node.view().is_current) {
     failures[kLocalRead] = node.view().is_migrating
                                ? std::string("the member ") + vesper::node::kWaitsForMigration
                                : "the member has not caught up since its restart";
   }
-  if (!node.view().is_voter) failures[kVoter] = "not supported for learner";
+  if (!node.view().is_voter) {
+    const bool is_forming = node.store() == nullptr && !causes.no_leader.empty();
+    failures[kVoter] = is_forming ? causes.no_leader : "not supported for learner";
+  }
 
   std::string lines;
   bool has_failed = false;

@@ -16,8 +16,13 @@ struct CheckHealth {
 
   // Whether the reply depends on a linearizable read.
   bool needs_read() const { return checks[kLinearizableRead]; }
-  HttpReply reply(const service::Replica& node,
-                  const std::optional<service::RpcError>& read_error) const;
+  // Each follows etcd's words for the failure, unless it is empty (net/api/refusal_cause.h).
+  struct Causes {
+    std::string no_leader;
+    std::string corruption;
+  };
+  HttpReply reply(const service::Replica& node, const std::optional<service::RpcError>& read_error,
+                  const Causes& causes = {}) const;
   // By the answer to that read alone.
   HttpReply reply(const node::Answer& answer, const AddressBook& addresses) const;
   HttpReply healthy() const;

@@ -2,11 +2,13 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <ctime>
 #include <filesystem>
 
 #include "core/base/version.h"
 #include "core/service/health.h"
+#include "net/api/refusal_cause.h"
 #include "net/disk/room.h"
 #include "net/json/json.h"
 #include "net/runtime.h"
@@ -124,17 +126,25 @@ void add_recent(const Vitals& vitals, JsonObject& json) {
   json.end();
 }
 
-// The forks whose members still have an alarm.
-void add_forks(const kv::StateMachine* machine, JsonBody& json) {
-  json.array("forks");
-  if (machine != nullptr) {
-    for (const auto& [member, fork] : machine->terms().forks()) {
-      if (!machine->store().alarms().raised().contains(kv::corrupt_alarm_of(member))) continue;
-      json.object().add("id", member).add("last", fork.last).add("common", fork.common.index);
-      json.add("common_revision", fork.common.revision).end();
-    }
+// Why the cluster refuses writes.
+void add_alarms(const Runtime& runtime, JsonBody& json) {
+  const kv::StateMachine* const machine = runtime.machine();
+  json.add("fork_without_quorum", runtime.has_fork_without_quorum()).array("forks");
+  for (const kv::Fork& fork : machine ? unsettled_forks(*machine) : std::vector<kv::Fork>()) {
+    json.object().add("id", fork.member).add("last", fork.last).add("common", fork.common.index);
+    json.add("common_revision", fork.common.revision).end();
   }
   json.end();
+  std::vector<std::string> manual;
+  for (const kv::AlarmKind kind : {kv::AlarmKind::kCorrupt, kv::AlarmKind::kNoSpace}) {
+    if (machine && has_manual_alarm(*machine, kind)) manual.emplace_back(kv::describe(kind));
+  }
+  // The node's own NOSPACE means a full disk or a full store.
+  const kv::Alarm own{kv::member_id(runtime.view().id), kv::AlarmKind::kNoSpace};
+  const bool is_store_full = std::ranges::contains(service::alarms_of(runtime), own) &&
+                             !machine->store().alarms().raised().contains(own) &&
+                             !runtime.view().disk_full;
+  json.add("manual_alarms", manual).add("store_full", is_store_full);
 }
 
 }  // namespace
@@ -181,7 +191,7 @@ HttpReply status_reply(const StatusFacts& facts) {
   json.add("election_timeout_max_ms",
            facts.runtime.config().raft.election_timeout_max.nanoseconds() / 1'000'000);
   json.add("doubt", doubt_json(view.doubt));
-  add_forks(facts.runtime.machine(), json);
+  add_alarms(facts.runtime, json);
   add_past_events(facts.runtime, json);
   json.add("lost_files", null_if_empty(facts.runtime.lost_files()));
   json.add("returned_files", null_if_empty(status_word(facts.runtime.returned_files())));

@@ -91,7 +91,7 @@ HttpReply bad_request_reply(const Error& error) {
   return error_reply(error.code == ErrorCode::kLimit ? 413 : 400, error.message);
 }
 
-HttpReply failure_reply(const service::Ending& ending) {
+HttpReply failure_reply(const service::Ending& ending, const std::string& cause) {
   using enum kv::Failure;
   const service::RpcError& error = *ending.error;
   const auto is = [&](kv::Failure failure) { return error == service::error_of(failure); };
@@ -103,8 +103,8 @@ HttpReply failure_reply(const service::Ending& ending) {
     return error_reply(410, "the history of that revision is gone: list the keys again");
   if (is(kFutureRevision))
     return error_reply(410, "this cluster has not reached that revision: list the keys again");
-  if (is(kNoSpace)) return store_full_reply();
-  if (is(kCorrupt)) return corrupt_reply();
+  if (is(kNoSpace)) return with_cause(store_full_reply(), cause);
+  if (is(kCorrupt)) return with_cause(corrupt_reply(), cause);
   if (is(kTooLarge) || is(kCopiesTooMuch))
     return error_reply(413, "the request exceeds the limit of vesperd --max-request-bytes");
   if (is(kNoUser) || error == service::wrong_password() || error == service::too_many_requests() ||
@@ -112,7 +112,7 @@ HttpReply failure_reply(const service::Ending& ending) {
     return not_admitted_reply(error);
   HttpReply reply = error_reply(503, "try again, or try another member: " + error.message);
   reply.headers.emplace_back("Retry-After", "1");
-  return with_outcome(std::move(reply), false);
+  return with_outcome(with_cause(std::move(reply), cause), false);
 }
 
 }  // namespace vesper::net::api

@@ -18,6 +18,7 @@ HttpReply change_reply(const KeyChange& change, const kv::Outcome& outcome, bool
 // For an error of a `parse` in key_requests.h.
 HttpReply bad_request_reply(const Error& error);
 // Requires: `ending` has an error.
-HttpReply failure_reply(const service::Ending& ending);
+// `cause`: Backend::cause_of the ending's error.
+HttpReply failure_reply(const service::Ending& ending, const std::string& cause);
 
 }  // namespace vesper::net::api

@@ -22,7 +22,8 @@ struct KeyExchange {
     server.answer(ticket, reply);
   }
   void fail(const StepResult& result) const {
-    result.is_cancelled ? server.answer(ticket, {}) : answer(failure_reply(result.ending));
+    if (result.is_cancelled) return server.answer(ticket, {});
+    answer(failure_reply(result.ending, context.backend.cause_of(*result.ending.error)));
   }
 };
 

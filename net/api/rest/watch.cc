@@ -29,7 +29,9 @@ class EventStream final : public ServerStream, public std::enable_shared_from_th
   HttpReply head() const override {
     return with_private_headers({.content_type = "text/event-stream"});
   }
-  HttpReply error_as_reply() const override { return failure_reply({error()}); }
+  HttpReply error_as_reply() const override {
+    return failure_reply({error()}, context_.backend.cause_of(*error()));
+  }
   // A comment. It begins a new line, but has no empty line that would complete half an event.
   std::string error_as_message() const override {
     return fmt::format("\n: the watch ends: {}\n", error()->message);
