@@ -3,14 +3,15 @@
 import contextlib
 import pathlib
 import re
+import shlex
 import shutil
 import socket
 
 from support import members
 from support.certificates import must
-from support.doctor_steps import (RecordingCluster, advises, examine, fault, faulty, is_healthy, obey_replace, patient,
-                                  restart, single)
-from support.harness import CALM, PATIENCE, ask, main, put, wait_until
+from support.doctor_steps import (RecordingCluster, advises, await_findings, examine, fault, faulty, is_healthy,
+                                  obey_replace, patient, restart, single)
+from support.harness import CALM, ETCDCTL, PATIENCE, ask, main, put, wait_until
 from support.load import Load
 
 
@@ -44,11 +45,17 @@ def a_disk_has_little_room(programs):
         advises(cluster, f"The disk of n{node} has only 40 MiB free", "Free space")
 
 
-def the_store_is_nearly_full(programs):
+def the_store_is_nearly_full_and_alarms_are_raised(programs):
     with patient(programs, "--max-store-size", "1") as (cluster, _):
-        for number in range(10):
-            cluster.put_until_done(f"large/{number}", "x" * 96_000)
-        advises(cluster, "The store is nearly full", "Delete keys")
+        for number in range(10):  # more than 7/8 of the limit, and less than 9/10
+            cluster.put_until_done(f"large/{number}", "x" * 92_500)
+        advises(cluster, "NOSPACE is active, and writes that do not fit are refused", "Delete keys")
+        for kind in ("NOSPACE", "CORRUPT"):
+            ask(members.at(cluster), "POST", "/v3/maintenance/alarm", {"action": "ACTIVATE", "alarm": kind})
+        found = await_findings(cluster, None, lambda said: str(said).count("was raised by hand") == 2 and said,
+                               "the doctor names both alarms")
+        remedy = found["The alarm CORRUPT was raised by hand, so the cluster refuses all writes."]
+        must([*ETCDCTL, *shlex.split(re.search("etcdctl (.*? alarm disarm)", remedy)[1])])
         must([programs.vesperctl, "del", members.at(cluster), "large/", "--prefix"])
         cluster.acknowledged = {"kept": 1}
 
@@ -134,6 +141,6 @@ def nearly_all_memory_is_used(programs):
 
 
 if __name__ == "__main__":
-    main([a_disk_is_slow, a_member_lags, a_disk_has_little_room, the_store_is_nearly_full, nothing_commits,
-          a_disk_is_stuck_for_good, clients_use_up_the_connections, the_memory_limit_is_too_low_for_the_keys,
-          the_heap_is_fragmented, nearly_all_memory_is_used])
+    main([a_disk_is_slow, a_member_lags, a_disk_has_little_room, the_store_is_nearly_full_and_alarms_are_raised,
+          nothing_commits, a_disk_is_stuck_for_good, clients_use_up_the_connections,
+          the_memory_limit_is_too_low_for_the_keys, the_heap_is_fragmented, nearly_all_memory_is_used])

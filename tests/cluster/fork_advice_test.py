@@ -10,7 +10,7 @@ import shutil
 from support import members
 from support.certificates import must
 from support.doctor_steps import advises, examine, is_healthy, obey, obey_rebuild
-from support.harness import ETCDCTL, PATIENCE, Cluster, check, check_equal, main, run
+from support.harness import ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, main, run
 
 INTACT = 2
 
@@ -60,6 +60,11 @@ def the_doctor_leads_to_the_running_clusters_side(programs):
               and "(revisions 3 to 3)" in problem, problem)
         check("gives up the stopped member's writes" in remedy and "gives up the running cluster's" in remedy, remedy)
 
+        for method, target, status in (("PUT", "/kv/a", 409), ("GET", "/health", 503), ("GET", "/readyz", 503)):
+            reply = ask(members.at(cluster), method, target, "1" if method == "PUT" else None)
+            check(reply.status == status and "forked" in reply.body and "entries of n2" in reply.body, reply)
+        check_equal(cluster.status(0)["manual_alarms"], [], "the alarms besides that of the fork")
+
         os.rename(cluster.data_dir(INTACT), f"{cluster.dir}/saved")
         cluster.start(INTACT, "--auto-replace")
         remedy = advises(cluster, "history differs", "n2 is no longer a member. Keep its old data directory")
@@ -68,9 +73,21 @@ def the_doctor_leads_to_the_running_clusters_side(programs):
         check_keys(cluster, lost0=False)
 
 
-def the_doctor_leads_to_the_stopped_members_side(programs):
+def the_doctor_leads_from_a_fork_without_a_quorum_to_the_stopped_members_side(programs):
     with forked(programs) as cluster:
-        let_the_intact_member_stop(cluster)
+        for node in (0, 1):
+            cluster.kill(node)
+        for node in (0, INTACT):
+            cluster.start(node)
+        advises(cluster, "neither side has a quorum", "Start the members that are down", cluster.addresses[0],
+                without="each other's ports")
+        witness = next(node for node in (0, INTACT) if cluster.status(node)["fork_without_quorum"])
+        check("forked" in ask(cluster.addresses[witness], "GET", "/readyz").body, "the reason of a probe")
+
+        cluster.start(1)
+        check(cluster.processes[INTACT].wait(PATIENCE) != 0, "the exit status")
+        advises(cluster, "n2 has stopped because its history differs", without="neither side")
+        check(not cluster.status(0)["fork_without_quorum"], "a fork without a quorum, beside a leader")
         (problem, remedy), = examine(cluster, cluster.data_dir(INTACT)).items()
         check('revision 5, and has last changed "lost2", "lost1", "lost0", "common"' in problem, problem)
         obey(cluster, remedy, "backup", ADDRESS=members.at(cluster), FILE="given up")
@@ -107,5 +124,5 @@ def a_recovery_chooses_no_side(programs):
 
 
 if __name__ == "__main__":
-    main([the_doctor_leads_to_the_running_clusters_side, the_doctor_leads_to_the_stopped_members_side,
-          a_recovery_chooses_no_side])
+    main([the_doctor_leads_to_the_running_clusters_side, a_recovery_chooses_no_side,
+          the_doctor_leads_from_a_fork_without_a_quorum_to_the_stopped_members_side])

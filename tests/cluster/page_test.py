@@ -1,5 +1,6 @@
 """Uses the page at / in Chromium, with real clicks and keys. With SCREENSHOTS=FOLDER, it saves what it sees."""
 
+import json
 import sys
 
 from damage_test import flip_first_record
@@ -52,6 +53,7 @@ def the_page_of_an_empty_node_has_the_init_command(programs):
         wait_until(lambda: cluster.status(0), "the node answers")
         page.visit(cluster.addresses[0])
         page.shows("#verdict", "that its volume is mounted", f"vesperctl init {cluster.addresses[0]}")
+        page.shows("#top-note", "cannot tell at the moment")
 
 
 def the_keys_follow_each_write(programs):
@@ -70,6 +72,21 @@ def the_keys_follow_each_write(programs):
         page.shows("#keys details[open] pre", "two", "version 2")
         post(at, "kv/deleterange", None, key=b64("b"))
         page.shows("#found", "2 keys")
+
+
+def the_verdict_names_what_stops_writes(programs):
+    with Cluster(programs, 1) as cluster, Page() as page:
+        at = cluster.addresses[cluster.start_all(*CALM, "--max-store-size", "1")]
+        for number in range(10):
+            cluster.put_done(f"large/{number}", "x" * 92_500)
+        post(at, "maintenance/alarm", None, action="ACTIVATE", alarm="CORRUPT")
+        page.visit(at)
+        page.shows("#verdict", "Writes are refused.", "The alarm CORRUPT was raised by hand", "The store is full")
+        # fork_advice_test.py shows that a fork causes these fields.
+        for fields, words in (({"forks": [{"id": 2}]}, "lacks entries of n2"),
+                              ({"fork_without_quorum": True}, "neither side has a quorum")):
+            verdict = page.value(f"judge({json.dumps([{'id': 0, 'status': cluster.status(0) | fields}])})")
+            check(verdict[0] == "bad" and words in " ".join(verdict), verdict)
 
 
 def the_page_is_cleared_when_its_login_ends(programs):
@@ -158,4 +175,5 @@ if __name__ == "__main__":
         sys.exit(0)
     main([the_page_follows_a_cluster_through_its_states, a_user_browses_her_keys_and_no_others,
           the_keys_follow_each_write, the_page_is_cleared_when_its_login_ends,
-          root_sees_who_scans_and_markup_stays_text, the_page_of_an_empty_node_has_the_init_command])
+          root_sees_who_scans_and_markup_stays_text, the_page_of_an_empty_node_has_the_init_command,
+          the_verdict_names_what_stops_writes])

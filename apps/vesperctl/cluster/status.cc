@@ -124,6 +124,14 @@ void read_past_events(const JsonFields& json, NodeStatus& status) {
     status.last_backup = {backup.whole("age"), backup.whole("interval")};
   for (const JsonFields each : json.list("retired_folders"))
     status.retired_folders[each.text("name")] = each.whole("bytes");
+}
+
+void read_alarms(const JsonFields& json, NodeStatus& status) {
+  status.has_fork_without_quorum = json["fork_without_quorum"].IsTrue();
+  status.is_store_full = json["store_full"].IsTrue();
+  for (const rapidjson::Value& each : json.list("manual_alarms")) {
+    if (each.IsString()) status.manual_alarms.emplace_back(each.GetString());
+  }
   for (const JsonFields each : json.list("forks")) {
     status.forks.push_back(
         {NodeId(static_cast<std::uint32_t>(each.whole("id"))),
@@ -195,6 +203,7 @@ NodeStatus node_status_in(const rapidjson::Value& value, const std::string& addr
   if (json["substitute_age"].IsUint64())
     status.substitute_age = std::chrono::seconds(json.whole("substitute_age"));
   read_past_events(json, status);
+  read_alarms(json, status);
   for (const rapidjson::Value& node : json.list("nodes")) {
     if (node.IsString()) status.nodes.emplace_back(node.GetString());
   }

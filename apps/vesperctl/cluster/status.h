@@ -53,6 +53,9 @@ struct NodeStatus {
   std::uint64_t keys = 0;
   kv::Revision revision = 0;
   std::vector<kv::Fork> forks;  // whose members have a CORRUPT alarm
+  bool has_fork_without_quorum = false;
+  std::vector<std::string> manual_alarms;  // CORRUPT or NOSPACE
+  bool is_store_full = false;
   bool is_learner = false;
   std::vector<std::string> nodes;  // addresses of the members, as it knows them
   std::vector<std::pair<std::uint64_t, std::string>> ignored_callers;  // their ids and addresses

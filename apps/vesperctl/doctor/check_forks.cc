@@ -1,11 +1,12 @@
-// Findings about a member that has stopped because it has entries that the cluster's history lacks
-// (core/node/old_copies/fork_alarm.h). Either way on loses the writes of one side, so each
-// remedy first saves that side.
+// Findings about forks of the history (core/node/old_copies/fork_alarm.h), and about other alarms
+// that stop writes. After a fork, either way on loses the writes of one side, so each remedy first
+// saves that side.
 #include <fmt/format.h>
 
 #include "apps/vesperctl/backup/ancestry.h"
 #include "apps/vesperctl/doctor/examination.h"
 #include "core/base/shell_word.h"
+#include "core/base/text.h"
 #include "core/node/log/divergence_note.h"
 
 namespace vesper::ctl {
@@ -45,8 +46,8 @@ Steps how_to_settle_fork(const ForkPlaces& at) {
           "cluster at other addresses.");
 }
 
-// The leader's status is the newest, but the forks stay known without a leader.
-const NodeStatus* Examination::status_with_forks() const {
+// The leader's status is the newest, but forks and alarms stay known without a leader.
+const NodeStatus* Examination::newest_status() const {
   if (leader_ != nullptr) return &leader_->now;
   const NodeStatus* newest = nullptr;
   for (const Patient& each : patients_) {
@@ -57,13 +58,60 @@ const NodeStatus* Examination::status_with_forks() const {
 }
 
 bool Examination::has_stopped_at_fork(const Patient& node) const {
-  const NodeStatus* const status = status_with_forks();
+  const NodeStatus* const status = newest_status();
   return status != nullptr && !node.now.is_reachable &&
          std::ranges::count(status->forks, node.member.id, &kv::Fork::member) > 0;
 }
 
+// Null: the cluster has a leader, or no member has met another history.
+const Patient* Examination::witness_of_fork_without_quorum() const {
+  if (leader_ != nullptr || has_hidden_leader()) return nullptr;
+  const auto found = std::ranges::find_if(
+      patients_, [](const Patient& each) { return each.now.has_fork_without_quorum; });
+  return found == patients_.end() ? nullptr : &*found;
+}
+
+void Examination::report_fork_without_quorum(const Patient& witness) {
+  Steps remedy(
+      "Keep all data directories: each side may have the only copy of acknowledged writes, and the "
+      "sides cannot be merged. Check the members' volumes, because some are old copies.");
+  if (count([](auto& each) { return each.is_voter() && !each.now.is_reachable; }) > 0) {
+    remedy.then(
+        "Start the members that are down, and run the doctor again. Once one side has a quorum, "
+        "the other side stops with its data intact, and the doctor says where the histories part.");
+  }
+  remedy.then(
+      "If no side gets a quorum, stop all nodes, and name all their directories in this command. "
+      "It lists each side's writes, and prints the command that keeps that side:",
+      fmt::format("vesperctl recover-with-data-loss DIR... --into NEWDIR --nodes {}",
+                  voter_count()));
+  add(fmt::format("The history has forked, and neither side has a quorum: {} refuses its vote to a "
+                  "member with another history, which its log names. Reads and writes fail.",
+                  witness.name()),
+      remedy);
+}
+
+void Examination::check_manual_alarms() {
+  const NodeStatus* const status = newest_status();
+  if (status == nullptr) return;
+  Steps remedy("Find out why the alarm was raised. An audit log (--audit-log) shows by whom.");
+  // That command would also end the alarm of a fork.
+  if (status->forks.empty()) {
+    remedy.then("Then let clients write again:", fmt::format("etcdctl --endpoints {} alarm disarm",
+                                                             shell_word(address_for_leader())));
+  } else {
+    remedy.then("Disarm no alarm before you have chosen between the two histories.");
+  }
+  for (const std::string& kind : status->manual_alarms) {
+    add(fmt::format("The alarm {} was raised by hand, so the cluster refuses {}.",
+                    escape_unprintable(kind),
+                    kind == "NOSPACE" ? "writes that put a key or grant a lease" : "all writes"),
+        remedy);
+  }
+}
+
 void Examination::check_forks() {
-  const NodeStatus* const status = status_with_forks();
+  const NodeStatus* const status = newest_status();
   if (status == nullptr) return;
   const std::string address = shell_word(address_for_leader());
   for (const kv::Fork& fork : status->forks) {

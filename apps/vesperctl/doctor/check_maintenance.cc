@@ -175,9 +175,13 @@ void Examination::check_cluster_version() {
                            "named above, and run the doctor again."));
   }
   notes_.push_back(fmt::format(
-      "The cluster version is {}, so nodes can still go back to the earlier release. When all "
+      "The cluster version is {}, so nodes can still go back to the earlier release{}. When all "
       "run the new one, raise it to {} for good: vesperctl raise-version {}",
-      format, highest, address_));
+      format,
+      format < kVersion6.value()
+          ? ", but a majority that starts on old copies of its data directories goes unnoticed"
+          : "",
+      highest, address_));
 }
 
 }  // namespace vesper::ctl

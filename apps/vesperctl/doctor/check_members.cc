@@ -327,6 +327,8 @@ void Examination::check_majority() {
     add("The cluster has not bootstrapped yet: that needs every node of the ip list, or of "
         "--initial-cluster.",
         std::string(able < voters ? "Start the nodes that are named below." : kCheckFounders));
+  } else if (const Patient* const witness = witness_of_fork_without_quorum()) {
+    report_fork_without_quorum(*witness);
   } else if (has_hidden_leader()) {
     add("The cluster has a leader, but the doctor cannot reach it. It knows little without it.",
         how_to_ask_the_leader());

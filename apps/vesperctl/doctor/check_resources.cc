@@ -139,12 +139,13 @@ std::string Examination::how_to_raise(std::uint64_t store_limit) const {
 void Examination::check_store() {
   if (leader_ == nullptr || !leader_->now.machine) return;
   const NodeStatus::Machine& machine = *leader_->now.machine;
-  if (machine.store_size > machine.store_limit / 10 * 9) {
-    add(fmt::format("The store is nearly full: {} of {} KiB. At the limit, writes that need more "
-                    "room fail.",
-                    machine.store_size >> 10, machine.store_limit >> 10),
-        "Delete keys, or " + how_to_raise(machine.store_limit));
-  }
+  const bool is_full = leader_->now.is_store_full;
+  if (!is_full && machine.store_size <= machine.store_limit / 10 * 9) return;
+  add(fmt::format("The store is nearly full: {} of {} KiB. {}", machine.store_size >> 10,
+                  machine.store_limit >> 10,
+                  is_full ? "The alarm NOSPACE is active, and writes that do not fit are refused."
+                          : "At the limit, writes that need more room fail."),
+      "Delete keys, or " + how_to_raise(machine.store_limit));
 }
 
 }  // namespace vesper::ctl

@@ -151,6 +151,7 @@ Diagnosis Examination::run() {
     return diagnosis();
   }
   check_forks();
+  check_manual_alarms();
   check_majority();
   check_commits();
   for (const Patient& each : patients_) check_own_line(each);

@@ -111,9 +111,12 @@ class Examination {
   void check_elections();
 
   // In check_forks.cc.
-  const NodeStatus* status_with_forks() const;
+  const NodeStatus* newest_status() const;
   bool has_stopped_at_fork(const Patient& node) const;
+  const Patient* witness_of_fork_without_quorum() const;
+  void report_fork_without_quorum(const Patient& witness);
   void check_forks();
+  void check_manual_alarms();
 
   // In check_replacements.cc.
   std::string why_replacement_waits(const Patient& lost) const;
