@@ -57,6 +57,7 @@ class Succession {
     bool has_tried_transfer = false;
   };
   void ask(Workload symptom, Instant now);
+  Duration next_rest(bool is_severe) const;
   bool is_cut_off(Instant now) const;
   void repeat(Question& question, Instant now);
   bool is_better(NodeId voter, Ailment ailment, Instant now) const;
