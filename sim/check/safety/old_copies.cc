@@ -280,7 +280,7 @@ void OldCopiesChecker::check_vote(const Member& voter, NodeId id, NodeId candida
   if (voter.has_heard_of_leader || age >= wait_for_silent(*voter.process)) return;
   for (NodeId other; other.value() < members_.size(); other = other.next()) {
     const raft::Raft* const raft = members_[other.value()].raft();
-    if (raft == nullptr || raft->doubt() || !raft->configuration().is_voter(other) ||
+    if (raft == nullptr || raft->doubt() || !raft->configuration().is_voter(other) || other == id ||
         voter.heard.contains(other))
       continue;
     const auto call = voter.callers.find(other);
