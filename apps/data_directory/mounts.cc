@@ -46,8 +46,13 @@ std::vector<const MountEntry*> mounts_towards(const Path& path,
                                               const std::vector<MountEntry>& mounts) {
   std::vector<const MountEntry*> crossed;
   const auto is_next = [&](const MountEntry& each) {
-    if (!crossed.empty()) return each.parent == crossed.back()->id && each.parent != each.id;
-    return each.parent == each.id || !std::ranges::contains(mounts, each.parent, &MountEntry::id);
+    if (crossed.empty())
+      return each.parent == each.id || !std::ranges::contains(mounts, each.parent, &MountEntry::id);
+    // The kernel begins at the process's root, and ignores a mount on top of that. The initial
+    // rootfs, which is its own parent, lies beneath the root.
+    const MountEntry& last = *crossed.back();
+    return each.parent == last.id && each.parent != each.id &&
+           (each.target != "/" || last.parent == last.id);
   };
   while (crossed.size() < mounts.size()) {
     const MountEntry* first = nullptr;
@@ -119,15 +124,18 @@ class VolumeCheck {
     return binds;
   }
 
-  // With `without`, returns what `path` would show if nothing were mounted at or below that point.
-  Location shown_at(const Path& path, const Path& without = {}) const {
-    Location shown{0, path};
+  // What `path` shows in each mount on the way to it, the outermost first. With `without`, the list
+  // leaves out the mounts at or below that point.
+  std::vector<Location> layers_at(const Path& path, const Path& without = {}) const {
+    std::vector<Location> layers{{0, path}};
     for (const MountEntry* const each : mounts_towards(path, mounts_)) {
       if (!without.empty() && is_at_or_above(without, each->target)) break;
-      shown = {each->device, rebased(path, each->target, each->root)};
+      layers.emplace_back(each->device, rebased(path, each->target, each->root));
     }
-    return shown;
+    return layers;
   }
+
+  Location shown_at(const Path& path) const { return layers_at(path).back(); }
 
   // The listed mounts at or above `path`, except those that look the same whether mounted or not.
   std::vector<const ListedMount*> volumes_of(const Path& path, const Binds& followed) const {
@@ -159,7 +167,7 @@ class VolumeCheck {
   // Whether `path` would show `shown` without one of its volumes.
   bool is_beneath_volume(const Location& shown, const Path& path, const Binds& followed) const {
     return std::ranges::any_of(volumes_of(path, followed), [&](const ListedMount* each) {
-      return shown_at(path, each->point) == shown ||
+      return std::ranges::contains(layers_at(path, each->point), shown) ||
              (each->is_bind() &&
               is_beneath_volume(shown, each->source_of(path), with(followed, each)));
     });

@@ -94,8 +94,8 @@ void Search::carry_out(const Decision::AwaitMount& /*wait*/) {
             "If they are this member's newest data, or that"
           : "If that";
   host_.warn(fmt::format(
-      "waits for the volume of {}: /etc/fstab lists {}, but nothing is mounted there. {} volume is "
-      "gone for good, remove its line from /etc/fstab. Otherwise run: mount {}",
+      "waits for the volume of {}: /etc/fstab lists {}, but that path does not show its volume. "
+      "{} volume is gone for good, remove its line from /etc/fstab. Otherwise run: mount {}",
       facts_.path, facts_.missing_mount, beneath, shell_word(facts_.missing_mount)));
 }
 

@@ -84,6 +84,15 @@ TEST_CASE_FIXTURE(Machine, "a volume that a later mount of a parent hides is mis
   CHECK(missing("/srv/data/n0", listed, hidden + again).empty());
   const std::string bound_back = "32 31 8:16 /n0 /srv/data/n0 rw - ext4 /dev/sdb rw\n";
   CHECK(missing("/srv/data/n0", listed, hidden + bound_back).empty());
+  // A sandbox covers the parent, and binds the bare mount point back.
+  CHECK(missing("/srv/data/n0", listed,
+                "31 20 0:9 / /srv rw - tmpfs tmpfs rw\n"
+                "32 31 8:1 /srv/data /srv/data rw - ext4 /dev/sda1 rw\n") == "/srv/data");
+  // A mount on top of the root hides nothing.
+  CHECK(missing("/srv/data/n0", listed,
+                "30 20 8:16 / /srv/data rw - ext4 /dev/sdb rw\n"
+                "31 20 8:1 / / rw - ext4 /dev/sda1 rw\n")
+            .empty());
 }
 
 TEST_CASE_FIXTURE(Machine, "a bind mount must show the volume of its source") {
