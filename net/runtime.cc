@@ -7,10 +7,10 @@
 #include <cerrno>
 #include <chrono>
 #include <cstring>
-#include <string_view>
 #include <utility>
 
 #include "core/base/version.h"
+#include "core/node/api/advice.h"
 #include "core/node/members/own_line.h"
 #include "core/raft/raft.h"
 #include "core/service/service.h"
@@ -22,8 +22,6 @@ namespace {
 
 // How long a running node may wait for a slow recording disk: too short for anyone to notice.
 constexpr std::chrono::milliseconds kRecordingPatience{50};
-// The words by which the node reports a candidate from the other side of a fork.
-constexpr std::string_view kCandidateOfFork = "has another history";
 
 }  // namespace
 
@@ -312,7 +310,7 @@ void Runtime::on_event(const node::NodeEvent& event) {
             book_.client_line_of(event.view.id) + " FILE");
   }
   if (const auto* const ignored = std::get_if<node::Ignored>(&event.body))
-    has_fork_without_quorum_ |= ignored->why.contains(kCandidateOfFork);
+    has_fork_without_quorum_ |= ignored->why.contains(node::kCandidateOfFork);
   if (!event.view.leader) return;
   has_fork_without_quorum_ = false;
   vitals_.on_leader_known(event.view.term);

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "core/node/api/advice.h"
+
 namespace vesper::node {
 
 namespace {
@@ -173,11 +175,10 @@ void Replication::on_raft_message(Frame& frame) {
   const HistoryGuard::Finding finding = guard_.check(frame);
   if (finding == kForeignStranger) return fork_alarm_.on_stranger(frame.from);
   if (finding == kForeignCandidate) {
-    return context_.ignore(
-        name_of(frame.from) +
-        " asks for a vote, but has another history than this node: members run on "
-        "old copies of their directories. If no leader is elected, keep all "
-        "directories, and choose a side with vesperctl recover-with-data-loss");
+    return context_.ignore(name_of(frame.from) + " asks for a vote, but " + kCandidateOfFork +
+                           ": members run on "
+                           "old copies of their directories. If no leader is elected, keep all "
+                           "directories, and choose a side with vesperctl recover-with-data-loss");
   }
   if (!cold_start_.admits(message, context_.now())) return;
   if (finding == kLostEntries && raft_.doubt().value_or(Term()) < message.term) {

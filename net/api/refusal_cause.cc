@@ -82,7 +82,7 @@ std::string cause_of_refusal(const service::RpcError& error, const Runtime& runt
   // A write to a full disk gets the same error as one to a full store.
   const service::StoreSizes sizes = service::store_sizes(runtime);
   if (sizes.keys + 2 * runtime.config().store.request_limits().bytes >= sizes.keys_max) return {};
-  return "the store has room, so a member's disk is probably full: ask vesperctl doctor";
+  return "the leader's store or a member's disk is full: ask vesperctl doctor";
 }
 
 }  // namespace vesper::net::api

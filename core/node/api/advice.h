@@ -36,6 +36,10 @@ inline std::string waits_for_init(const std::string& url) {
          shell_word(url);
 }
 
+// The words with which a node ignores a candidate from the other side of a fork. The runtime looks
+// for them, to report a fork that has left no quorum.
+inline constexpr const char* kCandidateOfFork = "has another history than this node";
+
 // Why a node with data of an older cluster version serves nobody yet, and what to do.
 inline constexpr const char* kWaitsForMigration =
     "waits for the migration of its data, which needs a majority of upgraded members with room on "
