@@ -169,8 +169,10 @@ vesper::Result<Endpoints> endpoints_before(const std::string& first) {
 vesper::Status refuse_address_as_key(const std::string& key,
                                      const std::vector<std::string>& words) {
   const bool writes = words[0] == "put" || words[0] == "del";
-  const bool is_doubtful = writes && is_evident_address(key) && !std::ranges::contains(words, "--");
-  if (!is_doubtful && !is_listed_address(key)) return {};
+  const std::string first = key.substr(0, key.find_first_of(", "));  // of a list of addresses
+  const bool is_doubtful =
+      writes && is_evident_address(first) && !std::ranges::contains(words, "--");
+  if (!is_doubtful && !is_listed_address(first)) return {};
   return vesper::invalid(fmt::format(
       "'{}' is not used as ADDRESS, because an argument would then be missing. Add that argument. "
       "For a key of this name, write ADDRESS with its scheme before the key",
@@ -179,6 +181,12 @@ vesper::Status refuse_address_as_key(const std::string& key,
 
 // In the short form, `ADDRESS backup FILE` would write the key backup, and report a success.
 vesper::Status refuse_command_as_key(const std::string& key) {
+  if (key == "delete" || key == "remove" || key == "rm" || key == "snapshot") {
+    return vesper::invalid(fmt::format(
+        "'{0}' is no command: use del or backup, before the address. For the key '{0}', write "
+        "vesperctl get ADDRESS {0}, or vesperctl put ADDRESS {0} VALUE",
+        key));
+  }
   CLI::App app;
   Work unused;
   add_commands(app, unused);

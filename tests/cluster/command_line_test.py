@@ -249,7 +249,7 @@ def a_slip_changes_nothing(programs):
             ("watch ''", "needs --prefix"), ("undo --to-rev 1 --prefix '' --yes", "write --all"),
             ("undo --rev 2 --prefix '' --yes", "write --all"),
             *[(line, "is not used as ADDRESS") for line in
-              (f"put {at} -- key", f"del {other}", f"get {at} --value-only")],
+              (f"put {at} -- key", f"del {other}", f"get {at} --value-only", f"del {other},{at}")],
             *[(line, "must be a path") for line in
               (f"restore saved {at}", f"restore saved http://{at}", f"export saved {at}", f"backup {other}")],
         ]:

@@ -181,6 +181,7 @@ def the_short_form_refuses_a_command_as_its_key(programs):
         at = cluster.addresses[0]
         for key in {name.split()[0] for name in commands(programs)}:
             expect(programs, f"vesperctl {at} {key} name", 2, f"the command {key} must come before the address")
+        expect(programs, f"vesperctl {at} delete name", 2, "'delete' is no command")
         for line in (f"{at} status", f"{at} del name --prefix", f"--timeout 9s {at} backup file",
                      f"{at} --json status"):
             expect(programs, "vesperctl " + line, 2, "must come before the address")

@@ -293,6 +293,8 @@ def a_killed_restore_is_refused_and_can_be_repeated(programs):
         cluster.lose(0)
         killed_beyond(100, cluster.restoration(0, [programs.vesperctl]))
         cluster.does_not_start(0, "Run the restore again")
+        bumped = run(cluster.restoration(0, [programs.vesperctl], f"--bump-revision={10**14}"))
+        check(bumped.returncode != 0 and "some clients round" in bumped.stderr, bumped)
         cluster.restore(0)
         cluster.begin_all()
         check_equal(cluster.keys(0), ["kept"], "the keys")

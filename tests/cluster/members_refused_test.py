@@ -116,6 +116,8 @@ def a_wiped_founder_leaves_its_second_cluster_when_a_later_member_calls(programs
         check("bootstrapped a second cluster" in cluster.log(0), "the founder names the cause")
         cluster.kill(leftover)
         ends(cluster, 0, 1, "delete the file second-cluster")
+        examined = run([programs.vesperctl, "doctor", cluster.data_dir(0)])
+        check(examined.returncode == 1 and "another cluster" in examined.stdout, examined)
         os.remove(cluster.data_dir(0) + "/second-cluster")
         cluster.start(0)
         cluster.put_done("k", "in the new cluster")

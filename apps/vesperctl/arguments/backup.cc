@@ -218,7 +218,7 @@ void add_restore(CLI::App& app, Work& work) {
               "--bump-revision", cluster.revision_gap,
               "Raise the revision by this much and compact all before it, so that clients drop "
               "their caches. 0 keeps the revision and the history. Default: the first leader "
-              "raises the revision to its time in microseconds")
+              "raises the revision by its clock")
           ->check(CLI::Range(std::int64_t{0}, std::int64_t{1} << 52));
   restore.add_flag("--mark-compacted")
       ->description("Optional: --bump-revision always compacts")

@@ -58,8 +58,18 @@ Status carry_out(node::Restoration& restoration, net::PosixDisk& disk) {
   }
 }
 
+Status check_gap(const node::Backup& backup, std::optional<kv::Revision> gap) {
+  const kv::Revision revision = backup.machine.store().keys().revision();
+  if (revision >= kv::kExactRevisions || revision + gap.value_or(0) < kv::kExactRevisions)
+    return {};
+  return invalid(
+      "--bump-revision would raise the revision to 10^14 or more, which some clients round. Give "
+      "a smaller number, or leave the option out");
+}
+
 Status make_all(const NewCluster& options, const std::string& part, node::Backup& backup,
                 storage::Identity& identity) {
+  VESPER_TRY(check_gap(backup, options.revision_gap));
   const auto cluster = draw();
   if (!cluster.ok()) return cluster.error();
   identity.cluster = ClusterId(cluster.value());
@@ -163,6 +173,7 @@ Result<Restored> restore_into(net::PosixDisk& disk, const NewMember& member,
   VESPER_TRY(disk.run({storage::CreateFile{node::kRestoringSnapshot}, storage::SyncDirectory{}}));
   auto backup = read();
   if (!backup.ok()) return backup.error();
+  VESPER_TRY(check_gap(backup.value(), member.revision_gap));
   const auto incarnation = draw();
   if (!incarnation.ok()) return incarnation.error();
   const std::string source = source_text(backup.value());

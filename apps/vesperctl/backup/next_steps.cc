@@ -27,7 +27,7 @@ void print_steps(const Steps& steps) {
 void print_summary(const Restored& made) {
   if (!made.revision_gap) {
     fmt::print(stderr,
-               "The first leader will raise the revision to its time in microseconds, and compact "
+               "The first leader will raise the revision by its clock, and compact "
                "all earlier revisions.\n");
   } else if (*made.revision_gap > 0) {
     fmt::print(stderr, "The revision was raised by {}, and earlier revisions are compacted.\n",

@@ -11,6 +11,7 @@
 #include "apps/vesperctl/doctor/doctor.h"
 #include "apps/vesperctl/doctor/dry_start.h"
 #include "core/base/shell_word.h"
+#include "core/node/api/advice.h"
 #include "core/node/log/divergence_note.h"
 #include "core/node/log/stored_state.h"
 #include "core/offline/survivor.h"
@@ -182,6 +183,11 @@ void examine_node(storage::Disk& disk, const storage::Identity& identity, const 
   const auto stored = node::read_stored_state(disk, identity, {.wal = storage::kBoundedCache},
                                               node::IfDamaged::kGoOnWithOthers);
   if (!stored.ok()) return found.findings.push_back(unusable(path, stored.error(), id));
+  if (directory_has(path, storage::kSecondClusterFile)) {
+    found.findings.push_back(
+        {"A node cannot start here: another cluster has had a member at the node's address.",
+         Steps(std::string(node::kRepairOfSecondCluster) + '.')});
+  }
   if (directory_has(path, storage::kRemovedFile)) {
     found.findings.push_back(
         {fmt::format("The cluster has removed n{}, so this directory is outdated.", id),
