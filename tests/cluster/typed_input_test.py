@@ -160,6 +160,10 @@ def put_takes_its_value_from_a_pipe_or_after_dashes(programs):
         for given, cause in ("", "VALUE is missing"), ("größe", "not UTF-8"):
             done = run([programs.vesperctl, "put", at, "k"], input=given, encoding="latin-1")
             check(done.returncode == 2 and cause in done.stderr, done)
+        pathlib.Path(cluster.dir, "list").write_text("k\nother 1\n")
+        done = run(["sh", "-c", f"while read k v; do {programs.vesperctl} put {at} $k $v || exit; done <list"],
+                   cwd=cluster.dir)
+        check(done.returncode == 2 and "has already read" in done.stderr, done)
         check_equal(run([programs.vesperctl, "put", at, "k", "--timeout=9s"], input="piped").returncode, 2,
                     "an option as VALUE")
         done = run([programs.vesperctl, "put", at.removeprefix("http://"), "k"], input="piped",

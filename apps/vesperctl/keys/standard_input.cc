@@ -62,6 +62,12 @@ Result<std::string> read_transaction_bytes(std::chrono::milliseconds patience) {
 }  // namespace
 
 Result<std::string> read_value_from_input() {
+  // In `while read k v; do vesperctl put $k $v; done <list`, the rest of the list is no value.
+  if (::lseek(STDIN_FILENO, 0, SEEK_CUR) > 0 && ::isatty(STDIN_FILENO) == 0) {
+    return invalid(
+        "VALUE is missing, and another program has already read from the standard input. Check for "
+        "an unset shell variable");
+  }
   std::string bytes;
   for (bool goes_on = ::isatty(STDIN_FILENO) == 0; goes_on;) {
     const Result<bool> has_more = read_more(bytes);
