@@ -100,6 +100,8 @@ def a_user_with_the_option_no_password_never_gets_one(programs):
                 post(at, "auth/user/changepw", name=name, password=password)
             login = ask(at, "POST", "/v3/auth/authenticate", {"name": name, "password": "new"})
             check_equal(login.status, status, name)
+        emptied = ask(at, "POST", "/v3/auth/user/changepw", {"name": "root", "password": ""}, ROOT)
+        check(emptied.status == 400 and "could not log in" in emptied.body, emptied)
 
 
 def a_certificate_that_names_no_user_may_only_list_alarms(programs):

@@ -1,5 +1,6 @@
 // Reads the requests of the service Auth.
 #include "core/base/limits.h"
+#include "core/store/users.h"
 #include "net/api/etcd/requests.h"
 #include "net/etcd_database/database.h"
 #include "net/etcd_messages/auth_messages.h"
@@ -101,7 +102,12 @@ Parsed read_account(std::string_view protobuf, bool is_new) {
   const bool is_certificate_only = has_none && hashed != database::kLockedPassword;
   // As in etcd: the password takes precedence, and a change to an empty one removes it.
   const bool is_hashed = password.empty() && !hashed.empty();
-  has_none = has_none || (!is_new && password.empty() && !is_hashed);
+  const bool is_removed = !is_new && password.empty() && !is_hashed;
+  if (is_removed && user == kv::kRoot) {
+    return RpcError{Code::kInvalidArgument,
+                    "etcdserver: the new password is empty, so root could not log in again"};
+  }
+  has_none = has_none || is_removed;
   if (is_hashed) {
     const std::string text(hashed.substr(0, kPasswordBytes));
     password = from_base64(text).value_or(text);
