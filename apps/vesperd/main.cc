@@ -9,6 +9,7 @@
 #include <csignal>
 #include <cstring>
 #include <filesystem>
+#include <fstream>
 #include <optional>
 
 #include "apps/secret_arguments.h"
@@ -43,6 +44,20 @@ void open_standard_descriptors() {
     if (!next.is_open() || next.get() > STDERR_FILENO) return;
     next.release();
   }
+}
+
+// Lines at the end of a backup or a database would make that file unusable. A log may begin with
+// zeros, after a rotation.
+bool may_append_lines(const std::string& file) {
+  std::error_code ignored;
+  std::string head(64, '\0');
+  if (!std::filesystem::is_regular_file(file, ignored)) return true;
+  head.resize(
+      static_cast<std::size_t>(std::ifstream(file).read(head.data(), std::ssize(head)).gcount()));
+  if (!head.contains('\0') || head.find_first_not_of('\0') == std::string::npos) return true;
+  std::fprintf(stderr, "vesperd: %s is not a text file: choose another file for the log\n",
+               file.c_str());
+  return false;
 }
 
 // The logger writes to standard error. Standard output may be a socket, which cannot be opened.
@@ -302,6 +317,9 @@ int main(int argc, char** argv) {
   while (status == kReadOptionsAgain) {
     auto parsed = vesper::parse_vesperd_options(argc, arguments.argv());
     if (!parsed.options) return parsed.exit_status;
+    if (!may_append_lines(parsed.options->log_file) ||
+        !may_append_lines(parsed.options->service.request_log.audit_file))
+      return 2;
     if (!parsed.options->log_file.empty() && !redirect_log(parsed.options->log_file)) return 1;
     const vesper::net::FileDescriptor signals = take_signals();
     status = run(*parsed.options, raise_descriptor_limit(), signals.get());

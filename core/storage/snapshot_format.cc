@@ -169,7 +169,13 @@ Status SnapshotDecoder::read_header(ByteView payload, std::uint32_t sum) {
       header.store_bytes > kPartMax || header.last.index == Index(0)) {
     return corrupt(0, "the header contradicts itself");
   }
-  if (header.file_bytes() != file_bytes_) {
+  if (header.file_bytes() < file_bytes_) {
+    return corrupt(header.file_bytes(),
+                   fmt::format("{} more bytes follow the end that the header gives. The bytes "
+                               "before this offset may be intact",
+                               file_bytes_ - header.file_bytes()));
+  }
+  if (header.file_bytes() > file_bytes_) {
     return corrupt(file_bytes_, fmt::format("the file ends here, its header says {} bytes",
                                             header.file_bytes()));
   }

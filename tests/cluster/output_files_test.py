@@ -61,6 +61,8 @@ def an_output_replaces_only_its_own_kind(programs):
                       "shrink --seed 1 --out new.html", "run --junit mine.toml"):
             done = run([sim, *words.split()], cwd=folder)
             check(done.returncode == 2 and "needs a file name" in done.stderr, done)
+        done = run([programs.vesperd, 0, cluster.ip_list, "--audit-log", "backup"], cwd=folder)
+        check(done.returncode == 2 and "backup is not a text file" in done.stderr, done)
         check_equal(contents(folder), before, "the files")
 
 
