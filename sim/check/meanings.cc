@@ -276,7 +276,7 @@ constexpr Meaning kMeanings[] = {
      "each node, and must stay in its timeline. Two timelines have mixed."},
     {Area::kDisaster, "restored-state",
      "A restored or forced cluster must have the contents of its backup or disk, their revision, "
-     "the members that were asked for, the newest version and no alarm. Its revisions must stay "
+     "the members that were asked for, the newest version, no alarm, and revisions "
      "below 10^14. The recovery has lost or changed data, or clients would round revisions."},
     {Area::kDisaster, "revision-once",
      "A restored or forced cluster must not issue a revision that an earlier cluster has issued. A "
@@ -287,7 +287,7 @@ constexpr Meaning kMeanings[] = {
      "would be undone unnoticed."},
     {Area::kDisaster, "newest-log-elected",
      "A member that has just started must not vote for a log that is older than that of a running "
-     "voter which it knows, or which has called it. That holds for three election timeouts, and "
+     "voter which it knows, or which has called it, for three election timeouts, and "
      "for two more if the voter has reported its log. Old copies would outvote the only member "
      "that has the newest writes."},
     {Area::kDisaster, "quorum-stops",
