@@ -157,8 +157,7 @@ inline constexpr unsigned kLostPings = 8;
 // A ping of this many bytes shows whether a link loses long packets.
 inline constexpr std::uint64_t kSeveralPackets = 4096;
 // A slow leader sends the voters a **question**: a request to run a speed check. The pause between
-// questions begins at kFirstRest, and doubles up to kLongestRest. The pause stays short while the
-// leader is severely slow and some voters pass.
+// questions begins at kFirstRest, and doubles up to kLongestRest.
 inline constexpr RelativeWait kFirstRest{WaitKind::kQuestion, kElections, {3}};
 inline constexpr RelativeWait kLongestRest{WaitKind::kQuestion, kElections, {48}};
 // A voter that passes the speed check offers to take over. Offers are valid until the question is

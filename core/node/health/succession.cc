@@ -77,25 +77,24 @@ void Succession::ask(Workload symptom, Instant now) {
   const bool is_news = !question_ || (is_severe && !question_->is_severe);
   if (is_news || now >= question_->ages_from + question_->rest) {
     const Workload goal = far_better_than(symptom, in_.raft.config());
-    question_ =
-        Question{.probe = {LinkProbe::Step::kAsk, LinkProbe::id_at(now), goal.time, goal.bytes},
-                 .took = symptom.time,
-                 .is_severe = is_severe,
-                 .asked_at = now,
-                 .round = std::get<raft::Leader>(in_.raft.role()).last_round,
-                 .ages_from = now,
-                 .repeat_at = now,
-                 .rest = is_news ? policy::kFirstRest.in(in_.raft.config()) : next_rest(is_severe)};
+    // With jitter, a different voter may fail each check. So a leader that has committed nothing
+    // since its last question keeps the offers.
+    std::set<NodeId> offers;
+    if (question_ && question_->commit == in_.raft.commit()) offers = question_->offers;
+    question_ = Question{
+        .probe = {LinkProbe::Step::kAsk, LinkProbe::id_at(now), goal.time, goal.bytes},
+        .took = symptom.time,
+        .is_severe = is_severe,
+        .commit = in_.raft.commit(),
+        .asked_at = now,
+        .round = std::get<raft::Leader>(in_.raft.role()).last_round,
+        .ages_from = now,
+        .repeat_at = now,
+        .rest = is_news ? policy::kFirstRest.in(in_.raft.config())
+                        : std::min(question_->rest * 2, policy::kLongestRest.in(in_.raft.config())),
+        .offers = std::move(offers)};
   }
   if (is_open(now)) repeat(*question_, now);
-}
-
-// If some voters have passed, the others may have failed only by chance, so the pause stops
-// growing. But offers count only after an election timeout, which the pause must exceed.
-Duration Succession::next_rest(bool is_severe) const {
-  const Duration rest = question_->rest;
-  if (is_severe && !question_->offers.empty() && rest >= election_ * 2) return rest;
-  return std::min(rest * 2, policy::kLongestRest.in(in_.raft.config()));
 }
 
 void Succession::repeat(Question& question, Instant now) {

@@ -46,6 +46,7 @@ class Succession {
     LinkProbe probe;
     Duration took;  // the commit latency that caused the question
     bool is_severe = false;
+    Index commit;  // the leader's, when it asked
     Instant asked_at;
     // A sick link may delay the offers. So the question's age is counted from `ages_from`, the time
     // at which a quorum had answered the heartbeat round `round`.
@@ -57,7 +58,6 @@ class Succession {
     bool has_tried_transfer = false;
   };
   void ask(Workload symptom, Instant now);
-  Duration next_rest(bool is_severe) const;
   bool is_cut_off(Instant now) const;
   void repeat(Question& question, Instant now);
   bool is_better(NodeId voter, Ailment ailment, Instant now) const;
