@@ -310,8 +310,8 @@ int run_with_endpoints(const std::vector<std::string>& words, CLI::App& failed) 
   } catch (const CLI::ParseError& error) {
     return report(app, error);
   }
-  if (command.get_option_no_throw("KEY") != nullptr) {
-    const vesper::Status clear = refuse_address_as_key(first, words);
+  if (const CLI::Option* const key = command.get_option_no_throw("KEY"); key && key->count() > 0) {
+    const vesper::Status clear = refuse_address_as_key(key->results()[0], words);
     if (!clear.ok()) return refuse_usage(clear.error().message);
   }
   if (name == "export") {

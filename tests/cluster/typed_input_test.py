@@ -161,9 +161,15 @@ def put_takes_its_value_from_a_pipe_or_after_dashes(programs):
             done = run([programs.vesperctl, "put", at, "k"], input=given, encoding="latin-1")
             check(done.returncode == 2 and cause in done.stderr, done)
         pathlib.Path(cluster.dir, "list").write_text("k\nother 1\n")
-        done = run(["sh", "-c", f"while read k v; do {programs.vesperctl} put {at} $k $v || exit; done <list"],
-                   cwd=cluster.dir)
-        check(done.returncode == 2 and "has already read" in done.stderr, done)
+        loop = f"while read k v; do {programs.vesperctl} put {at} $k $v || exit; done"
+        put = f"{programs.vesperctl} put {at} k"
+        for shell, line, status in (("sh", f"{loop} <list", 2), ("bash", f"cat list | {loop}", 2),
+                                    *((shell, f"{put} <list && cat list | {put} && {put} <<END\ntext\nEND", 0)
+                                      for shell in ("sh", "bash"))):
+            done = run([shell, "-c", line + "\nexit"], cwd=cluster.dir)
+            check(done.returncode == status and ("calling shell" in done.stderr) == (status == 2), done)
+        done = run(["bash", "-c", f"{programs.vesperctl} txn {at} --if 'ver(k) > 0' <list; exit"], cwd=cluster.dir)
+        check(done.returncode == 2 and "give the operations with --then" in done.stderr, done)
         check_equal(run([programs.vesperctl, "put", at, "k", "--timeout=9s"], input="piped").returncode, 2,
                     "an option as VALUE")
         done = run([programs.vesperctl, "put", at.removeprefix("http://"), "k"], input="piped",

@@ -211,6 +211,9 @@ int run_transaction(const TransactionOptions& options) {
   } else if (options.compares.empty() && !options.failure.empty()) {
     fail("--else needs --if. With these options, txn does not read its standard input");
     return kBadUsage;
+  } else if (options.success.empty() && options.failure.empty() && has_own_input()) {
+    fail("with --if, txn does not read its standard input: give the operations with --then");
+    return kBadUsage;
   }
   JsonObject fields;
   if (const Status added = add_transaction(fields, lists); !added.ok()) {

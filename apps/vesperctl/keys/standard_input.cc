@@ -2,12 +2,15 @@
 
 #include <fmt/format.h>
 #include <poll.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 
 #include "apps/vesperctl/commands.h"
 #include "core/base/limits.h"
@@ -59,14 +62,36 @@ Result<std::string> read_transaction_bytes(std::chrono::milliseconds patience) {
   return bytes;
 }
 
+// Whether the calling shell may be reading its script, or the lines of a loop, from the same input:
+// a file that is partly read, or a pipe that bash has too. For dash, a shared pipe proves nothing,
+// because dash also holds a command's here-document.
+bool is_input_of_shell() {
+  struct stat own {};
+  if (::fstat(STDIN_FILENO, &own) != 0) return false;
+  if (S_ISREG(own.st_mode)) return ::lseek(STDIN_FILENO, 0, SEEK_CUR) > 0;
+  const std::filesystem::path parent = fmt::format("/proc/{}", ::getppid());
+  std::error_code ignored;
+  struct stat of_parent {};
+  return S_ISFIFO(own.st_mode) &&
+         std::filesystem::read_symlink(parent / "exe", ignored).filename() == "bash" &&
+         ::stat((parent / "fd/0").c_str(), &of_parent) == 0 && own.st_dev == of_parent.st_dev &&
+         own.st_ino == of_parent.st_ino;
+}
+
 }  // namespace
 
+bool has_own_input() {
+  int waiting = 0;
+  return ::isatty(STDIN_FILENO) == 0 && ::ioctl(STDIN_FILENO, FIONREAD, &waiting) == 0 &&
+         waiting > 0 && !is_input_of_shell();
+}
+
 Result<std::string> read_value_from_input() {
-  // In `while read k v; do vesperctl put $k $v; done <list`, the rest of the list is no value.
-  if (::lseek(STDIN_FILENO, 0, SEEK_CUR) > 0 && ::isatty(STDIN_FILENO) == 0) {
+  if (is_input_of_shell()) {
     return invalid(
-        "VALUE is missing, and another program has already read from the standard input. Check for "
-        "an unset shell variable");
+        "VALUE is missing: check for an unset shell variable. The standard input is that of the "
+        "calling shell, and may be a script or a list. To store it, write: cat | vesperctl put "
+        "KEY");
   }
   std::string bytes;
   for (bool goes_on = ::isatty(STDIN_FILENO) == 0; goes_on;) {

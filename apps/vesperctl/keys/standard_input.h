@@ -9,8 +9,11 @@
 
 namespace vesper::ctl {
 
-// All of the input, unchanged. Errors: kInvalid, also for a terminal or an empty input, because the
-// user has then probably forgotten VALUE.
+// Whether bytes are waiting in a file or a pipe that was given to this command.
+bool has_own_input();
+
+// All of the input, unchanged. Errors: kInvalid, also for a terminal, an empty input, or the input
+// of the calling shell, because the user has then probably forgotten VALUE.
 Result<std::string> read_value_from_input();
 
 // A blank line ends each list. After the third list, a terminal is not read any further. Any other
