@@ -120,6 +120,7 @@ def a_wiped_founder_leaves_its_second_cluster_when_a_later_member_calls(programs
         check(examined.returncode == 1 and "another cluster" in examined.stdout, examined)
         os.remove(cluster.data_dir(0) + "/second-cluster")
         cluster.start(0)
+        cluster.voters = {0}
         cluster.put_done("k", "in the new cluster")
 
 
