@@ -214,7 +214,8 @@ def etcds_tools_see_a_bumped_revision(programs):
         with Members(programs, False) as old, Members(programs, False) as new:
             before = old.serve().put(b"k")
             revision = new.serve(saved(old), *flags).range(b"k").header.revision
-            check(revision == before + 1000 if flags else 2**40 < revision < 10**14, f"the revision {revision} with {flags}")
+            check(revision == before + 1000 if flags else 2**40 < revision < 10**14,
+                  f"the revision {revision} with {flags}")
             file = saved(new)
             status = json.loads(succeeds(*ETCDUTL, "snapshot", "status", file, "-w", "json").stdout)
             check_equal(status["revision"], revision, "the revision of the file")
