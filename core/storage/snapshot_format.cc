@@ -170,10 +170,8 @@ Status SnapshotDecoder::read_header(ByteView payload, std::uint32_t sum) {
     return corrupt(0, "the header contradicts itself");
   }
   if (header.file_bytes() < file_bytes_) {
-    return corrupt(header.file_bytes(),
-                   fmt::format("{} more bytes follow the end that the header gives. The bytes "
-                               "before this offset may be intact",
-                               file_bytes_ - header.file_bytes()));
+    return corrupt(file_bytes_, fmt::format("the file is longer than the {} bytes in its header",
+                                            header.file_bytes()));
   }
   if (header.file_bytes() > file_bytes_) {
     return corrupt(file_bytes_, fmt::format("the file ends here, its header says {} bytes",
