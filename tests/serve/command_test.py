@@ -24,6 +24,10 @@ FAMILY = "sleep 99 & echo $$ $! >new; (setsid sleep 99 & echo $! >>new); mv new 
 PAUSE = '[[step]]\nname = "paused"\nat = "{}"\ndo = "pause"\nnode = "n2"\nfor = "10ms"\n'
 ONLY_ONCE = '[[expect]]\nnever = "version(a) > 1"\n'
 
+# serve prints a note about such variables, and tests/run sets some for other tests.
+for inherited in [name for name in os.environ if name.startswith(("VESPER", "ETCD"))]:
+    del os.environ[inherited]
+
 
 def shell(script):
     return ["--", "sh", "-c", PUT + script]
