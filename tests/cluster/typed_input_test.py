@@ -162,7 +162,7 @@ def put_takes_its_value_from_a_pipe_or_after_dashes(programs):
             check(done.returncode == 2 and cause in done.stderr, done)
         pathlib.Path(cluster.dir, "list").write_text("k\nother 1\n")
         loop = f"while read k v; do {programs.vesperctl} put {at} $k $v || exit; done"
-        put = f"{programs.vesperctl} put {at} k"
+        put = f"{programs.vesperctl} put {at} redirected"
         for shell, line, status in (("sh", f"{loop} <list", 2), ("bash", f"cat list | {loop}", 2),
                                     *((shell, f"{put} <list && cat list | {put} && {put} <<END\ntext\nEND", 0)
                                       for shell in ("sh", "bash"))):
