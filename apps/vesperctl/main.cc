@@ -203,7 +203,7 @@ int run_get_or_put(const std::vector<std::string>& words) {
   auto options = parse_request(words);
   if (words[0] != "get" && words[0] != "put" && words.size() > 1) {
     std::string word = options.ok() ? options.value().key : words[1];
-    // As in `ADDRESS --json status`.
+    // In `ADDRESS --json status`, the parser reads --json as the key, and status as the value.
     if (options.ok() && word.starts_with("--")) word = options.value().value.value_or(word);
     const vesper::Status clear = refuse_command_as_key(word);
     if (!clear.ok()) return refuse_usage(clear.error().message);

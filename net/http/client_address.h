@@ -22,7 +22,8 @@ struct ClientAddress {
   std::array<unsigned char, 16> ip{};  // IPv4 uses the first four bytes
   std::uint16_t port = 0;
   Family family = Family::kUnknown;
-  // Both ends of the connection have the same address, or both have a loopback address.
+  // Whether the client runs on the node's machine: the client's IP address equals the node's end of
+  // the connection, or both are loopback addresses.
   bool is_on_this_machine = false;
 };
 

@@ -95,7 +95,7 @@ void Examination::check_manual_alarms() {
   const NodeStatus* const status = newest_status();
   if (status == nullptr) return;
   Steps remedy("Find out why the alarm was raised. An audit log (--audit-log) shows by whom.");
-  // That command would also end the alarm of a fork.
+  // `etcdctl alarm disarm` ends all alarms, including the alarm of a fork.
   if (status->forks.empty()) {
     remedy.then("Then let clients write again:", fmt::format("etcdctl --endpoints {} alarm disarm",
                                                              shell_word(address_for_leader())));
