@@ -69,7 +69,8 @@ HeadTest head_test_for(std::string name) {
   if (is_one_of(
           {kMembersFile, node::kDivergenceNote, "last-writes", "corruptions", "backup-schedule"}))
     return has_format_line;
-  if (is_one_of({kForcedFile, kRemovedFile, kCalledFile, kCoveredMarker, kCoveringMarker}))
+  if (is_one_of({kForcedFile, kRemovedFile, kCalledFile, kSecondClusterFile, kCoveredMarker,
+                 kCoveringMarker}))
     return is_marker_text;
   if (name == kSubstituteFile) return is_number_line;
   return name == kFoundingFile ? is_digest_line : nullptr;

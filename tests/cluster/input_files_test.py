@@ -158,7 +158,8 @@ def a_folder_with_other_data_is_refused_and_left_alone(programs):
 
 def a_users_file_with_a_name_of_vesper_is_never_replaced(programs):
     notes = ("addresses", "members", "initial-cluster", "forced", "substitute", "removed", "cluster-exists", "identity",
-             "doubt", "diverged", "lineage", "last-writes", "corruptions", "backup-schedule", "restoring")
+             "doubt", "diverged", "lineage", "last-writes", "corruptions", "backup-schedule", "restoring",
+             "second-cluster")
     names = (*notes, *(name + ".tmp" for name in notes), "snapshot.tmp", "incoming.tmp", "restoring.snap", "restored",
              "lock", "member.converted/notes")
     with Cluster(programs, 1) as cluster:
