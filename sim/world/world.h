@@ -166,8 +166,11 @@ class World : private WorldImpl {
   // Whether the node's last command names another member than the one at its machine, or forces a
   // cluster without data.
   bool has_wrong_command(NodeId node) const;
-  // Whether the directory at the node's path has a marker of a late mount or a second cluster.
+  // Whether the directory at the node's path has a marker of a late mount.
   bool is_marked(NodeId node) const;
+  // Whether the node has left a cluster that a disaster has replaced, and the operator has given
+  // the node's address to another machine.
+  bool has_yielded_address(NodeId node) const;
   // Whether the directory that the cluster has recorded for the node's machine is on a volume that
   // the machine's path does not show.
   bool hides_member(NodeId node) const;

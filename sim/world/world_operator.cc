@@ -131,9 +131,17 @@ bool World::has_wrong_command(NodeId node) const {
 }
 
 bool World::is_marked(NodeId node) const {
+  return has_marker(machine_of(node));
+}
+
+bool World::has_yielded_address(NodeId node) const {
   const Machine& machine = machine_of(node);
-  return has_marker(machine) ||
-         (disasters.clusters.size() > 1 && machine.disk.has_file(storage::kSecondClusterFile));
+  const auto has_its_urls = [&](const auto& other) {
+    return other.get() != &machine && other->command &&
+           other->command->peer_urls == urls_of(machine.id);
+  };
+  return machine.disk.has_file(storage::kSecondClusterFile) && disasters.newest &&
+         machine.volume.cluster != disasters.newest && std::ranges::any_of(machines, has_its_urls);
 }
 
 bool World::hides_member(NodeId node) const {

@@ -64,7 +64,8 @@ bool FaultLedger::explains_stop(const World& world, NodeId node) const {
   // The operator follows the node's advice in these cases (sim/world/world_operator.cc).
   if ((code == ErrorCode::kMismatch || code == ErrorCode::kRemoved) &&
       node.value() < world.config().all_nodes() &&
-      (world.is_marked(node) || world.hides_member(node) || world.has_wrong_command(node)))
+      (world.is_marked(node) || world.hides_member(node) || world.has_wrong_command(node) ||
+       world.has_yielded_address(node)))
     return true;
   if (of.stop->follows_fault)
     return code != ErrorCode::kMismatch || !has_recorded_directory(world, node);
