@@ -34,7 +34,7 @@ std::optional<std::string> Probe::try_member(NodeId member, bool is_full) {
   return std::nullopt;
 }
 
-std::optional<std::string> Probe::try_way_out(NodeId member) {
+std::optional<std::string> Probe::try_way_out(NodeId member, std::size_t bytes) {
   constexpr int kTries = 5;
   constexpr std::string_view kAll("\0", 1);
   member_ = member;
@@ -42,9 +42,6 @@ std::optional<std::string> Probe::try_way_out(NodeId member) {
     if (execute({kv::Delete{{kAll, kAll}}})) {
       // Ignore the result: the compaction fails if the leader has already compacted that far.
       execute({kv::Compact{last_.as<service::Executed>()->outcome->revision}});
-      const World& world = cluster_.world;
-      const std::uint64_t room = world.is_up(member) ? world.node(member).memory().keys_max : 0;
-      const std::size_t bytes = std::min<std::uint64_t>(4096, room / 8);
       if (execute({kv::Put{"s/probe", unique_value(cluster_) + std::string(bytes, '.')}}))
         return std::nullopt;
     }

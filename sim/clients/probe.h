@@ -18,8 +18,8 @@ class Probe {
   // write and a read.
   std::optional<std::string> try_member(NodeId member, bool is_full);
   // Like try_member, but tests the recovery from a full store: deletes all keys, compacts, and then
-  // writes a value that takes a small part of what the store may hold.
-  std::optional<std::string> try_way_out(NodeId member);
+  // writes about `bytes` bytes.
+  std::optional<std::string> try_way_out(NodeId member, std::size_t bytes);
   // Runs the simulation until `is_done`. Returns false if `most` passes or the run ends first.
   bool wait(Duration most, const std::function<bool()>& is_done);
   // The id of the call that the probe has waited for last.

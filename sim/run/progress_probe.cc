@@ -131,14 +131,6 @@ bool is_over_quota(const node::Node& leader) {
                                  is_derived ? leader.memory().keys_max : UINT64_MAX);
 }
 
-// Whether a newer cluster has given out the id of this node's leader, so that no client reaches the
-// leader (sim/world/world_members.cc).
-bool follows_namesake(const World& world, NodeId node) {
-  const std::optional<NodeId> leader = world.is_up(node) ? world.view(node).leader : std::nullopt;
-  return leader && world.is_up(*leader) && world.view(*leader).cluster != ClusterId() &&
-         world.view(*leader).cluster != world.view(node).cluster;
-}
-
 // The probe of one group. It is told apart by a node, because groups change as nodes join them.
 class GroupProbe {
  public:
@@ -206,7 +198,6 @@ class GroupProbe {
   Probed explain(const Group& group, const std::string& missing) const {
     const Blame blame = find_blame(world_, how_.liveness.faults(), group);
     if (blame.is_stuck && blame.is_proved) return {.stuck = blame.text};
-    if (follows_namesake(world_, node_)) return {};
     return {.missing = fmt::format("{}{}, and no node has applied an entry for {} ms",
                                    missing == kNoAnswer ? crowd_.describe_open() : "", missing,
                                    how_.bound.nanoseconds() / 1'000'000)};

@@ -101,8 +101,16 @@ void ServiceRun::probe_way_out(const ProgressProbe& how) {
   }
   world.set_network({});
   Probe& client = parts_->prober(how);
+  // The value must fit into the store's own limits.
+  const StoreSpec& store = parts_->scenario.cluster.store;
+  std::uint64_t limit = store.bytes_max.value();
+  // The keys may take an eighth of the memory.
+  for (const std::uint64_t each : {store.quota.value(), store.memory_limit.value() / 8}) {
+    if (each != 0) limit = std::min(limit, each);
+  }
+  const auto bytes = static_cast<std::size_t>(std::min<std::uint64_t>(4096, limit / 8));
   for (const NodeId id : order) {
-    const auto failure = client.try_way_out(id);
+    const auto failure = client.try_way_out(id, bytes);
     if (!failure || world.members().find(id) == nullptr) continue;
     violations_.set_now(world.now());
     return violations_.report(
@@ -132,7 +140,6 @@ void ServiceRun::probe(const ProgressProbe& how) {
   }
   // members() may be those of an earlier restore that had the same cluster id.
   const raft::Configuration of_leader = world.node(*leader).raft()->configuration();
-  const Index committed = world.view(*leader).commit;
   const auto must_serve = [&](NodeId id) {
     return world.members().find(id) != nullptr && of_leader.find(id) != nullptr &&
            must_cooperate(world, world.leader().value_or(id), id) &&
@@ -149,8 +156,6 @@ void ServiceRun::probe(const ProgressProbe& how) {
   world.set_network({});
   Probe& client = parts_->prober(how);
   for (const NodeId id : healthy) {
-    // Entries may still be on their way over a narrow link.
-    client.wait(how.bound, [&] { return !must_serve(id) || world.view(id).applied >= committed; });
     if (violation() || !must_serve(id)) continue;
     const Server& server = parts_->cluster.server(id);
     const auto failure = client.try_member(id, parts_->spec.has_clients() && are_all_healthy);
