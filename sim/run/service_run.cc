@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "core/raft/raft.h"
 #include "sim/clients/probe.h"
 #include "sim/clients/stock_client.h"
 #include "sim/clients/workloads.h"
