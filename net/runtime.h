@@ -130,6 +130,7 @@ class Runtime final : public service::Replica,
   const node::NodeView& view() const override { return node_->view(); }
   // These two return null until the cluster is formed.
   const kv::StateMachine* machine() const { return node_->machine(); }
+  ClusterVersion cluster_version() const override { return node_->machine()->version(); }
   const kv::Store* store() const override {
     return node_->machine() ? &node_->machine()->store() : nullptr;
   }

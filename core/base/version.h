@@ -13,10 +13,11 @@ inline constexpr const char* kVesperVersion = "0.8.0";
 using ClusterVersion = StrongId<struct ClusterVersionTag, std::uint32_t>;
 inline constexpr ClusterVersion kVersion5{5};
 inline constexpr ClusterVersion kVersion6{6};
+inline constexpr ClusterVersion kVersion7{7};
 // The lowest version at which this program serves clients and talks to peers. Data of a lower
 // version is migrated to this one (core/migration/versions.h).
 inline constexpr ClusterVersion kOldestLiveVersion = kVersion5;
 // The highest that this program reads.
-inline constexpr ClusterVersion kNewestVersion = kVersion6;
+inline constexpr ClusterVersion kNewestVersion = kVersion7;
 
 }  // namespace vesper

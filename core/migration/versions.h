@@ -37,6 +37,8 @@ struct Rules {
   bool has_term_history = false;
   // A put can raise the version of its key (kv::Put::least_version).
   bool has_least_versions = false;
+  // A put can give its key a lease of its own (kv::Put::ttl).
+  bool has_own_leases = false;
 };
 
 constexpr Rules rules_of(ClusterVersion version) {
@@ -46,7 +48,8 @@ constexpr Rules rules_of(ClusterVersion version) {
           .has_lease_checkpoints = version >= kVersion4,
           .ends_tokens = version >= kVersion4,
           .has_term_history = version >= kVersion6,
-          .has_least_versions = version >= kVersion6};
+          .has_least_versions = version >= kVersion6,
+          .has_own_leases = version >= kVersion7};
 }
 
 }  // namespace vesper::migration

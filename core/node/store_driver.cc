@@ -83,6 +83,8 @@ void StoreDriver::take(RequestId id, const Call& call) {
   if (failure) return answers_.add(id, Failed{*failure, applied_});
   if (!machine_.rules().has_least_versions && kv::has_least_version(operation))
     return answers_.add(id, Impossible{"a put that sets a key's version needs cluster version 6"});
+  if (!machine_.rules().has_own_leases && kv::least_ttl(operation) != 0)
+    return answers_.add(id, Impossible{"a put with a ttl needs cluster version 7"});
   // A follower itself refuses a write that is too large for the disks, because the leader would
   // drop the forwarded write without an answer.
   const std::uint64_t room = replication_.store_limits().put;
@@ -301,7 +303,10 @@ bool StoreDriver::apply(const raft::Entry& entry, kv::Work& work) {
     const bool is_awaited = origin && writes_.awaits(*origin);
     if (!is_awaited) machine_.execution().drop_outcome();
     machine_.go_on(work);
-    if (machine_.is_busy()) return false;
+    if (machine_.is_busy()) {
+      lease_timers_.on_ended(machine_.own_lease_changes().ended);
+      return false;
+    }
     verdict = kv::Verdict::kApplied;
     if (is_awaited) writes_.on_done(answer_of(machine_.execution(), entry.index()));
     if (lease != 0) lease_timers_.on_lease(lease);
@@ -311,6 +316,8 @@ bool StoreDriver::apply(const raft::Entry& entry, kv::Work& work) {
         compactor_.on_client_compaction(context_.now());
     }
   }
+  lease_timers_.on_ended(machine_.own_lease_changes().ended);
+  lease_timers_.on_begun(machine_.own_lease_changes().begun);
   applied_ = entry.index();
   replication_.on_applied(entry, verdict);
   writes_.on_applied(entry.position(), verdict);

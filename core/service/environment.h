@@ -4,6 +4,7 @@
 
 #include <functional>
 
+#include "core/base/version.h"
 #include "core/node/api/environment.h"
 #include "core/node/api/memory_use.h"
 #include "core/raft/config.h"
@@ -58,6 +59,8 @@ class Replica {
   // Both are null until the cluster is formed.
   virtual const kv::Store* store() const = 0;
   virtual const raft::Raft* raft() const = 0;
+  // After the applied entries. Requires: store() is not null.
+  virtual ClusterVersion cluster_version() const = 0;
   // Whether the node has stopped because its files are gone, and only serves backups from memory.
   // The default suits owners that end the process whenever the node stops.
   virtual bool is_stranded() const { return false; }

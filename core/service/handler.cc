@@ -1,6 +1,7 @@
 #include "core/service/handler.h"
 
 #include "core/node/api/policy.h"
+#include "core/store/first_keys.h"
 #include "core/store/rights.h"
 
 namespace vesper::service {
@@ -87,6 +88,12 @@ std::optional<kv::Failure> Handler::refusal_of(const kv::Operation& operation) {
   if (!authenticator().users().is_enabled()) return std::nullopt;
   if (!use_token()) return kv::Failure::kOldPassword;
   return kv::refusal_of(operation, caller(), *store());
+}
+
+bool Handler::may_read_result(const Execute& operation) const {
+  if (operation.access != kv::Access::kWrite || !authenticator().users().is_enabled()) return true;
+  const kv::KeyRange keys = kv::first_keys(operation.operation);
+  return keys.key.empty() || !kv::refusal_of({kv::Range{keys}}, caller(), *store());
 }
 
 node::Requester Handler::requester() const {

@@ -106,6 +106,8 @@ class Handler : public std::enable_shared_from_this<Handler> {
   // Returns a failure if this node's access rules deny the operation, or the caller's token has
   // expired.
   std::optional<kv::Failure> refusal_of(const kv::Operation& operation);
+  // For Executed::may_read.
+  bool may_read_result(const Execute& operation) const;
   // From now on only the user's rights count, and a new password does not end the call.
   void outlive_password() { caller_.password = 0; }
   // Sets the caller, for a call that has checked a password itself.

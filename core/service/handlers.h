@@ -33,6 +33,11 @@ SharedHandler handler_for(Opening&& opening, GrantLease request);
 SharedHandler handler_for(Opening&& opening, GetLease request);
 SharedHandler handler_for(Opening&& opening, ListLeases request);
 kv::LeaseId new_lease_id(Cryptography& crypto);
+// A lease must outlast an election: one and a half election timeouts, as in etcd.
+std::int64_t least_lease_seconds(Duration election_timeout);
+// expiry.cc
+SharedHandler expiring_write_handler(Opening&& opening, Execute request);
+SharedHandler handler_for(Opening&& opening, RenewKey request);
 // election.cc
 SharedHandler handler_for(Opening&& opening, Campaign request);
 SharedHandler handler_for(Opening&& opening, const Unlock& request);

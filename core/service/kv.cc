@@ -10,8 +10,13 @@ class ExecuteHandler final : public HandlerOf<Execute> {
 
   void run() override {
     const Execute operation = std::move(request_);  // the node keeps a copy
-    execute(operation, [this](const Outcome& done) { reply(done->revision, Executed{done}); });
+    may_read_ = may_read_result(operation);
+    execute(operation, [this](const Outcome& done) {
+      reply(done->revision, Executed{done, may_read_});
+    });
   }
+
+  bool may_read_ = true;
 };
 
 class AskNodeHandler final : public HandlerOf<node::Request> {
@@ -63,6 +68,7 @@ class AskNodeHandler final : public HandlerOf<node::Request> {
 }  // namespace
 
 SharedHandler handler_for(Opening&& opening, Execute request) {
+  if (request.least_ttl != 0) return expiring_write_handler(std::move(opening), std::move(request));
   const Need need = kv::changes_rules(request.operation) ? Need::kRoot : Need::kUser;
   return std::make_shared<ExecuteHandler>(std::move(opening), std::move(request), need);
 }

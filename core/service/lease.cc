@@ -18,13 +18,6 @@ std::size_t question_bytes(const Config& config) {
   return std::max(kRealBytes, config.stream_bytes / limits::kWaitingKeepAlives);
 }
 
-// A lease must outlast an election: one and a half election timeouts, as in etcd.
-std::int64_t least_lease_seconds(Duration election_timeout) {
-  constexpr std::int64_t kSecond = Duration::seconds(1).nanoseconds();
-  const Duration time = election_timeout * 3 / 2;
-  return std::max<std::int64_t>(2, (time.nanoseconds() + kSecond - 1) / kSecond);
-}
-
 Records listed_in(const std::shared_ptr<kv::Outcome>& outcome) {
   return {outcome, &std::get<kv::Ranged>(outcome->parts.front()).records};
 }
@@ -193,6 +186,12 @@ class ListLeasesHandler final : public Handler {
 };
 
 }  // namespace
+
+std::int64_t least_lease_seconds(Duration election_timeout) {
+  constexpr std::int64_t kSecond = Duration::seconds(1).nanoseconds();
+  const Duration time = election_timeout * 3 / 2;
+  return std::max<std::int64_t>(2, (time.nanoseconds() + kSecond - 1) / kSecond);
+}
 
 kv::LeaseId new_lease_id(Cryptography& crypto) {
   const std::string bytes = crypto.random_bytes(sizeof(kv::LeaseId));

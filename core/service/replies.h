@@ -17,6 +17,7 @@ struct Done {
 };
 struct Executed {
   std::shared_ptr<kv::Outcome> outcome;  // the receiver may move records out of it
+  bool may_read = true;                  // false: the caller of a single put may not read its key
 };
 
 inline constexpr node::WatchId kAllWatchers = -1;
@@ -50,6 +51,11 @@ struct WatchProgress {
 struct LeaseRenewed {
   kv::LeaseId lease = 0;
   std::int64_t seconds = 0;  // 0: there is no such lease
+};
+struct KeyRenewed {
+  enum class Verdict : std::uint8_t { kRenewed, kNoKey, kNoExpiry, kOtherRevision };
+  Verdict verdict = Verdict::kRenewed;
+  std::int64_t seconds = 0;  // that the key now has to live
 };
 using Records = std::shared_ptr<const std::vector<kv::Record>>;
 struct LeaseInfo {
@@ -128,7 +134,7 @@ struct ReplyBody final
     : std::variant<Done, Executed, node::Answer, WatchCreated, WatchRefused, WatchEnded,
                    WatchEvents, WatchProgress, LeaseRenewed, LeaseInfo, LeaseList, Locked, Elected,
                    CurrentLeader, Token, AuthStatus, UserNames, RoleNames, Permissions, MemberList,
-                   MemberStatus, AlarmList, KeysHash, SnapshotPart, Serving> {
+                   MemberStatus, AlarmList, KeysHash, SnapshotPart, Serving, KeyRenewed> {
   ReplyBody() = default;
   VESPER_LARGE_VARIANT(ReplyBody);
 };

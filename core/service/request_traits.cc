@@ -26,6 +26,7 @@ struct Declarations {
   Traits operator()(const GrantLease&) const { return {"LeaseGrant", kWrite}; }
   Traits operator()(const GetLease&) const { return {"LeaseTimeToLive", kRead}; }
   Traits operator()(const ListLeases&) const { return {"LeaseLeases", kRead}; }
+  Traits operator()(const RenewKey& of) const { return {"RenewKey", kRead, {of.key}}; }
   Traits operator()(const Campaign& of) const {
     return {of.is_lock ? "Lock" : "Campaign", kWrite, {of.name}, of.name.size() + of.value.size()};
   }

@@ -16,12 +16,14 @@ namespace vesper::service {
 
 // Runs one operation on the store. Reply: Executed.
 struct Execute {
-  explicit Execute(const kv::Operation& what) : access(kv::access_of(what)) {
+  explicit Execute(const kv::Operation& what)
+      : access(kv::access_of(what)), least_ttl(kv::least_ttl(what)) {
     operation.reserve(256);
     kv::encode_operation(what, operation);
   }
   std::vector<std::byte> operation;
   kv::Access access;
+  std::int64_t least_ttl;
 };
 // Passes a request directly to the node. The request neither waits for an election nor is forwarded
 // to the leader. The service fills in the request's caller. The call's Responder must own the bytes
@@ -53,6 +55,11 @@ struct GetLease {
 };
 // Reply: LeaseList.
 struct ListLeases {};
+// Renews the lease of a key. Reply: KeyRenewed.
+struct RenewKey {
+  std::string key;
+  std::vector<kv::Revision> revisions;  // the key must have one of these; empty: any
+};
 
 // Waits until the caller wins the lock or the election. Reply: Locked or Elected.
 struct Campaign {
@@ -146,7 +153,7 @@ struct Request final
                    GetLease, ListLeases, Campaign, Unlock, Proclaim, Resign, GetLeader,
                    Authenticate, SetPassword, GetRules, ListMembers, AddMember, UpdateMember,
                    PromoteMember, RemoveMember, GetStatus, ManageAlarms, HashKeys, Defragment,
-                   MoveLeader, SaveSnapshot, GetServing> {
+                   MoveLeader, SaveSnapshot, GetServing, RenewKey> {
   VESPER_LARGE_VARIANT(Request);
 };
 

@@ -92,6 +92,16 @@ std::uint64_t work_max(const Table& keys) {
   return 16 * static_cast<std::uint64_t>(keys.size()) + 4 * limits::kTransactionScan;
 }
 
+// A put that keeps or names its key's own lease gets a new own lease with the same ttl.
+void carry_over_own_lease(Put& put, const Store& store) {
+  if ((!put.keeps_lease && put.lease == 0) || !store.has_own_lease({put.key, {}})) return;
+  const LeaseId id = store.get(put.key)->fields().lease;
+  if (!put.keeps_lease && put.lease != id) return;
+  put.ttl = store.lease(id)->seconds;
+  put.lease = 0;
+  put.keeps_lease = false;
+}
+
 }  // namespace
 
 void Execution::begin(Operation operation, const Store& store, std::uint64_t memory_max) {
@@ -191,9 +201,10 @@ bool Execution::plan(const Store& store, Work& work) {
         return what;
       }
     };
-    const std::optional<Step> step = std::visit(step_of, unplanned_.back().what);
+    std::optional<Step> step = std::visit(step_of, unplanned_.back().what);
     if (!step || must_wait(*step, store.keys())) return false;
     compare_ = 0;
+    if (auto* const put = std::get_if<Put>(&*step)) carry_over_own_lease(*put, store);
     failure_ = check(steps_.emplace_back(*step), store);
     unplanned_.pop_back();
     std::move(branch.rbegin(), branch.rend(), std::back_inserter(unplanned_));
@@ -245,7 +256,9 @@ std::optional<Failure> Execution::check(const Step& step, const Store& store) co
     const std::uint64_t history_max = std::max(memory_max_, 4 * limits::kHistoryMemory);
     if (put->keeps_value && !history_max_ && store.keys().history_memory() > history_max)
       return Failure::kNoSpace;
-    if (put->lease != 0 && !store.lease(put->lease)) return Failure::kLeaseNotFound;
+    if (put->lease == 0) return std::nullopt;
+    const std::optional<Lease> lease = store.lease(put->lease);
+    if (!lease || lease->is_own) return Failure::kLeaseNotFound;
   } else if (const auto* range = std::get_if<Range>(&step)) {
     if (range->revision > began_at_) return Failure::kFutureRevision;
     if (range->revision > 0 && range->revision < compacted_) return Failure::kCompacted;
@@ -279,13 +292,16 @@ std::optional<Failure> Execution::check_copies(const Store& store,
   return copy_refusal(copied, store.keys(), history_max);
 }
 
-// What the same operation deletes does not count: finding that out may take long.
+// What the same operation deletes does not count: finding that out may take long. Nor does the own
+// lease of a key that exists, so that a full store lets a key be overwritten with or without a ttl.
 std::uint64_t Execution::growth_in(const Store& store) const {
   std::uint64_t growth = 0;
   for (const Step& step : steps_) {
-    if (const auto* put = std::get_if<Put>(&step))
-      growth += store.growth(put->key, put->value.size());
-    if (std::holds_alternative<Grant>(step)) growth += kRecordOverhead + sizeof(LeaseId);
+    const auto* const put = std::get_if<Put>(&step);
+    if (put != nullptr) growth += store.growth(put->key, put->value.size());
+    const bool is_new_expiry = put != nullptr && put->ttl != 0 && store.get(put->key) == nullptr;
+    if (is_new_expiry || std::holds_alternative<Grant>(step))
+      growth += kRecordOverhead + sizeof(LeaseId);
   }
   return growth;
 }
@@ -362,14 +378,17 @@ std::optional<Part> Execution::take(const Put& put, Store& store, Work& work) {
     fields.form = store.get(put.key)->form();
   }
   work.spend_bytes(fields.key.size() + fields.value.size());
-  Record previous = store.put(fields, put.least_version);
+  if (put.ttl != 0) work.spend(2);  // one lease ends, and one begins
+  Record previous = store.put(fields, put.least_version, put.ttl);
   outcome_.revision = store.keys().newest();
-  return Written{outcome_.revision, put.wants_previous ? std::move(previous) : Record()};
+  const bool is_new = !previous;
+  return Written{outcome_.revision, put.wants_previous ? std::move(previous) : Record(), is_new};
 }
 
 std::optional<Part> Execution::take(const Delete& erase, Store& store, Work& work) {
   const bool needs_only_count = !erase.wants_previous || !has_outcome_;
-  if (needs_only_count && !erase.keys.end.empty() && step_ + 1 == steps_.size()) {
+  if (needs_only_count && !erase.keys.end.empty() && step_ + 1 == steps_.size() &&
+      !store.has_own_lease(erase.keys)) {
     const std::int64_t count = store.keys().count(erase.keys);
     if (std::cmp_greater(count, work.left())) {
       store.begin_sweep(erase.keys, count);

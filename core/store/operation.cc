@@ -31,6 +31,9 @@ struct FindFlaw {
     if (put.key.empty()) return Failure::kNoKey;
     if (put.least_version < 0 || put.least_version > kHighestNumber) return Failure::kMalformed;
     if (put.keeps_value && !put.value.empty()) return Failure::kValueProvided;
+    if (put.ttl < 0 || (put.ttl > 0 && (put.lease != 0 || put.keeps_lease)))
+      return Failure::kMalformed;
+    if (put.ttl > limits::kLeaseSeconds) return Failure::kLeaseTooLong;
     return put.keeps_lease && put.lease != 0 ? Failure::kLeaseProvided : Flaw();
   }
   Flaw operator()(const Transaction& all) const {
@@ -154,7 +157,7 @@ struct HashParts {
     add_all(part.previous);
   }
   void operator()(const Written& part) {
-    add(part.revision, part.previous ? part.previous.hash() : 0);
+    add(part.revision, part.previous ? part.previous.hash() : 0, part.is_new);
   }
   void operator()(const Decided& part) { add(part.succeeded, part.operations); }
   void operator()(const Granted& part) { add(part.lease, part.seconds); }
@@ -194,6 +197,20 @@ bool has_least_version(const Operation& operation) {
   const auto* transaction = std::get_if<Transaction>(&operation.what);
   return transaction != nullptr && (std::ranges::any_of(transaction->success, has_least_version) ||
                                     std::ranges::any_of(transaction->failure, has_least_version));
+}
+
+std::int64_t least_ttl(const Operation& operation) {
+  if (const auto* put = std::get_if<Put>(&operation.what)) return put->ttl;
+  const auto* transaction = std::get_if<Transaction>(&operation.what);
+  if (transaction == nullptr) return 0;
+  std::int64_t least = 0;
+  for (const auto* branch : {&transaction->success, &transaction->failure}) {
+    for (const Operation& each : *branch) {
+      const std::int64_t ttl = least_ttl(each);
+      if (ttl != 0 && (least == 0 || ttl < least)) least = ttl;
+    }
+  }
+  return least;
 }
 
 Access access_of(const Operation& operation) {

@@ -74,6 +74,9 @@ struct Put {
   // If the key exists, its new version is at least this high. A put that creates a key always gives
   // it version 1, by which watchers recognize a creation. Only for root, from cluster version 6 on.
   std::int64_t least_version = 0;
+  // Above 0: the key gets its own lease of so many seconds (Lease::is_own). From cluster version 7
+  // on.
+  std::int64_t ttl = 0;
 };
 struct Delete {
   KeyRange keys;
@@ -243,6 +246,7 @@ struct Ranged {
 struct Written {
   Revision revision = 0;
   Record previous;
+  bool is_new = false;  // the put has created the key
 };
 struct Deleted {
   Revision revision = 0;
@@ -282,6 +286,8 @@ Access access_of(const Operation& operation);
 bool has_put(const Operation& operation);
 // Whether a put in any branch has a least_version.
 bool has_least_version(const Operation& operation);
+// The lowest ttl of the puts in all branches. 0: none has a ttl.
+std::int64_t least_ttl(const Operation& operation);
 
 // Appends the tag of its type, then its fields as varints and as bytes after their length.
 void encode_operation(const Operation& operation, std::vector<std::byte>& out);

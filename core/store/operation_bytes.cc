@@ -27,6 +27,7 @@ template <> constexpr std::uint64_t kTag<ChangeRules> = 9;
 template <> constexpr std::uint64_t kTag<SetAlarm> = 10;
 constexpr std::uint64_t kJsonPutTag = 11;  // a Put with is_json
 constexpr std::uint64_t kVersionPutTag = 12;  // a Put, followed by is_json and least_version
+constexpr std::uint64_t kTtlPutTag = 13;  // the same, followed by ttl
 // Within ChangeRules:
 template <> constexpr std::uint64_t kTag<SetAuth> = 0;
 template <> constexpr std::uint64_t kTag<SetUser> = 1;
@@ -36,6 +37,10 @@ template <> constexpr std::uint64_t kTag<DropRole> = 4;
 template <> constexpr std::uint64_t kTag<Assign> = 5;
 template <> constexpr std::uint64_t kTag<Permit> = 6;
 // clang-format on
+
+constexpr bool is_tag_of_later_put(std::uint64_t tag) {
+  return tag == kJsonPutTag || tag == kVersionPutTag || tag == kTtlPutTag;
+}
 
 template <class Value, class Of>
 concept Like = std::is_same_v<std::remove_const_t<Value>, Of>;
@@ -123,10 +128,13 @@ struct OperationWriter {
     list_fields(*this, value);
   }
   void tagged(const Put& put) {
-    const bool has_version = put.least_version != 0;
-    field(has_version ? kVersionPutTag : put.is_json ? kJsonPutTag : kTag<Put>);
+    std::uint64_t tag = put.is_json ? kJsonPutTag : kTag<Put>;
+    if (put.least_version != 0) tag = kVersionPutTag;
+    if (put.ttl != 0) tag = kTtlPutTag;
+    field(tag);
     list_fields(*this, put);
-    if (has_version) each_of(*this, put.is_json, put.least_version);
+    if (tag >= kVersionPutTag) each_of(*this, put.is_json, put.least_version);
+    if (tag == kTtlPutTag) field(put.ttl);
   }
   template <class Element>
   void field(const std::vector<Element>& list) {
@@ -152,13 +160,14 @@ struct OperationReader {
   void field(Compare& compare) { list_fields(*this, compare); }
   void field(Operation& operation) {
     const std::uint64_t tag = in.varint();
-    if (tag != kJsonPutTag && tag != kVersionPutTag) return tagged(tag, operation.what);
+    if (!is_tag_of_later_put(tag)) return tagged(tag, operation.what);
     Put& put = operation.what.emplace<Put>(Put{.is_json = true});
     list_fields(*this, put);
     if (tag == kJsonPutTag) return;
     each_of(*this, put.is_json, put.least_version);
-    // Otherwise has_least_version would miss this tag, which cluster version 5 lacks.
-    if (put.least_version == 0) fail(Failure::kMalformed);
+    if (tag == kTtlPutTag) field(put.ttl);
+    // Otherwise has_least_version or least_ttl would miss a tag that an older cluster version lacks.
+    if ((tag == kTtlPutTag ? put.ttl : put.least_version) == 0) fail(Failure::kMalformed);
   }
   template <class Element>
   void field(std::vector<Element>& list) {
@@ -206,7 +215,7 @@ KeyRange first_keys(ByteView operation) {
   // A transaction without compares takes its first branch.
   for (; tag == kTag<Transaction> && in.varint() == 0; tag = in.varint())
     if (in.varint() == 0) return {};
-  if (tag == kJsonPutTag || tag == kVersionPutTag) tag = kTag<Put>;
+  if (is_tag_of_later_put(tag)) tag = kTag<Put>;
   if (tag > kTag<Transaction>) return {};
   const std::string_view key = as_text(in.sized());
   return {key, tag == kTag<Put> ? std::string_view() : as_text(in.sized())};

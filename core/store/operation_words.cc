@@ -54,7 +54,7 @@ struct StoreWords {
   std::string of(const Put& put) const {
     return "put " + printable(put.key) + " " + printable(put.value) + option("lease", put.lease) +
            option("same value", put.keeps_value) + option("same lease", put.keeps_lease) +
-           option("version >=", put.least_version);
+           option("version >=", put.least_version) + option("ttl", put.ttl);
   }
   std::string of(const Delete& erase) const { return "delete " + of(erase.keys); }
   std::string of(const Compare& compare) const {

@@ -30,6 +30,8 @@ bool StateMachine::may_begin(ByteView payload) const {
 Result<Verdict> StateMachine::begin(Index index, const SharedBytes& payload, Term term) {
   VESPER_CHECK(!is_busy());
   call_ = {};
+  own_lease_changes().begun.clear();
+  own_lease_changes().ended.clear();
   Result<Command> command = decode_command(payload.view());
   if (!command.ok()) return command.error();
   return std::visit(
@@ -132,6 +134,8 @@ Result<Verdict> StateMachine::begin_command(const Entry& entry, DecodedCall& dec
   auto& [call, operation] = decoded;
   if (!rules().has_least_versions && has_least_version(operation))
     return Error{ErrorCode::kInvalid, "command: a put with a key's version at too low a version"};
+  if (!rules().has_own_leases && least_ttl(operation) != 0)
+    return Error{ErrorCode::kInvalid, "command: a put with a ttl at too low a version"};
   call_.origin = call.origin;
   const Verdict verdict = call.origin ? origins_.judge(index, *call.origin) : Verdict::kApplied;
   if (verdict != Verdict::kApplied) return verdict;

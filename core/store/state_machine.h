@@ -57,6 +57,7 @@ class StateMachine {
     Revision began_at = 0;  // the revision of the store before it
   };
   const LastCall& last_call() const { return call_; }
+  OwnLeaseChanges& own_lease_changes() { return store_.own_lease_changes(); }
   Execution& execution() { return execution_; }
 
   // Continues an operation that does not write. True: it is done.

@@ -1,5 +1,7 @@
 #include "core/store/store.h"
 
+#include "core/base/hash.h"
+
 namespace vesper::kv {
 
 namespace {
@@ -18,6 +20,20 @@ std::string key_of_lease(LeaseId id) {
   return std::string(as_text(key.view()));
 }
 
+// A lease without a serial gets `revision` as its serial.
+Record record_of(const Lease& lease, Revision revision) {
+  FieldWriter<sizeof lease.deadline + 1> value;
+  if (lease.deadline != Duration())
+    value.u64(static_cast<std::uint64_t>(lease.deadline.nanoseconds()));
+  if (lease.is_own) value.u8(1);
+  return Record({.key = key_of_lease(lease.id),
+                 .value = as_text(value.view()),
+                 .created = lease.serial,
+                 .revision = revision,
+                 .version = lease.seconds,
+                 .lease = lease.id});
+}
+
 }  // namespace
 
 Lease lease_in(const Record& record) {
@@ -26,7 +42,14 @@ Lease lease_in(const Record& record) {
   return {.id = fields.lease,
           .seconds = fields.version,
           .serial = fields.created != 0 ? fields.created : fields.revision,
-          .deadline = read_lease_clock(value)};
+          .deadline = read_lease_clock(value),
+          .is_own = fields.value.size() % 2 == 1};
+}
+
+// The id is above 2^62, so that the search for a free one never reaches 0.
+LeaseId own_lease_id(std::string_view key, Revision revision) {
+  const std::uint64_t hash = mix64(hash64(as_bytes(key)), static_cast<std::uint64_t>(revision));
+  return static_cast<LeaseId>(hash >> 2U | std::uint64_t{1} << 62U);
 }
 
 // --- Keys ---
@@ -37,7 +60,7 @@ std::uint64_t Store::growth(std::string_view key, std::size_t value_bytes) const
   return value_bytes - std::min(value_bytes, current->value().size());
 }
 
-Record Store::put(KeyValue fields, std::int64_t least_version) {
+Record Store::put(KeyValue fields, std::int64_t least_version, std::int64_t ttl) {
   ++counts_.puts;
   const KeyTree::Place place = keys_.tree().find(fields.key);
   fields.created = fields.revision = keys_.revision() + 1;
@@ -48,16 +71,25 @@ Record Store::put(KeyValue fields, std::int64_t least_version) {
     const KeyValue before = replaced.fields();
     fields.created = before.created;
     fields.version = std::max(before.version + 1, least_version);
+    end_own_lease(replaced);
   }
+  if (ttl != 0) fields.lease = begin_own_lease(fields.key, ttl);
   Record record(fields);
+  if (ttl != 0) owners_.insert(record.key());
   if (fields.lease != 0 || !attached_.empty()) attach(place, record);
   keys_.add(place, std::move(record));
   return replaced;
 }
 
 void Store::erase(KeyTree::Place place) {
+  end_own_lease(place.get()->newest());
   detach(place.get()->newest());
   keys_.erase(place);
+}
+
+void Store::begin_sweep(KeyRange keys, std::int64_t count) {
+  VESPER_CHECK(!has_own_lease(keys));
+  keys_.begin_sweep(keys, count);
 }
 
 void Store::sweep(Work& work) {
@@ -114,24 +146,50 @@ bool Store::list_keys(LeaseId id, Work& work, std::vector<Record>& out) const {
   return false;
 }
 
-void Store::grant(LeaseId id, std::int64_t seconds) {
-  const std::string key = key_of_lease(id);
-  const KeyValue fields{
-      .key = key, .revision = leases_.revision() + 1, .version = seconds, .lease = id};
-  leases_.add(leases_.tree().find(key), Record(fields));
+void Store::add_lease(const Lease& lease) {
+  Record record = record_of(lease, leases_.revision() + 1);
+  const KeyTree::Place place = leases_.tree().find(record.key());
+  leases_.add(place, std::move(record));
   commit_leases();
+}
+
+void Store::end_lease(LeaseId id) {
+  leases_.erase(leases_.tree().find(key_of_lease(id)));
+  commit_leases();
+}
+
+LeaseId Store::begin_own_lease(std::string_view key, std::int64_t seconds) {
+  LeaseId id = own_lease_id(key, keys_.revision() + 1);
+  while (lease(id)) --id;
+  add_lease({.id = id, .seconds = seconds, .is_own = true});
+  own_lease_changes_.begun.push_back(id);
+  return id;
+}
+
+// The record is about to be replaced or deleted.
+void Store::end_own_lease(const Record& record) {
+  if (owners_.erase(record.key()) == 0) return;
+  const LeaseId id = record.fields().lease;
+  end_lease(id);
+  own_lease_changes_.ended.push_back(id);
+}
+
+bool Store::has_own_lease(KeyRange keys) const {
+  const auto first = owners_.lower_bound(keys.key);
+  return first != owners_.end() && keys.reaches(*first);
 }
 
 bool Store::revoke(LeaseId id, Work& work) {
   for (; work.is_left(); work.spend()) {
     const auto first = attached_.lower_bound({id, {}});
     if (first == attached_.end() || first->first != id) {
-      leases_.erase(leases_.tree().find(key_of_lease(id)));
-      commit_leases();
+      end_lease(id);
       return true;
     }
+    const bool is_own = owners_.contains(first->second);
     work.spend_bytes(first->second.size());
     erase(keys_.tree().find(first->second));
+    if (is_own) return true;  // the lease has ended with its key
   }
   return false;
 }
@@ -149,18 +207,11 @@ bool Store::is_within(LeaseId id, const KeySet& keys) const {
 void Store::apply(const LeaseCheckpoint& checkpoint) {
   lease_clock_ = std::max(lease_clock_, checkpoint.clock);
   for (const LeaseDeadline& each : checkpoint.deadlines) {
-    const std::optional<Lease> known = lease(each.lease);
+    std::optional<Lease> known = lease(each.lease);
     if (!known || known->serial != each.serial) continue;
-    const std::string key = key_of_lease(each.lease);
-    FieldWriter<sizeof each.at> value;
-    if (each.at != Duration()) value.u64(static_cast<std::uint64_t>(each.at.nanoseconds()));
-    const KeyValue fields{.key = key,
-                          .value = as_text(value.view()),
-                          .created = known->serial,
-                          .revision = leases_.revision() + 1,
-                          .version = known->seconds,
-                          .lease = known->id};
-    leases_.add(leases_.tree().find(key), Record(fields));
+    known->deadline = each.at;
+    leases_.add(leases_.tree().find(key_of_lease(each.lease)),
+                record_of(*known, leases_.revision() + 1));
   }
   if (leases_.newest() != leases_.revision()) commit_leases();
 }
@@ -183,6 +234,7 @@ void Store::commit_leases() {
 
 bool Store::discard(Work& work) {
   for (; work.is_left() && !attached_.empty(); work.spend()) attached_.erase(attached_.begin());
+  for (; work.is_left() && !owners_.empty(); work.spend()) owners_.erase(owners_.begin());
   return keys_.discard(work) || leases_.discard(work);
 }
 
@@ -191,6 +243,7 @@ Store Store::take_records() {
   taken.keys_ = keys_.take_records();
   taken.leases_ = leases_.take_records();
   taken.attached_.swap(attached_);
+  taken.owners_.swap(owners_);
   return taken;
 }
 
@@ -233,7 +286,12 @@ void Store::end_capture() {
 Status Store::load(ByteView& bytes) {
   VESPER_TRY(keys_.load(bytes, [this](auto place, const Record& next) { attach(place, next); }));
   if (!keys_.is_loaded()) return {};
-  VESPER_TRY(leases_.load(bytes, [](auto /*place*/, const Record& /*next*/) {}));
+  VESPER_TRY(leases_.load(bytes, [this](auto /*place*/, const Record& next) {
+    const Lease lease = lease_in(next);
+    if (!lease.is_own) return;
+    const auto owner = key_of(lease.id, attached_.lower_bound({lease.id, {}}));
+    if (owner != attached_.end()) owners_.insert(owner->second);
+  }));
   if (!leases_.is_loaded()) return {};
   if (ByteReader in(bytes); in.u32() == kLeaseClockMark) {
     lease_clock_ = read_lease_clock(in);

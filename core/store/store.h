@@ -18,9 +18,21 @@ struct Lease {
   std::int64_t seconds = 0;  // to live
   Revision serial = 0;       // tells leases apart that had the same id
   Duration deadline = {};    // on the lease clock; zero: a new leader gives it its full time
+  // A put with a ttl has made the lease for its key. Such a lease takes no other key, and ends with
+  // the next write or the deletion of its key.
+  bool is_own = false;
 };
 // Requires: the record is from Store::list_leases.
 Lease lease_in(const Record& record);
+// The id of the own lease of a key that is put at this revision. If a lease has that id, the store
+// tries the next lower ones.
+LeaseId own_lease_id(std::string_view key, Revision revision);
+
+// The own leases that the current command has begun and ended, for the leader's timers.
+struct OwnLeaseChanges {
+  std::vector<LeaseId> begun;
+  std::vector<LeaseId> ended;
+};
 
 // kUndecided: a sweep is in progress, and may make room.
 enum class Quota : std::uint8_t { kWithin, kUndecided, kExceeded };
@@ -62,12 +74,14 @@ class Store {
 
   // --- Changes of keys. They get the next revision, and are invisible until commit() ---
 
-  // Sets the revisions and the version itself (see Put::least_version). Returns the record that it
-  // replaces, if any.
-  Record put(KeyValue fields, std::int64_t least_version = 0);
+  // Sets the revisions and the version itself (see Put::least_version), and with a `ttl` the lease.
+  // Returns the record that it replaces, if any. Requires: fields.lease is no key's own lease.
+  Record put(KeyValue fields, std::int64_t least_version = 0, std::int64_t ttl = 0);
   // Requires: the key at this place of keys().tree() is live. Places stay valid.
   void erase(KeyTree::Place place);
-  void begin_sweep(KeyRange keys, std::int64_t count) { keys_.begin_sweep(keys, count); }
+  // Requires: !has_own_lease(keys). Members sweep at different times, but must end leases in the
+  // same order.
+  void begin_sweep(KeyRange keys, std::int64_t count);
   void sweep(Work& work);
   void commit() { keys_.commit(); }
   void compact(Revision to) { keys_.compact(to); }
@@ -85,7 +99,11 @@ class Store {
   // Appends the lease's keys after the last one in `out`. True: there are more.
   bool list_keys(LeaseId id, Work& work, std::vector<Record>& out) const;
   // Requires: there is no such lease.
-  void grant(LeaseId id, std::int64_t seconds);
+  void grant(LeaseId id, std::int64_t seconds) { add_lease({id, seconds}); }
+  // Whether a key of the range has its own lease.
+  bool has_own_lease(KeyRange keys) const;
+  // The caller empties the lists.
+  OwnLeaseChanges& own_lease_changes() { return own_lease_changes_; }
   // Erases the lease's keys, and then the lease. False: call it again. Requires: it exists, and
   // there is no sweep.
   bool revoke(LeaseId id, Work& work);
@@ -133,15 +151,22 @@ class Store {
   // The lease's first key from this place on; attached_.end(): there is none.
   Attached::const_iterator key_of(LeaseId id, Attached::const_iterator from) const;
   void attach(KeyTree::Place place, const Record& record);
+  void add_lease(const Lease& lease);
+  void end_lease(LeaseId id);
+  LeaseId begin_own_lease(std::string_view key, std::int64_t seconds);
+  void end_own_lease(const Record& record);
   void commit_leases();
 
   Table keys_;
   // A lease is a record too: the key is its id, and the version is its time to live. After a
-  // checkpoint, its serial is in `created`, and the value is its deadline as u64, or empty.
+  // checkpoint, its serial is in `created`, and the value is its deadline as u64, or empty. The
+  // value of an own lease ends with one more byte.
   Table leases_;
   Duration lease_clock_;
   // The keys that have a lease. They are views into the newest records.
   Attached attached_;
+  std::set<std::string_view> owners_;  // the keys in attached_ whose lease is their own
+  OwnLeaseChanges own_lease_changes_;
   Users users_;
   Alarms alarms_;
   std::vector<std::byte> captured_rest_;  // what follows the leases

@@ -58,12 +58,18 @@ void Store::verify() const {
 
   // The leases list exactly those of their keys that no running delete has removed.
   std::size_t listed = 0;
+  std::size_t own = 0;
   for (const Record& each : all_leases()) {
     std::vector<Record> keys;
     Work work = Work::unlimited();
     list_keys(lease_in(each).id, work, keys);
     listed += keys.size();
+    if (!lease_in(each).is_own) continue;
+    ++own;
+    VESPER_CHECK(keys.size() == 1 && owners_.contains(keys[0].key()));
+    VESPER_CHECK(owners_.find(keys[0].key())->data() == keys[0].key().data());
   }
+  VESPER_CHECK(own == owners_.size());
   const auto is_left = [&](const auto& each) { return !keys_.is_swept(each.second); };
   VESPER_CHECK(std::cmp_equal(listed, std::ranges::count_if(attached_, is_left)));
 }

@@ -1,5 +1,5 @@
 // The clients of [[clients]]. A crowd is a group of clients that take turns at one rate. Those with
-// `calls`, `keepers` or `watchers` use the service (store_clients.h).
+// `calls`, `keepers`, `expiring` or `watchers` use the service (store_clients.h).
 // The others put and get directly at the nodes, which costs few events. Such a client has one
 // operation at a time. It learns the leader from redirects, and asks the next node after a failure.
 // With a session it retries a put as the same operation (session_client.h); without one it never

@@ -207,6 +207,59 @@ class KeeperProgram final : public StoreProgram {
   }
 };
 
+// Puts keys with a ttl, renews them, and uses their leases as a client of etcd's API could. The keys
+// are those of CallProgram, which overwrites and deletes them in every other way.
+class ExpiringProgram final : public StoreProgram {
+  using StoreProgram::StoreProgram;
+
+  void step(std::uint64_t number) override {
+    if (world_.config().has_users) client_.act_as(draw_caller(draws_).user);
+    const std::string key = any_key();
+    const std::string other = any_key();
+    const std::string value = std::to_string(number);
+    const kv::Put put{.key = key, .value = value, .ttl = any_ttl()};
+    if (one_in(3)) return renew(key);
+    if (one_in(4)) return use_lease(key, other);
+    if (one_in(2)) return execute({put});
+    kv::Transaction all{.success = {{put}}};
+    if (one_in(2)) all.compares.push_back({.keys = {key, {}}, .target = kv::Target::kRevision});
+    if (other != key) all.success.push_back({kv::Put{.key = other, .ttl = any_ttl()}});
+    execute({all});
+  }
+
+  std::int64_t any_ttl() { return static_cast<std::int64_t>(draws_.between(1, 4)); }
+
+  void execute(const kv::Operation& operation) {
+    call(service::Execute(operation), [this](const Response& response) {
+      ++counts_.calls;
+      if (const auto* done = response.as<service::Executed>()) written_ = done->outcome->revision;
+    });
+  }
+
+  void renew(const std::string& key) {
+    service::RenewKey renewal{key};
+    if (one_in(2)) renewal.revisions = {written_};
+    call(std::move(renewal), [this](const Response& response) {
+      const auto* renewed = response.as<service::KeyRenewed>();
+      if (renewed && renewed->seconds > 0) ++counts_.keep_alives;
+    });
+  }
+
+  // Reads the lease of `key`, and then attaches `other` to that lease, or revokes the lease.
+  void use_lease(const std::string& key, const std::string& other) {
+    const auto then = [this, other, revokes = one_in(4)](const Response& response) {
+      const auto* found = response.part<kv::Ranged>();
+      if (found == nullptr || found->records.empty()) return;
+      const kv::LeaseId lease = found->records.front().fields().lease;
+      if (lease == 0) return;
+      revokes ? execute({kv::Revoke{lease}}) : execute({kv::Put{.key = other, .lease = lease}});
+    };
+    call(service::Execute({kv::Range{{key, {}}}}), then);
+  }
+
+  kv::Revision written_ = 0;  // by this client's last write
+};
+
 // Adds and removes watchers, asks for progress, falls behind, and moves to other members.
 class WatchProgram final : public StoreProgram {
   using StoreProgram::StoreProgram;
@@ -279,6 +332,7 @@ class WatchProgram final : public StoreProgram {
 std::unique_ptr<StoreClient> make_store_client(Cluster& cluster, ClientId id,
                                                const ClientsSpec& spec, StoreKnowledge& known) {
   if (spec.watchers) return std::make_unique<WatchProgram>(cluster, id, spec, known);
+  if (spec.expiring) return std::make_unique<ExpiringProgram>(cluster, id, spec, known);
   if (spec.keepers) return std::make_unique<KeeperProgram>(cluster, id, spec, known);
   return std::make_unique<CallProgram>(cluster, id, spec, known);
 }

@@ -1,5 +1,5 @@
-// The simulated clients for a scenario's [[clients]] tables that set `calls`, `keepers` or
-// `watchers`. Each client is a program on top of the client library (client.h). The class Crowd
+// The simulated clients for a scenario's [[clients]] tables that set `calls`, `keepers`,
+// `expiring` or `watchers`. Each client is a program on top of the client library (client.h). The class Crowd
 // owns the clients, and tells each when to take a turn, that is, to make its next operation.
 #pragma once
 

@@ -102,6 +102,7 @@ std::string ClientWords::put(const kv::Put& write, const char* before_value,
                              const char* before_lease) const {
   std::string text = quote(write.key) + before_value +
                      (write.keeps_value ? "its value" : quote(write.value, value_bytes_));
+  if (write.ttl != 0) return fmt::format("{}{}ttl {} s", text, before_lease, write.ttl);
   if (write.keeps_lease) return text + before_lease + "its lease";
   return write.lease == 0 ? text : text + before_lease + name_of_lease(write.lease);
 }

@@ -258,7 +258,9 @@ void OperationLog::on_store_change(Instant at, const StoreChange& change) {
   if (const auto* grant = std::get_if<kv::Grant>(&change.operation.what)) {
     leases_[grant->lease] = &lifetimes_.emplace_back(
         Lifetime{grant->lease, {}, fmt::format("granted for {} s", grant->seconds), stamp(at)});
-  } else if (const auto* revoke = std::get_if<kv::Revoke>(&change.operation.what)) {
+  } else if (const auto* revoke = std::get_if<kv::Revoke>(&change.operation.what);
+             revoke != nullptr &&
+             leases_.contains(revoke->lease)) {  // a key's own lease has no grant
     Lifetime& lease = *leases_.at(revoke->lease);
     lease.end = stamp(at);
     lease.text += revoke->serial == 0 ? ", until it is revoked" : ", until it expires";

@@ -81,6 +81,7 @@ Summary summary_of(const ClientCall& call) {
   if (call.decoded) return summary_of(call.decoded->operation);
   if (const auto* ask = call.as<AskNode>()) return summary_of(ask->request);
   if (const auto* get = call.as<GetLease>()) return summary_of(node::KeepAlive{get->lease, false});
+  if (const auto* renewal = call.as<RenewKey>()) return {"renew " + quote(renewal->key)};
   if (const auto* grant = call.as<GrantLease>()) {
     if (grant->lease == 0) return {fmt::format("grant {} s", grant->seconds)};
     return summary_of(kv::Operation{kv::Grant{grant->lease, grant->seconds}});
@@ -162,6 +163,10 @@ std::string in_brief(const service::Reply& reply) {
   if (const auto* done = std::get_if<Executed>(body))
     return in_brief(node::Answer(node::Called{done->outcome}));
   if (const auto* info = std::get_if<LeaseInfo>(body)) return in_brief(node::Answer(info->time));
+  if (const auto* key = std::get_if<KeyRenewed>(body)) {
+    constexpr const char* kVerdicts[] = {"renewed", "no such key", "no expiry", "another revision"};
+    return kVerdicts[static_cast<std::size_t>(key->verdict)];
+  }
   if (const auto* renewed = std::get_if<LeaseRenewed>(body))
     return in_brief(node::Answer(node::LeaseTime{renewed->seconds, renewed->seconds}));
   if (const auto* news = std::get_if<WatchEvents>(body))

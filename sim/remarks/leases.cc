@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "core/store/store.h"
 #include "sim/picture/client_words.h"
 
 namespace vesper::sim::remarks {
@@ -12,7 +13,21 @@ constexpr std::size_t kLeasesMax = 1024;
 constexpr std::size_t kLossesMax = 64;
 constexpr std::size_t kRegisteredKeyBytesMax = 4096;
 
+// A program never sees the lease of a key with a ttl. So one id stands for all leases of that key.
+static kv::LeaseId stand_in_for(std::string_view key) {
+  return kv::own_lease_id(key, 0);
+}
+
+std::string Leases::words_for(kv::LeaseId lease) const {
+  const std::string& name = leases_.at(lease).name;
+  return name.empty() ? name_of_lease(lease) : name;
+}
+
 // --- What the program sends ---
+
+void Leases::on_key_renewal(std::string_view key) {
+  on_renewal(stand_in_for(key));
+}
 
 void Leases::on_renewal(kv::LeaseId lease) {
   const auto found = leases_.find(lease);
@@ -58,10 +73,24 @@ void Leases::on_alive(kv::LeaseId lease, std::int64_t seconds) {
   alive.confirmed_at = facts_.now;
   alive.time_to_live = Duration::seconds(std::min<std::int64_t>(seconds, INT32_MAX));
   alive.is_being_renewed = false;
-  if (!refusals_.is_empty()) refusals_.end(Refusal::Of::kLease, name_of_lease(lease));
+  if (!refusals_.is_empty()) refusals_.end(Refusal::Of::kLease, words_for(lease));
+}
+
+void Leases::on_key_renewed(std::string_view key, const service::KeyRenewed& reply,
+                            const CallRemark::Source& source, Transport transport) {
+  using enum service::KeyRenewed::Verdict;
+  const kv::LeaseId lease = stand_in_for(key);
+  if (reply.verdict == kNoKey) on_ended(lease, source, transport);
+  if (reply.verdict == kRenewed && leases_.contains(lease)) on_alive(lease, reply.seconds);
 }
 
 void Leases::on_registered(const kv::Put& put) {
+  if (put.ttl != 0 && put.key.size() <= kRegisteredKeyBytesMax) {
+    const kv::LeaseId lease = stand_in_for(put.key);
+    on_alive(lease, put.ttl);
+    leases_.at(lease).key = put.key;
+    leases_.at(lease).name = "the time of " + Keys{std::string(put.key)}.words();
+  }
   if (leases_.contains(put.lease) && put.key.size() <= kRegisteredKeyBytesMax)
     leases_.at(put.lease).key = put.key;
 }
@@ -69,7 +98,7 @@ void Leases::on_registered(const kv::Put& put) {
 void Leases::on_ended(kv::LeaseId lease, const CallRemark::Source& source, Transport transport) {
   const auto found = leases_.find(lease);
   if (found == leases_.end()) return;  // a test may use a lease that never existed
-  refusals_.add({Refusal::Of::kLease, name_of_lease(lease)}, source);
+  refusals_.add({Refusal::Of::kLease, words_for(lease)}, source);
   Lease& ended = found->second;
   const std::string key = std::exchange(ended.key, {});
   // A client may notice the expiry by its own clock, and switch to a new lease before the cluster
@@ -80,8 +109,10 @@ void Leases::on_ended(kv::LeaseId lease, const CallRemark::Source& source, Trans
     return;
   const std::string text = fmt::format(
       "the program was told that {} has ended while it was renewing it, and has not written {} "
-      "again. A correct client asks for a new lease, and registers the key again",
-      name_of_lease(lease), Keys{key}.words());
+      "again. A correct client {}",
+      words_for(lease), Keys{key}.words(),
+      ended.name.empty() ? "asks for a new lease, and registers the key again"
+                         : "puts the key again after a renewal gets 404");
   losses_.push_back({lease,
                      key,
                      {CallRemark::Kind::kLostRegistration, facts_.now - Instant(), source, text},

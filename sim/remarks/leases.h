@@ -3,6 +3,7 @@
 // lease's key again.
 #pragma once
 
+#include "core/service/replies.h"
 #include "sim/remarks/refusals.h"
 
 namespace vesper::sim::remarks {
@@ -13,6 +14,7 @@ class Leases {
 
   // --- What the program sends ---
   void on_renewal(kv::LeaseId lease);
+  void on_key_renewal(std::string_view key);
   // The program attaches a key to the lease.
   void on_use(kv::LeaseId lease);
   void on_delete(kv::KeyRange keys);
@@ -27,6 +29,8 @@ class Leases {
   // A put without a condition has succeeded.
   void on_registered(const kv::Put& put);
   void on_ended(kv::LeaseId lease, const CallRemark::Source& source, Transport transport);
+  void on_key_renewed(std::string_view key, const service::KeyRenewed& reply,
+                      const CallRemark::Source& source, Transport transport);
 
   // The program may have turned to other work, such as its next test.
   void on_new_topic();
@@ -41,7 +45,8 @@ class Leases {
   struct Lease {
     Instant confirmed_at;
     Duration time_to_live;
-    std::string key;  // the last key that was put with this lease; empty if none
+    std::string key;   // the last key that was put with this lease; empty if none
+    std::string name;  // for a key with a ttl; otherwise empty
     bool is_for_claim = false;
     bool is_being_renewed = false;  // a renewal was sent in time, and has not been confirmed
   };
@@ -52,6 +57,8 @@ class Leases {
     Transport transport = Transport::kGrpc;
     bool is_connected = true;
   };
+
+  std::string words_for(kv::LeaseId lease) const;
 
   Facts& facts_;
   Refusals& refusals_;

@@ -64,6 +64,7 @@ void Program::on_open(OpenCall& open) {
     open.leases.insert(campaign->lease);
     leases_.on_claim(campaign->lease);
   }
+  if (const auto* renewal = call.as<service::RenewKey>()) leases_.on_key_renewal(renewal->key);
   for (const std::string_view key : target_of(call).keys) note_topic({key, {}});
 }
 
@@ -133,6 +134,10 @@ void Program::on_reply(const OpenCall& open, const service::Reply& reply) {
   if (const auto* renewed = std::get_if<service::LeaseRenewed>(&reply.body)) {
     return renewed->seconds > 0 ? leases_.on_alive(renewed->lease, renewed->seconds)
                                 : leases_.on_ended(renewed->lease, open.source, open.transport());
+  }
+  if (const auto* key = std::get_if<service::KeyRenewed>(&reply.body)) {
+    return leases_.on_key_renewed(call.as<service::RenewKey>()->key, *key, open.source,
+                                  open.transport());
   }
   if (const auto* answer = std::get_if<node::Answer>(&reply.body)) on_answer(open, *answer);
 }

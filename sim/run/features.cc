@@ -69,7 +69,8 @@ constexpr Row kRows[] = {
     {"leases",
      [](const Run& run) {
        return run.service.lease_holders.value() > 0 ||
-              has_clients(run, [](const ClientsSpec& each) { return each.keepers; });
+              has_clients(run,
+                          [](const ClientsSpec& each) { return each.keepers || each.expiring; });
      }},
     {"locks", [](const Run& run) { return run.marks["lock or election won"] > 0; }},
     {"users",

@@ -96,6 +96,7 @@ void visit_fields(Visitor& visitor, ClientsSpec& clients) {
                 clients.calls);
   visitor.field(KeyWord{"keepers", "they renew the leases of another group with `calls`"},
                 clients.keepers);
+  visitor.field(KeyWord{"expiring", "they put keys with a ttl, and renew them"}, clients.expiring);
   visitor.field(KeyWord{"watchers", "they watch the keys of another group with `calls`"},
                 clients.watchers);
   visitor.field(

@@ -101,13 +101,16 @@ class UnusedKeyFinder {
 
   void in_clients(const ClientsSpec& group) {
     const bool has_calls = std::ranges::any_of(scenario_.clients, [](const ClientsSpec& each) {
-      return each.calls && !each.keepers && !each.watchers;
+      return each.calls && !each.keepers && !each.watchers && !each.expiring;
     });
     if (group.watchers) {
-      add({"calls", "keepers"}, "beside watchers: give each kind its own [[clients]]");
+      add({"calls", "keepers", "expiring"}, "beside watchers: give each kind its own [[clients]]");
       add({"put", "value_bytes"}, "for watchers");
       if (!has_calls)
         add({"watchers"}, "without another group with calls = true: their keys never change");
+    } else if (group.expiring) {
+      add({"calls", "keepers"}, "beside expiring: give each kind its own [[clients]]");
+      add({"put", "value_bytes"}, "for expiring");
     } else if (group.keepers) {
       add({"calls"}, "beside keepers: give each kind its own [[clients]]");
       add({"keys", "put", "value_bytes"}, "for keepers");
@@ -116,7 +119,8 @@ class UnusedKeyFinder {
     }
     if (!has_calls) add({"users"}, "without a group with calls = true");
     if (group.uses_store()) {
-      add({"sessions", "twice", "stray", "follower_reads"}, "with calls, keepers or watchers");
+      add({"sessions", "twice", "stray", "follower_reads"},
+          "with calls, keepers, expiring or watchers");
     } else if (group.put.high == Parts()) {
       add({"value_bytes", "twice"}, "with put = 0");
     } else if (group.put.low == Parts{1'000'000}) {

@@ -68,6 +68,7 @@ void write(const T& value, ByteWriter& out) {
   } else if constexpr (std::is_same_v<T, service::Execute>) {
     out.sized(value.operation);
     write(value.access, out);
+    write(value.least_ttl, out);
   } else if constexpr (std::is_same_v<T, service::AskNode>) {
     std::vector<std::byte> bytes;
     node::encode_request(value.request, bytes);
@@ -125,7 +126,7 @@ bool read(T& value, ByteReader& in) {
   } else if constexpr (std::is_same_v<T, service::Execute>) {
     const ByteView bytes = in.sized();
     value.operation.assign(bytes.begin(), bytes.end());
-    return read(value.access, in);
+    return read(value.access, in) && read(value.least_ttl, in);
   } else if constexpr (std::is_same_v<T, service::AskNode>) {
     const std::optional<node::Request> request = node::decode_request(in.sized());
     if (!request) return false;

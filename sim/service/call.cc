@@ -12,11 +12,11 @@ constexpr const char* kMessageNames[] = {"CreateWatch", "CancelWatch", "RequestP
                                          "RenewLease"};
 static_assert(std::size(kMessageNames) == std::variant_size_v<service::Message>);
 constexpr const char* kReplyNames[] = {
-    "Done",         "Executed",    "Answer",        "WatchCreated",  "WatchRefused",
-    "WatchEnded",   "WatchEvents", "WatchProgress", "LeaseRenewed",  "LeaseInfo",
-    "LeaseList",    "Locked",      "Elected",       "CurrentLeader", "Token",
-    "AuthStatus",   "UserNames",   "RoleNames",     "Permissions",   "MemberList",
-    "MemberStatus", "AlarmList",   "KeysHash",      "SnapshotPart",  "Serving"};
+    "Done",        "Executed",      "Answer",       "WatchCreated", "WatchRefused", "WatchEnded",
+    "WatchEvents", "WatchProgress", "LeaseRenewed", "LeaseInfo",    "LeaseList",    "Locked",
+    "Elected",     "CurrentLeader", "Token",        "AuthStatus",   "UserNames",    "RoleNames",
+    "Permissions", "MemberList",    "MemberStatus", "AlarmList",    "KeysHash",     "SnapshotPart",
+    "Serving",     "KeyRenewed"};
 static_assert(std::size(kReplyNames) == std::variant_size_v<service::ReplyBody::variant>);
 
 // Formats the fields that say what a request, a message or a reply is about.

@@ -205,6 +205,10 @@ void Server::report(node::MemoryPressure pressure) {
   world_.report(id_, pressure);
 }
 
+ClusterVersion Server::cluster_version() const {
+  return world_.node(id_).machine()->version();
+}
+
 const kv::Store* Server::store() const {
   const kv::StateMachine* const machine = world_.node(id_).machine();
   return machine == nullptr ? nullptr : &machine->store();

@@ -62,6 +62,7 @@ class Server final : public Frontend,
   const node::NodeView& view() const override { return world_.view(id_); }
   node::MemoryUse memory() const override { return world_.node(id_).memory(); }
   const kv::Store* store() const override;
+  ClusterVersion cluster_version() const override;
   const raft::Raft* raft() const override { return world_.node(id_).raft(); }
   std::string address_of(const raft::Member& member) const override;
   Result<std::string> normalize(std::string_view address) const override;

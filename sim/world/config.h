@@ -230,6 +230,7 @@ struct ClientsSpec {
   bool calls = false;
   // Instead, they keep alive the leases of such a group, or watch its keys.
   bool keepers = false;
+  bool expiring = false;
   bool watchers = false;
   // With `calls`: some of them change users and roles, and all clients of the world have a user.
   bool users = false;
@@ -247,7 +248,7 @@ struct ClientsSpec {
   // The clients take no other turns, and none while `rate` is 0.
   std::optional<ClientTurns> only;
 
-  bool uses_store() const { return calls || keepers || watchers; }
+  bool uses_store() const { return calls || keepers || expiring || watchers; }
   bool operator==(const ClientsSpec&) const = default;
 };
 

@@ -46,6 +46,7 @@ TEST_CASE("every operation has its bytes") {
       {{Put{"k", "v", 5, true}}, "01 016b 0176 05 010000"},
       {{Put{.key = "k", .value = "1", .is_json = true}}, "0b 016b 0131 00 000000"},
       {{Put{.key = "k", .value = "1", .least_version = 7}}, "0c 016b 0131 00 000000 00 07"},
+      {{Put{.key = "k", .value = "1", .ttl = 9}}, "0d 016b 0131 00 000000 00 00 09"},
       {{Put{"k", "", -1, false, true}}, "01 016b 00 ffffffffffffffffff01 000100"},
       {{Delete{keys, true}}, "02 0161 0162 01"},
       {{Transaction{{}, {{Put{"k", "v"}}}, {{Delete{keys}}, {Transaction()}}}},

@@ -41,6 +41,7 @@ struct LoneService final : node::Clock, WallClock, Cryptography, PasswordHasher,
   const node::NodeView& view() const override { return state; }
   node::MemoryUse memory() const override { return {}; }
   const kv::Store* store() const override { return data; }
+  ClusterVersion cluster_version() const override { return kNewestVersion; }
   const raft::Raft* raft() const override { return nullptr; }
   std::string address_of(const raft::Member& member) const override { return member.address; }
   Result<std::string> normalize(std::string_view url) const override { return std::string(url); }

@@ -63,11 +63,35 @@ void LeaseTimers::on_lease(kv::LeaseId id) {
   if (!leads() || !leading_->clock) return;
   if (const auto lease = in_.machine.store().lease(id)) {
     start(*lease, in_.clock.now());
-  } else if (const auto gone = leading_->timers.extract(id)) {
-    if (gone.mapped().due) leading_->due.erase({*gone.mapped().due, id});
-    if (gone.mapped().has_deadline()) --leading_->deadlines;
-    leading_->renewed.erase(id);
+  } else {
+    stop(id);
   }
+}
+
+void LeaseTimers::stop(kv::LeaseId id) {
+  const auto gone = leading_->timers.extract(id);
+  if (!gone) return;
+  if (gone.mapped().due) leading_->due.erase({*gone.mapped().due, id});
+  if (gone.mapped().has_deadline()) --leading_->deadlines;
+  leading_->renewed.erase(id);
+}
+
+void LeaseTimers::on_ended(std::vector<kv::LeaseId>& leases) {
+  if (!leases.empty() && leads()) {
+    for (const kv::LeaseId id : leases) stop(id);
+  }
+  leases.clear();
+}
+
+void LeaseTimers::on_begun(std::vector<kv::LeaseId>& leases) {
+  if (!leases.empty() && leads() && leading_->clock) {
+    const Instant now = in_.clock.now();
+    // A new leader may have listed the lease, and started its timer, during an earlier slice.
+    for (const kv::LeaseId id : leases) {
+      if (Timer* const timer = timer_of(id, now)) timer->ends = end_of(timer->lease, now);
+    }
+  }
+  leases.clear();
 }
 
 // --- Renewals ---
@@ -75,7 +99,8 @@ void LeaseTimers::on_lease(kv::LeaseId id) {
 // Nullopt: the answer must wait for an entry, which ends the lease or removes its deadline.
 std::optional<LeaseTime> LeaseTimers::answer(KeepAlive asked, Instant now) {
   Timer* const timer = timer_of(asked.lease, now);
-  if (timer == nullptr) return LeaseTime();
+  // The entry in progress may have ended a key's own lease, but the key is still visible.
+  if (timer == nullptr) return in_.machine.is_busy() ? std::nullopt : std::optional(LeaseTime());
   if (!timer->due) return std::nullopt;
   if (asked.renews) {
     timer->ends = std::max(timer->ends, end_of(timer->lease, now));

@@ -40,6 +40,10 @@ class LeaseTimers {
   void on_request(NodeId from, LeaseRequest request);
   // A command that may have granted or revoked this lease was applied.
   void on_lease(kv::LeaseId id);
+  // For the own leases of keys. Both functions empty the list. Call on_ended after each slice of an
+  // entry, and on_begun after the entry's last slice.
+  void on_ended(std::vector<kv::LeaseId>& leases);
+  void on_begun(std::vector<kv::LeaseId>& leases);
   // Call it before Raft's work is collected. A leader's heartbeats cause enough turns.
   void run_turn(Instant now);
   void on_granted(raft::GrantedRead read);
@@ -106,6 +110,7 @@ class LeaseTimers {
 
   bool leads();
   void lead(Instant now, kv::Work& work);
+  void stop(kv::LeaseId id);
   void note_stall(Instant since, Instant now);
   Timer* timer_of(kv::LeaseId id, Instant now);
   Timer& start(const kv::Lease& lease, Instant now);

@@ -123,6 +123,7 @@ struct BodyWriter {
     to.number(kLeaseResponse["ID"], body.lease);
     to.number(kLeaseResponse["TTL"], body.seconds);
   }
+  void operator()(const service::KeyRenewed& /*of /kv*/) { VESPER_UNREACHABLE(); }
   void operator()(const service::LeaseInfo& body) {
     to.number(kLeaseResponse["ID"], body.lease);
     to.number(kLeaseResponse["TTL"], body.time.granted == 0 ? -1 : body.time.left);

@@ -111,6 +111,7 @@ void CallChecker::apply_first(Instant at, const node::NodeView& view, const raft
       report_put(fits ? "is refused, although it fits" : "exceeds the quota");
     if (fits) tell_change(at, {kv::Put{as_text(put.key)}});
   }
+  follow_own_leases(at, view.id);
   moments_.back() = model_.now();
   if (view.keys == model_.keys() || altered_.is_altered(view.id)) return;
   violations_.report("store-model",
@@ -119,6 +120,17 @@ void CallChecker::apply_first(Instant at, const node::NodeView& view, const raft
                      {.nodes = {view.id},
                       .entries = {last()},
                       .witnesses = {{last(), "leaves a wrong number of keys"}}});
+}
+
+// A write or a delete may end a key's own lease at any time, as a client's revocation may.
+void CallChecker::follow_own_leases(Instant at, NodeId node) {
+  for (const auto& [id, seconds, has_ended] : model_.take_own_leases()) {
+    has_ended ? marks_.hit("own lease ended with its key") : marks_.hit("own lease begun");
+    const auto change =
+        has_ended ? kv::Operation{kv::Revoke{id}} : kv::Operation{kv::Grant{id, seconds}};
+    leases_.on_done(at, node, {term_, last()}, change, true);
+    if (listener_ != nullptr) listener_->on_own_lease(id, has_ended);
+  }
 }
 
 void CallChecker::raise_revision(Instant at, NodeId node, const raft::Entry& entry) {

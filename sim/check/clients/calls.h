@@ -25,6 +25,8 @@ class ModelListener {
   virtual ~ModelListener() = default;
   // The model has just taken this entry's operation.
   virtual void on_write(const kv::Operation& operation, const StoreModel::Expected& result) = 0;
+  // That operation, or a put of /request, has begun or ended the own lease of a key.
+  virtual void on_own_lease(kv::LeaseId lease, bool has_ended) = 0;
   // The history begins with this lease.
   virtual void on_inherited(kv::LeaseId lease) = 0;
 };
@@ -78,6 +80,7 @@ class CallChecker final : public Checker {
                            const node::Answer& answer) override;
 
  private:
+  void follow_own_leases(Instant at, NodeId node);
   void raise_revision(Instant at, NodeId node, const raft::Entry& entry);
   struct Taken {
     RequestId request;

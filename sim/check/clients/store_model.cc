@@ -52,10 +52,12 @@ bool adds_records(const kv::Operation& operation) {
 
 void StoreModel::begin_with(const kv::Store& store) {
   const kv::Table& table = store.keys();
-  const auto keep = [this](const kv::Record& record) {
+  const auto keep = [&](const kv::Record& record) {
     kv::KeyValue numbers = record.fields();
     numbers.key = numbers.value = {};
-    history_[std::string(record.key())][record.revision()] = {std::string(record.value()), numbers};
+    const kv::Lease lease = store.lease(numbers.lease).value_or(kv::Lease());
+    history_[std::string(record.key())][record.revision()] = {std::string(record.value()), numbers,
+                                                              lease.is_own ? lease.seconds : 0};
   };
   for (auto place = table.tree().find({}); place.get() != nullptr; place.advance()) {
     std::ranges::for_each(place.get()->older(), keep);
@@ -71,6 +73,7 @@ void StoreModel::begin_with(const kv::Store& store) {
   for (const kv::Record& each : store.all_leases()) {
     const kv::Lease lease = kv::lease_in(each);
     leases_[lease.id] = lease.serial;
+    if (lease.is_own) own_.insert(lease.id);
     memory_ += kLeaseMemory;
   }
   serial_ = store.leases().revision();
@@ -238,8 +241,10 @@ std::optional<kv::Failure> StoreModel::check(const kv::Operation& operation, Mom
   } else if (const auto* put = std::get_if<kv::Put>(&operation.what)) {
     const auto old = get(put->key, at.revision);
     if (!old && (put->keeps_value || put->keeps_lease)) return Failure::kKeyNotFound;
-    if (put->lease != 0 && !leases_.contains(put->lease)) return Failure::kLeaseNotFound;
-    if (!old) growth += kv::kRecordOverhead + put->key.size();
+    const bool expires = ttl_of(*put, at.revision) != 0;
+    if (put->lease != 0 && !expires && (!leases_.contains(put->lease) || own_.contains(put->lease)))
+      return Failure::kLeaseNotFound;
+    if (!old) growth += kv::kRecordOverhead + put->key.size() + (expires ? kLeaseMemory : 0);
     const std::size_t had = old ? old->value.size() : 0;
     if (put->value.size() > had) growth += put->value.size() - had;
   } else if (const auto* compact = std::get_if<kv::Compact>(&operation.what)) {
@@ -261,16 +266,46 @@ std::optional<kv::Failure> StoreModel::check(const kv::Operation& operation, Mom
   return std::nullopt;
 }
 
+// A put that keeps or names its key's own lease is a put with the ttl of that lease.
+std::int64_t StoreModel::ttl_of(const kv::Put& put, kv::Revision at) const {
+  if (!put.keeps_lease && put.lease == 0) return put.ttl;
+  const auto known = history_.find(put.key);
+  if (known == history_.end() || !as_of(*known, at)) return 0;
+  const Version& had = std::prev(known->second.upper_bound(at))->second;
+  return put.keeps_lease || put.lease == had.numbers.lease ? had.ttl : 0;
+}
+
 // --- Doing ---
 
-void StoreModel::add(kv::KeyValue fields, Run& run) {
+void StoreModel::end_lease(kv::LeaseId lease) {
+  leases_.erase(lease);
+  own_.erase(lease);
+  ++serial_;
+  memory_ -= kLeaseMemory;
+}
+
+void StoreModel::add(kv::KeyValue fields, Run& run, std::int64_t ttl) {
   now_.revision = run.outcome.revision = run.began.revision + 1;
+  const auto replaced = own_.empty() ? std::nullopt : get(fields.key, now_.revision);
+  if (replaced && own_.contains(replaced->lease)) {
+    end_lease(replaced->lease);
+    own_changes_.push_back({.id = replaced->lease, .has_ended = true});
+  }
+  if (ttl != 0) {
+    fields.lease = kv::own_lease_id(fields.key, now_.revision);
+    while (leases_.contains(fields.lease)) --fields.lease;
+    leases_[fields.lease] = ++serial_;
+    own_.insert(fields.lease);
+    memory_ += kLeaseMemory;
+    own_changes_.push_back({fields.lease, ttl});
+  }
   Version version{std::string(fields.value),
                   {.form = fields.form,
                    .created = now_.revision,
                    .revision = now_.revision,
                    .version = 1,
-                   .lease = fields.lease}};
+                   .lease = fields.lease},
+                  ttl};
   auto& of_key = *history_.try_emplace(std::string(fields.key)).first;
   if (const auto old = as_of(of_key, now_.revision)) {
     version.numbers.created = old->created;
@@ -322,10 +357,10 @@ void StoreModel::carry_out(const kv::Put& put, Run& run) {
     if (put.keeps_value) std::tie(fields.value, fields.form) = std::tie(old->value, old->form);
     if (put.keeps_lease) fields.lease = old->lease;
   }
-  const auto old = put.wants_previous ? get(put.key, now_.revision) : std::nullopt;
-  const kv::Record previous = old ? kv::Record(*old) : kv::Record();
-  add(fields, run);
-  run.outcome.parts.emplace_back(kv::Written{now_.revision, previous});
+  const auto old = get(put.key, now_.revision);
+  const kv::Record previous = old && put.wants_previous ? kv::Record(*old) : kv::Record();
+  add(fields, run, ttl_of(put, run.began.revision));
+  run.outcome.parts.emplace_back(kv::Written{now_.revision, previous, !old});
 }
 
 void StoreModel::carry_out(const kv::Delete& erase, Run& run) {
@@ -368,12 +403,10 @@ void StoreModel::carry_out(const kv::Grant& grant, Run& run) {
 }
 
 void StoreModel::carry_out(const kv::Revoke& revoke, Run& run) {
+  end_lease(revoke.lease);
   for (const kv::KeyValue& each : find({{}, kv::kNoEnd}, now_.revision)) {
     if (each.lease == revoke.lease) add({.key = each.key, .form = kv::Form::kTombstone}, run);
   }
-  leases_.erase(revoke.lease);
-  ++serial_;
-  memory_ -= kLeaseMemory;
   run.outcome.parts.emplace_back(kv::Done());
 }
 

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -49,6 +50,14 @@ class StoreModel {
 
   Moment now() const { return now_; }
   bool has_lease(kv::LeaseId lease) const { return leases_.contains(lease); }
+  // A key's own lease that a put has begun, or that a write or a delete of the key has ended.
+  struct OwnLease {
+    kv::LeaseId id = 0;
+    std::int64_t seconds = 0;
+    bool has_ended = false;
+  };
+  // Those since the last call, in their order.
+  std::vector<OwnLease> take_own_leases() { return std::exchange(own_changes_, {}); }
   void apply(const kv::LeaseCheckpoint& checkpoint);
   std::uint64_t keys() const { return keys_; }
   std::uint64_t memory() const { return memory_; }
@@ -62,6 +71,7 @@ class StoreModel {
   struct Version {
     std::string value;
     kv::KeyValue numbers;  // without key and value
+    std::int64_t ttl = 0;  // of its own lease
   };
   using History = std::map<std::string, std::map<kv::Revision, Version>, std::less<>>;
   // One operation in progress.
@@ -75,7 +85,9 @@ class StoreModel {
   bool succeeds(const kv::Transaction& transaction, kv::Revision at) const;
   std::optional<kv::Failure> check(const kv::Operation& operation, Moment at,
                                    std::uint64_t& growth) const;
-  void add(kv::KeyValue fields, Run& run);
+  std::int64_t ttl_of(const kv::Put& put, kv::Revision at) const;
+  void add(kv::KeyValue fields, Run& run, std::int64_t ttl = 0);
+  void end_lease(kv::LeaseId lease);
 
   void carry_out(const kv::Operation& operation, Run& run);
   void carry_out(const kv::Range& range, Run& run);
@@ -94,6 +106,8 @@ class StoreModel {
   History history_;
   std::map<kv::LeaseId, kv::Revision> leases_;  // their serials
   kv::Revision serial_ = 1;                     // each grant and each revocation takes one
+  std::set<kv::LeaseId> own_;                   // the leases that are the own lease of a key
+  std::vector<OwnLease> own_changes_;
   std::vector<RulesModel> rules_{1};            // after each change
   std::vector<std::set<kv::Alarm>> alarms_{1};  // the same
   Moment now_;

@@ -47,6 +47,9 @@ class ValidityModel {
             Failure::kMalformed);
     require(!put.keeps_value || put.value.empty(), Failure::kValueProvided);
     require(!put.keeps_lease || put.lease == 0, Failure::kLeaseProvided);
+    require(put.ttl == 0 || (put.ttl > 0 && put.lease == 0 && !put.keeps_lease),
+            Failure::kMalformed);
+    require(put.ttl <= limits::kLeaseSeconds, Failure::kLeaseTooLong);
     writes_.push_back({{put.key, {}}, true});
   }
   void check(const kv::Grant& grant) {

@@ -31,7 +31,7 @@ VESPER_INPUT_FIELDS(kv::Range::Bounds, least, most);
 VESPER_INPUT_FIELDS(kv::Range, keys, limit, revision, sort_by, descending, serializable, keys_only,
                     count_only, modified, created);
 VESPER_INPUT_FIELDS(kv::Put, key, value, lease, wants_previous, keeps_value, keeps_lease, is_json,
-                    least_version);
+                    least_version, ttl);
 VESPER_INPUT_FIELDS(kv::Delete, keys, wants_previous);
 VESPER_INPUT_FIELDS(kv::Compare, keys, target, relation, number, value);
 VESPER_INPUT_FIELDS(kv::Transaction, compares, success, failure);
@@ -85,11 +85,12 @@ VESPER_INPUT_FIELDS(service::Token, user, expires, proof);
 VESPER_INPUT_FIELDS(service::Password, user, password);
 VESPER_INPUT_FIELDS(service::Credentials, authorization, certificate, client);
 VESPER_INPUT_FIELDS(service::CallOptions, credentials, timeout, needs_leader, rotates);
-VESPER_INPUT_FIELDS(service::Execute, operation, access);
+VESPER_INPUT_FIELDS(service::Execute, operation, access, least_ttl);
 VESPER_INPUT_FIELDS(service::AskNode, request);
 VESPER_INPUT_FIELDS(service::GetServing, is_of_server, watches);
 VESPER_INPUT_FIELDS(service::GrantLease, lease, seconds);
 VESPER_INPUT_FIELDS(service::GetLease, lease, wants_keys);
+VESPER_INPUT_FIELDS(service::RenewKey, key, revisions);
 VESPER_INPUT_FIELDS(service::Campaign, name, lease, value, is_lock);
 VESPER_INPUT_FIELDS(service::Unlock, key);
 VESPER_INPUT_FIELDS(service::Proclaim, key, created, value);

@@ -76,16 +76,21 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
   void on_write(const kv::Operation& operation, const StoreModel::Expected& result) override {
     const auto* outcome = std::get_if<kv::Outcome>(&result);
     if (outcome == nullptr) return;
-    const Index entry = facts_.calls.last();
     if (const auto* grant = std::get_if<kv::Grant>(&operation.what))
-      facts_.leases.push_back({grant->lease, entry});
-    if (const auto* revoke = std::get_if<kv::Revoke>(&operation.what)) {
-      std::find_if(facts_.leases.rbegin(), facts_.leases.rend(), [&](const auto& each) {
-        return each.id == revoke->lease;
-      })->ended = entry;
-    }
+      note_lease(grant->lease, false);
+    if (const auto* revoke = std::get_if<kv::Revoke>(&operation.what))
+      note_lease(revoke->lease, true);
     effects_.on_write(operation);
     locks_.on_write(operation, *outcome);
+  }
+
+  void on_own_lease(kv::LeaseId lease, bool has_ended) override { note_lease(lease, has_ended); }
+
+  void note_lease(kv::LeaseId lease, bool has_ended) {
+    const Index entry = facts_.calls.last();
+    if (!has_ended) return facts_.leases.push_back({lease, entry});
+    std::ranges::find(facts_.leases.rbegin(), facts_.leases.rend(), lease, &Facts::Lease::id)
+        ->ended = entry;
   }
 
   void on_inherited(kv::LeaseId lease) override {

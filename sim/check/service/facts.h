@@ -121,6 +121,12 @@ struct Facts {
   }
   // The length that a wait has in this run. A scenario may scale the production length `real`.
   Duration wait(WaitKind kind, Duration real) const { return config.raft.waits.of(kind, real); }
+  // The time to live of a lease for which a client has asked for so many seconds.
+  std::int64_t lease_seconds(std::int64_t asked) const {
+    std::int64_t least = 2;
+    while (Duration::seconds(least) < config.raft.election_timeout_min * 3 / 2) ++least;
+    return std::max(asked, least);
+  }
   // Whether one turn of a node is enough to serve all its watchers.
   bool is_prompt() const { return config.store.slice_keys >= limits::kSliceKeys; }
 

@@ -18,14 +18,14 @@ class ExecuteJudge final : public Judge {
     if (!call_.decoded && kv::changes_rules(call_.as<service::Execute>()->operation))
       needs_ = for_root();
     is_linearizable_ = !StoreModel::may_be_stale(*needs_);
-    steps_ = 2;
+    steps_ = expires_ ? 6 : 2;  // an older cluster first grants a lease for each put
   }
 
  private:
   bool must_begin_at_once() const {
     const node::NodeView& view = facts_.world.view(member_.id);
     const kv::StateMachine* const machine = facts_.world.node(member_.id).machine();
-    if (!machine || !view.is_current || attempt_.options.needs_leader ||
+    if (!machine || !view.is_current || attempt_.options.needs_leader || expires_ ||
         kv::changes_rules(call_.as<service::Execute>()->operation))
       return false;
     if (may_await_proof_ && call_.as<service::Execute>()->access != kv::Access::kLocalRead)
@@ -41,11 +41,39 @@ class ExecuteJudge final : public Judge {
            identity_.is_proved_since(opened_.own);
   }
 
+  // Turns each ttl of `asked` into what `sent` may have in its place: the ttl that the service
+  // allows, or a lease that was granted during the call.
+  void adopt_expiries(kv::Operation& asked, const kv::Operation& sent) const {
+    auto* const put = std::get_if<kv::Put>(&asked.what);
+    const auto* const sent_put = std::get_if<kv::Put>(&sent.what);
+    if (put != nullptr && sent_put != nullptr && put->ttl != 0) {
+      const bool has_new_lease = std::ranges::any_of(facts_.leases, [&](const Facts::Lease& each) {
+        return each.id == sent_put->lease && each.granted > opened_.newest;
+      });
+      put->ttl = has_new_lease ? 0 : facts_.lease_seconds(put->ttl);
+      if (has_new_lease) put->lease = sent_put->lease;
+    }
+    auto* const all = std::get_if<kv::Transaction>(&asked.what);
+    const auto* const sent_all = std::get_if<kv::Transaction>(&sent.what);
+    if (all == nullptr || sent_all == nullptr) return;
+    for (const auto branch : {&kv::Transaction::success, &kv::Transaction::failure}) {
+      for (std::size_t i = 0; i < std::min((all->*branch).size(), (sent_all->*branch).size()); ++i)
+        adopt_expiries((all->*branch)[i], (sent_all->*branch)[i]);
+    }
+  }
+
+  bool is_sent_as(const DrawnCall& sent) const {
+    if (!expires_ || !call_.decoded) return sent.encoded == call_.as<service::Execute>()->operation;
+    kv::Operation asked = call_.decoded->operation;
+    adopt_expiries(asked, sent.operation);
+    return sent.encoded == service::Execute(asked).operation;
+  }
+
   void judge(const service::Reply& reply) override {
     const auto* done = body_of<service::Executed>(reply);
     const auto fits = [&](const Exchange& each) {
       const auto* called = std::get_if<node::Called>(&each.answer);
-      return called && each.call->encoded == call_.as<service::Execute>()->operation &&
+      return called && is_sent_as(*each.call) &&
              kv::hash_of(*called->outcome) == kv::hash_of(*done->outcome) &&
              reply.revision == called->outcome->revision;
     };
@@ -81,6 +109,7 @@ class ExecuteJudge final : public Judge {
   }
 
   const Flaws flaws_ = find_flaws();
+  const bool expires_ = call_.as<service::Execute>()->least_ttl != 0;
   const bool begins_at_once_ = must_begin_at_once();
 };
 

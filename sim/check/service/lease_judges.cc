@@ -84,13 +84,70 @@ class GrantJudge final : public Judge {
     const auto is_it = [&](const Facts::Lease& each) {
       return each.id == granted->lease && each.granted > opened_.newest;
     };
-    std::int64_t least = 2;
-    while (Duration::seconds(least) < facts_.config.raft.election_timeout_min * 3 / 2) ++least;
-    expect(granted && granted->seconds == std::max(asked.seconds, least) &&
+    expect(granted && granted->seconds == facts_.lease_seconds(asked.seconds) &&
                (asked.lease == 0 ? granted->lease > 0 : granted->lease == asked.lease) &&
                std::any_of(facts_.leases.rbegin(), facts_.leases.rend(), is_it),
            reply, "which is not the lease that it has asked for");
   }
+};
+
+// The verdict must be true of some state during the call. A renewed key must have had, in that
+// state, the lease that the leader has just renewed.
+class RenewKeyJudge final : public Judge {
+ public:
+  explicit RenewKeyJudge(const Case& of) : Judge(of) {
+    needs_ = {kv::Put{.key = asked_.key, .wants_previous = !asked_.revisions.empty()}};
+    is_linearizable_ = false;
+    steps_ = 8;
+  }
+
+ private:
+  using Verdict = service::KeyRenewed::Verdict;
+
+  kv::LeaseId lease_at(Moment at) const {
+    return facts_.find(asked_.key, at.revision).value_or(kv::KeyValue()).lease;
+  }
+
+  Verdict verdict_at(Moment at) const {
+    const std::optional<kv::KeyValue> found = facts_.find(asked_.key, at.revision);
+    if (!found) return Verdict::kNoKey;
+    if (!asked_.revisions.empty() && std::ranges::count(asked_.revisions, found->revision) == 0)
+      return Verdict::kOtherRevision;
+    return found->lease == 0 ? Verdict::kNoExpiry : Verdict::kRenewed;
+  }
+
+  void judge(const service::Reply& reply) override {
+    const auto* said = body_of<service::KeyRenewed>(reply);
+    if (said == nullptr) return;
+    const auto is_true = [&](Moment at) {
+      const auto is_its_renewal = [&](const Exchange& each) {
+        const auto time = time_in(each, lease_at(at), true);
+        return time && time->granted > 0 && time->granted == said->seconds;
+      };
+      return verdict_at(at) == said->verdict &&
+             (said->verdict != Verdict::kRenewed || has_answer(is_its_renewal));
+    };
+    expect(facts_.ever(opened_.newest, is_true), reply, "which was never true during the call",
+           "renewal");
+    if (said->verdict == Verdict::kRenewed) facts_.marks.hit("key renewed");
+  }
+
+  bool lacks_rights(Index since) const override {
+    return Judge::lacks_rights(since) || facts_.ever(since, [&](Moment at) {
+      return lease_at(at) != 0 && !identity_.user_may({kv::Revoke{lease_at(at)}}, at);
+    });
+  }
+
+  // The service gives up if the key loses one lease after another.
+  bool explains(const service::RpcError& error) const override {
+    std::set<kv::LeaseId> leases;
+    return error == service::timed_out() && facts_.ever(opened_.own, [&](Moment at) {
+      leases.insert(lease_at(at));
+      return leases.size() > 3;
+    });
+  }
+
+  const service::RenewKey& asked_ = *call_.as<service::RenewKey>();
 };
 
 // Checks GetLease and ListLeases. A key or lease that changes during the call may or may not be in
@@ -185,6 +242,7 @@ std::unique_ptr<Judge> lease_judge(const Case& of) {
   const service::Request& request = of.attempt.call->request;
   if (is_any_of<service::OpenKeepAliveStream>(request)) return std::make_unique<KeepAliveJudge>(of);
   if (is_any_of<service::GrantLease>(request)) return std::make_unique<GrantJudge>(of);
+  if (is_any_of<service::RenewKey>(request)) return std::make_unique<RenewKeyJudge>(of);
   if (is_any_of<service::GetLease, service::ListLeases>(request))
     return std::make_unique<LeaseListJudge>(of);
   return nullptr;

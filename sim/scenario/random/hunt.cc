@@ -32,7 +32,7 @@ void draw_start(Dice draws, ClusterSpec& cluster) {
     cluster.stored_format =
         draws.between(migration::kOldestFormat.value(), kOldestLiveVersion.value() - 1);
   } else if (draws.percent(12)) {
-    cluster.version = kOldestLiveVersion.value();
+    cluster.version = draws.between(kOldestLiveVersion.value(), kNewestVersion.value() - 1);
   }
 }
 

@@ -66,6 +66,12 @@ void draw_calls(Dice& draws, Scenario& scenario) {
     scenario.clients.push_back({.count = 2, .rate = renewals, .keepers = true});
   if (draws.chance_ppm(store.slice_keys.value() < limits::kSliceKeys ? 700'000 : 200'000))
     scenario.clients.push_back({.count = 2, .keys = keys, .rate = watches, .watchers = true});
+  if (draws.percent(35)) {
+    scenario.clients.push_back({.count = 2,
+                                .keys = std::min<std::uint64_t>(keys.value(), 12),
+                                .rate = Rate{draws.between(1'000, 8'000)},
+                                .expiring = true});
+  }
 }
 
 // Sometimes gives the nodes small and unequal memory limits, which bound the history. The live keys

@@ -28,7 +28,9 @@ bool waits_for_reply(const Injector::Hit& hit) {
   const CallFault::Kind kind = hit.fault.kind;
   return row_of(kind).at == call_faults::At::kReply ||
          (kind == kCompact && hit.target.revision == 0) ||
-         ((kind == kWithholdKeepAlives || kind == kEndLease) && hit.target.method == "LeaseGrant");
+         ((kind == kWithholdKeepAlives || kind == kEndLease) &&
+          (hit.target.method == "LeaseGrant" ||
+           (hit.target.writes && !hit.target.expiring_key.empty())));
 }
 
 }  // namespace
@@ -85,8 +87,9 @@ std::optional<Injector::Hit> Connection::aim(const Attempt& attempt, Target targ
   return faults_.aim(std::move(target));
 }
 
-void Connection::send_aimed(const Attempt& attempt, const Target& target, const Input& input) {
+void Connection::send_aimed(const Attempt& attempt, Target target, const Input& input) {
   const std::uint64_t id = attempt.id;
+  if (attempt.call->as<service::RenewKey>()) target.lease = faults_.lease_of(target.expiring_key);
   const std::optional<Injector::Hit> hit = aim(attempt, target);
   if (hit && hit->fault.kind == CallFault::Kind::kLateRequest) return send_late(*hit, input);
   if (hit && waits_for_reply(*hit)) {
@@ -149,12 +152,26 @@ void Connection::send_stale(Attempt attempt, kv::Revision revision) {
   to_server(attempt.id, opening(attempt));
 }
 
+// Returns the lease that a grant, or a put with a ttl, has made. 0: none.
+kv::LeaseId Connection::note_new_lease(const ClientCall& call, const service::Reply* reply) {
+  if (const auto* granted = std::get_if<kv::Granted>(first_part_of(reply))) {
+    faults_.on_lease(granted->lease, client_);
+    return granted->lease;
+  }
+  const auto* const execute = call.as<service::Execute>();
+  if (execute == nullptr || execute->least_ttl == 0 || !tells_of_success(reply)) return 0;
+  const Target target = target_of(call);
+  const kv::LeaseId lease = faults_.lease_of(target.expiring_key);
+  if (lease != 0)
+    faults_.on_lease(lease, client_, std::string(target.claims ? target.expiring_key : ""));
+  return lease;
+}
+
 void Connection::reply_aimed(const Attempt& attempt, const service::Reply* reply,
                              const Output& output) {
   const std::uint64_t id = attempt.id;
   if (is_lost_ || !listeners_.contains(id)) return;
-  const auto* granted = std::get_if<kv::Granted>(first_part_of(reply));
-  if (granted) faults_.on_lease(granted->lease, client_);
+  const kv::LeaseId granted = note_new_lease(*attempt.call, reply);
   const bool is_stale = attempt.call != listeners_.at(id).attempt.call;
   if (reply && !is_stale) faults_.on_shown(member_, reply->revision);
   const bool is_created = reply && is_any_of<service::WatchCreated>(reply->body);
@@ -165,7 +182,7 @@ void Connection::reply_aimed(const Attempt& attempt, const service::Reply* reply
     waiting.pop_front();
   }
   if (!hit) return to_client(id, output);
-  if (granted) hit->target.lease = granted->lease;
+  if (granted != 0) hit->target.lease = granted;
   // Let WatchCreated through before the fault, because that reply tells the client the revision to
   // resume from.
   const bool passes = is_created && hit->fault.kind == CallFault::Kind::kCompact;

@@ -252,6 +252,12 @@ const kv::Store* Injector::newest_store() const {
   return newest;
 }
 
+kv::LeaseId Injector::lease_of(std::string_view key) const {
+  const kv::Store* const store = newest_store();
+  const kv::Record* const record = store == nullptr ? nullptr : store->get(key);
+  return record == nullptr ? 0 : record->fields().lease;
+}
+
 Injector::Leases Injector::leases_of(const Target& target, WhoseLeases whose) const {
   const kv::Store* const store = newest_store();
   return store == nullptr ? Leases() : leases_.choose(target, whose, *store);

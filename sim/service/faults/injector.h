@@ -109,7 +109,11 @@ class Injector {
   bool has_link_faults() const { return !links_.empty(); }
   std::optional<Hit> aim(Target target);
   bool has_seen_watch() const { return has_seen_watch_; }  // in the current test
-  void on_lease(kv::LeaseId lease, const std::string& client) { leases_.note_use(lease, client); }
+  void on_lease(kv::LeaseId lease, const std::string& client, const std::string& claim = {}) {
+    leases_.note_use(lease, client, claim);
+  }
+  // 0: the key does not exist, or has no lease.
+  kv::LeaseId lease_of(std::string_view key) const;
   using Then = std::function<void()>;
   // Records the fault, and carries out what it does to leases and members. Returns the fault's
   // length; nothing if the call has no lease for the fault to act on, or if there is no earlier

@@ -19,6 +19,7 @@ void add_keys_to(Target& target, const kv::Operation& operation) {
   } else if (const auto* put = std::get_if<kv::Put>(&operation.what)) {
     add_written(put->key);
     if (put->lease != 0) target.lease = put->lease;
+    if (put->ttl != 0) target.expiring_key = put->key;
   } else if (const auto* erase = std::get_if<kv::Delete>(&operation.what)) {
     add_written(erase->keys.key);
     target.deletes = true;
@@ -26,13 +27,15 @@ void add_keys_to(Target& target, const kv::Operation& operation) {
     for (const kv::Operation& each : txn->success) add_keys_to(target, each);
     for (const kv::Operation& each : txn->failure) add_keys_to(target, each);
     for (const kv::Compare& each : txn->compares) target.keys.push_back(each.keys.key);
-    target.claims |= target.lease != 0 && !txn->compares.empty();
+    target.claims |= (target.lease != 0 || !target.expiring_key.empty()) && !txn->compares.empty();
   } else {
     target.writes = kv::access_of(operation) == kv::Access::kWrite;
   }
 }
 
 Target target_of_request(const service::Request& request) {
+  if (const auto* renewal = std::get_if<service::RenewKey>(&request))
+    return {.method = "LeaseKeepAlive", .keys = {renewal->key}, .expiring_key = renewal->key};
   const service::RequestTraits traits = service::traits_of(request);
   if (std::ranges::count(kCallMethods, traits.name) == 0) return {"Other"};
   Target target{.method = traits.name, .writes = traits.is_write()};

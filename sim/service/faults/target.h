@@ -19,6 +19,7 @@ struct Target {
   bool is_serializable = false;
   // The call attaches a lease to its first key only if a condition holds, as when it takes a lock.
   bool claims = false;
+  std::string_view expiring_key;  // the call puts this key with a ttl, or renews the key
 
   // The connection adds these:
   std::uint64_t call = 0;  // ClientCall::id
