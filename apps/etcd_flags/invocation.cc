@@ -155,13 +155,19 @@ bool is_meant_for_etcd(const Invocation& invocation) {
   const auto is_config = [](const std::string& word) { return name_in(word) == "config"; };
   if ((!words.empty() && !words[0].starts_with('-')) || std::ranges::any_of(words, is_config))
     return false;
-  const auto is_only_etcds = [&](const std::string& word) {
+  const auto is_read_as_etcds = [&](const std::string& word) {
     return find_flag(name_in(word)) != nullptr && !invocation.own_options.contains(name_in(word));
+  };
+  // vesperd has its own --cors and --initial-cluster-state, which may stand before the id.
+  const auto is_only_etcds = [&](const std::string& word) {
+    return is_read_as_etcds(word) &&
+           !std::ranges::contains(invocation.excluded_options, name_in(word));
   };
   if (std::ranges::any_of(words, is_only_etcds)) return true;
   const Result<Input> input = read_words(invocation);  // fails if the words contain a node id
   return input.ok() && input.value().action == Input::Action::kRun &&
-         std::ranges::any_of(invocation.environment, flag_of_variable);
+         (std::ranges::any_of(words, is_read_as_etcds) ||
+          std::ranges::any_of(invocation.environment, flag_of_variable));
 }
 
 Result<Input> read_input(const Invocation& invocation) {

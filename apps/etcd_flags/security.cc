@@ -6,6 +6,7 @@
 
 #include "core/base/text.h"
 #include "core/store/verifier.h"
+#include "net/address/urls.h"
 #include "net/tls/crl_file.h"
 
 namespace vesper::etcd_start {
@@ -157,7 +158,7 @@ void adapt_cors(const Values& values, VesperdOptions& options) {
       options.warn(values.about("cors",
                                 "* lets any web page use this node through its visitor's browser; "
                                 "list the origins instead"));
-    } else if (!origin.contains("://") || std::ranges::count(origin, '/') != 2) {
+    } else if (!net::is_origin(origin)) {
       options.warn(values.about(
           "cors",
           origin +

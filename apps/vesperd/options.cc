@@ -27,6 +27,7 @@
 #include "core/base/memory_plan.h"
 #include "core/base/text.h"
 #include "net/address/host_lookup.h"
+#include "net/address/urls.h"
 
 namespace vesper {
 
@@ -105,6 +106,11 @@ void add_cluster_options(CLI::App& app, RawOptions& raw, VesperdOptions& options
                  "Other names or addresses by which clients reach this node, separated by commas, "
                  "for example that of a load balancer. Without TLS, requests for any other host "
                  "are refused")
+      ->delimiter(',');
+  app.add_option(
+         "--cors", options.service.cors_origins,
+         "Origins whose web pages may call the REST API and etcd's API, separated by commas, "
+         "such as https://app.example.org:8443 (default: only the node's own origin)")
       ->delimiter(',');
   app.add_flag(
       "--auto-replace", options.node.auto_replaces,
@@ -332,7 +338,7 @@ void group_options(CLI::App& command) {
               "--trailing-entries", "--snapshot-form", "--no-fsync"});
   app::group(command, "Security",
              {"--secret-file", "--insecure", "--cacert", "--key", "--cert", "--anonymous-clients",
-              "--token-time"});
+              "--token-time", "--cors"});
   app::group(command, "Memory and compaction",
              {"--memory-limit", "--max-store-size", "--history-size", "--history-time"});
   app::group(
@@ -455,6 +461,32 @@ Status complete_hosts(const Settings& settings, VesperdOptions& options) {
   return settings.error("bind", bind + " is not a host; the port is that of this node's address");
 }
 
+// A browser sends an origin in lower case, and without its scheme's default port.
+Status complete_cors(const Settings& settings, VesperdOptions& options) {
+  std::vector<std::string>& origins = options.service.cors_origins;
+  for (std::string& origin : origins) {
+    origin = ascii_lower_case(trim_blanks(origin));
+    if (origin.ends_with(origin.starts_with("https:") ? ":443" : ":80"))
+      origin.resize(origin.rfind(':'));
+    if (origin == "*" && options.is_tls()) {
+      return settings.error("cors",
+                            "* would let any web page use the client certificate in its visitor's "
+                            "browser; list the origins instead");
+    }
+    if (origin == "*") {
+      options.warn(
+          "--cors * lets any web page use this node through its visitor's browser; list the "
+          "origins instead");
+    } else if (!origin.empty() && !net::is_origin(origin)) {
+      return settings.error("cors", origin +
+                                        " is not an origin; write a scheme and a whole host, "
+                                        "without a path, such as https://app.example.org:8443");
+    }
+  }
+  std::erase(origins, "");
+  return {};
+}
+
 void warn_of_lowered_sizes(const Settings& settings, VesperdOptions& options) {
   const node::StoreOptions& store = options.node.store;
   const MemoryPlan plan(store.memory_limit);
@@ -564,6 +596,7 @@ Status complete(CLI::App& app, const RawOptions& raw, VesperdOptions& options) {
     return settings.error("data-dir", "is empty; name a folder");
   VESPER_TRY(complete_protection(settings, options));
   VESPER_TRY(complete_hosts(settings, options));
+  VESPER_TRY(complete_cors(settings, options));
   if (options.data_directory.empty()) {
     options.data_directory = "vesper-data-" + std::to_string(raw.id);
   }
@@ -589,6 +622,7 @@ etcd_start::Invocation invocation_of(const CLI::App& app, int argc, const char* 
                                  "config",
                                  "bind",
                                  "host-name",
+                                 "cors",
                                  "cacert",
                                  "cert",
                                  "key",

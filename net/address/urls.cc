@@ -75,6 +75,13 @@ Result<raft::Urls> parse_urls(std::string_view text) {
   return urls;
 }
 
+bool is_origin(std::string_view text) {
+  const std::size_t scheme = text.find("://");
+  if (scheme == std::string_view::npos || scheme == 0) return false;
+  const std::string_view host = text.substr(scheme + 3);
+  return !host.empty() && host.find_first_of("/?#@* ") == std::string_view::npos;
+}
+
 std::string url_for_clients(const raft::Urls& urls) {
   std::string first;
   for (const std::string& url : urls) {

@@ -32,6 +32,9 @@ struct ListenUrl {
 // Like parse_urls(), but also accepts port 0 and Unix sockets.
 Result<std::vector<ListenUrl>> parse_listen_urls(std::string_view text);
 
+// Whether the text has the form of a web page's origin: a scheme, a host and perhaps a port.
+bool is_origin(std::string_view text);
+
 // Chooses the URL to give to a client, ignoring URLs that are not host:port. Prefers the
 // first URL that is not on loopback, because the client may be on another machine. Otherwise
 // returns the first URL, or an empty string if there is none.

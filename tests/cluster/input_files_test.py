@@ -59,6 +59,7 @@ def a_doubtful_setting_is_refused_with_its_line(programs):
             "heartbeat = 400": "less than", 'check-interval = ""': "needs a number", 'host-name = ["a"': "not closed",
             "DATA_DIR = a": "write data-dir", "data-dir: a": "name = value", "[vesperd]": "no sections",
             "bind = 127.0.0.1:80": "not a host", "config = other": "unknown option",
+            "cors = https://a.example/": "not an origin", "cors = https://*.example": "not an origin",
             'data-dir = "a\u00a0b"': "no-break space", "data-dir = a\u00a0b": "no-break space"}
     with Cluster(programs, 1) as cluster:
         for line, cause in rows.items():
