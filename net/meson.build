@@ -30,9 +30,10 @@ net_lib = static_library('vesper_net',
   # The routing of requests, and the REST API.
   'api/client_api.cc', 'api/own_names.cc', 'api/protected_mode.cc', 'api/replies.cc', 'api/route_table.cc',
   'api/router.cc', 'api/routes.cc', 'api/log/call_fields.cc', 'api/log/observed_responder.cc', 'api/log/request_log.cc',
-  'api/rest/client_numbers.cc', 'api/rest/event_text.cc', 'api/rest/item_text.cc', 'api/rest/key_replies.cc',
-  'api/rest/key_requests.cc', 'api/rest/key_step.cc', 'api/rest/keys.cc', 'api/rest/preconditions.cc',
-  'api/rest/request.cc', 'api/rest/watch.cc', 'api/top/load.cc', 'api/top/prefix.cc', 'api/top/room.cc',
+  'api/rest/client_numbers.cc', 'api/rest/event_text.cc', 'api/rest/item_list.cc', 'api/rest/item_text.cc',
+  'api/rest/key_replies.cc', 'api/rest/key_requests.cc', 'api/rest/keys.cc', 'api/rest/preconditions.cc',
+  'api/rest/request.cc', 'api/rest/txn_request.cc', 'api/rest/utf8_scan.cc', 'api/rest/value_body.cc',
+  'api/rest/watch.cc', 'api/top/load.cc', 'api/top/prefix.cc', 'api/top/room.cc',
   kwargs: net_options, override_options: hot)
 net_rare_lib = static_library('vesper_net_rare', cluster_page, openapi,
   # A start: addresses, certificates and the first contact with peers.

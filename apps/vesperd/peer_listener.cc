@@ -51,8 +51,7 @@ std::optional<net::HttpReply> PeerListener::handle(net::HttpTicket /*ticket*/,
       !has_peers(request.audience)) {
     net::HttpReply refusal = net::error_reply(
         503, net::api::kLooksForCluster + (reason_.empty() ? "" : ". Its log says: " + reason_));
-    refusal.headers = net::api::rejected_reply().headers;  // so a client may retry a put
-    return refusal;
+    return net::api::with_outcome(std::move(refusal), false);  // so a client may retry a put
   }
   net::OwnIdentity called = own_;
   called.id = call.value().to;

@@ -24,8 +24,8 @@ class Backend {
   // as a member behind a proxy may.
   virtual void cancel_if_abandoned(HttpTicket /*ticket*/, service::CallId /*id*/) {}
 
-  // Says which request of /kv or /watch the next open() serves, for the reports of a simulated
-  // member.
+  // Says which request of /kv, /txn or /watch the next open() serves, for the reports of a
+  // simulated member.
   virtual void name_next_call(const HttpRequest& /*request*/) {}
 
   // Why a client that was allowed to open this stream may no longer send on it. Nullopt: it may.

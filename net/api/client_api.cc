@@ -2,6 +2,7 @@
 
 #include "core/service/answers.h"
 #include "net/api/http_responder.h"
+#include "net/api/rest/key_replies.h"
 #include "net/api/rest/keys.h"
 #include "net/api/rest/openapi.h"
 #include "net/api/rest/watch.h"
@@ -13,7 +14,7 @@ namespace {
 
 // A redirect contains the value of a put only if the put's body is not longer than this.
 constexpr std::size_t kEchoedBytes = 64 * 1024;
-// The maximum size of a request body, except for etcd's JSON methods.
+// The maximum size of a request body, except for /txn and etcd's JSON methods.
 constexpr std::size_t kBodyBytes = 1024 * 1024;
 // The route's name for each alternative of the variant api::Call, in the variant's order.
 constexpr auto kRouteNames = std::to_array<std::string_view>(
@@ -75,7 +76,9 @@ ClientApi::ClientApi(const Context& context, const Secret& secret)
       etcd_(*this, context.vitals, observers_, context.limits) {}
 
 std::size_t ClientApi::body_bytes_max(std::string_view target) const {
-  return etcd::find_json_method(path_of(target)) ? etcd::json_bytes(context_.limits) : kBodyBytes;
+  const std::string_view path = path_of(target);
+  const bool has_limits_of_etcd = path == "/txn" || etcd::find_json_method(path) != nullptr;
+  return has_limits_of_etcd ? etcd::json_bytes(context_.limits) : kBodyBytes;
 }
 
 bool ClientApi::takes_open_body(const HttpHead& head) const {
@@ -107,9 +110,16 @@ std::optional<HttpReply> ClientApi::serve(HttpServer& server, HttpTicket ticket,
   const api::Route& route = api::route_of(path);
   if (const auto* const rest = std::get_if<api::RestRoute>(&route.handler)) {
     if (auto refused = route.refusal_of_method(request.method)) return refused;
-    if (*rest == api::RestRoute::kOpenApi) return HttpReply{.body = api::kOpenApiText};
-    const auto begin = *rest == api::RestRoute::kKeys ? api::serve_keys : api::serve_watch;
-    return begin(keys_, server, ticket, std::move(request));
+    switch (*rest) {
+      case api::RestRoute::kKeys:
+        return api::serve_keys(keys_, server, ticket, request);
+      case api::RestRoute::kTransaction:
+        return api::serve_transaction(keys_, server, ticket, request);
+      case api::RestRoute::kWatch:
+        return api::serve_watch(keys_, server, ticket, std::move(request));
+      case api::RestRoute::kOpenApi:
+        return api::with_private_headers({.body = api::kOpenApiText});
+    }
   }
   const auto* const handler = std::get_if<api::EtcdRoute>(&route.handler);
   if (handler == nullptr) return on_route(server, ticket, std::move(request));

@@ -1,11 +1,11 @@
 // Serves the part of a member's API that needs only a Backend (backend.h): etcd's calls over gRPC
-// and JSON, /kv and /watch, the routes of routes.h, and /version. A derived class implements
+// and JSON, /kv, /txn and /watch, the routes of routes.h, and /version. A derived class implements
 // Backend, and adds its own paths and access checks.
 #pragma once
 
 #include "net/api/etcd/calls.h"
 #include "net/api/log/relayed_change.h"
-#include "net/api/rest/key_step.h"
+#include "net/api/rest/key_context.h"
 #include "net/api/routes.h"
 
 namespace vesper::net {
@@ -58,10 +58,11 @@ class ClientApi : public HttpHandler, protected Backend {
 
   const Context context_;
   const api::ClientNumbers clients_;
-  api::EscapedTexts texts_;
+  api::EscapedTexts texts_{context_.loop};
+  api::ValueTypes types_;
   CallObservers observers_;
   etcd::Calls etcd_;
-  const api::KeyContext keys_{*this, context_.vitals, observers_};
+  const api::KeyContext keys_{*this, context_.vitals, observers_, types_, context_.limits};
 };
 
 }  // namespace vesper::net

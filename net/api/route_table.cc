@@ -44,13 +44,14 @@ constexpr auto make_route_table() {
   using enum ProxyCheck;
   // clang-format off
   return std::to_array<Route>({
-    {exactly("/request"), NodeRoute::kRequest, "GET, PUT", kClients, kOwnPagesStrictly, kKeptOut},
-    {starting_with(kKeyPath), RestRoute::kKeys, "GET, HEAD, PUT, DELETE", kClients,
-     kOwnPagesStrictly, kKeptOut},
-    {exactly("/kv"), RestRoute::kKeys, "GET, HEAD, DELETE", kClients, kOwnPagesStrictly, kKeptOut},
-    {exactly("/watch"), RestRoute::kWatch, "GET", kClients, kOwnPagesStrictly, kKeptOut},
-    {exactly("/openapi.json"), RestRoute::kOpenApi, "GET, HEAD", kClients, kOwnPages, kKeptOut},
-    {exactly("/session"), NodeRoute::kSession, "POST", kClients, kOwnPages, kKeptOut},
+    {exactly("/request"), NodeRoute::kRequest, "GET, PUT", kClients, kCorsStrictly, kKeptOut},
+    {starting_with(kKeyPath), RestRoute::kKeys, "GET, HEAD, PUT, POST, DELETE", kClients,
+     kCorsStrictly, kKeptOut},
+    {exactly("/kv"), RestRoute::kKeys, "GET, HEAD, DELETE", kClients, kCorsStrictly, kKeptOut},
+    {exactly("/txn"), RestRoute::kTransaction, "POST", kClients, kCorsStrictly, kKeptOut},
+    {exactly("/watch"), RestRoute::kWatch, "GET", kClients, kCorsStrictly, kKeptOut},
+    {exactly("/openapi.json"), RestRoute::kOpenApi, "GET, HEAD", kClients, kCors, kKeptOut},
+    {exactly("/session"), NodeRoute::kSession, "POST", kClients, kCorsStrictly, kKeptOut},
     // A node that is about to join asks for the members.
     {exactly("/members"), NodeRoute::kMembers, "GET, POST", kClientsAndPeers, kOwnPages, kMayGet},
     {exactly("/snapshot"), NodeRoute::kSnapshot, "GET, POST", kClients, kOwnPages, kKeptOut},
@@ -123,7 +124,7 @@ std::optional<HttpReply> Route::refusal_of_method(std::string_view method) const
   std::string why = "the method " + std::string(method) + " is not allowed for this path";
   if (paths.text == "/request") why += ": to delete, list or compare and set, use /kv";
   HttpReply reply = error_reply(405, why);
-  reply.headers = {{"Allow", std::string(methods)}};
+  reply.headers.emplace_back("Allow", methods);
   return reply;
 }
 

@@ -28,7 +28,7 @@ enum class NodeRoute : std::uint8_t {
 // The routes of etcd that ClientApi::serve() handles itself.
 enum class EtcdRoute : std::uint8_t { kMethod, kVersion };
 // The routes of the REST API that any member serves, with the same calls as etcd's routes.
-enum class RestRoute : std::uint8_t { kKeys, kWatch, kOpenApi };
+enum class RestRoute : std::uint8_t { kKeys, kTransaction, kWatch, kOpenApi };
 // The routes that Router handles. They need a real process, so a simulated member lacks them.
 enum class ProcessRoute : std::uint8_t {
   kPage,
@@ -58,14 +58,14 @@ enum class ServedTo : std::uint8_t {
 // The web pages that may call a route. Without TLS, the header Host must also name this node
 // (own_names.h).
 enum class Browser : std::uint8_t {
-  // Only the node's own pages. vesper's own routes need this, because they take the user from the
+  // Only the node's own pages. The operator's routes need this, because they take the user from the
   // client certificate, and a browser sends that certificate on behalf of any page.
   kOwnPages,
-  // Also refuses a page of another site that sends no header Origin. Such a page cannot read the
-  // reply, but could learn about a key from the reply's timing.
-  kOwnPagesStrictly,
   // Also the origins of --cors, as in etcd.
   kCors,
+  // Like kCors, but refuses a page of another site that sends no header Origin. Such a page cannot
+  // read the reply, but could learn about a key from the reply's timing.
+  kCorsStrictly,
   // Like kCors, with any header Host, because a prober may use any name for this node.
   kCorsAndAnyHost,
 };
@@ -100,9 +100,7 @@ struct Route {
         proxy_check(its_proxy_check) {}
 
   bool is_served_to(Audience audience) const;
-  bool allows_cors() const {
-    return browser == Browser::kCors || browser == Browser::kCorsAndAnyHost;
-  }
+  bool allows_cors() const { return browser != Browser::kOwnPages; }
   // Returns the reply 405 if the route does not take this method.
   std::optional<HttpReply> refusal_of_method(std::string_view method) const;
 

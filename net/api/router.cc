@@ -31,6 +31,13 @@ bool yields_to(const HttpRequest& peer_call, const Runtime& runtime) {
   return call.ok() && runtime.takes_call_for(call.value().to);
 }
 
+// The server adds the headers that say what the page may send.
+HttpReply preflight_reply() {
+  HttpReply reply = api::text_reply(200, {});
+  reply.headers.emplace_back("Access-Control-Max-Age", "600");
+  return reply;
+}
+
 HttpReply page_reply() {
   return {.body = kClusterPage,
           .headers =
@@ -117,7 +124,7 @@ std::optional<HttpReply> Router::refusal_at(const HttpHead& head, Arrival arriva
     return error_reply(404, "this port is only for gRPC: use one of --listen-client-http-urls");
   if (is_of_client && !has_http_api_ && !route.is_served_to(Audience::kMonitors))
     return error_reply(404, "the HTTP API of this node is switched off: use gRPC");
-  if (head.is_of_foreign_page && !head.origin && route.browser == api::Browser::kOwnPagesStrictly)
+  if (head.is_of_foreign_page && !head.origin && route.browser == api::Browser::kCorsStrictly)
     return error_reply(403, "a page of another site sent this request");
   // Peers are exempt from the check of the Host header, because they may use another host name for
   // this node. Unlike a browser, a peer sends no Origin header.
@@ -131,7 +138,9 @@ std::optional<HttpReply> Router::refusal_at(const HttpHead& head, Arrival arriva
   if (!allowed_origin(head, arrival).empty()) {
     HttpHead without_origin = head;
     without_origin.origin.reset();
-    return takes_any_host ? std::nullopt : names_.refusal(without_origin);
+    if (auto refusal = takes_any_host ? std::nullopt : names_.refusal(without_origin))
+      return refusal;
+    return head.method == "OPTIONS" ? std::optional(preflight_reply()) : std::nullopt;
   }
   return takes_any_host ? OwnNames::refusal_of_origin(head) : names_.refusal(head);
 }
@@ -155,9 +164,7 @@ HttpReply Router::refuse_stranger(const ClientAddress& client, std::string_view 
   const std::string why = api::protected_mode_refusal();
   // vesperctl asks every member for its status, so those refusals would only fill the log.
   if (path != "/status") request_log_.on_refusal(why, client);
-  HttpReply reply = error_reply(knows_rules() ? 403 : 503, why);
-  reply.headers = api::rejected_reply().headers;
-  return reply;
+  return api::with_outcome(error_reply(knows_rules() ? 403 : 503, why), false);
 }
 
 std::optional<GrpcError> Router::refusal_of_call(std::string_view path,
@@ -254,7 +261,9 @@ HttpReply Router::health(const api::CheckHealth& check,
 
 void Router::on_finished(const FinishedCall& call) {
   if (call.error == nullptr || call.is_write) return;
-  if (call.method != "Range" && call.method != "Txn" && call.method != "GET /kv") return;
+  if (call.method != "Range" && call.method != "Txn" && call.method != "GET /kv" &&
+      call.method != "POST /txn")
+    return;
   if (*call.error == service::timed_out() || *call.error == service::deadline_exceeded() ||
       *call.error == service::no_leader())
     ++runtime_.vitals().timed_out_reads;
@@ -373,7 +382,7 @@ HttpReply Router::on_peer(const HttpRequest& request) {
   if (request.upgrade != kPeerProtocol) {
     HttpReply reply = error_reply(
         426, std::string("only nodes use this path, with the header Upgrade: ") + kPeerProtocol);
-    reply.headers = {{"Upgrade", kPeerProtocol}};
+    reply.headers.emplace_back("Upgrade", kPeerProtocol);
     return reply;
   }
   const auto call = parse_peer_target(request.target);

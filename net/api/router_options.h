@@ -36,7 +36,7 @@ struct RouterOptions {
   int bcrypt_cost = 10;                                // used with kEtcd; 4 to kv::kBcryptCostMax
   std::uint64_t (*measure_fragmentation)() = nullptr;  // optional; for node::MemoryPressure
   RequestLogOptions request_log = {};
-  // Web pages of these origins may use etcd's routes. "*" stands for all origins.
+  // Web pages of these origins may use the REST API and etcd's routes. "*": all origins.
   std::vector<std::string> cors_origins = {};
   std::string data_directory = {};  // for BackupSchedule and RetiredFolders; may be empty
 };

@@ -16,6 +16,15 @@ Begun begin_with(Result<Parsed> parsed) {
   return bad_request_reply(parsed.error());
 }
 
+// Some clients of /request name another charset for a body in ASCII. So the headers count only if
+// the body really is not UTF-8.
+Begun begin_request(HttpRequest request, const ClientNumbers& clients) {
+  if (auto refusal = refusal_of_body(request.body_coding); refusal && !is_utf8(request.body))
+    return std::move(*refusal);
+  if (request.method == "GET") return begin_with(GetKey::parse(request));
+  return begin_with(PutKey::parse(std::move(request), clients));
+}
+
 }  // namespace
 
 Begun begin(HttpRequest request, const ClientNumbers& clients) {
@@ -27,8 +36,7 @@ Begun begin(HttpRequest request, const ClientNumbers& clients) {
   const bool is_get = request.method == "GET";
   switch (*handler) {
     case NodeRoute::kRequest:
-      if (is_get) return begin_with(GetKey::parse(request));
-      return begin_with(PutKey::parse(std::move(request), clients));
+      return begin_request(std::move(request), clients);
     case NodeRoute::kSession:
       return Call(OpenSession{OwnerId(request.credentials.client), &clients});
     case NodeRoute::kMembers:

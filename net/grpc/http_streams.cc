@@ -364,7 +364,7 @@ void HttpStreams::send_headers(Exchange& exchange) {
   HttpReply& reply = exchange.reply;
   auto headers = std::exchange(reply.headers, {});
   headers.emplace(headers.begin(), ":status", std::to_string(reply.status));
-  if (reply.has_content()) headers.emplace_back("content-type", reply.content_type);
+  if (reply.has_content()) headers.emplace_back("content-type", reply.final_content_type());
   const std::size_t length =
       reply.long_body ? reply.long_body->left()
                       : reply.body.size() + exchange.value_left.size() + reply.rest.size();

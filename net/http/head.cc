@@ -49,6 +49,22 @@ bool is_clean(std::string_view value) {
   });
 }
 
+// `parameters` is what follows the media type in Content-Type. ASCII is a part of UTF-8.
+bool names_other_charset(std::string_view parameters) {
+  constexpr std::string_view kStart = "charset=";
+  while (!parameters.empty()) {
+    const std::size_t end = std::min(parameters.find(';', 1), parameters.size());
+    const std::string_view parameter = trimmed(parameters.substr(1, end - 1));
+    parameters.remove_prefix(end);
+    if (!equals_ignoring_case(parameter.substr(0, kStart.size()), kStart)) continue;
+    std::string_view charset = parameter.substr(kStart.size());
+    if (charset.size() >= 2 && charset.starts_with('"') && charset.ends_with('"'))
+      charset = charset.substr(1, charset.size() - 2);
+    if (!list_has("utf-8, utf8, us-ascii", charset)) return true;
+  }
+  return false;
+}
+
 // Collects the headers that the server uses.
 class Framing {
  public:
@@ -96,8 +112,10 @@ class Framing {
     } else if (equals_ignoring_case(name, "last-event-id")) {
       if (std::exchange(head_.last_event_id, value)) return invalid("two Last-Event-ID headers");
     } else if (equals_ignoring_case(name, "content-type")) {
-      head_.has_json_body =
-          equals_ignoring_case(trimmed(value.substr(0, value.find(';'))), "application/json");
+      content_type(value);
+    } else if (equals_ignoring_case(name, "content-encoding")) {
+      if (!value.empty() && !equals_ignoring_case(value, "identity"))
+        head_.body_coding = BodyCoding::kEncoded;
     } else if (equals_ignoring_case(name, "authorization")) {
       if (!head_.authorization.empty()) return invalid("two Authorization headers");
       head_.authorization = value.substr(0, kAuthorizationBytes);
@@ -135,6 +153,11 @@ class Framing {
     head_.offers_bearer = trimmed(websocket_protocols_.substr(0, comma)) == "Bearer";
     if (head_.offers_bearer && comma != std::string_view::npos && head_.authorization.empty())
       head_.authorization = trimmed(websocket_protocols_.substr(comma + 1));
+  }
+  void content_type(std::string_view value) {
+    const std::size_t end = std::min(value.find(';'), value.size());
+    head_.has_json_body = equals_ignoring_case(trimmed(value.substr(0, end)), "application/json");
+    if (names_other_charset(value.substr(end))) head_.body_coding = BodyCoding::kOtherCharset;
   }
   Status content_length(std::string_view value) {
     if (length_) return invalid("two Content-Length headers");

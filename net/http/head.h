@@ -16,6 +16,13 @@ namespace vesper::net {
 // The header Authorization is cut to this length: no longer one is valid.
 inline constexpr std::size_t kAuthorizationBytes = 2048;
 
+// What the headers Content-Encoding and Content-Type say about the bytes of a body.
+enum class BodyCoding : std::uint8_t {
+  kPlain,    // UTF-8, or no charset is named
+  kEncoded,  // for example with gzip
+  kOtherCharset,
+};
+
 struct HttpHead {
   std::string_view method;
   std::string_view target;
@@ -31,6 +38,7 @@ struct HttpHead {
   std::optional<std::string_view> if_none_match;
   std::optional<std::string_view> last_event_id;
   bool has_json_body = false;  // by Content-Type
+  BodyCoding body_coding = BodyCoding::kPlain;
   std::string_view authorization;
   std::string_view upgrade;   // empty: none, or there is no `Connection: upgrade`
   bool needs_leader = false;  // as GrpcCall::needs_leader

@@ -14,6 +14,9 @@ class LongReply {
   virtual ~LongReply() = default;
   // Does a small part of the work. True: the length is known.
   virtual bool measure() = 0;
+  // A Content-Type that only measuring could find. Null: that of the HttpReply holds. Requires: the
+  // length is known.
+  virtual const char* content_type() const { return nullptr; }
   // The bytes that are not written yet. Requires: the length is known.
   virtual std::size_t left() const = 0;
   // Appends about so many of them. If it has to search for them, that may be none.

@@ -1,5 +1,7 @@
 #include "net/http/message.h"
 
+#include <algorithm>
+
 #include "net/json/json.h"
 
 namespace vesper::net {
@@ -20,6 +22,7 @@ const char* reason_of(int status) {
       {410, "Gone"},
       {412, "Precondition Failed"},
       {413, "Payload Too Large"},
+      {415, "Unsupported Media Type"},
       {421, "Misdirected Request"},
       {426, "Upgrade Required"},
       {429, "Too Many Requests"},
@@ -34,13 +37,22 @@ const char* reason_of(int status) {
   return "Other";
 }
 
+void forbid_caching(HttpReply& reply) {
+  constexpr std::string_view kName = "Cache-Control";
+  if (std::ranges::none_of(reply.headers, [&](const auto& each) { return each.first == kName; }))
+    reply.headers.emplace_back(kName, "no-store, no-transform");
+}
+
 HttpReply error_reply(int status, std::string_view why) {
-  return {.status = status, .body = JsonBody("fail").add("error", why).finish()};
+  HttpReply reply{.status = status, .body = JsonBody("fail").add("error", why).finish()};
+  forbid_caching(reply);
+  return reply;
 }
 
 HttpReply overloaded_reply(std::string_view why) {
   HttpReply reply = error_reply(503, why);
-  reply.headers = {{"Retry-After", "1"}, {"Vesper-Outcome", "rejected"}};
+  reply.headers.emplace_back("Retry-After", "1");
+  reply.headers.emplace_back("Vesper-Outcome", "rejected");
   reply.limit = why;
   return reply;
 }
@@ -48,7 +60,11 @@ HttpReply overloaded_reply(std::string_view why) {
 std::vector<std::pair<std::string, std::string>> cors_headers(std::string_view origin) {
   return {{"Access-Control-Allow-Origin", std::string(origin)},
           {"Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE"},
-          {"Access-Control-Allow-Headers", "accept, content-type, authorization"}};
+          {"Access-Control-Allow-Headers",
+           "accept, content-type, authorization, cache-control, grpc-timeout, idempotency-key, "
+           "if-match, if-none-match, last-event-id"},
+          {"Access-Control-Expose-Headers",
+           "ETag, Retry-After, Vesper-Cause, Vesper-Outcome, Vesper-Revision"}};
 }
 
 std::string_view path_of(std::string_view target) {

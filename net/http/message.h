@@ -55,6 +55,7 @@ struct HttpRequest {
   std::optional<std::string> if_none_match;
   std::optional<std::string> last_event_id;
   bool has_json_body = false;
+  BodyCoding body_coding = BodyCoding::kPlain;
 };
 
 // Counts the connections of a server, from 1.
@@ -91,20 +92,28 @@ struct HttpReply {
   // `rest`, in this order.
   SharedBytes value;
   std::string rest;
-  std::shared_ptr<LongReply> long_body;     // instead of all other fields
+  std::shared_ptr<LongReply> long_body;     // instead of `body`, `value` and `rest`
   std::shared_ptr<ServerStream> websocket;  // for status 101: gets the messages
   std::string limit;                        // of the server, for which it refuses the request
 
   // Other replies have neither Content-Type nor Content-Length (RFC 9110 section 8.6).
   bool has_content() const { return status != 101 && status != 304; }
+  // Requires: the length of `long_body`, if there is one, is known.
+  const char* final_content_type() const {
+    const char* const found = long_body ? long_body->content_type() : nullptr;
+    return found != nullptr ? found : content_type;
+  }
 };
 
-// {"code":"fail","error":why}
+// Keeps caches from storing the reply, and proxies from compressing it, which would change its ETag
+// and hold back events. A second call changes nothing.
+void forbid_caching(HttpReply& reply);
+// {"code":"fail","error":why}, which no cache may keep.
 HttpReply error_reply(int status, std::string_view why);
 inline constexpr std::string_view kTooManyConnections = "too many connections";
 // 503: nothing was done; the client may retry after a second.
 HttpReply overloaded_reply(std::string_view why);
-// The headers with which a browser lets a page of `origin` read a reply. They are those of etcd.
+// The headers with which a browser lets a page of `origin` send a request, and read the reply.
 std::vector<std::pair<std::string, std::string>> cors_headers(std::string_view origin);
 // The words after a status.
 const char* reason_of(int status);

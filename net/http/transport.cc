@@ -41,7 +41,8 @@ HttpRequest Transport::request_of(const HttpHead& head) const {
           .if_match = std::optional<std::string>(head.if_match),
           .if_none_match = std::optional<std::string>(head.if_none_match),
           .last_event_id = std::optional<std::string>(head.last_event_id),
-          .has_json_body = head.has_json_body};
+          .has_json_body = head.has_json_body,
+          .body_coding = head.body_coding};
 }
 
 Credentials Transport::credentials(std::string_view authorization) const {

@@ -356,7 +356,7 @@ void Http1Connection::respond(const HttpReply& reply) {
   if (place_ && reply.status != 503) place_->answered(server_.loop.now());
   end_request();
   if (reply.long_body) {
-    long_reply_ = reply.long_body;
+    long_reply_ = std::make_unique<HttpReply>(reply);
     transport_.set_timeout(server_.limits.write_time);
     return transport_.schedule_flush();
   }
@@ -382,14 +382,15 @@ void Http1Connection::respond(const HttpReply& reply) {
 }
 
 void Http1Connection::flush_long_reply() {
-  LongReply& body = *long_reply_;
+  LongReply& body = *long_reply_->long_body;
   if (body.is_lost()) return transport_.close();
   if (transport_.takes_piece()) {
     transport_.mark_active();
     transport_.set_timeout(server_.limits.write_time);
     if (state_ == State::kAnswered && body.measure()) {
       state_ = State::kSending;
-      append_reply({.long_body = long_reply_}, form_, transport_.output());
+      append_reply(*long_reply_, form_, transport_.output());
+      if (form_.is_head) return end_pieces();
     }
     if (state_ == State::kSending) body.write(server_.round.piece_bytes(), transport_.output());
   }

@@ -110,7 +110,7 @@ class Http1Connection {
   std::optional<Budget::Share> waiting_;
   std::optional<LongBodies::Place> place_;
   // At most one of these follows the head of a reply.
-  std::shared_ptr<LongReply> long_reply_;
+  std::unique_ptr<const HttpReply> long_reply_;  // has a long_body
   std::shared_ptr<ServerStream> stream_;
   std::shared_ptr<ByteStream> upgrade_;
   std::optional<OpenBody> open_body_;  // feeds stream_ until the request's body ends

@@ -30,7 +30,7 @@ void append_reply(const HttpReply& reply, ReplyForm form, std::string& out) {
     append_header("Connection", "keep-alive", out);
   }
   if (reply.has_content()) {
-    append_header("Content-Type", reply.content_type, out);
+    append_header("Content-Type", reply.final_content_type(), out);
     const std::size_t length = reply.long_body
                                    ? reply.long_body->left()
                                    : reply.body.size() + reply.value.size() + reply.rest.size();

@@ -75,6 +75,11 @@ bool append_json_escaped(std::string_view text, std::string& out);
 // Whether it is ASCII that needs no escapes.
 bool is_plain_json(std::string_view text);
 bool is_utf8(std::string_view text);
+// Windows tools begin a JSON file with this mark (RFC 8259 section 8.1).
+inline std::string_view without_byte_order_mark(std::string_view text) {
+  constexpr std::string_view kMark = "\xef\xbb\xbf";
+  return text.starts_with(kMark) ? text.substr(kMark.size()) : text;
+}
 
 // For the API. It is valid JSON even if a string has bytes that are not UTF-8.
 struct JsonBody : JsonObject {

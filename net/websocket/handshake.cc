@@ -13,7 +13,7 @@ HttpReply websocket_reply(const HttpRequest& request, std::shared_ptr<ServerStre
   if (from_base64(key).value_or("").size() != 16) {
     HttpReply reply = error_reply(
         400, "a WebSocket needs Sec-WebSocket-Version: 13, and 16 bytes in Sec-WebSocket-Key");
-    reply.headers = {{"Sec-WebSocket-Version", "13"}};
+    reply.headers.emplace_back("Sec-WebSocket-Version", "13");
     return reply;
   }
   const std::string text = key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";

@@ -1,4 +1,4 @@
-"""Clients of /kv and /watch at five nodes, whose leaders are killed and cut off. Each node has its own network
+"""Clients of /kv, /txn and /watch at five nodes, whose leaders are killed and cut off. Each node has its own network
 namespace."""
 
 import concurrent.futures
@@ -20,13 +20,14 @@ from support.rest_client import RestClient
 
 BROKEN = (OSError, http.client.HTTPException)
 OPTIONS = ("--insecure", "--anonymous-clients")
+ACCOUNTS = ("account0", "account1", "account2")
 
 
 class Clients:
     def __init__(self, cluster):
         self.members = [RestClient(address, {"Grpc-Timeout": "1S"}, timeout=10) for address in cluster.addresses]
         self.stop = threading.Event()
-        self.history, self.added, self.unknown, self.seen = [], [], [], []
+        self.history, self.added, self.unknown, self.seen, self.transfers = [], [], [], [], []
 
     def send(self, method, target, body=None, headers=None):
         """Returns the status, the ETag and the body at a random member. A broken connection counts as 504."""
@@ -56,6 +57,21 @@ class Clients:
             self.history.append({"client": client, "op": "put" if value else "get", "key": key, "start": start,
                                  "value": value or (text if status == 200 else None), "end": time.monotonic_ns(),
                                  "outcome": outcome})
+
+    def transfer(self, _client):
+        """The accounts begin at 0, so each read must show the sum 0."""
+        while not self.stop.is_set():
+            status, _, text = self.send("POST", "/txn", json.dumps({"then": [{"get": key} for key in ACCOUNTS]}))
+            if status != 200:
+                continue
+            accounts = json.loads(text)["results"]
+            check_equal(sum(each["value"] for each in accounts), 0, f"the sum of {text}")
+            pair = list(zip(random.sample(accounts, 2), (-1, 1), strict=True))
+            status, _, _ = self.send("POST", "/txn", json.dumps({
+                "if": [{"key": each["key"], "revision": each["revision"]} for each, _ in pair],
+                "then": [{"put": each["key"], "value": each["value"] + change} for each, change in pair]}))
+            check(status in (200, 412, 503, 504), f"the status {status} of a transfer")
+            self.transfers.append(status)
 
     def watch(self, after):
         """Goes to the next member after each tenth event, and whenever a watch ends."""
@@ -95,12 +111,13 @@ def disturb(cluster, machines, clients):
 
 
 def no_update_is_lost_and_no_change_is_missed(programs):
-    with machines_of(programs, 5, *OPTIONS) as (cluster, machines), concurrent.futures.ThreadPoolExecutor(9) as pool:
+    with machines_of(programs, 5, *OPTIONS) as (cluster, machines), concurrent.futures.ThreadPoolExecutor(11) as pool:
         clients = Clients(cluster)
         first = RestClient(cluster.addresses[0])
         watcher = pool.submit(clients.watch, first.put("counter", "start"))
-        workers = [pool.submit(work, client)
-                   for work in (clients.increment, clients.put_and_get) for client in range(4)]
+        first.txn(*({"put": key, "value": 0} for key in ACCOUNTS))
+        workers = [pool.submit(work, client) for work, count in
+                   ((clients.increment, 4), (clients.put_and_get, 4), (clients.transfer, 2)) for client in range(count)]
         try:
             disturb(cluster, machines, clients)
         finally:
@@ -117,6 +134,7 @@ def no_update_is_lost_and_no_change_is_missed(programs):
             each.result()
         check_equal(sorted(set(words[1:-1]) - set(clients.unknown)), sorted(clients.added), "the increments")
         check_equal(clients.seen, [" ".join(words[:count]) for count in range(2, len(words) + 1)], "the changes")
+        check(200 in clients.transfers, "a transfer has succeeded")
         history = pathlib.Path(cluster.dir, "history")
         history.write_text("".join(json.dumps(operation) + "\n" for operation in clients.history))
         done = run([programs.vesper_sim, "check", history])

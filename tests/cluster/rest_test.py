@@ -120,7 +120,7 @@ def a_get_may_name_its_key_in_the_query(programs):
 
         def read(query, address=leader, body=None):
             reply = ask(address, "GET", "/request?" + query, body)
-            check_equal((reply.status, reply.headers.get("Cache-Control")), (200, "no-store"), query)
+            check_equal((reply.status, reply.headers.get("Cache-Control")), (200, "no-store, no-transform"), query)
             return reply.json.get("payload")
 
         for value, key in enumerate(["a b", "a+b", "/é/🙂", "a&read=follower#?", "%41", "\0\r\n", "é" * 2048]):

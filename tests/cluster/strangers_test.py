@@ -25,7 +25,8 @@ PAYLOAD = {"payload": {"key": "k", "value": 1}}
 ROUTES = {
     '"/request"': [("GET", "/request?key=k", None, PRIVATE), ("PUT", "/request", PAYLOAD, PRIVATE)],
     "kKeyPath": [("GET", "/kv/k", None, PRIVATE), ("PUT", "/kv/k?ttl=99", "1", PRIVATE),
-                 ("DELETE", "/kv/k", None, PRIVATE)],
+                 ("POST", "/kv/k?renew", None, PRIVATE), ("DELETE", "/kv/k", None, PRIVATE)],
+    '"/txn"': [("POST", "/txn", {"then": []}, PRIVATE), ("POST", "/txn", {"then": [{"delete": "k"}]}, PRIVATE)],
     '"/kv"': [("GET", "/kv", None, PRIVATE), ("DELETE", "/kv?prefix=k", None, PRIVATE)],
     '"/watch"': [("GET", "/watch?prefix=k", None, PRIVATE)],
     '"/openapi.json"': [("GET", "/openapi.json", None, PUBLIC)],

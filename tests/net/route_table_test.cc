@@ -51,13 +51,14 @@ TEST_CASE("each listener serves only the routes of its audience") {
         Texts{"/health", "/livez", "/readyz", "/metrics", "/version"});
 }
 
-TEST_CASE("a page of another site may call only the routes that etcd has") {
+TEST_CASE("a page of another site may call only the REST API and the routes that etcd has") {
   CHECK(routes_where([](const Route& route) { return route.allows_cors(); }) ==
-        Texts{"/v3/kv/range", "/health", "/livez", "/readyz", "/metrics", "/version"});
+        Texts{"/v3/kv/range", "/health", "/livez", "/readyz", "/metrics", "/version", "/request",
+              "/session", "/kv/", "/kv", "/txn", "/watch", "/openapi.json"});
   CHECK(routes_where([](const Route& route) {
           return route.browser == Browser::kCorsAndAnyHost;
         }) == Texts{"/health", "/livez", "/readyz"});
-  CHECK(route_of("/request").browser == Browser::kOwnPagesStrictly);
+  CHECK(route_of("/request").browser == Browser::kCorsStrictly);
 }
 
 TEST_CASE("a path that only resembles a route is not found") {
@@ -79,7 +80,7 @@ TEST_CASE("a method that the row does not list gets 405 with the list") {
     CAPTURE(method);
     const HttpReply reply = route.refusal_of_method(method).value();
     CHECK(reply.status == 405);
-    CHECK(reply.headers == decltype(reply.headers){{"Allow", "GET, PUT"}});
+    CHECK(reply.headers.back() == std::pair<std::string, std::string>("Allow", "GET, PUT"));
   }
 }
 

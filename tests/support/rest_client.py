@@ -1,9 +1,9 @@
-"""A client of /kv and /watch that checks each reply against the OpenAPI description which the node serves."""
+"""A client of /kv, /txn and /watch that checks each reply against the OpenAPI description which the node serves."""
 
 import http.client
 import json
 import urllib.parse
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 import jsonschema
@@ -46,7 +46,14 @@ class RestClient:
         reply = connection.getresponse()
         described = self.described(method, target, reply.status)
         for name, header in described.get("headers", {}).items():
-            self.validate(reply.headers[name], header["schema"])
+            if "$ref" in header:
+                header = self.description["components"]["headers"][header["$ref"].rpartition("/")[2]]
+            is_number = header["schema"].get("type") == "integer"
+            self.validate(int(reply.headers[name]) if is_number else reply.headers[name], header["schema"])
+        if not target.startswith(("/request", "/session")):
+            check_equal(reply.headers.get_all("Cache-Control"), ["no-store, no-transform"], f"caches of {target[:80]}")
+        if reply.headers.get_content_maintype() == "text" and reply.status != 304:
+            check_equal(reply.headers.get_content_charset(), "utf-8", f"the charset of {target[:80]}")
         if "content" in described:
             check(reply.headers.get_content_type() in described["content"], f"the type of {method} {target}")
         return reply
@@ -70,6 +77,11 @@ class RestClient:
         reply, content = self.send("PUT", path_of(key) + query, value, headers)
         check(reply.status in (200, 201), f"the put of {key[:80]!r}: {reply.status} {content!r}")
         return int(reply.headers["ETag"].strip('"'))
+
+    def txn(self, *operations: dict[str, Any], conditions: Iterable[dict[str, Any]] = (), status: int = 200) -> Any:
+        body = {"if": list(conditions), "then": list(operations)}
+        self.validate(body, {"$ref": "#/components/schemas/Transaction"})
+        return self.json("POST", "/txn", json.dumps(body), status=status)
 
     def watch(self, query: str, headers: dict[str, str] | None = None) -> Iterator[tuple[int, list[Any]]]:
         """Begins the watch at once. Yields each event's id and changes; an id without an event has no changes."""

@@ -24,6 +24,7 @@ class CountedReply final : public LongReply, private service::UnreadResults::Res
     count();
     return is_measured_;
   }
+  const char* content_type() const override { return reply_->content_type(); }
   std::size_t left() const override { return reply_->left(); }
   void write(std::size_t bytes, io::Output out) override {
     reply_->write(bytes, out);

@@ -113,6 +113,7 @@ class CallFields {
       has_changed_ = true;
       if (!begin_key("put", {put->key, {}})) return;
       lease(put->lease);
+      if (put->ttl != 0) number("ttl", put->ttl);
       out_ += '}';
     } else if (const auto* deletion = std::get_if<kv::Delete>(&operation.what)) {
       const auto* const deleted = std::get_if<kv::Deleted>(part);
@@ -149,6 +150,7 @@ class CallFields {
   }
   void add(const kv::Compact& asked) { number("compact_revision", asked.revision); }
   void add(const kv::Revoke& asked) { lease(asked.lease); }
+  void add(const service::RenewKey& asked) { add_only_key("renew", asked.key); }
   void add(const service::GetLease& asked) { lease(asked.lease); }
   void add(const service::GrantLease& asked) {
     const auto* const executed = reply<service::Executed>();

@@ -89,7 +89,8 @@ void CallOrigin::report_refusal(const service::RpcError& error) const {
   const service::RpcError plain{error.code, "the request is malformed, or beyond a limit"};
   FinishedCall call{method, address, began, std::chrono::steady_clock::now()};
   call.is_write = method == "Put" || method == "DeleteRange" || method == "Txn" ||
-                  method.starts_with("PUT ") || method.starts_with("DELETE ");
+                  method == "POST /txn" || method.starts_with("PUT ") ||
+                  method.starts_with("DELETE ");
   call.result = CallResult::kRefused;
   call.error = &plain;
   for (CallObserver* const each : observers) each->on_finished(call);

@@ -10,18 +10,11 @@ namespace {
 
 class EventWriter {
  public:
-  // Appends about `bytes` of the change. False: call it again with the same change.
-  bool append(const kv::Event& event, std::size_t bytes, std::string& out) {
-    if (!value_) {
-      begin_change(event, out);
-      if (event.change.is_deletion()) {
-        out += R"("deleted":true})";
-        return true;
-      }
-      value_.emplace(event.change.record, out);
-    }
-    if (!value_->append(event.change.record, bytes, out)) return false;
-    value_.reset();
+  // Appends the next part of the change. False: call append() again with the same change.
+  bool append(const kv::Event& event, kv::Work& work, std::string& out) {
+    if (!std::exchange(has_begun_, true)) begin_change(event, out);
+    if (!item_.append(event.change.record, event.change.is_deletion(), work, out)) return false;
+    has_begun_ = false;
     out += '}';
     return true;
   }
@@ -40,12 +33,12 @@ class EventWriter {
           .append(fmt::format_int(revision_).c_str())
           .append("\ndata: {\"changes\":[");
     }
-    append_key_member(event.key(), out += '{');
-    out += ',';
+    out += '{';
   }
 
-  kv::Revision revision_ = 0;       // of the event that has begun; 0: none
-  std::optional<ValueText> value_;  // that has begun
+  kv::Revision revision_ = 0;  // of the event that has begun; 0: none
+  bool has_begun_ = false;     // a change
+  ItemText item_;
 };
 
 // Each piece is a message of its own for the stream, so no length has to be computed in advance.
@@ -55,11 +48,9 @@ class EventPieces final : public LongReply {
       : events_(message.unread), unwritten_(message.events.size()) {}
 
   bool measure() override {
-    constexpr std::size_t kPieceBytes = std::size_t{16} * 1024;
+    kv::Work work(kStepWork - std::min<std::uint64_t>(kStepWork, piece_.size()));
     const auto take = [&](const kv::Event& event) {
-      if (unwritten_ == 0 || piece_.size() >= kPieceBytes ||
-          !writer_.append(event, kPieceBytes, piece_))
-        return false;
+      if (unwritten_ == 0 || !work.is_left() || !writer_.append(event, work, piece_)) return false;
       if (--unwritten_ == 0) writer_.end_event(piece_);
       return true;
     };
@@ -88,7 +79,8 @@ std::string short_events(const service::WatchEvents& message) {
   std::string text;
   text.reserve(message.memory);
   EventWriter writer;
-  for (const kv::Event& event : message.events) writer.append(event, SIZE_MAX, text);
+  kv::Work work = kv::Work::unlimited();
+  for (const kv::Event& event : message.events) writer.append(event, work, text);
   writer.end_event(text);
   return text;
 }

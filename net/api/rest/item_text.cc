@@ -8,42 +8,68 @@
 
 namespace vesper::net::api {
 
-void append_key_member(std::string_view key, std::string& out) {
-  if (is_utf8(key)) return append_json_string(key, out += R"("key":)");
-  append_base64(key, out += R"("key_base64":")");
-  out += '"';
-}
-
-ValueText::ValueText(const kv::Record& record, std::string& out) {
-  if (record.form() == kv::Form::kJson) {
-    out += R"("value":)";
-    return;
+bool ItemText::append(const kv::Record& record, bool is_deletion, kv::Work& work,
+                      std::string& out) {
+  if (!has_key_) {
+    if (!member_.append(R"("key)", record.key(), /*is_json=*/false, work, out)) return false;
+    member_ = {};
+    has_key_ = true;
   }
-  form_ = is_utf8(record.value()) ? Form::kText : Form::kBase64;
-  out += form_ == Form::kText ? R"("value":")" : R"("value_base64":")";
+  const bool is_json = record.form() == kv::Form::kJson;
+  if (is_deletion) {
+    out += R"(,"deleted":true)";
+  } else if (!member_.append(R"(,"value)", record.value(), is_json, work, out)) {
+    return false;
+  }
+  *this = {};
+  // The cost of the names, and of what the caller writes around the members.
+  constexpr std::uint64_t kFrameWork = 32;
+  work.spend(kFrameWork);
+  return true;
 }
 
-bool ValueText::append(const kv::Record& record, std::size_t bytes, std::string& out) {
-  // A piece must have room for the longest character, and for a group of base64.
-  constexpr std::size_t kShortestPiece = 12;
-  bytes = std::max(bytes, kShortestPiece);
-  std::string_view piece = record.value().substr(written_);
-  const bool is_last = piece.size() <= bytes;
-  if (!is_last)
-    piece =
-        piece.substr(0, form_ == Form::kText ? start_of_character(piece, bytes) : bytes / 3 * 3);
-  written_ += piece.size();
-  if (form_ == Form::kJson) {
-    // In JSON, a line end can only be white space between two tokens.
+// `name` lacks its closing quote.
+bool ItemText::Member::append(std::string_view name, std::string_view bytes, bool is_json,
+                              kv::Work& work, std::string& out) {
+  if (form == Form::kUnknown) {
+    if (!is_json && !scan.advance(bytes, work)) return false;
+    out += name;
+    if (is_json) {
+      form = Form::kJson;
+      out += R"(":)";
+    } else {
+      form = scan.is_text() ? Form::kText : Form::kBase64;
+      out += scan.is_text() ? R"(":")" : R"(_base64":")";
+    }
+  }
+  while (written < bytes.size()) {
+    if (!work.is_left()) return false;
+    const std::size_t before = out.size();
+    append_slice(bytes.substr(written), out);
+    work.spend(out.size() - before);
+  }
+  if (form != Form::kJson) out += '"';
+  return true;
+}
+
+void ItemText::Member::append_slice(std::string_view rest, std::string& out) {
+  constexpr std::size_t kSliceBytes = 1536;
+  static_assert(kSliceBytes % 3 == 0, "only the last slice of base64 may have padding");
+  const std::string_view slice =
+      rest.substr(0, form == Form::kText ? start_of_character(rest, kSliceBytes) : kSliceBytes);
+  written += slice.size();
+  if (form == Form::kText) {
+    append_json_escaped(slice, out);
+  } else if (form == Form::kBase64) {
+    append_base64(slice, out);
+  } else {
     const auto start = static_cast<std::ptrdiff_t>(out.size());
-    out += piece;
+    out += slice;
+    if (!slice.contains('\n') && !slice.contains('\r')) return;
+    // In JSON, a line end can only be white space between two tokens.
     const auto is_line_end = [](char each) { return each == '\n' || each == '\r'; };
     std::replace_if(out.begin() + start, out.end(), is_line_end, ' ');
-    return is_last;
   }
-  form_ == Form::kText ? void(append_json_escaped(piece, out)) : append_base64(piece, out);
-  if (is_last) out += '"';
-  return is_last;
 }
 
 }  // namespace vesper::net::api

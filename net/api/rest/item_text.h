@@ -1,29 +1,38 @@
-// Writes a key and its value as the members of a JSON object, for the lists of /kv and the events
-// of /watch. A long value can be written in pieces. The text has no line end, which would split an
-// event.
+// Writes a key and its value as the members of a JSON object, for the items of /kv and /txn and the
+// events of /watch. A long key or value is written in steps. The text has no line end, which would
+// split an event.
 #pragma once
 
 #include <string>
 
 #include "core/store/record.h"
+#include "net/api/rest/utf8_scan.h"
 
 namespace vesper::net::api {
 
-// Appends "key":K or "key_base64":K.
-void append_key_member(std::string_view key, std::string& out);
-
-class ValueText {
+class ItemText {
  public:
-  // Appends the start of "value":V or "value_base64":V.
-  ValueText(const kv::Record& record, std::string& out);
-  // Appends about `bytes` further bytes of the same record's value. True: the member is complete.
-  bool append(const kv::Record& record, std::size_t bytes, std::string& out);
+  // Appends the next part of "key":K,"value":V, where bytes that are not UTF-8 get the names
+  // key_base64 and value_base64. A deletion has "deleted":true instead of a value. `work` is as in
+  // kStepWork. False: call append() again with the same record. True: the next record may follow.
+  bool append(const kv::Record& record, bool is_deletion, kv::Work& work, std::string& out);
 
  private:
-  enum class Form : std::uint8_t { kJson, kText, kBase64 };
+  // The progress in the key, or in the value.
+  struct Member {
+    enum class Form : std::uint8_t { kUnknown, kJson, kText, kBase64 };
 
-  Form form_ = Form::kJson;
-  std::size_t written_ = 0;
+    bool append(std::string_view name, std::string_view bytes, bool is_json, kv::Work& work,
+                std::string& out);
+    void append_slice(std::string_view rest, std::string& out);
+
+    Form form = Form::kUnknown;
+    Utf8Scan scan;
+    std::size_t written = 0;
+  };
+
+  Member member_;
+  bool has_key_ = false;
 };
 
 }  // namespace vesper::net::api

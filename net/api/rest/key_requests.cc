@@ -44,22 +44,15 @@ class Query {
     const auto found = values_.find(name);
     return found == values_.end() ? nullptr : &found->second;
   }
+  // Leaves `number` as it is if the query lacks the parameter.
+  Status read(std::string_view name, std::int64_t least, std::int64_t& number) const {
+    const std::string* const text = find(name);
+    return text == nullptr ? Status() : read_number(name, *text, least, number);
+  }
 
  private:
   std::map<std::string_view, std::string> values_;
 };
-
-// Leaves `number` as it is if `text` is null.
-Status read_number(std::string_view name, const std::string* text, std::int64_t least,
-                   std::int64_t& number) {
-  if (text == nullptr) return {};
-  const auto parsed = parse_integer<std::int64_t>(*text);
-  if (!parsed || *parsed < least || *parsed == INT64_MAX)
-    return invalid(
-        fmt::format("{} is {:?}: expected a whole number from {} on", name, *text, least));
-  number = *parsed;
-  return {};
-}
 
 Result<std::string> key_in_path(std::string_view target) {
   std::optional<std::string> key = percent_decoded(path_of(target).substr(kKeyPath.size()));
@@ -74,8 +67,13 @@ Status refuse_conditions(const HttpRequest& request) {
   return invalid("If-Match and If-None-Match need a single key: use /kv/KEY");
 }
 
+Status refuse_session(const HttpRequest& request) {
+  if (!request.idempotency_key) return {};
+  return invalid("/kv has no sessions: instead of Idempotency-Key, send If-Match");
+}
+
 Status check_json(std::string_view body) {
-  JsonReader reader(body);
+  JsonReader reader(without_byte_order_mark(body));
   if (reader.skip_value() && reader.end()) return {};
   return invalid(
       fmt::format("the body is not JSON, although its Content-Type says so: {}", reader.error()));
@@ -93,6 +91,24 @@ Result<KeyChange> parse_prefix_delete(const HttpRequest& request) {
 
 }  // namespace
 
+Status read_number(std::string_view name, std::string_view text, std::int64_t least,
+                   std::int64_t& number) {
+  constexpr std::size_t kShownBytes = 64;
+  const auto parsed = parse_integer<std::int64_t>(text);
+  if (!parsed || *parsed < least || *parsed == INT64_MAX) {
+    return invalid(fmt::format("{} is {:?}: expected a whole number from {} on", name,
+                               text.substr(0, kShownBytes), least));
+  }
+  number = *parsed;
+  return {};
+}
+
+Status read_ttl(std::string_view text, std::int64_t& number) {
+  VESPER_TRY(read_number("ttl", text, 1, number));
+  if (number <= limits::kLeaseSeconds) return {};
+  return invalid(fmt::format("ttl may be at most {} seconds", limits::kLeaseSeconds));
+}
+
 KeySpan KeySpan::of_prefix(std::string_view prefix) {
   return {std::string(prefix.empty() ? kv::kNoEnd : prefix), kv::prefix_end(prefix)};
 }
@@ -106,17 +122,19 @@ Result<KeyRead> KeyRead::parse(const HttpRequest& request) {
   return KeyRead{std::move(key.value()), std::move(conditions.value())};
 }
 
+service::Execute KeyRead::call(const HttpRequest& /*request*/) const {
+  return service::Execute({kv::Range{.keys = {key, {}}}});
+}
+
 Result<KeyChange> KeyChange::parse(const HttpRequest& request) {
-  if (request.idempotency_key)
-    return invalid("/kv has no sessions: instead of Idempotency-Key, send If-Match");
+  VESPER_TRY(refuse_session(request));
   if (!request.target.starts_with(kKeyPath)) return parse_prefix_delete(request);
   KeyChange change{.is_put = request.method == "PUT"};
   const Result<Query> query =
       change.is_put ? Query::parse(request, {"ttl"}) : Query::parse(request, {});
   if (!query.ok()) return query.error();
-  VESPER_TRY(read_number("ttl", query.value().find("ttl"), 1, change.ttl));
-  if (change.ttl > limits::kLeaseSeconds)
-    return invalid(fmt::format("ttl may be at most {} seconds", limits::kLeaseSeconds));
+  if (const std::string* const ttl = query.value().find("ttl"))
+    VESPER_TRY(read_ttl(*ttl, change.ttl));
   Result<std::string> key = key_in_path(request.target);
   if (!key.ok()) return key.error();
   change.keys.key = std::move(key.value());
@@ -127,9 +145,42 @@ Result<KeyChange> KeyChange::parse(const HttpRequest& request) {
   return change;
 }
 
+service::Execute KeyChange::call(const HttpRequest& request) const {
+  const bool is_json = request.has_json_body;
+  kv::Put put{.key = keys.key,
+              .value = is_json ? without_byte_order_mark(request.body) : request.body,
+              .is_json = is_json};
+  put.ttl = ttl;
+  const kv::Operation change =
+      is_put ? kv::Operation{put} : kv::Operation{kv::Delete{keys.range()}};
+  return service::Execute(conditions.empty() ? change : conditions.guard(keys.key, change));
+}
+
+Result<KeyRenewal> KeyRenewal::parse(const HttpRequest& request) {
+  VESPER_TRY(refuse_session(request));
+  const Result<Query> query = Query::parse(request, {"renew"});
+  if (!query.ok()) return query.error();
+  const std::string* const renew = query.value().find("renew");
+  if (renew == nullptr) return invalid("a POST needs the query ?renew: to write a key, use PUT");
+  // A client that is generated from the OpenAPI description sends renew=true.
+  if ((!renew->empty() && *renew != "true") || !request.body.empty())
+    return invalid("?renew takes no value and no body: to change a key or its ttl, use PUT");
+  if (request.if_none_match) return invalid("?renew cannot honour If-None-Match: send If-Match");
+  Result<std::string> key = key_in_path(request.target);
+  if (!key.ok()) return key.error();
+  Result<Preconditions> conditions = Preconditions::parse(request);
+  if (!conditions.ok()) return conditions.error();
+  return KeyRenewal{std::move(key.value()), std::move(conditions.value())};
+}
+
+service::RenewKey KeyRenewal::call(const HttpRequest& /*request*/) const {
+  return {key, conditions.revisions_to_match()};
+}
+
 Result<KeyListing> KeyListing::parse(const HttpRequest& request) {
   VESPER_TRY(refuse_conditions(request));
-  const Result<Query> parsed = Query::parse(request, {"prefix", "limit", "start", "revision"});
+  const Result<Query> parsed =
+      Query::parse(request, {"prefix", "limit", "start", "skip", "revision"});
   if (!parsed.ok()) return parsed.error();
   const Query& query = parsed.value();
   KeyListing listing;
@@ -140,19 +191,33 @@ Result<KeyListing> KeyListing::parse(const HttpRequest& request) {
       return invalid("start must be a key with the prefix: follow the field `next` of a page");
     listing.keys.key = *start;
   }
-  VESPER_TRY(read_number("limit", query.find("limit"), 1, listing.limit));
-  VESPER_TRY(read_number("revision", query.find("revision"), 1, listing.revision));
+  VESPER_TRY(query.read("skip", 0, listing.skip));
+  if (listing.skip > kSkipMax)
+    return invalid(
+        fmt::format("skip may be at most {}: follow the field `next` of a page", kSkipMax));
+  VESPER_TRY(query.read("limit", 1, listing.limit));
+  VESPER_TRY(query.read("revision", 1, listing.revision));
   listing.limit = std::min(listing.limit, kLimitMax);
   return listing;
 }
 
-std::string KeyListing::next_page(std::string_view start, kv::Revision at) const {
-  return fmt::format("/kv?prefix={}&limit={}&revision={}&start={}", form_encoded(prefix), limit, at,
-                     form_encoded(start));
+service::Execute KeyListing::call(const HttpRequest& /*request*/) const {
+  return service::Execute({kv::Range{keys.range(), skip + limit + 1, revision}});
+}
+
+// The store can hold keys that are too long for a URL. The target then has the beginning of the
+// key, and the number of earlier keys that begin in the same way.
+std::string KeyListing::next_page(std::span<const kv::Record> read, kv::Revision at) const {
+  const std::string_view start = read.back().key().substr(0, limits::kKeyBytes);
+  std::string target = fmt::format("/kv?prefix={}&limit={}&revision={}&start={}",
+                                   form_encoded(prefix), limit, at, form_encoded(start));
+  const auto earlier = read.end() - 1 - std::ranges::lower_bound(read, start, {}, &kv::Record::key);
+  if (earlier > 0) target += fmt::format("&skip={}", earlier);
+  return target;
 }
 
 Result<KeyWatch> KeyWatch::parse(const HttpRequest& request) {
-  const Result<Query> parsed = Query::parse(request, {"prefix", "key", "after"});
+  const Result<Query> parsed = Query::parse(request, {"prefix", "key", "after", "lastEventId"});
   if (!parsed.ok()) return parsed.error();
   const Query& query = parsed.value();
   const std::string* const prefix = query.find("prefix");
@@ -162,10 +227,13 @@ Result<KeyWatch> KeyWatch::parse(const HttpRequest& request) {
   KeyWatch watch{key != nullptr ? KeySpan{*key, {}}
                                 : KeySpan::of_prefix(prefix != nullptr ? *prefix : "")};
   // A browser repeats the first URL when it reconnects, so the header has the later revision.
+  // Replacements of EventSource add that revision to the URL instead.
   kv::Revision after = -1;
-  VESPER_TRY(read_number("after", query.find("after"), 0, after));
+  VESPER_TRY(query.read("after", 0, after));
+  if (const std::string* const id = query.find("lastEventId"); id != nullptr && !id->empty())
+    VESPER_TRY(read_number("lastEventId", *id, 0, after));
   if (request.last_event_id && !request.last_event_id->empty())
-    VESPER_TRY(read_number("Last-Event-ID", &*request.last_event_id, 0, after));
+    VESPER_TRY(read_number("Last-Event-ID", *request.last_event_id, 0, after));
   if (after >= 0) watch.after = after;
   return watch;
 }

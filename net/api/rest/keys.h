@@ -1,13 +1,16 @@
-// Serves /kv/KEY and /kv with the calls that etcd's API uses too.
+// Serves /kv/KEY, /kv and /txn. Each request becomes exactly one call of the service.
 #pragma once
 
-#include "net/api/rest/key_step.h"
+#include "net/api/rest/key_context.h"
 #include "net/server/server.h"
 
 namespace vesper::net::api {
 
-// Requires: the route takes the request's method. Nullopt: the reply comes through `server`.
+// Both require that the route takes the request's method. Nullopt: the reply comes through
+// `server`.
 std::optional<HttpReply> serve_keys(const KeyContext& context, HttpServer& server,
-                                    HttpTicket ticket, HttpRequest request);
+                                    HttpTicket ticket, const HttpRequest& request);
+std::optional<HttpReply> serve_transaction(const KeyContext& context, HttpServer& server,
+                                           HttpTicket ticket, const HttpRequest& request);
 
 }  // namespace vesper::net::api

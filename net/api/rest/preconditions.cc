@@ -13,6 +13,14 @@ namespace {
 // A write is copied into its transaction once for each tag of If-Match.
 constexpr std::size_t kEntityTagsMax = 8;
 
+Error no_revision(std::string_view header, std::string_view tag) {
+  constexpr std::size_t kShownBytes = 64;
+  return invalid(fmt::format(
+      "the tag {:?} in the header {} names no revision: {}", tag.substr(0, kShownBytes), header,
+      tag == "*" ? "send * without quotes"
+                 : R"(send an ETag such as "12", and keep proxies from changing it)"));
+}
+
 }  // namespace
 
 std::string entity_tag(kv::Revision revision) {
@@ -24,11 +32,10 @@ bool Preconditions::Tags::has(kv::Revision revision) const {
 }
 
 Result<Preconditions::Tags> Preconditions::parse_tags(std::string_view header,
-                                                      std::string_view text, bool takes_weak) {
+                                                      std::string_view text, bool is_read) {
   Tags tags{.is_any = text == "*"};
   for (std::size_t count = 1; !tags.is_any; ++count) {
-    const bool is_weak = text.starts_with("W/");
-    if (is_weak) text.remove_prefix(2);
+    if (text.starts_with("W/")) text.remove_prefix(2);
     const std::size_t end = text.find('"', 1);
     if (!text.starts_with('"') || end == std::string_view::npos) {
       return invalid(fmt::format(
@@ -38,8 +45,11 @@ Result<Preconditions::Tags> Preconditions::parse_tags(std::string_view header,
       return invalid(fmt::format("the header {} has more than {} ETags", header, kEntityTagsMax));
     const std::string_view digits = text.substr(1, end - 1);
     const kv::Revision revision = parse_integer<kv::Revision>(digits).value_or(0);
-    if (revision > 0 && !digits.starts_with('0') && (takes_weak || !is_weak))
+    if (revision > 0 && !digits.starts_with('0')) {
       tags.revisions.push_back(revision);
+    } else if (!is_read) {
+      return no_revision(header, digits);
+    }
     const std::size_t next = text.find_first_not_of(", \t", end + 1);
     if (next == std::string_view::npos) break;
     text.remove_prefix(next);
@@ -48,14 +58,15 @@ Result<Preconditions::Tags> Preconditions::parse_tags(std::string_view header,
 }
 
 Result<Preconditions> Preconditions::parse(const HttpRequest& request) {
+  const bool is_read = request.method == "GET" || request.method == "HEAD";
   Preconditions parsed;
   if (request.if_match) {
-    Result<Tags> tags = parse_tags("If-Match", *request.if_match, /*takes_weak=*/false);
+    Result<Tags> tags = parse_tags("If-Match", *request.if_match, is_read);
     if (!tags.ok()) return tags.error();
     parsed.match_ = std::move(tags.value());
   }
   if (request.if_none_match) {
-    Result<Tags> tags = parse_tags("If-None-Match", *request.if_none_match, /*takes_weak=*/true);
+    Result<Tags> tags = parse_tags("If-None-Match", *request.if_none_match, is_read);
     if (!tags.ok()) return tags.error();
     parsed.none_match_ = std::move(tags.value());
   }
@@ -74,9 +85,8 @@ kv::Operation Preconditions::guard(std::string_view key, const kv::Operation& ch
     for (const kv::Revision each : none_match_->revisions)
       common.compares.push_back(revision_is(kNotEqual, each));
   }
-  if (match_ && match_->revisions.empty())
-    common.compares.push_back(revision_is(match_->is_any ? kGreater : kLess, 0));
-  if (!match_ || match_->revisions.empty()) return {std::move(common)};
+  if (match_ && match_->is_any) common.compares.push_back(revision_is(kGreater, 0));
+  if (!match_ || match_->is_any) return {std::move(common)};
   // All compares of a transaction must hold, so each further tag is tried after a failure.
   std::vector<kv::Operation> otherwise;
   for (const kv::Revision each : match_->revisions) {

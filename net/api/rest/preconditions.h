@@ -15,6 +15,8 @@ std::string entity_tag(kv::Revision revision);
 
 class Preconditions {
  public:
+  // A weak tag counts like a strong one, because proxies weaken tags when they compress. A tag that
+  // names no revision matches no key in a read, and is an error in any other request.
   // Errors: kInvalid.
   static Result<Preconditions> parse(const HttpRequest& request);
 
@@ -23,6 +25,10 @@ class Preconditions {
   bool holds_if_match(kv::Revision revision) const { return !match_ || match_->has(revision); }
   bool holds_if_none_match(kv::Revision revision) const {
     return !none_match_ || !none_match_->has(revision);
+  }
+  // Those of If-Match. Empty: any revision will do. Requires: the request is not a read.
+  std::vector<kv::Revision> revisions_to_match() const {
+    return match_ ? match_->revisions : std::vector<kv::Revision>();
   }
   // A transaction that carries out `change` only if the conditions hold for `key`. The last part of
   // its outcome is then that of `change`, and otherwise a kv::Decided.
@@ -35,8 +41,7 @@ class Preconditions {
 
     bool has(kv::Revision revision) const;
   };
-  // `takes_weak`: a weak tag, such as a compressing proxy makes, can match.
-  static Result<Tags> parse_tags(std::string_view header, std::string_view text, bool takes_weak);
+  static Result<Tags> parse_tags(std::string_view header, std::string_view text, bool is_read);
 
   std::optional<Tags> match_;
   std::optional<Tags> none_match_;

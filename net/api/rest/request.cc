@@ -124,10 +124,15 @@ Result<std::string> key_in_query(std::string_view encoded) {
   return std::move(*key);
 }
 
-std::optional<SharedBytes> escaped(const SharedBytes& text) {
+// Adds the work to `cost`, in bytes of output.
+std::optional<SharedBytes> escaped(const SharedBytes& text, std::size_t& cost) {
+  constexpr std::size_t kPlainBytesOfOne = 16;
+  cost += text.size() / kPlainBytesOfOne;
   if (is_plain_json(text.text())) return text;
   std::string json;
-  if (!append_json_escaped(text.text(), json)) return std::nullopt;
+  const bool is_text = append_json_escaped(text.text(), json);
+  cost += json.size();
+  if (!is_text) return std::nullopt;
   return json.size() == text.size() ? text : SharedBytes::copy_of(as_bytes(json));
 }
 
@@ -141,7 +146,7 @@ Status check_key_size(std::string_view key) {
 
 Result<KeyAndValue> parse_body(std::string_view body, bool needs_value) {
   if (body.empty()) return with_example("the request has no body", needs_value);
-  JsonReader reader(body);
+  JsonReader reader(without_byte_order_mark(body));
   std::optional<Payload> payload;
   const Status read = read_request(reader, payload);
   // An error in the JSON itself takes precedence.
@@ -173,13 +178,16 @@ Result<ClientKey> parse_idempotency_key(std::string_view text) {
 
 // --- GET ---
 
-std::optional<SharedBytes> EscapedTexts::of(const SharedBytes& text) {
+const std::optional<SharedBytes>* EscapedTexts::of(const SharedBytes& text) {
   constexpr std::size_t kKept = 16;
+  constexpr std::size_t kRoundCost = std::size_t{16} * 1024 * 1024;  // tens of milliseconds
   for (const auto& [from, to] : known_) {
-    if (from.view().data() == text.view().data()) return to;
+    if (from.view().data() == text.view().data()) return &to;
   }
+  if (std::exchange(round_, loop_.now()) != loop_.now()) cost_ = 0;
+  if (cost_ >= kRoundCost) return nullptr;
   if (known_.size() == kKept) known_.pop_back();
-  return known_.emplace_front(text, escaped(text)).second;
+  return &known_.emplace_front(text, escaped(text, cost_)).second;
 }
 
 Result<GetKey> GetKey::parse(const HttpRequest& request) {
@@ -210,7 +218,7 @@ HttpReply GetKey::reply(const node::Answer& answer, const AddressBook& addresses
   HttpReply reply = content(answer, addresses);
   // Any page can load a URL as a script or an image. The browser then sends no Origin.
   if (is_by_url) return with_private_headers(std::move(reply));
-  reply.headers.emplace_back("Cache-Control", "no-store");
+  forbid_caching(reply);
   return reply;
 }
 
@@ -231,8 +239,15 @@ HttpReply GetKey::content(const node::Answer& answer, const AddressBook& address
     append_value(*got->value, reply) += "}}";
     return reply;
   }
-  const bool is_shared = texts != nullptr && got->value->size() > kCopiedBytes;
-  const auto text = is_shared ? texts->of(*got->value) : escaped(*got->value);
+  std::optional<SharedBytes> text;
+  if (texts == nullptr || got->value->size() <= kCopiedBytes) {
+    std::size_t cost = 0;
+    text = escaped(*got->value, cost);
+  } else if (const auto* const shared = texts->of(*got->value)) {
+    text = *shared;
+  } else {
+    return overloaded_reply("too many reads of long values in progress");
+  }
   if (!text) return error_reply(409, "the value is not UTF-8: read it with GET /kv/KEY");
   reply.body += '"';
   append_value(*text, reply) += "\"}}";

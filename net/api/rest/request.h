@@ -9,6 +9,7 @@
 
 #include "net/api/replies.h"
 #include "net/api/rest/client_numbers.h"
+#include "net/loop/event_loop.h"
 
 namespace vesper::net::api {
 
@@ -37,10 +38,15 @@ Result<ClientKey> parse_idempotency_key(std::string_view text);
 // readers of one value share the work and the bytes.
 class EscapedTexts {
  public:
-  // Nullopt: the text is not UTF-8.
-  std::optional<SharedBytes> of(const SharedBytes& text);
+  explicit EscapedTexts(const Reactor& loop) : loop_(loop) {}
+  // The result is valid until the next call, and holds nullopt if the text is not UTF-8. Null: this
+  // round of the event loop has already spent too much time on other texts.
+  const std::optional<SharedBytes>* of(const SharedBytes& text);
 
  private:
+  const Reactor& loop_;
+  LoopTime round_;
+  std::size_t cost_ = 0;  // of the texts that were escaped in round_
   std::deque<std::pair<SharedBytes, std::optional<SharedBytes>>> known_;  // newest first
 };
 

@@ -27,7 +27,7 @@ class EventStream final : public ServerStream, public std::enable_shared_from_th
   void on_request(std::string_view /*message*/) override {}
   void on_requests_end() override {}
   HttpReply head() const override {
-    return with_private_headers({.content_type = "text/event-stream"});
+    return with_private_headers({.content_type = "text/event-stream; charset=utf-8"});
   }
   HttpReply error_as_reply() const override {
     return failure_reply({error()}, context_.backend.cause_of(*error()));
@@ -49,30 +49,36 @@ class EventStream final : public ServerStream, public std::enable_shared_from_th
     EventStream& stream;
   };
 
+  // Reports the end of the first read.
+  struct ReadOutput final : ObservedResponder {
+    ReadOutput(const CallOrigin& origin, std::weak_ptr<EventStream> of)
+        : ObservedResponder(origin), stream(std::move(of)) {}
+    void write_reply(const service::Reply& reply) override { revision = reply.revision; }
+    void write_end(const service::Ending& ending) override {
+      const std::shared_ptr<EventStream> alive = stream.lock();
+      if (alive) ending.error ? alive->finish(ending.error) : alive->on_read(revision);
+    }
+    std::weak_ptr<EventStream> stream;
+    kv::Revision revision = 0;
+  };
+
   void on_begin() override {
     const service::Execute count({kv::Range{.keys = watch_.keys.range(), .count_only = true}});
-    call_ = run_step(context_, *request_, kWatchRoute, count,
-                     [weak = weak_from_this()](const StepResult& result) {
-                       const std::shared_ptr<EventStream> self = weak.lock();
-                       if (self && !result.is_cancelled) self->on_read(result);
-                     });
+    call_ = context_.open(
+        *request_, count, options_of(*request_),
+        std::make_unique<ReadOutput>(context_.origin_of(*request_, kWatchRoute), weak_from_this()));
   }
   void on_written() override { context_.backend.on_written(call_); }
   void on_finish() override { context_.backend.cancel(call_); }
 
-  void on_read(const StepResult& result) {
-    if (!result.outcome) return finish(result.ending.error);
-    if (watch_.after > result.outcome->revision)
-      return finish(service::error_of(kv::Failure::kFutureRevision));
+  void on_read(kv::Revision revision) {
+    if (watch_.after > revision) return finish(service::error_of(kv::Failure::kFutureRevision));
     const std::unique_ptr<HttpRequest> request = std::move(request_);
-    auto output = std::make_unique<Output>(
-        CallOrigin{context_.observers, kWatchRoute, request->credentials.address}, *this);
-    output->observe(service::OpenWatchStream());
+    call_ =
+        context_.open(*request, service::OpenWatchStream(),
+                      options_of(request->credentials, std::nullopt, /*needs_leader=*/true),
+                      std::make_unique<Output>(context_.origin_of(*request, kWatchRoute), *this));
     Backend& backend = context_.backend;
-    backend.name_next_call(*request);
-    call_ = backend.open(service::OpenWatchStream(),
-                         options_of(request->credentials, std::nullopt, /*needs_leader=*/true),
-                         std::move(output));
     backend.on_message(call_, service::CreateWatch{.key = watch_.keys.key,
                                                    .end = watch_.keys.end,
                                                    .from = watch_.after ? *watch_.after + 1 : 0,

@@ -1,7 +1,7 @@
 // Serves GET /watch: one watcher of the service, as a stream of server-sent events.
 #pragma once
 
-#include "net/api/rest/key_step.h"
+#include "net/api/rest/key_context.h"
 #include "net/server/server.h"
 
 namespace vesper::net::api {
