@@ -3,7 +3,7 @@ static_library('fuzz_parsers', 'parsers.cc', dependencies: [net, rapidjson], ove
 
 targets_test = executable('targets_test',
   'configuration_target.cc', 'database_target.cc', 'grpc_target.cc', 'http_target.cc', 'messages_target.cc', 'targets_test.cc',
-  'http2_target.cc', 'websocket_target.cc',
+  'http2_target.cc', 'rest_target.cc', 'websocket_target.cc',
   '../../apps/vesperd/config_file.cc',
   link_with: shared, dependencies: [net, openssl, rapidjson, test_main, yaml], override_options: cold)
 test('net_parsers', targets_test, suite: 'net', timeout: 120, env: property_env)

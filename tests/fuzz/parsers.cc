@@ -88,13 +88,10 @@ std::function<void(std::string_view)> prepare_parser(const std::string& name) {
   if (name == "requests") return fuzz_requests;
   if (name == "commands") return fuzz_commands;
   const std::map<std::string, fuzz::Target (*)()> targets{
-      {"http", fuzz::http_target},
-      {"http2", fuzz::http2_target},
-      {"websocket", fuzz::websocket_target},
-      {"database", fuzz::database_target},
-      {"grpc", fuzz::grpc_target},
-      {"messages", fuzz::messages_target},
-      {"configuration", fuzz::configuration_target}};
+      {"http", fuzz::http_target},           {"http2", fuzz::http2_target},
+      {"websocket", fuzz::websocket_target}, {"database", fuzz::database_target},
+      {"grpc", fuzz::grpc_target},           {"messages", fuzz::messages_target},
+      {"rest", fuzz::rest_target},           {"configuration", fuzz::configuration_target}};
   const fuzz::Target target = targets.at(name)();
   const char* const corpus = std::getenv("CORPUS");
   for (std::size_t i = 0; corpus != nullptr && i < target.examples.size(); ++i)

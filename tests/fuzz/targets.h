@@ -21,6 +21,7 @@ Target http2_target();
 Target websocket_target();
 Target grpc_target();
 Target messages_target();
+Target rest_target();
 Target configuration_target();
 Target database_target();
 

@@ -88,6 +88,10 @@ TEST_CASE("a list of several elements survives a round trip, and a repeated list
   CHECK_FALSE(accepts(add + R"({"peerURLs":["a"],"peerURLs":["b"]})"));
 }
 
+TEST_CASE("a body of /txn is refused or valid, and its keys and values survive as items") {
+  examine("rest", rest_target());
+}
+
 TEST_CASE("a configuration file and an ip list mean the same from any editor") {
   examine("configuration", configuration_target());
 }
