@@ -163,10 +163,7 @@ std::string in_brief(const service::Reply& reply) {
   if (const auto* done = std::get_if<Executed>(body))
     return in_brief(node::Answer(node::Called{done->outcome}));
   if (const auto* info = std::get_if<LeaseInfo>(body)) return in_brief(node::Answer(info->time));
-  if (const auto* key = std::get_if<KeyRenewed>(body)) {
-    constexpr const char* kVerdicts[] = {"renewed", "no such key", "no expiry", "another revision"};
-    return kVerdicts[static_cast<std::size_t>(key->verdict)];
-  }
+  if (const auto* key = std::get_if<KeyRenewed>(body)) return sim::describe(key->verdict);
   if (const auto* renewed = std::get_if<LeaseRenewed>(body))
     return in_brief(node::Answer(node::LeaseTime{renewed->seconds, renewed->seconds}));
   if (const auto* news = std::get_if<WatchEvents>(body))

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "core/base/text.h"
 #include "core/service/request_traits.h"
 
 namespace vesper::sim {
@@ -24,7 +25,8 @@ constexpr auto kSubject = [](const auto& each) {
   std::string text;
   if constexpr (requires { each.name; }) text += ' ' + each.name;
   if constexpr (requires { each.user; }) text += ' ' + each.user;
-  if constexpr (requires { each.key; }) text += ' ' + each.key;
+  if constexpr (requires { each.key; }) text += ' ' + escape_unprintable(each.key);
+  if constexpr (requires { each.verdict; }) text += std::string(": ") + sim::describe(each.verdict);
   if constexpr (requires { each.address; }) text += ' ' + each.address;
   if constexpr (requires { each.lease; }) text += fmt::format(" lease {}", each.lease);
   if constexpr (requires { each.id + 1; }) text += fmt::format(" watcher {}", each.id);
@@ -38,6 +40,11 @@ constexpr auto kSubject = [](const auto& each) {
 };
 
 }  // namespace
+
+const char* describe(service::KeyRenewed::Verdict verdict) {
+  constexpr const char* kWords[] = {"renewed", "no such key", "no expiry", "another revision"};
+  return kWords[std::to_underlying(verdict)];
+}
 
 SharedCall copy_call(std::string_view operation, kv::Caller caller, RequestLimits most) {
   const auto call = std::make_shared<DrawnCall>();

@@ -91,6 +91,7 @@ inline constexpr const char* kTestFails = "the test fails";
 // The approximate size of the reply on the wire, for flow control and memory limits.
 std::size_t size_of(const service::Reply& reply);
 
+const char* describe(service::KeyRenewed::Verdict verdict);
 // Human-readable descriptions.
 std::string describe(const service::Request& request);
 std::string describe(const Attempt& attempt);
