@@ -18,7 +18,7 @@ OTHER_PROGRAMS = ("chown cmake ctr curl docker etcdctl etcdutl gdb git kubectl m
 # Flags of other programs that appear apart from the program's name.
 OTHER_FLAGS = {"etcdctl": "--endpoints --learner --no-password --peer-urls --lease --ignore-value --ignore-lease "
                           "--prev-kv --from-key --range --sort-by", "meson": "--libdir",
-               "curl": "--data-urlencode", "jq": "--arg", "cargo": "--test-threads"}
+               "curl": "--data-binary --data-urlencode", "jq": "--arg", "cargo": "--test-threads"}
 # Scripts that pass their arguments on to another file.
 WRAPPERS = {"tests/run": "tests/suite.py"}
 # Phrases that only look like commands. The last one names a file format.

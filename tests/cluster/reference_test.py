@@ -20,7 +20,7 @@ CORE = "core/base/limits.h"
 LIMITS = [
     ("a key in the REST API", "kKeyBytes", CORE),
     ("the nesting depth of a JSON value", "kJsonDepthMax", "net/json/json.h"),
-    ("[sessions](../reference/rest.md#retry-a-put-safely) in a cluster", "kSessions", CORE),
+    ("[sessions](../reference/request.md#retry-a-put-safely) in a cluster", "kSessions", CORE),
     ("keys that a transaction [visits](../../../core/STORE.md#limits-on-work), beyond one pass over the store",
      "kTransactionScan", CORE),
     ("a lease's TTL, in seconds", "kLeaseSeconds", CORE),

@@ -155,7 +155,7 @@ def the_clients_of_the_manual_work_through_a_follower(programs):
     with Cluster(programs, 3) as cluster, tempfile.TemporaryDirectory() as folder:
         cluster.start_all()
         follower = cluster.addresses[(cluster.wait_settled() + 1) % 3]
-        texts, key = dict(files_of("apps/manual/reference/rest.md")), 'a b+c/größe 世界&"\\%'
+        texts, key = dict(files_of("apps/manual/reference/request.md")), 'a b+c/größe 世界&"\\%'
         for program, name in (("sh", "client.sh"), (sys.executable, "client.py"), ("node", "client.mjs")):
             pathlib.Path(folder, name).write_text(texts[name])
             for address in (follower, follower + "/"):
