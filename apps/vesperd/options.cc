@@ -110,8 +110,9 @@ void add_cluster_options(CLI::App& app, RawOptions& raw, VesperdOptions& options
   app.add_option(
          "--cors", options.service.cors_origins,
          "Origins whose web pages may call the REST API and etcd's API, separated by commas, "
-         "such as https://app.example.org:8443 (default: only the node's own origin)")
-      ->delimiter(',');
+         "such as http://localhost:5173 (default: only the node's own origin)")
+      ->delimiter(',')
+      ->allow_extra_args(false);
   app.add_flag(
       "--auto-replace", options.node.auto_replaces,
       "If the data directory is empty and the cluster has a member at this node's address, take "
