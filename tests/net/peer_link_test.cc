@@ -475,7 +475,7 @@ TEST_CASE("bytes that are not frames are refused, and the node is told of anothe
   for (const Row& row :
        {Row{"nonsense, and much of it", 0, "begin like a frame"}, Row{"VSP2", 0, "cut short"},
         Row{"VSP9 and whatever follows", 12,
-            "format version 9, this program reads none above 6"}}) {
+            "format version 9, this program reads none above 7"}}) {
     CAPTURE(row.text);
     std::size_t told = 0;
     net::PeerStream stream(by, identity(1).secret.seals(by, nonce),
