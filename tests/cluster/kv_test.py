@@ -184,8 +184,9 @@ def a_transaction_changes_all_keys_or_none(programs):
                 (put % '{"get": "a", "tll": 1}', 'then[1]: unknown field "tll"'), (put % '{"get": ""}', "empty"),
                 (put % '{"get": 1}', "not a string"), (put % '{"get_base64": "?"}', "not base64"),
                 (put % '{"get": "a", "get_base64": "YQ=="}', "twice"), (put % '{"delete": "k"}', "puts and deletes"),
-                *((put % each, "an operation is") for each in ('{"put": "a"}', '{"get": "a", "delete": "a"}',
-                                                               '{"delete": "a", "ttl": 5}', '{"get": "a", "value": 1}')),
+                *((put % each, "an operation is") for each in
+                  ('{"put": "a"}', '{"get": "a", "delete": "a"}', '{"delete": "a", "ttl": 5}',
+                   '{"get": "a", "value": 1}')),
                 (put % '{"put": "a", "value": 1, "ttl": 0}', "ttl"), (put % ", ".join(['{"get": "a"}'] * 128), "128"),
                 (guarded % '{"key": "k"}', "if[0]: a condition is"), (guarded % '{"key": "k", "exists": 0}', "neither"),
                 (guarded % '{"key": "k", "revision": 0}', '"exists": false'),

@@ -105,6 +105,12 @@ def http2_serves_both_routes(programs):
         done = run(["curl", "-s", *options, "-H", "If-None-Match: *", "-w", "%{http_version} %{http_code}",
                     address + "/kv/k"])
         check_equal(done.stdout, "2 304", "a conditional read")
+        text = "é" * 100_000
+        client.put("long", text)
+        done = run(["curl", "-s", *options, "-w", "%{content_type}", address + "/kv/long"])
+        check(done.stdout == text + "text/plain; charset=utf-8", f"a long value: {done.stdout[-80:]}")
+        done = run(["curl", "-s", *options, "-d", json.dumps({"then": [{"get": "long"}]}), address + "/txn"])
+        check(json.loads(done.stdout)["results"][0]["value"] == text, "a long result")
 
 
 @contextlib.contextmanager
