@@ -166,7 +166,7 @@ struct OperationReader {
     if (tag == kJsonPutTag) return;
     each_of(*this, put.is_json, put.least_version);
     if (tag == kTtlPutTag) field(put.ttl);
-    // Otherwise has_least_version or least_ttl would miss a tag that an older cluster version lacks.
+    // Otherwise has_least_version or least_ttl would miss a tag that older cluster versions lack.
     if ((tag == kTtlPutTag ? put.ttl : put.least_version) == 0) fail(Failure::kMalformed);
   }
   template <class Element>

@@ -207,8 +207,8 @@ class KeeperProgram final : public StoreProgram {
   }
 };
 
-// Puts keys with a ttl, renews them, and uses their leases as a client of etcd's API could. The keys
-// are those of CallProgram, which overwrites and deletes them in every other way.
+// Puts keys with a ttl, renews them, and uses their leases as a client of etcd's API could. The
+// keys are those of CallProgram, which overwrites and deletes them in every other way.
 class ExpiringProgram final : public StoreProgram {
   using StoreProgram::StoreProgram;
 

@@ -1,6 +1,7 @@
 // The simulated clients for a scenario's [[clients]] tables that set `calls`, `keepers`,
-// `expiring` or `watchers`. Each client is a program on top of the client library (client.h). The class Crowd
-// owns the clients, and tells each when to take a turn, that is, to make its next operation.
+// `expiring` or `watchers`. Each client is a program on top of the client library (client.h). The
+// class Crowd owns the clients, and tells each when to take a turn, that is, to make its next
+// operation.
 #pragma once
 
 #include "core/service/passwords.h"

@@ -52,6 +52,7 @@ struct Member final : node::Clock, Replica {
   node::MemoryUse memory() const override { return {}; }
   const kv::Store* store() const override { return nullptr; }
   const raft::Raft* raft() const override { return nullptr; }
+  ClusterVersion cluster_version() const override { return kNewestVersion; }
   bool is_stranded() const override { return has_lost_files; }
 
   Instant time;

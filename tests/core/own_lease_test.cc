@@ -69,7 +69,7 @@ TEST_CASE_FIXTURE(Expiring, "an own lease spares a client's lease that has its i
   CHECK(store.lease(taken)->seconds == 60);
 }
 
-TEST_CASE_FIXTURE(Expiring, "a full store lets a key be overwritten with a ttl, but takes no new key") {
+TEST_CASE_FIXTURE(Expiring, "a full store takes an overwrite with a ttl, but no new key") {
   write({Put{"k", "v"}});
   const std::uint64_t full = store.memory();
 
