@@ -36,6 +36,7 @@ kv::LeaseId new_lease_id(Cryptography& crypto);
 // A lease must outlast an election: one and a half election timeouts, as in etcd.
 std::int64_t least_lease_seconds(Duration election_timeout);
 // expiry.cc
+bool concerns_expiry(const Execute& request, const Replica& replica);
 SharedHandler expiring_write_handler(Opening&& opening, Execute request);
 SharedHandler handler_for(Opening&& opening, RenewKey request);
 // election.cc

@@ -68,8 +68,9 @@ class AskNodeHandler final : public HandlerOf<node::Request> {
 }  // namespace
 
 SharedHandler handler_for(Opening&& opening, Execute request) {
-  if (request.least_ttl != 0) return expiring_write_handler(std::move(opening), std::move(request));
   const Need need = kv::changes_rules(request.operation) ? Need::kRoot : Need::kUser;
+  if (need == Need::kUser && concerns_expiry(request, opening.context.replica))
+    return expiring_write_handler(std::move(opening), std::move(request));
   return std::make_shared<ExecuteHandler>(std::move(opening), std::move(request), need);
 }
 

@@ -46,10 +46,14 @@ Lease lease_in(const Record& record) {
           .is_own = fields.value.size() % 2 == 1};
 }
 
-// The id is above 2^62, so that the search for a free one never reaches 0.
-LeaseId own_lease_id(std::string_view key, Revision revision) {
-  const std::uint64_t hash = mix64(hash64(as_bytes(key)), static_cast<std::uint64_t>(revision));
-  return static_cast<LeaseId>(hash >> 2U | std::uint64_t{1} << 62U);
+// The id is above 2^62, so that the search for a free one never reaches 0. Successive ids differ in
+// only one byte, so that they are neighbours both as numbers and as keys of the table of leases.
+LeaseId own_lease_id(Revision serial, Revision revision) {
+  constexpr unsigned kCounterShift = 24;
+  const auto count = static_cast<std::uint64_t>(serial);
+  const std::uint64_t hash = mix64(count >> 8U, static_cast<std::uint64_t>(revision) >> 12U);
+  const std::uint64_t rest = hash >> 2U & ~(std::uint64_t{255} << kCounterShift);
+  return static_cast<LeaseId>(std::uint64_t{1} << 62U | rest | (count & 255U) << kCounterShift);
 }
 
 // --- Keys ---
@@ -73,7 +77,7 @@ Record Store::put(KeyValue fields, std::int64_t least_version, std::int64_t ttl)
     fields.version = std::max(before.version + 1, least_version);
     end_own_lease(replaced);
   }
-  if (ttl != 0) fields.lease = begin_own_lease(fields.key, ttl);
+  if (ttl != 0) fields.lease = begin_own_lease(ttl);
   Record record(fields);
   if (ttl != 0) owners_.insert(record.key());
   if (fields.lease != 0 || !attached_.empty()) attach(place, record);
@@ -158,8 +162,8 @@ void Store::end_lease(LeaseId id) {
   commit_leases();
 }
 
-LeaseId Store::begin_own_lease(std::string_view key, std::int64_t seconds) {
-  LeaseId id = own_lease_id(key, keys_.revision() + 1);
+LeaseId Store::begin_own_lease(std::int64_t seconds) {
+  LeaseId id = own_lease_id(leases_.revision() + 1, keys_.revision() + 1);
   while (lease(id)) --id;
   add_lease({.id = id, .seconds = seconds, .is_own = true});
   own_lease_changes_.begun.push_back(id);

@@ -24,9 +24,9 @@ struct Lease {
 };
 // Requires: the record is from Store::list_leases.
 Lease lease_in(const Record& record);
-// The id of the own lease of a key that is put at this revision. If a lease has that id, the store
-// tries the next lower ones.
-LeaseId own_lease_id(std::string_view key, Revision revision);
+// The id of the own lease with this serial, whose key is put at this revision. If a lease has that
+// id, the store tries the next lower ones.
+LeaseId own_lease_id(Revision serial, Revision revision);
 
 // The own leases that the current command has begun and ended, for the leader's timers.
 struct OwnLeaseChanges {
@@ -153,7 +153,7 @@ class Store {
   void attach(KeyTree::Place place, const Record& record);
   void add_lease(const Lease& lease);
   void end_lease(LeaseId id);
-  LeaseId begin_own_lease(std::string_view key, std::int64_t seconds);
+  LeaseId begin_own_lease(std::int64_t seconds);
   void end_own_lease(const Record& record);
   void commit_leases();
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "core/store/store.h"
+#include "core/base/hash.h"
 #include "sim/picture/client_words.h"
 
 namespace vesper::sim::remarks {
@@ -15,7 +15,7 @@ constexpr std::size_t kRegisteredKeyBytesMax = 4096;
 
 // A program never sees the lease of a key with a ttl. So one id stands for all leases of that key.
 static kv::LeaseId stand_in_for(std::string_view key) {
-  return kv::own_lease_id(key, 0);
+  return static_cast<kv::LeaseId>(hash64(as_bytes(key)) | 1U);
 }
 
 std::string Leases::words_for(kv::LeaseId lease) const {

@@ -112,8 +112,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void send_aimed(const Attempt& attempt, Target target, const Input& input);
   void send_late(const Injector::Hit& hit, const Input& input);
   void send_stale(Attempt attempt, kv::Revision revision);
-  // `reply` is nullptr if `output` delivers the end of the call.
   kv::LeaseId note_new_lease(const ClientCall& call, const service::Reply* reply);
+  // `reply` is nullptr if `output` delivers the end of the call.
   void reply_aimed(const Attempt& attempt, const service::Reply* reply, const Output& output);
   void strike(const Injector::Hit& hit, Direction& way, std::uint64_t id, bool has_committed);
 

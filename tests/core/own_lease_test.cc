@@ -60,7 +60,7 @@ TEST_CASE_FIXTURE(Expiring, "a put that keeps or names the key's own lease keeps
 }
 
 TEST_CASE_FIXTURE(Expiring, "an own lease spares a client's lease that has its id") {
-  const LeaseId taken = own_lease_id("k", 2);
+  const LeaseId taken = own_lease_id(3, 2);  // the grant takes the serial 2
   write({Grant{taken, 60}});
 
   write({Put{.key = "k", .ttl = 5}});
@@ -93,6 +93,12 @@ TEST_CASE_FIXTURE(Expiring, "a lease stays its key's own through a checkpoint an
   write({Delete{{"k", {}}}});
 
   CHECK(store.lease_count() == 0);
+}
+
+// Every member must choose the same id for a stored entry, also in later releases.
+TEST_CASE("the id of an own lease never changes") {
+  CHECK(own_lease_id(2, 2) == 0x78882a0e02c7736b);
+  CHECK(own_lease_id(300, 5000) == 0x4b071c672c05edd6);
 }
 
 TEST_CASE("an entry with a ttl needs cluster version 7") {

@@ -292,7 +292,7 @@ void StoreModel::add(kv::KeyValue fields, Run& run, std::int64_t ttl) {
     own_changes_.push_back({.id = replaced->lease, .has_ended = true});
   }
   if (ttl != 0) {
-    fields.lease = kv::own_lease_id(fields.key, now_.revision);
+    fields.lease = kv::own_lease_id(serial_ + 1, now_.revision);
     while (leases_.contains(fields.lease)) --fields.lease;
     leases_[fields.lease] = ++serial_;
     own_.insert(fields.lease);

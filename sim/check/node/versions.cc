@@ -11,11 +11,14 @@ namespace {
 class VersionInvariants final : public NodeInvariants {
   using NodeInvariants::NodeInvariants;
 
-  void on_answer(const OpenRequest& /*asked*/, const node::Answer& answer) override {
+  void on_answer(const OpenRequest& asked, const node::Answer& answer) override {
     const ClusterVersion version = facts_.machine.version();
     if (const auto* raised = std::get_if<node::VersionRaised>(&answer)) {
-      facts_.require(raised->version == version && version == kNewestVersion, "version",
-                     "reports a raise, but the version is {}", version.value());
+      const std::uint64_t to = std::get<node::RaiseVersion>(asked.request).to;
+      const std::uint64_t wanted = to == 0 ? kNewestVersion.value() : to;
+      facts_.require(raised->version == version &&
+                         version.value() >= std::min<std::uint64_t>(wanted, kNewestVersion.value()),
+                     "version", "reports a raise, but the version is {}", version.value());
     } else if (is_any_of<node::Got, node::Called, node::PutDone, node::Registered,
                          node::SnapshotPromised>(answer)) {
       facts_.require(version >= kOldestLiveVersion, "version", "serves a client at version {}",
