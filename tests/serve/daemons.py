@@ -27,7 +27,7 @@ def exchange(method, path, body=None, token="", address=MEMBERS[0]):
         try:
             link.request(method, path, body and json.dumps(body), {"Authorization": token} if token else {})
             reply = link.getresponse()
-            if reply.status != 200:
+            if reply.status not in (200, 201):
                 raise Refused(reply.read())
             yield reply
         except (OSError, http.client.HTTPException) as error:
@@ -66,6 +66,11 @@ class Json:
     def grant(self):
         return int(self.post("lease/grant", TTL=60)["ID"])
 
+    def register(self):
+        lease = self.grant()
+        self.put(lease=lease)
+        return lease
+
     def renew(self, lease):
         return "TTL" in self.post("lease/keepalive", ID=lease)["result"]
 
@@ -83,6 +88,14 @@ class Kv(Json):
 
     def watch(self, after=None):
         self.watch_keys("prefix", after)
+
+    def grant(self):
+        ask("PUT", f"/kv/{KEY}?ttl=60")
+
+    register = grant
+
+    def renew(self, lease):
+        return succeeds(ask, "POST", f"/kv/{KEY}?renew")
 
     def watch_keys(self, parameter, after):
         path = f"/watch?{parameter}={KEY}" + ("" if after is None else f"&after={after}")
@@ -214,12 +227,6 @@ def keeps_revision_after_restore(api, is_fixed):
     api.watch(api.read() if is_fixed else revision)
 
 
-def register(api):
-    lease = api.grant()
-    api.put(lease=lease)
-    return lease
-
-
 def renews_ended_lease(api, is_fixed):
     lease = api.grant()
     inject("end_lease", "LeaseKeepAlive")
@@ -229,11 +236,11 @@ def renews_ended_lease(api, is_fixed):
 
 
 def stops_after_end_of_lease(api, is_fixed):
-    lease = register(api)
+    lease = api.register()
     inject("end_lease", "LeaseKeepAlive")
     assert not api.renew(lease)
     if is_fixed:
-        register(api)
+        api.register()
 
 
 def lose_token(api, is_fixed):

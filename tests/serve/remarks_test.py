@@ -10,8 +10,8 @@ from xml.etree import ElementTree
 from command_test import A, ServeCase, main, read, shell
 
 DAEMONS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "daemons.py")
-# Each row has a program of daemons.py, its remark, and the APIs that have the program's calls. /kv names no leases,
-# and /request neither leases nor revisions.
+# Each row has a program of daemons.py, its remark, and the APIs that have the program's calls. /request names
+# neither leases nor revisions.
 MISTAKES = [("watches_with_old_token", "refused token", "grpc v3 kv"),
             ("reads_with_old_token", "refused token", "grpc v3 kv request"),
             ("stops_after_compaction", "abandoned watch", "grpc v3 kv"),
@@ -22,8 +22,8 @@ MISTAKES = [("watches_with_old_token", "refused token", "grpc v3 kv"),
             ("repeats_compacted_watch", "compaction loop", "grpc v3 kv"),
             ("repeats_compacted_read", "compaction loop", "grpc v3 kv"),
             ("keeps_revision_after_restore", "lost revision", "grpc v3 kv"),
-            ("renews_ended_lease", "dead lease", "grpc v3"),
-            ("stops_after_end_of_lease", "lost registration", "grpc v3")]
+            ("renews_ended_lease", "dead lease", "grpc v3 kv"),
+            ("stops_after_end_of_lease", "lost registration", "grpc v3 kv")]
 REMARK = r'(?m)^remark: abandoned watch at \d+\.\d{3}s \(connection \d+\): the watch of the key "k" was cancelled'
 
 
