@@ -2,6 +2,7 @@
 
 If VESPER_UPGRADE_FROM names a folder, the test builds no release, and upgrades from the vesperd in that folder."""
 
+import base64
 import contextlib
 import copy
 import json
@@ -9,10 +10,13 @@ import os
 import pathlib
 import re
 import tarfile
+import time
 
+from expiring_load import BriefWriter, LockHolder
 from support import parts
 from support.clients import Client, finish, lost
-from support.harness import ETCDCTL, PATIENCE, Cluster, check, check_equal, main, run, wait_until
+from support.harness import (ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, main, run, wait_for, wait_until,
+                             with_lifetime)
 from testbed import eventually, must
 
 NODES = range(3)
@@ -115,13 +119,13 @@ def transfer_snapshot(cluster, leader, node, vesperd, clients):
 @contextlib.contextmanager
 def old_cluster_under_load(programs, *options, archive=None):
     """Yields a cluster of the last release, and its clients. Afterwards, checks that the cluster has the newest
-    version, and has neither lost nor repeated a write."""
+    version, has neither lost nor repeated a write, and has kept each key with a ttl for its time, but not for ever."""
     with Cluster(copy.copy(programs), len(NODES)) as cluster:
         def etcdctl(*words, node=0):
             return json.loads(must(*ETCDCTL, "--endpoints", cluster.addresses[node], "--write-out=json", *words))
 
         def other_keys(node=0):
-            return etcdctl("get", "--from-key", "d", node=node)["kvs"]  # the clients' keys begin with "client"
+            return etcdctl("get", "--from-key", "d", node=node)["kvs"]  # the clients' keys come before these
         if archive:
             with tarfile.open(parts.ROOT / "tests/cluster/release_data" / archive) as files:
                 files.extractall(cluster.dir)
@@ -130,15 +134,26 @@ def old_cluster_under_load(programs, *options, archive=None):
         cluster.wait_settled()
         etcdctl("put", "leased", "1", f"--lease={etcdctl('lease', 'grant', 3600)['ID']:x}")
         members, keys = etcdctl("member", "list")["members"], other_keys()
+        leases = len(etcdctl("lease", "list")["leases"])
         clients = [Client(number, cluster.addresses, keys=50, patience=PATIENCE, think=0.005) for number in range(8)]
-        for client in clients:
+        holders = [LockHolder(cluster.addresses, f"claim/{number}", tries_renew=number < 2) for number in range(4)]
+        writer = BriefWriter(cluster.addresses)
+        everyone = [*clients, *holders, writer]
+        for client in everyone:
             client.start()
         try:
-            wait_for_writes(clients)
-            yield cluster, clients
+            wait_for_writes(everyone)
+            yield cluster, everyone
         finally:
-            finish(clients)
+            finish(everyone)
 
+        for client in (*holders, writer):
+            if client.problem:
+                raise client.problem
+            client.check_end()
+        renewals = sum(holder.renewals for holder in holders)
+        check(renewals, "no ?renew has succeeded")
+        wait_until(lambda: len(etcdctl("lease", "list")["leases"]) == leases, "the leases of expired keys end")
         done = [client.done for client in clients]
         check_equal((sum(client.failed for client in clients), lost(clients, done)), (0, []), "failed and lost writes")
         for node in NODES:
@@ -148,7 +163,9 @@ def old_cluster_under_load(programs, *options, archive=None):
             check_equal(other_keys(node), keys, "the other keys, with their revisions and leases")
             check_equal(etcdctl("member", "list", node=node)["members"], members, "the members")
         check_equal(etcdctl("alarm", "list").get("alarms"), None, "the alarms")
-        print(f"{archive or 'a new cluster'}: {sum(done)} writes")
+        print(f"{archive or 'a new cluster'}: {sum(done)} writes, {writer.done} keys with a ttl, "
+              f"{sum(holder.done for holder in holders)} renewals of locks ({renewals} with ?renew), "
+              f"{sum(holder.lapses for holder in holders)} locks that no renewal reached in time")
 
 
 def a_cluster_goes_up_back_and_up_again_and_is_raised_without_a_lost_or_repeated_write(programs):
@@ -187,24 +204,63 @@ def snapshots_are_sent_between_the_releases_and_after_the_raise(programs):
         cold_start(cluster, cluster.kill, NODES, clients)
 
 
-def a_cluster_that_was_never_raised_is_migrated_node_by_node_without_a_lost_or_repeated_write(programs):
-    """The last release runs the cluster at its oldest version, to which it has migrated any older format. Clients write
-    while the old release has a majority, and again when the new one has. The leader is upgraded first, second or
-    last."""
-    for leader, release in enumerate(("2", "4", "5-49fadc98")):
+def a_cluster_that_was_never_raised_goes_up_and_back_and_is_raised_to_the_newest_version(programs):
+    """The last release runs the cluster at its oldest version, to which it has migrated any older format. This release
+    runs that version too, so the upgrade is a rolling one, and one raise passes all later versions."""
+    old, new = old_vesperd(), programs.vesperd
+    check(oldest_version(new) <= oldest_version(old), "this release migrates such a cluster: it has no rollback")
+    for release in ("2", "4", "5-49fadc98"):
         with old_cluster_under_load(programs, archive=f"format-{release}-of-3.tar.xz") as (cluster, clients):
-            check_version(cluster, oldest_version(old_vesperd()))
-            move_leader(cluster, leader)
-            cluster.programs.vesperd = programs.vesperd
-            for node in NODES:
-                check_equal(cluster.terminate(node), 0, "the status after SIGTERM")
-                cluster.start(node)
-                wait_until(lambda: cluster.status(node), f"n{node} is back")
-                wait_for_writes(clients)
-            cluster.wait_settled()
+            restart(cluster, NODES, new, clients)
+            restart(cluster, NODES[:1], old, clients)
+            check_version(cluster, oldest_version(old))
+            restart(cluster, NODES[:1], new, clients)
             raise_version(cluster, clients)
+
+
+@with_lifetime(30)
+def keys_of_the_last_release_expire_on_time(programs, seconds):
+    """No key may end before its ttl has passed. In place of a bound on time, the old key must end before a key that is
+    put after the raise, with a little more time than the old one has left."""
+    with Cluster(copy.copy(programs), len(NODES)) as cluster:
+        def send(method, target, body=None):
+            reply = ask(cluster.addresses[0], method, target, body)
+            check(reply.status < 300, f"{method} {target}: {reply}")
+            return reply.json
+
+        def keys():
+            return [item["key"] for item in send("GET", "/kv")["items"]]
+
+        cluster.programs.vesperd = old_vesperd()
+        cluster.start_all()
+        cluster.wait_settled()
+        sent = time.monotonic()
+        for key in ("untouched", "renewed", "permanent", "extended"):
+            send("PUT", f"/kv/{key}?ttl={seconds}", "1")
+        restart(cluster, NODES, programs.vesperd, [])
+        raise_version(cluster, [])
+        send("PUT", "/kv/permanent", "2")
+        send("PUT", "/kv/extended?ttl=3600", "2")
+        [old_key] = send("POST", "/v3/kv/range", {"key": base64.b64encode(b"untouched").decode()})["kvs"]
+        left = int(send("POST", "/v3/lease/timetolive", {"ID": old_key["lease"]})["TTL"])
+        check(0 < left <= seconds + 2, f"the old key has {left} s left")  # an election adds its timeout
+        upgraded = time.monotonic()
+        send("PUT", f"/kv/reference?ttl={left + 2}", "1")
+
+        def has_ended(key):
+            check_equal(send("POST", "/kv/renewed?renew"), {"ttl": seconds}, "the renewal of an old key")
+            return key not in keys()
+        wait_for(lambda: has_ended("untouched"), seconds + PATIENCE, "the old key expires")
+        ended = time.monotonic()
+        check(ended > sent + seconds, f"the old key has expired after {ended - sent:.1f} s")
+        check("reference" in keys(), "the old key has outlived a key that had more time")
+        wait_until(lambda: has_ended("reference"), "the new key expires")
+        check_equal(keys(), ["extended", "permanent", "renewed"], "the keys that were written or renewed later")
+        print(f"a key with a ttl of {seconds} s had {left} s left after an upgrade of {upgraded - sent:.1f} s, "
+              f"and ended {ended - upgraded:.1f} s later")
 
 
 main([a_cluster_goes_up_back_and_up_again_and_is_raised_without_a_lost_or_repeated_write,
       snapshots_are_sent_between_the_releases_and_after_the_raise,
-      a_cluster_that_was_never_raised_is_migrated_node_by_node_without_a_lost_or_repeated_write], calm=True)
+      a_cluster_that_was_never_raised_goes_up_and_back_and_is_raised_to_the_newest_version,
+      keys_of_the_last_release_expire_on_time], calm=True)
