@@ -106,7 +106,8 @@ void add_cluster_options(CLI::App& app, RawOptions& raw, VesperdOptions& options
                  "Other names or addresses by which clients reach this node, separated by commas, "
                  "for example that of a load balancer. Without TLS, requests for any other host "
                  "are refused")
-      ->delimiter(',');
+      ->delimiter(',')
+      ->allow_extra_args(false);
   app.add_option(
          "--cors", options.service.cors_origins,
          "Origins whose web pages may call the REST API and etcd's API, separated by commas, "

@@ -1,5 +1,5 @@
-// GET and PUT /request: reads or writes one key. apps/manual/reference/rest.md has a table of the
-// replies.
+// GET and PUT /request: reads or writes one key. apps/manual/reference/request.md has a table of
+// the replies.
 #pragma once
 
 #include <deque>
