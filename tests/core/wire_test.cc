@@ -207,7 +207,7 @@ TEST_CASE("an invalid header is refused even if its checksum matches") {
     std::uint32_t word;
     const char* why;
   } const rows[] = {
-      {0, 0x37505356, "the next version's magic"},
+      {0, 0x38505356, "the next version's magic"},
       {4, 0, "kind 0"},
       {4, 4, "a kind of a later format"},
       {4, 0x0102, "a set reserved byte"},

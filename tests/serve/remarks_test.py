@@ -45,7 +45,9 @@ class Remarks(ServeCase):
                     process = self.start("--run-for", "5", "--strict", "--allow-remarks", "--junit", junit,
                                          *daemon(*words))
                     self.assertEqual(process.stdout.readline(), "started\n")
-                    runs.append((words, process, junit, set() if is_fixed else {remark}))
+                    # On /kv, an expiry always has a key, which is lost with it.
+                    also = {"lost registration"} if (remark, api) == ("dead lease", "kv") else set()
+                    runs.append((words, process, junit, set() if is_fixed else {remark} | also))
         for words, process, junit, remarks in runs:
             with self.subTest(" ".join(words)):
                 text = process.stdout.read()

@@ -162,7 +162,7 @@ TEST_CASE("every flipped bit of a snapshot is reported with its place") {
 // Computes the checksum of the first block as block_sum does.
 TEST_CASE("the first block's checksum distinguishes another format version from a flipped bit") {
   File file = sample();
-  file.bytes[8] = std::byte{7};
+  file.bytes[8] = std::byte{8};
   std::byte place[32];
   store_little(place, std::uint64_t{0xc105'7e12});
   store_little(place + 8, std::uint64_t{3});
@@ -175,7 +175,7 @@ TEST_CASE("the first block's checksum distinguishes another format version from 
 
   const Decoded decoded = decode(file.bytes);
   CHECK(decoded.status.error().code == ErrorCode::kMismatch);
-  CHECK(decoded.status.error().message.starts_with("at offset 0: format version 7"));
+  CHECK(decoded.status.error().message.starts_with("at offset 0: format version 8"));
 }
 
 TEST_CASE("every missing or extra byte of a snapshot is reported") {

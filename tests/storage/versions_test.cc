@@ -20,7 +20,7 @@ using testing::MemoryDisk;
 using Bytes = std::vector<std::byte>;
 
 constexpr std::size_t kVersionOffset = 8;
-constexpr const char* kSays = "format version 7, this program reads 1 to 6";
+constexpr const char* kSays = "format version 8, this program reads 1 to 7";
 
 constexpr const char* kSaysFromTwo = "format version 3, this program reads 1 to 2";
 
@@ -68,10 +68,10 @@ std::vector<Kind> kinds() {
     if (format::segment_of(file)) ready = file;
   }
   return {
-      {"member", NodeId(1), "identity", 7, std::string("identity: ") + kSays, {0}, sum_at_end},
-      {"member", NodeId(1), first, 7, first + ": " + kSays, {0, kSectorBytes}, sum_headers},
-      {"member", NodeId(1), ready, 7, ready + ": " + kSays, {0, kSectorBytes}, sum_headers},
-      {"member", NodeId(1), snapshot, 7, snapshot + " at offset 0: " + kSays, {0}, sum_first_block},
+      {"member", NodeId(1), "identity", 8, std::string("identity: ") + kSays, {0}, sum_at_end},
+      {"member", NodeId(1), first, 8, first + ": " + kSays, {0, kSectorBytes}, sum_headers},
+      {"member", NodeId(1), ready, 8, ready + ": " + kSays, {0, kSectorBytes}, sum_headers},
+      {"member", NodeId(1), snapshot, 8, snapshot + " at offset 0: " + kSays, {0}, sum_first_block},
       {"doubtful", NodeId(2), "doubt", 3, std::string("doubt: ") + kSaysFromTwo, {0}, sum_at_end},
   };
 }
@@ -163,7 +163,7 @@ TEST_CASE("a frame of another format version is refused; the error names both ve
     node::encode_frame(frame, bytes);
     REQUIRE(node::decode_frame(SharedBytes::copy_of(bytes)).ok());
     REQUIRE(as_text(ByteView(bytes).first(4)) == "VSP5");
-    bytes[3] = std::byte{'7'};
+    bytes[3] = std::byte{'8'};
     store_little(bytes.data() + 12,
                  crc32c(ByteView(bytes).subspan(16), crc32c(ByteView(bytes).first(12))));
 
@@ -172,7 +172,7 @@ TEST_CASE("a frame of another format version is refused; the error names both ve
       REQUIRE_FALSE(decoded.ok());
       CHECK(decoded.error().code == ErrorCode::kMismatch);
       CHECK(decoded.error().message ==
-            "frame: format version 7, this program reads none above 6; upgrade this node");
+            "frame: format version 8, this program reads none above 7; upgrade this node");
     }
   }
 }

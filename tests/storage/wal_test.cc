@@ -452,11 +452,11 @@ TEST_CASE("a segment of another format version is refused") {
   MemoryDisk disk = empty_log();
   std::vector<std::byte> bytes = disk.contents(kFirst);
   for (const std::size_t copy : {std::size_t{0}, std::size_t{kSectorBytes}}) {
-    store_little(bytes.data() + copy + 8, std::uint32_t{7});
+    store_little(bytes.data() + copy + 8, std::uint32_t{8});
     store_little(bytes.data() + copy + 64, crc32c(ByteView(bytes).subspan(copy, 64)));
   }
   disk.put(kFirst, bytes);
-  is_reported(recover(disk), ErrorCode::kMismatch, std::string(kFirst) + ": format version 7");
+  is_reported(recover(disk), ErrorCode::kMismatch, std::string(kFirst) + ": format version 8");
 }
 
 // --- Stale bytes ---
