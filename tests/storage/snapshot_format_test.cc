@@ -290,7 +290,7 @@ TEST_CASE("a header with contradicting fields is refused even if its checksum ma
 
 TEST_CASE("the format must not change: nodes of all versions write the same bytes") {
   const File file = sample();
-  CHECK(as_text(ByteView(file.bytes).first(12)) == std::string_view("VSPKSNAP\x06\0\0\0", 12));
+  CHECK(as_text(ByteView(file.bytes).first(12)) == std::string_view("VSPKSNAP\x07\0\0\0", 12));
   CHECK(file.bytes.size() == 1'796);
   CHECK(load_little<std::uint64_t>(file.bytes.data() + 16) == 0xc105'7e12);
   CHECK(load_little<std::uint64_t>(file.bytes.data() + 24) == 3);
