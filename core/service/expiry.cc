@@ -83,7 +83,7 @@ class ExpiringWriteHandler final : public HandlerOf<Execute> {
     if (std::ranges::none_of(done.parts, is_put)) revoke_granted();
     // The time of a key begins with its put, which may have come long after the grant.
     for (const kv::Put* const put : std::span(puts_).first(granted_)) {
-      tell(node::KeepAlive{put->lease});
+      leave_to_node(node::KeepAlive{put->lease});
       revoke_replaced(put->key, done.revision);
     }
     if (puts_.empty()) revoke_replaced(kv::first_keys(request_.operation).key, done.revision);
@@ -107,7 +107,12 @@ class ExpiringWriteHandler final : public HandlerOf<Execute> {
   }
 
   void revoke(kv::LeaseId lease) {
-    tell(node::Call{as_text(Execute({kv::Revoke{lease}}).operation), caller(), {}});
+    leave_to_node(node::Call{as_text(Execute({kv::Revoke{lease}}).operation), caller(), {}});
+  }
+
+  // The client does not wait for the answer. The empty callback makes a graceful stop wait for it.
+  void leave_to_node(const node::Request& request) {
+    context_.node.ask(request, [](const node::Answer&) {});
   }
 
   bool may_read_ = true;
