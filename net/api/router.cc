@@ -147,9 +147,12 @@ std::optional<HttpReply> Router::refusal_at(const HttpHead& head, Arrival arriva
 
 std::string_view Router::allowed_origin(const HttpHead& head, Arrival arrival) const {
   if (!head.origin || !has_clients(arrival.audience)) return {};
-  if (!api::route_of(path_of(head.target)).allows_cors()) return {};
+  const api::Route& route = api::route_of(path_of(head.target));
+  if (!route.allows_cors()) return {};
+  // The REST routes take the user from the client certificate, which a browser sends for any page.
+  const bool needs_listing = arrival.is_tls && route.browser == api::Browser::kCorsStrictly;
   for (const std::string& origin : cors_origins_) {
-    if (origin == "*" || origin == *head.origin) return origin;
+    if ((origin == "*" && !needs_listing) || origin == *head.origin) return origin;
   }
   return {};
 }
