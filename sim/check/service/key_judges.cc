@@ -25,9 +25,10 @@ class ExecuteJudge final : public Judge {
   bool must_begin_at_once() const {
     const node::NodeView& view = facts_.world.view(member_.id);
     const kv::StateMachine* const machine = facts_.world.node(member_.id).machine();
-    if (!machine || !view.is_current || attempt_.options.needs_leader || expires_ ||
+    if (!machine || !view.is_current || attempt_.options.needs_leader ||
         kv::changes_rules(call_.as<service::Execute>()->operation))
       return false;
+    if (expires_ && !machine->rules().has_own_leases) return false;  // a grant comes first
     if (may_await_proof_ && call_.as<service::Execute>()->access != kv::Access::kLocalRead)
       return false;
     const service::Authorization& said = attempt_.options.credentials.authorization;
