@@ -14,7 +14,7 @@ namespace vesper::net::api {
 
 inline constexpr std::string_view kKeyPath = "/kv/";
 
-// Both set `number` to the whole number in `text`. Errors: kInvalid.
+// read_number and read_ttl set `number` to the whole number in `text`. Errors: kInvalid.
 Status read_number(std::string_view name, std::string_view text, std::int64_t least,
                    std::int64_t& number);
 Status read_ttl(std::string_view text, std::int64_t& number);

@@ -6,8 +6,8 @@
 
 namespace vesper::net::api {
 
-// Both require that the route takes the request's method. Nullopt: the reply comes through
-// `server`.
+// serve_keys and serve_transaction require that the route takes the request's method. Nullopt: the
+// reply comes later, through `server`.
 std::optional<HttpReply> serve_keys(const KeyContext& context, HttpServer& server,
                                     HttpTicket ticket, const HttpRequest& request);
 std::optional<HttpReply> serve_transaction(const KeyContext& context, HttpServer& server,

@@ -26,7 +26,8 @@ class Preconditions {
   bool holds_if_none_match(kv::Revision revision) const {
     return !none_match_ || !none_match_->has(revision);
   }
-  // Those of If-Match. Empty: any revision will do. Requires: the request is not a read.
+  // The revisions that the header If-Match names. Empty: any revision will do.
+  // Requires: the request is not a read.
   std::vector<kv::Revision> revisions_to_match() const {
     return match_ ? match_->revisions : std::vector<kv::Revision>();
   }

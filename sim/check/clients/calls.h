@@ -25,7 +25,7 @@ class ModelListener {
   virtual ~ModelListener() = default;
   // The model has just taken this entry's operation.
   virtual void on_write(const kv::Operation& operation, const StoreModel::Expected& result) = 0;
-  // That operation, or a put of /request, has begun or ended the own lease of a key.
+  // The entry that the model has just applied has begun or ended the own lease of a key.
   virtual void on_own_lease(kv::LeaseId lease, bool has_ended) = 0;
   // The history begins with this lease.
   virtual void on_inherited(kv::LeaseId lease) = 0;

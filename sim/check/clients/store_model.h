@@ -56,7 +56,7 @@ class StoreModel {
     std::int64_t seconds = 0;
     bool has_ended = false;
   };
-  // Those since the last call, in their order.
+  // Returns the own leases that have begun or ended since the last call, oldest change first.
   std::vector<OwnLease> take_own_leases() { return std::exchange(own_changes_, {}); }
   void apply(const kv::LeaseCheckpoint& checkpoint);
   std::uint64_t keys() const { return keys_; }
