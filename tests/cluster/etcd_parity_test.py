@@ -112,9 +112,10 @@ def cors_for_all_origins_works_over_http2(programs):
         reply = must(["curl", "-si", "--http2", "--noproxy", "*", *cluster.client, "-H", "Origin: " + ORIGIN,
                       "-d", json.dumps(KEY), cluster.addresses[0] + "/v3/kv/range"], cwd=cluster.dir)
         check(reply.startswith("HTTP/2 200") and ALLOW.lower() + ": *" in reply, reply)
-        # A browser would send its client certificate with this request of any page.
+        # A browser would send its client certificate with this request of any page. The request has no body, because
+        # curl 7.88 fails if the refusal's RST_STREAM (NO_ERROR) arrives before curl has sent the body.
         reply = must(["curl", "-si", "--http2", "--noproxy", "*", *cluster.client, "-H", "Origin: " + ORIGIN,
-                      "-d", '{"then": [{"put": "k", "value": 1}]}', cluster.addresses[0] + "/txn"], cwd=cluster.dir)
+                      "-X", "POST", cluster.addresses[0] + "/txn"], cwd=cluster.dir)
         check(reply.startswith("HTTP/2 403"), reply)
 
 
