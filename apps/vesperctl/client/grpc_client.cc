@@ -40,14 +40,6 @@ bool may_pass(const net::GrpcError& error) {
          error.message == net::timed_out().message;
 }
 
-// The token has expired or is older than a change of the rules, or users were enabled meanwhile.
-bool needs_new_token(const net::GrpcError& error) {
-  return error.code == net::GrpcCode::kUnauthenticated ||
-         error.message.ends_with("revision of auth store is old") ||
-         error.message.ends_with("revision in header is old") ||
-         error.message.ends_with("user name is empty");
-}
-
 ErrorCode error_code_of(const net::GrpcError& error) {
   if (may_pass(error)) return ErrorCode::kUnavailable;
   const bool is_too_large = error.message.ends_with("request is too large") ||
@@ -288,7 +280,7 @@ Result<std::vector<std::string>> GrpcClient::ask_all(const char* method,
     // A try that had only the rest of the time says less than the one before it.
     if (!is_late || !error)
       error = Error{error_code_of(first.status), members_.front() + ": " + first.status.message};
-    if (needs_new_token(first.status) && !login_request_.empty() && method != kAuthenticate &&
+    if (needs_new_token(first.status.message) && method != kAuthenticate &&
         Clock::now() < gives_up) {
       sent.clear();
       VESPER_TRY(renew_token());
@@ -331,6 +323,15 @@ Status GrpcClient::log_in(std::string_view login) {
   to.text(net::etcd::kLoginRequest["name"], login.substr(0, login.find(':')));
   to.text(net::etcd::kLoginRequest["password"], login.substr(login.find(':') + 1));
   return renew_token();
+}
+
+// The token has expired or is older than a change of the rules, or users were enabled meanwhile.
+bool GrpcClient::needs_new_token(std::string_view message) const {
+  constexpr std::string_view kReasons[] = {"invalid auth token", "revision of auth store is old",
+                                           "revision in header is old", "user name is empty"};
+  return !login_request_.empty() && std::ranges::any_of(kReasons, [&](std::string_view each) {
+    return message.ends_with(each);
+  });
 }
 
 Status GrpcClient::renew_token() {

@@ -37,6 +37,8 @@ class GrpcClient {
   Status log_in(std::string_view login);
   // For a stream, which is not repeated. Does nothing before log_in.
   Status renew_token();
+  // Whether renew_token can mend a failure with this message. False before log_in.
+  bool needs_new_token(std::string_view message) const;
 
   // Returns the replies. It repeats requests, so they must allow that. A call that fails with
   // `harmless` has an empty reply. Errors, naming the member and its words: kUnavailable (no member

@@ -48,6 +48,7 @@ constexpr std::size_t kStepBytes = 1024 * 1024;
 constexpr std::size_t kBatchBytes = 4 * 1024 * 1024;
 constexpr std::size_t kBatchSteps = 2048;
 constexpr int kReadAttempts = 20;
+constexpr int kWatchLogins = 5;
 
 volatile std::sig_atomic_t is_asked_to_finish = 0;
 
@@ -250,10 +251,16 @@ class Import {
     while (const auto message = watch_->take_message()) {
       if (field_of(*message, kWatchResponse["canceled"]) != 0) {
         const std::string_view why = bytes_at(*message, kWatchResponse["cancel_reason"]);
+        // The token may have ended between the login and the creation of the watcher.
+        if (source_.needs_new_token(why) && ++refused_tokens_ < kWatchLogins) {
+          source_.disconnect({});
+          break;
+        }
         return invalid(
             fmt::format("the old cluster does not send the changes after revision {}: {}",
                         received_, why.empty() ? "it has compacted them" : why));
       }
+      refused_tokens_ = 0;
       const kv::Revision known = received_;
       const auto listed = list_at(*message, kWatchResponse["events"]);
       for (const std::string_view event : listed) {
@@ -551,6 +558,7 @@ class Import {
   Protection protection_;
   LeaseCopies leases_{source_, target_};
   std::shared_ptr<GrpcClient::Call> watch_;
+  int refused_tokens_ = 0;  // by the source's watches, in a row
   std::deque<Change> waiting_;
   std::optional<Progress> copying_;  // of the keys that were read
   kv::Revision received_ = 0;        // all changes up to it are written, or wait
