@@ -32,6 +32,8 @@ struct TimeSlice {
   std::uint64_t successes = 0;
   Duration p50;
   Duration max;
+  Duration p99;
+  std::uint64_t measured = 0;  // operations with a latency
 };
 
 }  // namespace vesper::sim

@@ -151,7 +151,8 @@ std::vector<TimeSlice> ClientMeter::slices() const {
     const Instant to = Instant() + whole * (slice + 1) / kTimeSlices;
     const ClientFigures figures =
         figures_of(since(from).first(since(from).size() - since(to).size()));
-    all.push_back({from, to, figures.successes, figures.p50, figures.max});
+    all.push_back(
+        {from, to, figures.successes, figures.p50, figures.max, figures.p99, figures.successes});
   }
   return all;
 }
