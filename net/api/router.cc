@@ -305,9 +305,14 @@ HttpReply Router::on_status(const HttpRequest& request) {
 // credentials pass that check.
 std::optional<HttpReply> Router::on_cluster(HttpTicket ticket, const HttpRequest& request) {
   if (!server_->may_wait(ticket)) return overloaded_reply("too many requests in progress");
-  const auto user = service_.user_of(auth::parse_credentials(request.credentials));
-  survey_.ask([this, ticket, user](const auto& members) {
+  const service::Credentials credentials = auth::parse_credentials(request.credentials);
+  survey_.ask([this, ticket, credentials](const auto& members) {
+    // The check follows the survey, so a node whose status says `current` has checked the
+    // credentials against current rules.
+    const auto user = service_.user_of(credentials);
     JsonBody json;
+    if (const kv::Store* const store = runtime_.store(); store && store->users().is_enabled())
+      json.add("auth_revision", store->users().revision() + 1);  // as in etcd's AuthStatus
     json.add("id", runtime_.view().id)
         .add("log", RawJson{user ? runtime_.logger().recent() : "null"});
     json.add("user", null_if_empty(user.value_or(""))).add("members", api::statuses_of(members));

@@ -126,6 +126,20 @@ def only_root_sees_names_and_they_stay_text(programs):
         check(refused.returncode == 1 and "needs the role root" in refused.stderr, refused)
 
 
+def the_query_of_the_dashboard_hides_only_small_reads(programs):
+    with with_users(programs, 1) as (cluster, _):
+        at = cluster.addresses[0]
+        fill(at, "/big/", 1000)
+        post(at, "kv/range?dashboard", ANN, key=b64("a/read"))
+        post(at, "kv/put?dashboard", key=b64("written/key"))
+        post(at, "kv/range?dashboard", **under("/big/"))
+        ask(at, "POST", "/v3/auth/authenticate?dashboard", {"name": "ann", "password": "wrong"})
+        clients = top(programs, at, *AS_ROOT)["clients"]
+        check_equal({(row["operation"], row["prefix"]) for row in clients
+                     if row["operation"] in ("Range", "Put", "Authenticate", "GET /top")},
+                    {("Range", "/big/"), ("Put", "written/"), ("Authenticate", "")}, "the counted requests")
+
+
 def only_members_get_the_load_of_a_member(programs):
     with Pods(programs, 2) as pods:
         for pod in range(2):
@@ -146,4 +160,5 @@ def only_members_get_the_load_of_a_member(programs):
 if __name__ == "__main__":
     main([the_scanner_among_fifty_is_named, a_scanner_that_reconnects_adds_up_over_all_members,
           events_count_while_their_watch_lasts, missing_members_are_named_even_without_a_quorum,
-          only_root_sees_names_and_they_stay_text, only_members_get_the_load_of_a_member], calm=True)
+          only_root_sees_names_and_they_stay_text, only_members_get_the_load_of_a_member,
+          the_query_of_the_dashboard_hides_only_small_reads], calm=True)

@@ -5,6 +5,7 @@
 #include "net/api/etcd/saved_snapshot.h"
 #include "net/api/http_responder.h"
 #include "net/http/open_body.h"
+#include "net/http/query.h"
 #include "net/json/json.h"
 #include "net/websocket/handshake.h"
 #include "net/websocket/json_nesting.h"
@@ -23,6 +24,15 @@ service::CallOptions options_of(const GrpcCall& call) {
 // The node's latency is that of these methods.
 bool is_about_keys(const Method& method) {
   return method.json_path.starts_with("kv/");
+}
+
+// Whether the reply's first record has a JSON value. etcd's messages have no field for that.
+bool starts_with_json_value(const service::Reply& reply) {
+  const auto* const executed = std::get_if<service::Executed>(&reply.body);
+  if (executed == nullptr || executed->outcome->parts.empty()) return false;
+  const auto* const ranged = std::get_if<kv::Ranged>(&executed->outcome->parts.front());
+  return ranged != nullptr && !ranged->records.empty() &&
+         ranged->records.front().form() == kv::Form::kJson;
 }
 
 }  // namespace
@@ -68,7 +78,11 @@ class Calls::JsonResponder final : public HttpResponder {
       : HttpResponder(origin, server, ticket), calls_(calls), method_(method) {}
 
   void write_reply(const service::Reply& reply) override {
-    HttpReply message{.long_body = calls_.encode(reply, Encoding::kJson)};
+    HttpReply message;
+    // This comes first, because encode() consumes the records.
+    if (is_of_dashboard() && starts_with_json_value(reply))
+      message.headers.emplace_back("Vesper-Value-Type", "json");
+    message.long_body = calls_.encode(reply, Encoding::kJson);
     if (!message.long_body) message.body = calls_.text_;
     answer(message);
   }
@@ -287,8 +301,7 @@ void Calls::on_grpc_end(const GrpcCall& call) {
 std::optional<HttpReply> Calls::on_json(const Method& method, const HttpRequest& request,
                                         HttpServer& server, HttpTicket ticket) {
   service::CallOptions options = api::options_of(request);
-  const CallOrigin origin =
-      origin_of(method, request.credentials, std::chrono::steady_clock::now());
+  CallOrigin origin = origin_of(method, request.credentials, std::chrono::steady_clock::now());
   if (method.shape != Shape::kUnary || request.websocket_key) {
     const auto stream =
         std::make_shared<Stream>(*this, origin, method, Encoding::kJson, std::move(options));
@@ -299,6 +312,7 @@ std::optional<HttpReply> Calls::on_json(const Method& method, const HttpRequest&
     stream->on_requests_end();
     return std::nullopt;
   }
+  origin.is_of_dashboard = has_parameter(request.target, "dashboard");
   const Result<std::string> protobuf = protobuf_of_json(*method.request, request.body, limits_);
   Parsed parsed = protobuf.ok() ? read_request(method, protobuf.value(), limits_)
                                 : RpcError{Code::kInvalidArgument, protobuf.error().message};

@@ -32,6 +32,7 @@ struct FinishedCall {
   bool is_range = false;          // `key` is the start of a range
   bool is_write = false;          // for a transaction: whether either branch writes
   bool is_long_lived = false;     // a stream or a lock, which lasts as long as clients want
+  bool is_of_dashboard = false;   // the request has the query ?dashboard
   CallResult result = CallResult::kOk;
   std::uint64_t request_bytes = 0;            // approximate size of the request's keys and values
   std::uint64_t reply_bytes = 0;              // estimated; from a sample, if the reply is long

@@ -16,6 +16,7 @@ struct CallOrigin {
   std::string_view method;  // becomes FinishedCall::method
   ClientAddress address;
   std::chrono::steady_clock::time_point began = std::chrono::steady_clock::now();
+  bool is_of_dashboard = false;  // as in FinishedCall
 
   // Tells the observers about a request that never reaches the service, because the request is
   // malformed or exceeds a limit.
@@ -25,7 +26,9 @@ struct CallOrigin {
 class ObservedResponder : public service::Responder {
  public:
   explicit ObservedResponder(const CallOrigin& origin)
-      : observers_(origin.observers), call_{origin.method, origin.address, origin.began} {}
+      : observers_(origin.observers), call_{origin.method, origin.address, origin.began} {
+    call_.is_of_dashboard = origin.is_of_dashboard;
+  }
   ObservedResponder(const ObservedResponder&) = delete;
   ObservedResponder& operator=(const ObservedResponder&) = delete;
 
@@ -47,6 +50,7 @@ class ObservedResponder : public service::Responder {
   // Requires: the call has ended, or is a unary call whose reply has been passed to send().
   std::chrono::nanoseconds duration() const { return call_.duration(); }
   bool is_cancelled() const { return is_cancelled_; }
+  bool is_of_dashboard() const { return call_.is_of_dashboard; }
 
  private:
   void report(const service::Ending& ending, const service::Reply* reply = nullptr);

@@ -1,7 +1,9 @@
 #include "net/api/top/top.h"
 
+#include "core/service/answers.h"
 #include "core/store/first_keys.h"
 #include "core/store/store.h"
+#include "core/store/work.h"
 #include "net/api/members/peer_access.h"
 #include "net/json/json.h"
 #include "net/runtime.h"
@@ -44,6 +46,17 @@ std::uint64_t keys_touched(const FinishedCall& call) {
       keys += static_cast<std::uint64_t>(deleted->count);
   }
   return keys;
+}
+
+// Whether the call only serves to look at the cluster. Such calls would lead the report of a quiet
+// cluster. Any client can claim to be the dashboard, so writes, large reads and wrong passwords
+// always count.
+bool is_left_out(const FinishedCall& call, const Usage& usage) {
+  constexpr std::uint64_t kLargeReadWork = 1000;
+  if (call.error != nullptr && *call.error == service::wrong_password()) return false;
+  if (call.method == "GET /top") return true;
+  return call.is_of_dashboard && !call.is_write &&
+         usage.weight() < kLargeReadWork * kv::Work::kBytesOfKey;
 }
 
 const char* why_load_is_missing(int status) {
@@ -94,7 +107,8 @@ void Top::on_streamed(const FinishedCall& call, const service::Reply& reply) {
 
 void Top::on_finished(const FinishedCall& call) {
   const std::uint64_t bytes = call.request_bytes + (call.is_long_lived ? 0 : call.reply_bytes);
-  load_.count(call, call.key, {1, keys_touched(call), bytes}, runtime_.loop().now());
+  const Usage usage{1, keys_touched(call), bytes};
+  if (!is_left_out(call, usage)) load_.count(call, call.key, usage, runtime_.loop().now());
 }
 
 Report Top::own_report() {
