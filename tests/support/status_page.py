@@ -25,6 +25,14 @@ class Page(Browser):
         """Replaces the text in the field that has the focus, and presses Enter."""
         self.value("document.activeElement.select()")
         self.call("Input.insertText", text=text)
+        self.press_enter()
+
+    def activate(self, selector):
+        """Presses Enter on an element. Unlike a click, this cannot miss while the tables above the element grow."""
+        self.value(f"document.querySelector({selector!r}).focus()")
+        self.press_enter()
+
+    def press_enter(self):
         self.call("Input.dispatchKeyEvent", type="keyDown", key="Enter", text="\r", windowsVirtualKeyCode=13)
 
     def log_in(self, user, password):
@@ -33,6 +41,10 @@ class Page(Browser):
         self.call("Input.insertText", text=user)
         self.call("Input.dispatchKeyEvent", type="keyDown", key="Tab", windowsVirtualKeyCode=9)
         self.enter(password)
+
+    def focus(self):
+        """The id of the element that has the focus, or else its text."""
+        return self.value("document.activeElement.id || document.activeElement.innerText")
 
     def draws_load(self):
         return int(self.text("#rate-top").replace(",", "")) >= 20
