@@ -70,7 +70,7 @@ sim_cold_sources = files(
   'check/explain/consensus.cc', 'check/explain/explainer.cc', 'check/explain/machines.cc', 'check/explain/network.cc',
   'run/failed_check.cc', 'run/stop_point.cc', 'picture/cluster_state.cc', 'check/skipped.cc', 'picture/turn_words.cc',
   'check/meanings.cc', 'faults/by_name.cc', 'faults/disasters.cc', 'faults/links.cc', 'faults/nodes.cc',
-  'faults/verbs/by_client.cc', 'faults/verbs/clients.cc',
+  'faults/verbs/by_client.cc', 'faults/verbs/clients.cc', 'run/step_settings.cc',
   # These read, draw, shrink and write scenarios.
   'scenario/call_fault_reader.cc', 'scenario/disaster_rules.cc', 'scenario/knobs.cc',
   'scenario/parser.cc', 'scenario/random_reader.cc', 'scenario/reader.cc', 'scenario/rewriter.cc', 'scenario/rules.cc',
@@ -94,7 +94,8 @@ picture_page = custom_target('picture_page', input: 'picture/page.html', output:
   depend_files: files('picture/causes.js', 'picture/draw.js', 'picture/input.js', 'picture/run.js', 'picture/view.js',
     'picture/viewer.css', 'picture/viewer.html', 'picture/words.js', 'picture/rows.js', 'picture/draw_rows.js',
     'picture/program.js', 'picture/cluster_facts.js', 'picture/scenario_facts.js', 'picture/moments.js',
-    'picture/story.js', 'picture/draw_story.js', 'picture/player.js', 'picture/clients.js', 'picture/link.js'),
+    'picture/story.js', 'picture/draw_story.js', 'picture/player.js', 'picture/clients.js', 'picture/link.js',
+    'picture/draw_latency.js'),
   command: [files('picture/embed.py'), '@INPUT@', '@OUTPUT@'])
 # Ninja starts units in the order of their declaration, so the longest come first. Each further library would parse
 # and instantiate the same headers again, so the rare code joins one of the others.

@@ -31,8 +31,9 @@ extern "C" const char* vesper_hash(const char* text) {
 // The first run finds out how many events the picture has to skip.
 extern "C" const char* vesper_picture(const char* text) {
   return with_scenario(text, [](const Scenario& scenario) {
-    const std::uint64_t events = run_scenario(scenario, {.seed = scenario.seed}).event;
-    Picture picture(events - std::min(events, Picture::kEventsMost));
+    const RunResult known = run_scenario(scenario, {.seed = scenario.seed, .tells_story = true});
+    Picture picture(known.event - std::min(known.event, Picture::kEventsMost));
+    picture.keep_states_of(known.story);
     picture.set_scenario(scenario);
     const RunResult result = run_scenario(
         scenario, {.seed = scenario.seed, .observers = {&picture}, .tells_story = true});

@@ -72,6 +72,16 @@ function handoverFacts(run) {
   }));
 }
 
+// What the operator hears after a request to hand over.
+function handoverAnswerFacts(run) {
+  return run.handOvers.map(({m, node, leader, refusal}) => {
+    const {role, term} = run.stateAt(node, run.momentAtTime(run.times[m]));
+    const failure = refusal ? `n${node} refuses to hand over: ${refusal}.` : `n${node} has not completed the handover in time.`;
+    return {m, topic: "answer to a handover", text: leader >= 0 ? `n${node} tells the operator that n${leader} leads now.`
+        : failure + (role === LEADER ? ` n${node} still leads term ${term}.` : "")};
+  });
+}
+
 // Who has first committed each entry that the violation names.
 function commitFacts(run) {
   return run.entries.flatMap(index => {
@@ -228,7 +238,8 @@ function clusterFacts(run) {
   const owners = new Map([...run.asked.values()].filter(each => each.text.startsWith("grant"))
       .map(each => [each.answer, ` of ${each.who}`]));
   return [
-    ...facts, ...splitVoteFacts(run), ...snapshotFacts(run), ...handoverFacts(run), ...commitFacts(run), ...quorumFacts(run, members),
+    ...facts, ...splitVoteFacts(run), ...snapshotFacts(run), ...handoverFacts(run), ...handoverAnswerFacts(run),
+    ...commitFacts(run), ...quorumFacts(run, members),
     ...members.slice(1).map(each => ({m: each.m, topic: each.members.joint ? "joint consensus" : "change of members",
                                       text: membersText(each.members)})),
     ...expiries.map(({end, lease}) => ({m: end, topic: "expired lease",

@@ -12,7 +12,8 @@ namespace {
 
 constexpr std::size_t kKeysPrinted = 1000;
 constexpr std::size_t kValueBytesPrinted = 60;
-constexpr const char* kNodeRow = "{:<6}{:<15}{:>6}{:>6}{:>8}{:>9}{:>8}\n";
+// After a restore, an index has 13 digits.
+constexpr const char* kNodeRow = "{:<6}{:<15}{:>6}{:>6} {:>7} {:>8} {:>7}\n";
 
 std::string row_of_node(const World& world, NodeId node) {
   if (!world.is_up(node) || world.has_stopped(node))
@@ -41,6 +42,15 @@ std::string describe_store(const kv::Store& store, NodeId node) {
 
 }  // namespace
 
+const node::Node* node_with_newest_store(std::span<const node::Node* const> nodes) {
+  const node::Node* newest = nullptr;
+  for (const node::Node* const each : nodes) {
+    if (each->stopped() || each->machine() == nullptr) continue;
+    if (newest == nullptr || each->view().applied > newest->view().applied) newest = each;
+  }
+  return newest;
+}
+
 std::vector<kv::Record> first_records(const kv::Store& store, std::size_t most) {
   const kv::Table& keys = store.keys();
   std::vector<kv::Record> records;
@@ -64,17 +74,16 @@ std::string describe_record(const kv::Record& record) {
 std::string describe_state(const World& world) {
   std::string text =
       fmt::format(kNodeRow, "node", "role", "term", "vote", "commit", "applied", "last");
-  std::optional<NodeId> newest;
+  std::vector<const node::Node*> running;
   for (const NodeId node : all_machines(world.config())) {
     if (!world.has_begun(node)) continue;
     text += row_of_node(world, node);
-    if (world.is_up(node) && !world.has_stopped(node) && world.node(node).machine() != nullptr &&
-        world.is_in_newest_cluster(node) &&
-        (!newest || world.view(node).applied > world.view(*newest).applied))
-      newest = node;
+    if (world.is_up(node) && !world.has_stopped(node) && world.is_in_newest_cluster(node))
+      running.push_back(&world.node(node));
   }
-  if (!newest) return text + "keys: unknown, because no running node has a store\n";
-  return text + describe_store(world.node(*newest).machine()->store(), *newest);
+  const node::Node* const newest = node_with_newest_store(running);
+  if (newest == nullptr) return text + "keys: unknown, because no running node has a store\n";
+  return text + describe_store(newest->machine()->store(), newest->config().id);
 }
 
 }  // namespace vesper::sim

@@ -1,6 +1,7 @@
 // Describes the nodes, keys and leases of one instant, for `run --until` and for pictures.
 #pragma once
 
+#include <span>
 #include <string>
 #include <vector>
 
@@ -11,6 +12,10 @@ namespace vesper::sim {
 
 // A table of the nodes, and then the keys and leases of the node that has applied the most.
 std::string describe_state(const World& world);
+
+// The first of these nodes that has applied the most, among those that run and have a store.
+// nullptr: there is none.
+const node::Node* node_with_newest_store(std::span<const node::Node* const> nodes);
 
 // The first `most` keys of the store, in order.
 std::vector<kv::Record> first_records(const kv::Store& store, std::size_t most);

@@ -56,7 +56,7 @@ function drawBands(c, x, y, most, isMap = false) {
 // A turn seldom ends at a moment of the picture.
 function pxAtTime(time) {
   const m = run.momentAtTime(time);
-  return m === run.lastMoment ? px(m) : px(m) + (px(m + 1) - px(m)) * (time - run.times[m]) / (run.times[m + 1] - run.times[m]);
+  return m === run.lastMoment || time < run.times[m] ? px(m) : px(m) + (px(m + 1) - px(m)) * (time - run.times[m]) / (run.times[m + 1] - run.times[m]);
 }
 function drawBusyTimes(c) {
   const begin = run.times[Math.max(momentAt(measured.left) - 1, 0)], end = run.times[momentAt(measured.width) + 1] ?? Infinity;
@@ -218,7 +218,7 @@ function draw() {
     c.fillRect(px(run.lastMoment), TOP - 8, 2, bottom - TOP + 8);
   }
   if (run.outages.length) drawOutages(c, bottom);
-  if (clientsHeight()) drawClients(c, bottom + outageHeight() - clientsHeight());
+  if (latencyHeight()) drawLatency(c, bottom + outageHeight() - latencyHeight());
   drawBelowNodes(c, bottom + outageHeight(), lanes.clientHeight);
   if (player) {
     hideFuture(c, 0, bottom + outageHeight());

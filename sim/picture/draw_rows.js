@@ -1,7 +1,7 @@
 // Draws the part of a picture below the nodes' lanes: the time axis, the witnesses (the operations that show the
 // violation), and the rows of rows.js.
 /* global run, causes, switches, xs, view, measured, px, width, laneY, countWhile, withAnswer */
-/* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(drawBelowNodes|heightBelowNodes)$"}] */
+/* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(drawBelowNodes|heightBelowNodes|leastHeightBelowNodes)$"}] */
 
 const LOOKS = {done: "#b5dcc3", failed: "#d9d9d9", unknown: "#f3d98f", open: "#e6e6f0", mark: "#f6cdd3", change: "#555", lease: "#c5ddf2",
                holds: "#c9b0e4", waits: "#ece4f5", watcher: "#bfe5e5", missed: "#ffd54d"};
@@ -15,6 +15,10 @@ const setFont = (c, style) => { c.font = style + " system-ui, sans-serif"; };
 
 function heightBelowNodes() {
   return AXIS + causes.story.length * WITNESS + run.rows.reduce((sum, row) => sum + Math.min(row.items.length, 4) * LINE + 5, 16);
+}
+// With room for one row, and for the line that tells of the others.
+function leastHeightBelowNodes() {
+  return AXIS + causes.story.length * WITNESS + (run.rows.length ? 2 * LINE + 5 : 0) + (run.rows.length > 1 ? 16 : 0);
 }
 function fitted(c, text, most) {
   let shown = text;

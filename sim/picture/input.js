@@ -23,16 +23,27 @@ function scrollRows(by) {
   rowsShown.first += by;
   draw();
 }
+const hideTip = () => { $("tip").style.display = "none"; };
+// Says what is at the pointer, beside the pointer and inside the window.
+function showTip({offsetX: x, offsetY: y, clientX, clientY}, frame) {
+  const item = rowsShown.boxes.find(box => box.low - 2 <= x && x <= box.high + 2 && box.y <= y && y < box.y + LINE)?.item;
+  const tip = $("tip"), text = frame ? frameTip(frame) : item ? itemTip(item) : latencyTip(x, y);
+  if (!text) return hideTip();
+  tip.textContent = text;
+  Object.assign(tip.style, {display: "block", left: "0"});
+  tip.style.left = Math.max(0, Math.min(clientX + 14, document.documentElement.clientWidth - tip.offsetWidth)) + "px";
+  tip.style.top = Math.min(clientY + 14, innerHeight - tip.offsetHeight) + "px";
+}
 function hover(event) {
   const frame = frameAt(event.offsetX, event.offsetY);
   if (frame !== hovered) { hovered = frame; draw(); }
-  const {offsetX: x, offsetY: y} = event;
-  const item = rowsShown.boxes.find(box => box.low - 2 <= x && x <= box.high + 2 && box.y <= y && y < box.y + LINE)?.item;
-  $("tip").style.display = frame || item ? "block" : "none";
-  if (!frame && !item) return;
-  $("tip").textContent = frame ? frameTip(frame) : itemTip(item);
-  $("tip").style.left = Math.max(0, Math.min(event.clientX + 14, innerWidth - 440)) + "px";
-  $("tip").style.top = Math.min(event.clientY + 14, innerHeight - $("tip").offsetHeight) + "px";
+  showTip(event, frame);
+}
+function showWithSwitches() {
+  layOutAgain();
+  tell();
+  draw();
+  writeLink();
 }
 function listen() {
   let drag = null;
@@ -66,8 +77,11 @@ function listen() {
     if (rowsShown.isCut && event.offsetY > lanes.clientHeight - LINE) return scrollRows(rowsShown.isAtEnd ? -Infinity : rowsShown.count);
     hovered = frameAt(event.offsetX, event.offsetY, event.pointerType === "touch" ? 14 : 6);
     select(hovered?.end >= 0 ? hovered.end : momentAt(event.offsetX));
+    showTip(event, hovered);
   };
-  lanes.onpointerleave = () => { $("tip").style.display = "none"; };
+  // A finger leaves with each tap, so its tip stays until the next touch.
+  lanes.onpointerleave = event => { if (event.pointerType !== "touch") hideTip(); };
+  onpointerdown = hideTip;
   lanes.onwheel = event => {
     event.preventDefault();
     if (event.offsetX < measured.left) return scrollRows(Math.sign(event.deltaY));
@@ -80,9 +94,14 @@ function listen() {
   map.onpointerdown = map.onpointermove = jump;
   $("search").onkeydown = event => {
     event.stopPropagation();
-    if (event.key === "Enter") $("search").style.background = search(true) ? "" : "#fbd5da";
+    if (event.key === "Enter") $("search").classList.toggle("unmatched", !search(true) && $("search").value.trim() !== "");
     if (event.key === "Escape") $("search").blur();
   };
+  $("search").oninput = () => $("search").classList.remove("unmatched");
+  // The filter keeps the keys only if the reader has come to it with the keyboard.
+  let isFilterClicked = false;
+  $("only").onpointerdown = () => { isFilterClicked = true; };
+  $("only").onblur = () => { isFilterClicked = false; };
   const advance = by => switches.led ? step(by) : stepMoment(by);
   const keys = {
     ArrowRight: event => event.shiftKey ? show(view.from + (view.to - view.from) / 4, view.to + (view.to - view.from) / 4) : advance(1),
@@ -97,7 +116,8 @@ function listen() {
   };
   onkeydown = event => {
     if (event.ctrlKey || event.metaKey || event.altKey || !keys[event.key]) return;
-    if (event.target.matches?.("textarea, select, input[type=range]")) return;
+    if (event.target === $("only") && isFilterClicked) $("only").blur();
+    else if (event.target.matches?.("textarea, select, input[type=range]")) return;
     if (event.key === " " && event.target.matches?.("button, input, summary")) return;  // the key presses that control
     // Where the help or the page scrolls, these keys are the browser's.
     if (/^(Arrow(Up|Down)|Page(Up|Down))$/.test(event.key) && (!$("help").hidden || matchMedia("(max-width: 900px)").matches)) return;
@@ -108,22 +128,15 @@ function listen() {
   // After a click, the space bar must not press the same control again.
   $("viewer").onclick = event => event.detail && event.target.matches("button, summary, [type=checkbox]") && event.target.blur();
   $("store").ontoggle = () => select(cursor);
-  $("only").onchange = () => {
-    layOut();
-    select(cursor);
-  };
+  $("only").onchange = showWithSwitches;
   $("go").onclick = keys.v;
   $("ask").onclick = keys["?"];
   $("help").onclick = keys.Escape;
   for (const name in switches) {
     $(name).onchange = () => {
-      const from = momentAt(measured.left), to = momentAt(measured.left + width());
       switches[name] = $(name).checked;
       if (name === "led") endPlaying();  // this switch decides where the playing ends
-      layOut();
-      tell();
-      show(xs[from] - 1, xs[to] + 1);
-      writeLink();
+      showWithSwitches();
     };
   }
   onresize = draw;

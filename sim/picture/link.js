@@ -1,5 +1,6 @@
 // Keeps what the reader sees in the page's address, and shows what an address names.
-/* global $, run, cursor, view, switches, player, hasCauses, layOut, select, show, goToMoment */
+/* global $, run, cursor, view, switches, player, hasCauses, layOutAgain, placesInView, xOfPlace, select, show,
+   goToMoment */
 /* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(writeLinkSoon|openLink)$"}] */
 
 const LINK_DELAY = 200;  // milliseconds; browsers limit how often a page may change its address
@@ -15,7 +16,7 @@ function placeInLink() {
   if (run.visited?.moment.m === cursor && run.visited.view === view) return [`moment=${run.visited.moment.place + 1}`];
   // Steps and expectations between two events share the number of one.
   return [`event=${run.events[cursor]}`, run.momentOf(run.events[cursor]) !== cursor && `at=${run.times[cursor]}`,
-          `view=${view.from.toFixed(2)},${view.to.toFixed(2)}`];
+          `view=${placesInView().map(place => Number(place.toFixed(4)))}`];
 }
 
 function writeLink() {
@@ -26,7 +27,7 @@ function writeLink() {
 
 function writeLinkSoon() {
   clearTimeout(linkTimer);
-  if (!player) linkTimer = setTimeout(writeLink, LINK_DELAY);
+  if (!player?.isRunning) linkTimer = setTimeout(writeLink, LINK_DELAY);
 }
 
 function openLink(link) {
@@ -36,12 +37,12 @@ function openLink(link) {
   run.opening = undefined;
   for (const name in switches) $(name).checked = switches[name] = on.includes(name) && !$(name).disabled;
   $("only").value = fields.get("node") ?? "";
-  layOut();
+  layOutAgain();
   if (moment) goToMoment(moment);
   else if (event >= 0) select(run.momentOfStamp(event, Number(fields.get("at") ?? Infinity)), true);
   else select(cursor);
   const [from, to] = (fields.get("view") ?? "").split(",").map(parseFloat);
-  if (from < to) show(from, to);
+  if (from < to) show(xOfPlace(from), xOfPlace(to));
   writeLink();
   $("stepper").scrollIntoView({block: "start"});  // on a phone, the time line is below the list
 }

@@ -3,8 +3,8 @@
 // A fact has a place `m` in the run, a `topic` and a `text`. It may also have the `name` and the `line` of its table in
 // the scenario's file, a `verdict`, and a condition (`code`) with the words before it (`lead`) and the meaning of its
 // names (`gloss`). A fact about faults lists those that are no repairs as `harms`. Facts with the same `key`, by default
-// the topic, are repetitions of each other. A moment has all facts of one instant.
-/* global clusterFacts, outageFacts, scenarioFacts, grouped, counted, spanText, faultsInBrief */
+// the topic, are repetitions of each other. A moment has all facts of one instant, and shows the state after them.
+/* global clusterFacts, outageFacts, figureFacts, scenarioFacts, clockText, grouped, counted, spanText, faultsInBrief */
 /* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(momentsOf|foldRepetitions|foldText|foldFaultsText|tellingMoment)$"}] */
 
 const UNFOLDED_MOST = 18;  // a list of this length is never folded
@@ -15,12 +15,12 @@ const FOLD_FAULTS_MOST = 10;  // that a folded line names
 function momentsOf(run) {
   const {steps, faults, requests, expectations, ends} = scenarioFacts(run), explained = new Set();
   const happened = [...requests, ...faults, ...clusterFacts(run), ...steps, ...outageFacts(run)].sort((a, b) => a.m - b.m);
-  const facts = [...happened, ...expectations, ...ends];
+  const facts = [...happened, ...expectations, ...ends, ...figureFacts(run)];
   const instants = [...grouped(facts, fact => run.times[fact.m]).values()].sort((a, b) => a[0].m - b[0].m);
   return instants.map(same => {
     const lines = new Set(same.map(fact => fact.line).filter(line => run.story.comments[line] && !explained.has(line)));
     for (const line of lines) explained.add(line);
-    return {m: Math.max(...same.map(fact => fact.m)), facts: same, comments: [...lines].map(line => run.story.comments[line]),
+    return {m: run.momentAtTime(run.times[same[0].m]), facts: same, comments: [...lines].map(line => run.story.comments[line]),
             names: [...new Set(same.map(fact => fact.name).filter(Boolean))]};
   }).filter(moment => moment.names.length || moment.comments.length || moment.facts.some(fact => fact.text || fact.code))
       .map((moment, place) => ({...moment, place}));
@@ -57,7 +57,7 @@ function foldText(fold) {
 // Whom the faults of a fold have hit, and when.
 function foldFaultsText(run, fold) {
   const hits = fold.flatMap(moment => moment.facts).filter(fact => fact.harms?.length), more = hits.length - FOLD_FAULTS_MOST;
-  const told = hits.slice(0, FOLD_FAULTS_MOST).map(({m, harms}) => `${Number((run.times[m] / 1e6).toFixed(3))}\u00a0s: ${faultsInBrief(harms)}`);
+  const told = hits.slice(0, FOLD_FAULTS_MOST).map(({m, harms}) => `${clockText(run.times[m]).replace(" ", "\u00a0")}: ${faultsInBrief(harms)}`);
   return hits.length ? `At ${told.join("; ")}${more > 0 ? `; and ${more} more` : ""}.${run.keepsQuorum ? " A quorum remained throughout." : ""}` : "";
 }
 

@@ -93,18 +93,23 @@ Picture::Picture(std::uint64_t begin) : OperationLog(begin) {
 
 // --- Records ---
 
-void Picture::add_moment(std::uint64_t event, Instant at) {
-  if (event == told_event_ && microseconds(at) == told_time_) return;
+void Picture::add_stamp(Stamp stamp) {
+  const std::int64_t time = microseconds(stamp.at);
+  if (stamp.event == told_event_ && time == told_time_) return;
   json_.StartArray();
   json_.Uint(static_cast<unsigned>(Kind::kEvent));
-  json_.Uint64(event - std::exchange(told_event_, event));
-  json_.Int64(microseconds(at) - std::exchange(told_time_, microseconds(at)));
+  json_.Uint64(stamp.event - std::exchange(told_event_, stamp.event));
+  json_.Int64(time - std::exchange(told_time_, time));
   json_.EndArray();
 }
 
+void Picture::add_moment(std::uint64_t event, Instant at) {
+  add_seen();
+  add_stamp({at, event});
+}
+
 template <class... Values>
-void Picture::begin_record(Kind kind, Instant at, const Values&... values) {
-  add_moment(event_ + 1, at);
+void Picture::begin_record(Kind kind, const Values&... values) {
   json_.StartArray();
   json_.Uint(static_cast<unsigned>(kind));
   (add_value(values), ...);
@@ -119,9 +124,7 @@ void Picture::add(Kind kind, Instant at, const Values&... values) {
 
 template <class... Values>
 void Picture::append(Kind kind, const Values&... values) {
-  json_.StartArray();
-  json_.Uint(static_cast<unsigned>(kind));
-  (add_value(values), ...);
+  begin_record(kind, values...);
   json_.EndArray();
 }
 
@@ -158,26 +161,6 @@ void Picture::add_entry(Instant at, const raft::Entry& entry) {
   add(Kind::kEntry, at, entry.term().value(), entry.index().value(), text_of(entry));
 }
 
-void Picture::add_changes(Instant at, NodeId id, Seen& node) {
-  add_log(at, id, node);
-  add_state(at, id, node);
-  add_disk(at, id, node);
-  add_voters(at, id, node);
-}
-
-void Picture::add_voters(Instant at, NodeId id, Seen& node) {
-  if (node.node->raft() == nullptr) return;
-  constexpr std::size_t kStandings = 4;
-  std::vector<std::vector<NodeId>> members(kStandings);
-  for (const raft::Member& member : node.node->raft()->configuration().members())
-    members.at(static_cast<std::size_t>(member.standing)).push_back(member.id);
-  if (members == node.members) return;
-  node.members = std::move(members);
-  begin_record(Kind::kVoters, at, id);
-  add_groups(node.members);
-  json_.EndArray();
-}
-
 void Picture::add_groups(const std::vector<std::vector<NodeId>>& groups) {
   for (const std::vector<NodeId>& group : groups) {
     json_.StartArray();
@@ -190,61 +173,73 @@ void Picture::add_groups(const std::vector<std::vector<NodeId>>& groups) {
 void Picture::add_links(Instant at, const Fault& fault) {
   const auto* network = std::get_if<NetworkFault>(&fault);
   if (const auto* link = std::get_if<LinkFault>(&fault)) {
-    begin_record(Kind::kLink, at, link->from, link->to, static_cast<std::uint64_t>(link->kind));
+    add_moment(event_ + 1, at);
+    begin_record(Kind::kLink, link->from, link->to, static_cast<std::uint64_t>(link->kind));
   } else if (const auto* partition = std::get_if<Partition>(&fault)) {
-    begin_record(Kind::kGroups, at);
+    add_moment(event_ + 1, at);
+    begin_record(Kind::kGroups);
     add_groups(partition->groups);
   } else if (network != nullptr && network->kind == NetworkFault::Kind::kHealed) {
-    begin_record(Kind::kGroups, at);
+    add_moment(event_ + 1, at);
+    begin_record(Kind::kGroups);
   } else {
     return;
   }
   json_.EndArray();
 }
 
-void Picture::add_disk(Instant at, NodeId id, Seen& node) {
-  if (!node.durable || !is_recording()) return;
-  const OnDisk disk = *std::exchange(node.durable, std::nullopt);
-  add(Kind::kDisk, at, id, disk.last.value(), disk.term.value(), number_of(disk.vote));
+void Picture::add_seen() {
+  for (std::uint32_t number = 0; number < nodes_.size(); ++number) {
+    Seen& node = nodes_[number];
+    if (!node.log_changed_from && !node.has_new_state && !node.new_disk && !node.has_new_members)
+      continue;
+    const NodeId id(number);
+    add_stamp(seen_at_);
+    if (node.log_changed_from) add_log(id, node);
+    if (node.has_new_state)
+      std::apply([&](auto... numbers) { append(Kind::kState, id, numbers...); }, *node.state);
+    if (node.new_disk) add_disk(id, *node.new_disk);
+    if (node.has_new_members) {
+      begin_record(Kind::kVoters, id);
+      add_groups(node.members);
+      json_.EndArray();
+    }
+    node.log_changed_from.reset();
+    node.new_disk.reset();
+    node.has_new_state = node.has_new_members = false;
+  }
+  if (std::exchange(store_.is_new, false)) add_keys();
 }
 
-void Picture::add_state(Instant at, NodeId id, Seen& node) {
-  const node::NodeView& view = node.node->view();
-  const std::string state = fmt::format(
-      "{},{},{},{},{},{},{},{},{}", static_cast<unsigned>(view.role), view.term.value(),
-      number_of(view.vote), view.commit.value(), view.applied.value(), view.base.value(),
-      view.doubt ? 1 : 0, view.disk_full ? 1 : 0, view.snapshot.value());
-  if (state == node.state) return;
-  node.state = state;
-  node.role = {view.role, view.term};
-  begin_record(Kind::kState, at, id);
-  json_.RawValue(state.data(), state.size(), rapidjson::kNumberType);
+void Picture::add_disk(NodeId id, const OnDisk& disk) {
+  append(Kind::kDisk, id, disk.last.value(), disk.term.value(), number_of(disk.vote));
+}
+
+void Picture::add_log(NodeId id, const Seen& node) {
+  begin_record(Kind::kLog, id, node.log_changed_from->value());
+  for (Index from = *node.log_changed_from; from <= *node.last;) {
+    const auto later = node.terms.upper_bound(from);
+    const Index end = later == node.terms.end() ? node.last->next() : later->first;
+    add_value(std::prev(later)->second.value());
+    add_value(end.value() - from.value());
+    from = end;
+  }
   json_.EndArray();
 }
 
-// Compares the log with its last record, because an input changes it before a Ready says so.
-void Picture::add_log(Instant at, NodeId id, Seen& node) {
-  const raft::Raft* const raft = node.node->raft();
-  if (raft == nullptr) return;
-  const raft::Log& log = raft->log();
-  const auto is_recorded = [&](Index index) {
-    const auto later = node.terms.upper_bound(index);
-    return later != node.terms.begin() && std::prev(later)->second == log.term_at(index);
-  };
-  Index same = std::min(node.last.value_or(Index()), log.last_index());
-  while (same >= log.first_index() && !is_recorded(same)) same = Index(same.value() - 1);
-  if (same == log.last_index() && same == node.last) return;
-  const Index from = std::max(same.next(), log.first_index());
-  node.terms.erase(node.terms.lower_bound(from), node.terms.end());
-  node.last = log.last_index();
-  begin_record(Kind::kLog, at, id, from.value());
-  for (Index index = from; index <= log.last_index();) {
-    const Term term = log.term_at(index);
-    if (!is_recorded(index)) node.terms.emplace(index, term);
-    std::uint64_t count = 0;
-    for (; index <= log.last_index() && log.term_at(index) == term; index = index.next()) ++count;
-    add_value(term.value());
-    add_value(count);
+void Picture::add_keys() {
+  add_stamp(seen_at_);
+  begin_record(Kind::kKeys, number_of(store_.node), static_cast<std::uint64_t>(store_.revision),
+               store_.count);
+  for (const auto& [key, value] : store_.keys) {
+    const auto old = keys_.extract(key);
+    if (old && old.mapped() == value) continue;
+    add_value(key);
+    add_value(value);
+  }
+  for (const auto& [gone, value] : std::exchange(keys_, store_.keys)) {
+    add_value(gone);
+    add_value(std::string_view());
   }
   json_.EndArray();
 }
@@ -276,38 +271,86 @@ void Picture::add_check(std::uint64_t event) {
   checks_ = std::move(kept);
 }
 
-// Of the node that has the highest revision. An earlier one counts only in another cluster.
-void Picture::add_keys(Instant at) {
-  const node::Node* newest = nullptr;
-  const auto revision_of = [](const node::Node& node) {
-    return node.machine()->store().keys().revision();
-  };
+// --- States ---
+
+void Picture::look_at_nodes(Instant at) {
+  if (!is_recording() && event_ < begin_ && std::ranges::any_of(nodes_, has_news)) begin_details();
+  const auto kept = kept_times_.lower_bound(microseconds(seen_at_.at));
+  if (is_recording() || (kept != kept_times_.end() && *kept < microseconds(at))) add_seen();
+  seen_at_ = {at, event_ + 1};
+  for (Seen& node : nodes_) {
+    if (node.node != nullptr) look_at(node);
+  }
+  look_at_store();
+  if (is_recording() || (microseconds(at) == told_time_ && at_once_ < kAtOnceMost)) add_seen();
+}
+
+void Picture::look_at(Seen& node) {
+  const node::NodeView& view = node.node->view();
+  node.milestones = milestones_of(view);
+  const decltype(node.state) state{{static_cast<std::uint64_t>(view.role), view.term.value(),
+                                    number_of(view.vote), view.commit.value(), view.applied.value(),
+                                    view.base.value(), view.doubt ? 1U : 0U,
+                                    view.disk_full ? 1U : 0U, view.snapshot.value()}};
+  if (std::exchange(node.state, state) != state) node.has_new_state = true;
+  if (node.durable) node.new_disk = std::exchange(node.durable, std::nullopt);
+  if (node.node->raft() == nullptr) return;
+  look_at_log(node);
+  constexpr std::size_t kStandings = 4;
+  std::vector<std::vector<NodeId>> members(kStandings);
+  for (const raft::Member& member : node.node->raft()->configuration().members())
+    members.at(static_cast<std::size_t>(member.standing)).push_back(member.id);
+  if (members == node.members) return;
+  node.members = std::move(members);
+  node.has_new_members = true;
+}
+
+bool Picture::has_seen_entry(const Seen& node, Index index) {
+  const auto later = node.terms.upper_bound(index);
+  return later != node.terms.begin() &&
+         std::prev(later)->second == node.node->raft()->log().term_at(index);
+}
+
+// Compares the log with what was last seen, because an input changes it before a Ready says so.
+void Picture::look_at_log(Seen& node) {
+  const raft::Log& log = node.node->raft()->log();
+  Index same = std::min(node.last.value_or(Index()), log.last_index());
+  while (same >= log.first_index() && !has_seen_entry(node, same)) same = Index(same.value() - 1);
+  if (same == log.last_index() && same == node.last) return;
+  const Index from = std::max(same.next(), log.first_index());
+  node.terms.erase(node.terms.lower_bound(from), node.terms.end());
+  node.last = log.last_index();
+  node.log_changed_from =
+      std::max(std::min(node.log_changed_from.value_or(from), from), log.first_index());
+  for (Index index = from; index <= log.last_index(); index = index.next()) {
+    if (!has_seen_entry(node, index)) node.terms.emplace(index, log.term_at(index));
+  }
+}
+
+// After a restore or a forced start, only the nodes of the cluster that has appeared last count.
+void Picture::look_at_store() {
+  std::vector<const node::Node*> running;
   for (const Seen& each : nodes_) {
-    if (each.node != nullptr && each.node->machine() != nullptr &&
-        (newest == nullptr || revision_of(*each.node) > revision_of(*newest)))
-      newest = each.node;
+    if (each.node == nullptr || each.node->machine() == nullptr) continue;
+    running.push_back(each.node);
+    const ClusterId cluster = each.node->identity().cluster;
+    if (!std::ranges::contains(clusters_, cluster)) clusters_.push_back(cluster);
   }
-  if (newest == nullptr) return;
-  const std::pair position(newest->view().cluster, revision_of(*newest));
-  if (position.first == keys_at_.first && position.second <= keys_at_.second) return;
-  keys_at_ = position;
-  const kv::Store& store = newest->machine()->store();
-  std::map<std::string, std::string> keys;
+  std::erase_if(running, [this](const node::Node* each) {
+    return each->identity().cluster != clusters_.back();
+  });
+  const node::Node* const shown = node_with_newest_store(running);
+  if (shown == nullptr) {
+    if (store_.node) store_ = {.is_new = true};
+    return;
+  }
+  const kv::Store& store = shown->machine()->store();
+  const std::tuple now(shown->config().id, clusters_.back(), store.keys().revision(), store.size());
+  if (now == std::tie(store_.node, store_.cluster, store_.revision, store_.count)) return;
+  store_ = {.is_new = true};
+  std::tie(store_.node, store_.cluster, store_.revision, store_.count) = now;
   for (const kv::Record& record : first_records(store, kKeysShown))
-    keys.emplace(quote(record.key()), describe_record(record));
-  if (keys == keys_ && keys.size() < kKeysShown) return;
-  begin_record(Kind::kKeys, at, std::uint64_t{store.size()});
-  for (const auto& [key, value] : keys) {
-    const auto old = keys_.extract(key);
-    if (old && old.mapped() == value) continue;
-    add_value(key);
-    add_value(value);
-  }
-  for (const auto& [gone, value] : std::exchange(keys_, std::move(keys))) {
-    add_value(gone);
-    add_value(std::string_view());
-  }
-  json_.EndArray();
+    store_.keys.emplace(quote(record.key()), describe_record(record));
 }
 
 // --- Thinning ---
@@ -320,11 +363,25 @@ void Picture::begin_details() {
   detailed_until_ = until;
 }
 
-bool Picture::has_changed_role() const {
-  return std::ranges::any_of(nodes_, [](const Seen& each) {
-    return each.node != nullptr &&
-           each.role != std::pair(each.node->view().role, each.node->view().term);
-  });
+void Picture::keep_states_of(const Story& story) {
+  for (const StepMoment& each : story.steps) kept_times_.insert(microseconds(each.at));
+  for (const ExpectationMoment& each : story.expectations)
+    kept_times_.insert(microseconds(each.at));
+  for (const Outage& each : story.outages)
+    kept_times_.insert({microseconds(each.from), microseconds(each.to)});
+}
+
+Picture::Milestones Picture::milestones_of(const node::NodeView& view) {
+  return {view.role,     view.term, view.vote, view.configuration, view.doubt.has_value(),
+          view.disk_full};
+}
+
+bool Picture::has_news(const Seen& node) {
+  if (node.node == nullptr) return false;
+  const node::NodeView& view = node.node->view();
+  const bool is_overwritten = node.node->raft() != nullptr && node.last > view.base &&
+                              (node.last > view.last || !has_seen_entry(node, *node.last));
+  return is_overwritten || node.milestones != milestones_of(view);
 }
 
 // --- What happens ---
@@ -347,6 +404,7 @@ void Picture::on_turn_end(Instant at, const node::Node& node, const SimDisk& dis
   if (is_recording() && disk.size() &&
       std::exchange(seen(id).disk_used, disk.used()) != disk.used())
     add(Kind::kSpace, at, id, disk.used(), *disk.size());
+  look_at_nodes(at);  // a step causes turns between two events
 }
 
 void Picture::on_start(Instant at, NodeId node, std::uint64_t /*life*/) {
@@ -356,16 +414,18 @@ void Picture::on_start(Instant at, NodeId node, std::uint64_t /*life*/) {
 
 void Picture::on_opened(Instant at, const node::Node& node) {
   const node::NodeView& view = node.view();
+  add_seen();
   Seen& opened = seen(view.id) = {};
   opened.node = &node;
   opened.durable = opened.written = {view.last, view.term, view.vote};
-  if (is_recording()) add_changes(at, view.id, opened);
+  look_at_nodes(at);
 }
 
 void Picture::on_crash(Instant at, NodeId node) {
-  seen(node) = {};
   begin_details();
   add(Kind::kLife, at, node, static_cast<std::uint64_t>(Life::kCrashed));
+  seen(node) = {};
+  look_at_nodes(at);
 }
 
 void Picture::on_stopped(Instant at, NodeId node, const Error& reason) {
@@ -407,14 +467,19 @@ void Picture::on_log_durable(Instant at, NodeId id, std::uint64_t ticket) {
   const auto batch = node.batches.find(ticket);
   if (batch == node.batches.end()) return;
   node.durable = batch->second;
-  add_disk(at, id, node);
+  // The record must come before those of the messages that have waited for the disk.
+  if (is_recording()) {
+    add_moment(event_ + 1, at);
+    add_disk(id, *std::exchange(node.durable, std::nullopt));
+  }
   node.batches.erase(batch);
 }
 
 void Picture::on_restored(Instant at, const node::NodeView& view, LogPosition last,
                           std::uint64_t /*state_hash*/) {
-  seen(view.id).last.reset();
   begin_details();
+  add_seen();
+  seen(view.id).last.reset();
   add(Kind::kNote, at, view.id, fmt::format("restores a snapshot up to {}", last.index.value()));
 }
 
@@ -436,7 +501,8 @@ void Picture::on_frame(Instant at, const FrameStep& step) {
   }
   if (!is_recording()) return;
   frames_under_way_.insert(step.number);
-  begin_record(Kind::kFrame, at, step.number, step.from, step.to, step.original);
+  add_moment(event_ + 1, at);
+  begin_record(Kind::kFrame, step.number, step.from, step.to, step.original);
   add_pattern(text_of_frame(step.bytes));
   json_.EndArray();
 }
@@ -448,6 +514,7 @@ void Picture::on_moment(Instant at) {
 void Picture::on_fault(Instant at, const Fault& fault) {
   add_links(at, fault);
   begin_details();
+  is_transfer_asked_ = std::holds_alternative<TransferAsked>(fault);
   if (!is_recording() || (later_events_ && only_fires_timer(fault))) return;
   if (const auto* process = std::get_if<ProcessFault>(&fault)) {
     if (process->kind == ProcessFault::Kind::kResumed) {
@@ -457,19 +524,30 @@ void Picture::on_fault(Instant at, const Fault& fault) {
   add(Kind::kFault, at, describe(fault), nodes_of(fault));
 }
 
+void Picture::on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
+                           OperationId operation) {
+  OperationLog::on_submitted(at, node, id, request, operation);
+  if (std::exchange(is_transfer_asked_, false)) transfers_.insert(id);
+}
+
+void Picture::on_request_answered(Instant at, NodeId node, RequestId id,
+                                  const node::Answer& answer) {
+  OperationLog::on_request_answered(at, node, id, answer);
+  if (transfers_.erase(id) == 0) return;
+  const auto* const moved = std::get_if<node::LeaderMoved>(&answer);
+  const auto* const refused = std::get_if<node::Impossible>(&answer);
+  std::string why;
+  if (moved == nullptr && !std::holds_alternative<node::Unknown>(answer))
+    why = refused != nullptr ? refused->why : in_brief(answer);
+  begin_details();
+  add(Kind::kHandOver, at, node, moved != nullptr ? number_of(moved->leader) : 0, why);
+}
+
 void Picture::on_event_end(Instant at, std::uint64_t event) {
-  if (!is_recording() && event_ < begin_) {
-    if (event % (begin_ / kThinnedStates + 1) == 0) detailed_until_ = event_ + 1;
-    if (has_changed_role()) begin_details();
-  }
-  if (is_recording()) {
-    for (std::uint32_t id = 0; id < nodes_.size(); ++id) {
-      Seen& node = nodes_[id];
-      if (node.node != nullptr) add_changes(at, NodeId(id), node);
-    }
-    add_keys(at);
-    add_check(event);
-  }
+  if (!is_recording() && event_ < begin_ && event % (begin_ / kThinnedStates + 1) == 0)
+    detailed_until_ = event_ + 1;
+  look_at_nodes(at);
+  if (is_recording()) add_check(event);
   OperationLog::on_event_end(at, event);
   at_once_ = std::exchange(now_, at) == at ? at_once_ + 1 : 0;
 }
@@ -514,6 +592,7 @@ void Picture::add_operations(const Evidence& evidence) {
 
 std::string Picture::json(std::string_view scenario, const RunResult& result,
                           std::optional<NodeId> recorded) {
+  add_seen();
   // The picture reaches to the violation, even if nothing happened in the time before it.
   if (microseconds(result.at) > told_time_) add_moment(std::max(event_, told_event_), result.at);
   add_operations(result.evidence);
@@ -525,7 +604,7 @@ std::string Picture::json(std::string_view scenario, const RunResult& result,
   json.add("isStopped", !result.state.empty()).add("skippedInvariants", result.skipped);
   if (later_events_) json.add("later", *later_events_);
   if (recorded) json.add("recorded", *recorded);
-  if (scenario_ != nullptr) json.add("story", story_json(*scenario_, result.story));
+  if (scenario_ != nullptr) json.add("story", story_json(*scenario_, result));
   json.add("hadDisaster",
            result.marks["directory restored"] + result.marks["new cluster forced"] > 0);
   json.add("uncheckedMs", result.marks["unchecked milliseconds"]).array("guarantees");

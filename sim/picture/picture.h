@@ -8,12 +8,14 @@
 #include <rapidjson/stringbuffer.h>
 #include <rapidjson/writer.h>
 
+#include <array>
 #include <deque>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "sim/picture/operation_log.h"
@@ -29,8 +31,9 @@ class Picture final : public OperationLog {
   static constexpr std::uint64_t kEventsMost = 150'000;
 
   // Up to the event `begin`, the picture is thinned out: it has each fault and each change of a
-  // role, but only the messages that follow one closely. It also leaves out most events that come
-  // at one instant without end.
+  // role, but only the messages that follow one closely. Each instant that has a record also has
+  // the true states of the nodes, and those from just before. The picture also leaves out most
+  // events that come at one instant without end.
   explicit Picture(std::uint64_t begin = 0);
 
   // Call it once, after the run. `recorded`: the run is the replay of this node alone.
@@ -40,6 +43,10 @@ class Picture final : public OperationLog {
   // The picture then has the scenario's description, and RunResult::story with the comments of the
   // file. Requires: the scenario lives until json() is called.
   void set_scenario(const Scenario& scenario) { scenario_ = &scenario; }
+
+  // Before the run: the thinned part also keeps the states at the steps, expectations and outages
+  // of this story, which an earlier run with the same seed has told.
+  void keep_states_of(const Story& story);
 
   // Before the run: the clients are a real program, and so many events will be left out at the end.
   void set_program(std::uint64_t later_events) { later_events_ = later_events; }
@@ -66,6 +73,10 @@ class Picture final : public OperationLog {
   void on_node_event(Instant at, const node::NodeEvent& event) override;
   void on_frame(Instant at, const FrameStep& step) override;
   void on_fault(Instant at, const Fault& fault) override;
+  void on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
+                    OperationId operation) override;
+  void on_request_answered(Instant at, NodeId node, RequestId id,
+                           const node::Answer& answer) override;
   void on_event_end(Instant at, std::uint64_t event) override;
 
  private:
@@ -97,7 +108,8 @@ class Picture final : public OperationLog {
     // Among the last ones.
     kHit,  // stamp, text: a fault that was aimed at the last operation
     // Among the first ones.
-    kKeys,  // how many the store has, then for each change: key, its value or "" if it is gone
+    kKeys,      // node + 1, revision, count; then for each change: key, value or "" if it is gone
+    kHandOver,  // node, the new leader + 1, why it is refused: the answer to an operator
   };
   enum class Life : std::uint8_t { kStarted, kCrashed, kPaused, kResumed, kStopped, kWiped };
 
@@ -106,20 +118,36 @@ class Picture final : public OperationLog {
     Term term;
     std::optional<NodeId> vote;
   };
+  // Role, term, vote, configuration, doubt and a full disk: a change of one can become a moment.
+  using Milestones = std::tuple<node::Role, Term, std::optional<NodeId>, Index, bool, bool>;
+  // What the picture has last seen of a node. The thinned part records only some of these states.
   struct Seen {
     const node::Node* node = nullptr;  // while it is up
-    // Its log as recorded: the last entry, and where each term begins. No last entry: no record.
+    // Its log: the last entry, and where each term begins. No last entry: not seen yet.
     std::optional<Index> last;
     std::map<Index, Term> terms;
-    std::string state;                                // the last record of it
-    std::optional<std::pair<node::Role, Term>> role;  // likewise
-    std::vector<std::vector<NodeId>> members;         // likewise, by their standing
-    std::uint64_t disk_used = 0;                      // likewise
+    std::optional<Index> log_changed_from;              // since the last record of the log
+    std::optional<std::array<std::uint64_t, 9>> state;  // the numbers of Kind::kState
+    bool has_new_state = false;
+    std::vector<std::vector<NodeId>> members;  // by their standing
+    bool has_new_members = false;
+    std::optional<OnDisk> new_disk;
+    Milestones milestones;
+    std::uint64_t disk_used = 0;  // as recorded
     // What the disk holds after all writes so far, after each one that waits, and after each batch.
     OnDisk written;
     std::deque<std::pair<WriteId, OnDisk>> writes;
     std::map<std::uint64_t, OnDisk> batches;
-    std::optional<OnDisk> durable;  // if it has no record yet
+    std::optional<OnDisk> durable;  // if it has not been seen yet
+  };
+  // The store that the picture shows.
+  struct SeenStore {
+    std::optional<NodeId> node;
+    ClusterId cluster;
+    kv::Revision revision = 0;
+    std::uint64_t count = 0;
+    std::map<std::string, std::string> keys;  // the first ones
+    bool is_new = false;
   };
   Seen& seen(NodeId node);
 
@@ -128,11 +156,22 @@ class Picture final : public OperationLog {
   }
   // In the thinned part: records the present event, and some that follow.
   void begin_details();
-  bool has_changed_role() const;
-  void add_keys(Instant at);
+  static Milestones milestones_of(const node::NodeView& view);
+  static bool has_seen_entry(const Seen& node, Index index);
+  // Whether the node has changed in a way that can become a moment.
+  static bool has_news(const Seen& node);
+  // After whatever may have changed a node. Records the changes, unless thinning postpones that.
+  void look_at_nodes(Instant at);
+  static void look_at(Seen& node);
+  static void look_at_log(Seen& node);
+  void look_at_store();
+  // Records what has been seen and has no record yet, at the instant at which it was last seen.
+  void add_seen();
+  void add_keys();
+  void add_stamp(Stamp stamp);
   void add_moment(std::uint64_t event, Instant at);
   template <class... Values>
-  void begin_record(Kind kind, Instant at, const Values&... values);
+  void begin_record(Kind kind, const Values&... values);
   template <class... Values>
   void add(Kind kind, Instant at, const Values&... values);
   template <class... Values>
@@ -148,12 +187,9 @@ class Picture final : public OperationLog {
   // A text as the number of its pattern, and the numbers in it: "vote 3" is "vote \t" and 3.
   void add_pattern(std::string_view text);
   void add_entry(Instant at, const raft::Entry& entry);
-  void add_changes(Instant at, NodeId id, Seen& node);
-  void add_state(Instant at, NodeId id, Seen& node);
-  void add_voters(Instant at, NodeId id, Seen& node);
   void add_links(Instant at, const Fault& fault);
-  void add_disk(Instant at, NodeId id, Seen& node);
-  void add_log(Instant at, NodeId id, Seen& node);
+  void add_disk(NodeId id, const OnDisk& disk);
+  void add_log(NodeId id, const Seen& node);
   // For what happens at this time, which becomes a moment of the picture.
   void on_moment(Instant at) override;
   void add_operations(const Evidence& evidence);
@@ -169,7 +205,12 @@ class Picture final : public OperationLog {
   std::uint64_t details_left_ = kEventsMost / 2;
   std::set<std::uint64_t> frames_under_way_;  // that have a record
   std::map<std::string, std::string> keys_;   // as recorded
-  std::pair<ClusterId, kv::Revision> keys_at_;
+  SeenStore store_;
+  std::vector<ClusterId> clusters_;  // in the order in which they have appeared
+  Stamp seen_at_;
+  std::set<std::int64_t> kept_times_;  // microseconds
+  bool is_transfer_asked_ = false;     // the next request is an operator's
+  std::set<RequestId> transfers_;      // that have no answer yet
   std::uint64_t told_event_ = 0;
   std::int64_t told_time_ = 0;  // microseconds
   std::optional<std::uint64_t> later_events_;

@@ -17,6 +17,8 @@ const TOPICS = ["other", "get", "put", "lease", "lock", "watcher", "stream", "ma
 
 const voteName = vote => vote ? `n${vote - 1}` : "–";
 const diskText = state => `term ${state.diskTerm}, vote ${voteName(state.diskVote)}, entries to ${state.disk}`;
+// Cuts the digits off, as the command does.
+const clockText = time => (Math.floor(time / 1e3) / 1e3).toFixed(3) + " s";
 const linkName = (from, to) => `n${from}→n${to}`;
 
 // How many elements at the start of a sorted list pass the test.
@@ -39,6 +41,7 @@ class Run {
     this.wantedTimes = [...[...this.story.steps, ...this.story.expectations].map(each => each.time),
                         ...this.story.outages.flatMap(({from, to}) => [from, to])].sort((a, b) => b - a);
     this.keyChanges = [];
+    this.handOvers = [];  // the answers to operators
     this.events = [];  // for each moment: the number of its event, and its time in microseconds
     this.times = [];
     this.frames = [];
@@ -57,7 +60,7 @@ class Run {
     const readers = [this.event, this.frame, this.fate, this.state, this.log, this.disk, this.entry, this.life,
                      this.fault, this.note, this.voters, this.link, this.groups,
                      this.operation, this.progress, this.witness, this.storeChange, this.lifetime, this.busy, this.space, this.hit,
-                     this.keys];
+                     this.keys, this.handOver];
     // Of each pattern: what the picture must know about such messages.
     this.kinds = data.patterns.map(words => ({hasTerm: words.includes(" term \t"), isBeat: words.startsWith("Heartbeat"),
                                               isReply: words.includes("Reply"), isRoutine: ROUTINE.test(words),
@@ -166,7 +169,8 @@ class Run {
     this.change(node, {disk, diskTerm, diskVote, saved: disk > last ? saved : disk});
     this.lines.push({m: this.m, node, text: `n${node} has on its disk: ${diskText(this.latest(node))}`});
   }
-  keys([, count, ...changes]) { this.keyChanges.push({m: this.m, count, changes}); }
+  keys([, node, revision, count, ...changes]) { this.keyChanges.push({m: this.m, node: node - 1, revision, count, changes}); }
+  handOver([, node, leader, refusal]) { this.handOvers.push({m: this.m, node, leader: leader - 1, refusal}); }
   busy([, node, lasts]) { this.busyTimes[node].push({from: this.times[this.m], to: this.times[this.m] + lasts}); }
   space([, node, used, size]) { this.change(node, {used, size}); }
   entry([, term, index, text]) { this.entryTexts.set(term + "/" + index, this.quotedOnce(text)); }

@@ -1,6 +1,6 @@
 // Says in sentences what a scenario has done: its steps, their faults, its expectations, and how the run has ended.
 // sim/picture/story_json.h writes `run.story`, and moments.js describes a fact.
-/* global DONE, FIRST_LOSS, LEADER, grouped, listed, nodeList, counted, withAnswer, statesAt, isRunning,
+/* global DONE, FIRST_LOSS, LEADER, grouped, listed, nodeList, withAnswer, statesAt, isRunning,
    nodesWhere, isMajority, leaderReachText */
 /* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(scenarioFacts|faultsInBrief)$"}] */
 
@@ -18,8 +18,9 @@ const LINK_VERBS = new Map([["cut", "Links are cut"], ["mend", "Links work again
 const FAULT_SENTENCES = [
   [/^partition (.*)/, "The network splits: $1."], [/^end the partition$/, "The partition ends."],
   [/^heal$/, "The network heals."], [/^network$/, "The quality of all links changes."],
-  [/^members (.*)/, "An operator asks for the voters $1."], [/^disk of (n\d+)$/, "The speed of the disk of $1 changes."],
-  [/^transfer from (.*)/, "An operator moves the leadership from $1."], [/^release$/, "Messages that were held go on."],
+  [/^members (.*)/, "An operator asks for the voters $1."], [/^disk of (n\d+)$/, "The disk of $1 changes its speed."],
+  [/^transfer from (n\d+)(.*)/, "An operator asks $1 to hand over its leadership$2."], [/^release$/, "Messages that were held go on."],
+  [/^slow down (.*)/, "The reaction time of $1 changes."],
   [/^clock of (n\d+ .*)/, "The clock of $1."],
   [/^stall the disk of (.*)/, "The disk of $1 stalls."], [/^mend the disk of (.*)/, "The disk of $1 works again."],
   [/^damage (\S+) at \d+ of (.*)/, "The disk of $2 damages the file $1."]];
@@ -42,18 +43,24 @@ function faultsInBrief(faults) {
 
 const nameWithOffice = (node, {up, role, term}) => `n${node}${up && role === LEADER ? ` (leader of term ${term})` : ""}`;
 
+// For faults that differ at most in their node.
+function sameFaultsText(faults) {
+  const [{text}] = faults, [pattern, words] = FAULT_SENTENCES.find(([each]) => each.test(text)) ?? [];
+  const said = pattern ? text.replace(pattern, words) : sentence(text), nodes = [...new Set(faults.flatMap(fault => fault.nodes))];
+  if (nodes.length < 2 || faults.every(fault => fault.text === text)) return said;
+  return said.replace(/\bn\d+\b/, (_, at) => `${at ? "each" : "Each"} of ${nodeList(nodes)}`);
+}
+
 // For faults that happen at once.
 function faultsText(run, faults) {
   const verbOf = fault => /^(.*?) n\d+( -> n\d+)?$/.exec(fault.text)?.[1];
-  return [...grouped(faults, fault => NODE_VERBS.has(verbOf(fault)) || LINK_VERBS.has(verbOf(fault)) ? verbOf(fault) : fault.text)]
+  const withoutNode = ({text, nodes}) => nodes.length === 1 ? text.replace(/\bn\d+\b/, "NODE") : text;
+  return [...grouped(faults, fault => NODE_VERBS.has(verbOf(fault)) || LINK_VERBS.has(verbOf(fault)) ? verbOf(fault) : withoutNode(fault))]
       .map(([verb, same]) => {
         if (LINK_VERBS.has(verb)) return `${LINK_VERBS.get(verb)}: ${linksText(same.map(fault => fault.nodes))}.`;
-        if (NODE_VERBS.has(verb)) {
-          const names = same.map(({m, nodes: [node]}) => nameWithOffice(node, run.stateAt(node, m - 1)));
-          return `${listed(names)} ${NODE_VERBS.get(verb)[names.length > 1 ? 1 : 0]}.`;
-        }
-        const [pattern, words] = FAULT_SENTENCES.find(([each]) => each.test(verb)) ?? [];
-        return pattern ? verb.replace(pattern, words) : sentence(verb);
+        if (!NODE_VERBS.has(verb)) return sameFaultsText(same);
+        const names = same.map(({m, nodes: [node]}) => nameWithOffice(node, run.stateAt(node, m - 1)));
+        return `${listed(names)} ${NODE_VERBS.get(verb)[names.length > 1 ? 1 : 0]}.`;
       }).join(" ") + (faults.some(fault => /^(partition|cut|clog) n\d/.test(fault.text)) ? leaderReachText(run, faults.at(-1).m) : "");
 }
 
@@ -77,6 +84,7 @@ function stepText(run, step, hasFaults) {
     return frame ? `A message from n${frame.from} to n${frame.to} is lost: ${run.words(frame).replace(/^#\d+ /, "")}.`
         : `A message is ${{drop: "lost", delay: "delayed", hold: "held back", duplicate: "duplicated"}[step.action]}.`;
   }
+  if (step.settings) return `Now ${step.settings}.`;
   if (SHAPE_SENTENCES.has(step.shape)) return SHAPE_SENTENCES.get(step.shape).replace("NODE", step.nodes.length ? `n${step.nodes[0]}` : "one node");
   return hasFaults ? "" : `Step: ${step.action}${step.nodes.length ? " of " + nodeList(step.nodes) : ""}.`;
 }
@@ -169,14 +177,11 @@ function checkedFact(run) {
 }
 
 function outcomeText(run) {
-  const asked = [...run.asked.values()].filter(each => ["get", "put"].includes(each.topic) && each.end >= 0 && !each.isProbe);
-  const done = asked.filter(each => each.outcome === DONE).length;
   const commits = statesAt(run, run.lastMoment).filter(isRunning).map(state => state.commit);
   const isLevel = commits.length > 1 && commits.every(commit => commit === commits[0]);
   return [run.keepsQuorum && "The quorum was never lost: a majority of the voters was always running and connected.",
           run.probeStart < Infinity && "At the end, the simulator has tested the cluster with a write of its own.",
-          isLevel && `All ${commits.length} running nodes have committed up to entry ${commits[0]}.`,
-          asked.length > 10 && `${done.toLocaleString("en")} of ${counted(asked.length, "request")} succeeded.`].filter(Boolean).join(" ");
+          isLevel && `All ${commits.length} running nodes have committed up to entry ${commits[0]}.`].filter(Boolean).join(" ");
 }
 
 function endFacts(run) {
@@ -188,8 +193,8 @@ function endFacts(run) {
   const code = run.story.final;
   const expected = code ? [{...end, verdict: "good", lead: "Expected at the end:", code, gloss: namedNodeText(run, code)}] : [];
   const {title, text} = checkedFact(run);
-  // After a disaster, committed entries may be gone. And a picture that is thinned out lacks requests.
-  const outcome = run.hadDisaster || run.thinned ? "" : outcomeText(run);
+  // After a disaster, committed entries may be gone.
+  const outcome = run.hadDisaster ? "" : outcomeText(run);
   return [...expected, {...end, verdict: "good", title, text: `${text} ${outcome}`.trim()}];
 }
 

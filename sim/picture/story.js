@@ -1,5 +1,6 @@
 // Shows the scenario's description and the list of moments, and moves the picture to a moment.
-/* global $, run, causes, xs, view, cursor, show, select, writeLink, foldText, foldFaultsText, countWhile */
+/* global $, run, causes, xs, view, cursor, show, select, writeLink, foldText, foldFaultsText, countWhile,
+   clockText */
 /* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(tellStory|markMoment|stepMoment)$"}] */
 
 // A string among the children stays text.
@@ -9,21 +10,22 @@ function element(tag, className, ...children) {
   made.append(...children);
   return made;
 }
-const clockText = m => (run.times[m] / 1e6).toFixed(3) + " s";
 // The last moment that is not after the cursor.
 const currentMoment = () => run.moments[run.place(run.moments, cursor)];
 
-function factWords({verdict, lead, code, gloss, text, title}) {
-  const words = element(verdict ? "p" : "span", verdict ? "verdict " + verdict : "",
+const isParagraph = fact => fact.verdict || fact.topic === "figures";
+function factWords(fact) {
+  const {verdict, lead, code, gloss, text, title} = fact;
+  const words = element(isParagraph(fact) ? "p" : "span", verdict ? "verdict " + verdict : "",
                         ...code ? [lead + " ", element("code", "", code), text || gloss ? ". " : ""] : [],
                         gloss ? gloss + " " : "", text ? text + " " : "");
   if (title) words.title = title;
   return words;
 }
 function momentWords({m, names, facts, comments}) {
-  return [element("time", "", clockText(m)), ...names.map(name => element("b", "", `Step “${name}”: `)),
-          ...facts.filter(fact => !fact.verdict).map(factWords), ...comments.map(text => element("p", "comment", text)),
-          ...facts.filter(fact => fact.verdict).map(factWords)];
+  return [element("time", "", clockText(run.times[m])), ...names.map(name => element("b", "", `Step “${name}”: `)),
+          ...facts.filter(fact => !isParagraph(fact)).map(factWords), ...comments.map(text => element("p", "comment", text)),
+          ...facts.filter(isParagraph).map(factWords)];
 }
 function momentItem(moment) {
   moment.item = element("li", "moment", element("i", "", moment.place + 1), ...momentWords(moment));
@@ -36,7 +38,7 @@ function momentItem(moment) {
 // A fold may have thousands of moments, so their items are made when it opens.
 function foldItem(fold) {
   const [first, last] = [fold[0], fold.at(-1)], items = element("ol", "");
-  const details = element("details", "", element("summary", "", element("time", "", `to ${clockText(last.m)}`),
+  const details = element("details", "", element("summary", "", element("time", "", `to ${clockText(run.times[last.m])}`),
       element("b", "", `${first.place + 1} to ${last.place + 1}: `), foldText(fold), element("p", "", foldFaultsText(run, fold))), items);
   fold.open = () => {
     if (!items.firstChild) for (const moment of fold) items.append(momentItem(moment));
@@ -62,7 +64,7 @@ function tellStory() {
   run.lines.sort((a, b) => a.m - b.m);
 }
 
-// Marks the moment at the cursor in the list, and repeats it above the time line.
+// Marks the moment at the cursor in the list, and repeats it at the time line.
 function markMoment() {
   const moment = currentMoment(), list = $("narrative");
   list.querySelector(".current")?.classList.remove("current");

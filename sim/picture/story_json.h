@@ -1,6 +1,6 @@
-// Writes what a scenario's file says about its run, for the moments of a picture: the description,
-// the steps and expectations with their times, and the comments above them. scenario_facts.js
-// reads it.
+// Writes the story of a run for the moments of a picture: the scenario's description, its steps and
+// expectations with their times and comments, and what the clients have got. scenario_facts.js and
+// clients.js read it.
 #pragma once
 
 #include <map>
@@ -8,8 +8,10 @@
 #include <string_view>
 
 #include "core/base/json_object.h"
-#include "sim/run/story.h"
+#include "sim/run/runner.h"
+#include "sim/run/share_text.h"
 #include "sim/scenario/scenario.h"
+#include "sim/scenario/text.h"
 
 namespace vesper::sim {
 
@@ -33,8 +35,49 @@ inline std::map<std::uint32_t, std::string> comments_above(std::string_view sour
   return comments;
 }
 
+// Each figure comes as the text that the command prints, so that the page computes none.
+inline void add_clients_json(const RunResult& result, JsonObject& json) {
+  const auto add_time = [&](const char* name, Duration time) {
+    json.object(name).add("time", time.nanoseconds() / 1000).add("text", rounded_time(time)).end();
+  };
+  const auto add_latencies = [&](const auto& figures) {
+    add_time("p50", figures.p50);
+    add_time("p99", figures.p99);
+    add_time("max", figures.max);
+  };
+  const auto add_outage = [&](const Outage& outage) {
+    json.add("from", outage.from.nanoseconds() / 1000).add("to", outage.to.nanoseconds() / 1000);
+    json.add("length", rounded_time(outage.length())).add("hasEnded", outage.has_ended);
+  };
+  if (const std::optional<ClientFigures>& whole = result.clients) {
+    const std::uint64_t ended = whole->successes + whole->failures;
+    json.object("clients").add("successes", whole->successes).add("operations", ended);
+    json.add("share", share_text(whole->successes, ended));
+    add_latencies(*whole);
+    json.object("longestOutage");
+    add_outage(whole->longest_outage);
+    json.end().end();
+  }
+  json.add("hasOpenOutage", result.story.has_open_outage).array("outages");
+  for (const Outage& each : result.story.outages) {
+    json.object();
+    add_outage(each);
+    json.end();
+  }
+  json.end().array("slices");
+  for (const TimeSlice& each : result.story.slices) {
+    json.object().add("from", each.from.nanoseconds() / 1000);
+    json.add("to", each.to.nanoseconds() / 1000).add("successes", each.successes);
+    json.add("measured", each.measured);
+    add_latencies(each);
+    json.end();
+  }
+  json.end();
+}
+
 // Times are in microseconds.
-inline RawJson story_json(const Scenario& scenario, const Story& story) {
+inline RawJson story_json(const Scenario& scenario, const RunResult& result) {
+  const Story& story = result.story;
   JsonObject json;
   json.add("description", scenario.description);
   json.add("final", scenario.at_end.that ? scenario.at_end.that->text() : std::string());
@@ -47,7 +90,7 @@ inline RawJson story_json(const Scenario& scenario, const Story& story) {
   for (const StepMoment& step : story.steps) {
     json.object().add("time", step.at.nanoseconds() / 1000).add("line", step.line);
     json.add("name", step.name).add("action", step.action).add("client", step.client);
-    json.add("as", step.as).add("shape", step.shape);
+    json.add("as", step.as).add("shape", step.shape).add("settings", step.settings);
     json.add("nodes", step.nodes).add("round", step.round).add("hasEffect", step.has_effect).end();
   }
   json.end().array("expectations");
@@ -58,17 +101,8 @@ inline RawJson story_json(const Scenario& scenario, const Story& story) {
     json.add("kind", each.kind).add("that", each.that).add("after", each.after);
     json.add("until", each.until).add("found", each.found).end();
   }
-  json.end().array("outages");
-  for (const Outage& each : story.outages) {
-    json.object().add("from", each.from.nanoseconds() / 1000);
-    json.add("to", each.to.nanoseconds() / 1000).add("hasEnded", each.has_ended).end();
-  }
-  json.end().array("slices");
-  for (const TimeSlice& each : story.slices) {
-    json.object().add("from", each.from.nanoseconds() / 1000);
-    json.add("to", each.to.nanoseconds() / 1000).add("successes", each.successes);
-    json.add("p50", each.p50.nanoseconds() / 1000).add("max", each.max.nanoseconds() / 1000).end();
-  }
+  json.end();
+  add_clients_json(result, json);
   return {json.finish()};
 }
 

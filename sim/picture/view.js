@@ -31,15 +31,19 @@ function spreadMoments() {
 }
 const TOP = 84;  // above the lanes: three rows for the labels of faults, and two for the numbers of moments
 const measured = {width: 0, left: 0, laneHeight: 0};  // once for each drawing
+const LANE_LEAST = 26;  // a lower lane has no room for its words
 function measure() {
+  // In a low window, the page scrolls instead.
+  lanes.style.minHeight = TOP + outageHeight() + run.states.length * LANE_LEAST + leastHeightBelowNodes() + "px";
   measured.width = lanes.clientWidth;
   measured.left = run.rows.length > 1 || causes.story.length ? measured.width < 500 ? 76 : 130 : 54;
   const height = lanes.clientHeight - TOP - outageHeight(), count = run.states.length;
   const least = Math.min(height * (causes.isOfClients ? 0.3 : 0.55) / count, run.isOfProgram ? 36 : 70);
   const most = run.isOfProgram && switches.led ? least : causes.isOfClients ? 90 : Infinity;
-  measured.laneHeight = Math.min(Math.max(least, (height - heightBelowNodes()) / count), most);
+  const wanted = Math.min(Math.max(least, (height - heightBelowNodes()) / count), most, (height - leastHeightBelowNodes()) / count);
+  measured.laneHeight = Math.max(wanted, LANE_LEAST);
 }
-const outageHeight = () => (run.outages.length ? OUTAGE_ROW : 0) + clientsHeight();
+const outageHeight = () => (run.outages.length ? OUTAGE_ROW : 0) + latencyHeight();
 const width = () => measured.width - measured.left - 12;
 const pxOf = x => measured.left + (x - view.from) / (view.to - view.from) * width();
 const px = m => pxOf(xs[m]);
@@ -48,8 +52,9 @@ function momentAt(x) {
   const low = Math.min(countWhile(xs, each => each < wanted), xs.length - 1);
   return low > 0 && wanted - xs[low - 1] < xs[low] - wanted ? low - 1 : low;
 }
+const margin = () => 1 + xs.at(-1) / 100;
 function fittedView(from, to) {
-  const edge = 1 + xs.at(-1) / 100, most = xs.at(-1) + edge, size = Math.min(Math.max(to - from, 0.5), most + edge);
+  const edge = margin(), most = xs.at(-1) + edge, size = Math.min(Math.max(to - from, 0.5), most + edge);
   const begin = Math.min(Math.max(from, -edge), most - size);
   return {from: begin, to: begin + size};
 }
@@ -57,6 +62,24 @@ function show(from, to) {
   view = fittedView(from, to);
   writeLinkSoon();
   draw();
+}
+// A place is a moment with a fraction. In contrast to `xs`, places mean the same with any switches and any filter.
+// Beyond the ends of the run, one place is the width of the margin.
+function placeAt(x) {
+  const m = countWhile(xs, each => each <= x) - 1;
+  if (m < 0 || m === run.lastMoment) return Math.max(m, 0) + (x - xs[Math.max(m, 0)]) / margin();
+  return m + (x - xs[m]) / (xs[m + 1] - xs[m]);
+}
+function xOfPlace(place) {
+  const m = Math.min(Math.max(Math.floor(place), 0), run.lastMoment);
+  return xs[m] + (place - m) * (place < 0 || m === run.lastMoment ? margin() : xs[m + 1] - xs[m]);
+}
+const placesInView = () => [placeAt(view.from), placeAt(view.to)];
+// After a change of a switch or of the filter: the same span of time stays in view.
+function layOutAgain() {
+  const places = placesInView();
+  layOut();
+  view = fittedView(...places.map(xOfPlace));
 }
 const showAll = () => show(-Infinity, Infinity);
 function zoom(by, x = xs[cursor] >= view.from && xs[cursor] <= view.to ? px(cursor) : measured.left + width() / 2) {
@@ -67,6 +90,7 @@ function zoom(by, x = xs[cursor] >= view.from && xs[cursor] <= view.to ? px(curs
 function moveCursor(m) {
   cursor = Math.min(Math.max(m, 0), run.lastMoment);
   checkPlayer();
+  hideTip();
   tell();
   dispatchEvent(new Event("cursor"));
 }

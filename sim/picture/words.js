@@ -33,14 +33,16 @@ function tellNodes() {
 }
 // The term of an entry that the node has. A node that is down has what was durable.
 const heldTerm = (state, index) => index > state.base && (state.up || index <= state.saved) ? run.termAt(state, index) : 0;
-// The term of the entry that the node has overwritten at the cursor's instant, or 0.
+const stateBeforeInstant = node => run.stateAt(node, run.momentAtTime(run.times[cursor] - 1));
+// The term of the entry that the node has overwritten or cut off at the cursor's instant, or 0.
 function replacedTerm(node, index) {
-  const before = run.stateAt(node, run.momentAtTime(run.times[cursor] - 1)), was = before.hasLog ? heldTerm(before, index) : 0, now = heldTerm(run.stateAt(node, cursor), index);
-  return now && now !== was ? was : 0;
+  const before = stateBeforeInstant(node), now = run.stateAt(node, cursor), was = before.hasLog ? heldTerm(before, index) : 0;
+  return now.hasLog && index > now.base && heldTerm(now, index) !== was ? was : 0;
 }
 // The indexes to show: the part that the violation names, or the first entry in which the logs differ, or their end.
 function shownIndexes(states) {
-  const end = Math.max(...states.map(([, s]) => s.last)), room = $("logs").clientWidth < 380 ? 11 : 13;
+  const endOf = ([node, {last}]) => replacedTerm(node, last + 1) ? stateBeforeInstant(node).last : last;
+  const end = Math.max(...states.map(endOf)), room = $("logs").clientWidth < 380 ? 11 : 13;
   const most = end < 1000 ? room : room - 4, isNamed = run.entries.length && (switches.led || cursor === run.lastMoment);
   const isDisputed = index => new Set(states.flatMap(([node, s]) => [heldTerm(s, index), replacedTerm(node, index)]).filter(Boolean)).size > 1;
   // Two logs begin to differ where a term begins in one of them.
@@ -55,6 +57,7 @@ function tellLogs() {
   const showsMembers = states.some(([, state]) => indexes.some(index => isOfMembers(heldTerm(state, index), index)));
   const cell = (node, state, index) => {
     const term = heldTerm(state, index), was = replacedTerm(node, index);
+    if (!term && was) return `<td><i class="gone" title="entry ${index} of term ${was} is cut off"><s>${was}</s></i>`;
     if (!term) return index <= state.base ? "<td title='in the snapshot'>·" : "<td>";
     const differs = states.some(([, other]) => heldTerm(other, index) && heldTerm(other, index) !== term);
     const text = escaped(run.entryTexts.get(term + "/" + index) ?? "");
@@ -67,7 +70,7 @@ function tellLogs() {
   $("logs").innerHTML = !indexes.length ? "" : "<table><tr><th>log" +
       indexes.map(index => `<th class="${run.entries.includes(index) ? "named" : ""}">${index}`).join("") + states.map(row).join("") +
       `</table><small>Each box is an entry, with its term. Underlined: committed. Red frame: the logs differ. Pale: not on disk.
-      Struck through: just overwritten. Dot: in a snapshot.${showsMembers ? " Round, with ◆: changes the members." : ""}</small>`;
+      Struck through: just removed. Dot: in a snapshot.${showsMembers ? " Round, with ◆: changes the members." : ""}</small>`;
 }
 function tellLines() {
   const middle = found?.m === cursor ? run.lines.indexOf(found) : run.place(run.lines, cursor), shown = [];
@@ -109,7 +112,7 @@ function describeWitness(operation) {
   const p = document.createElement("p");
   p.className = "witness";
   p.style.setProperty("--paint", witnessColour(operation));
-  p.innerHTML = `<i>${witnessLetter(operation)}</i><small>${(operation.time / 1e6).toFixed(3)} s</small>
+  p.innerHTML = `<i>${witnessLetter(operation)}</i><small>${clockText(operation.time)}</small>
       ${escaped(whoAndWhere(operation))}: ${escaped(withAnswer(operation))} <b>${escaped(operation.role ?? "")}</b>`;
   p.onclick = () => select(operation.start);
   return p;
@@ -148,6 +151,7 @@ function describeResult() {
   $("explanation").replaceChildren(...run.explanation.split("\n").filter(Boolean).map(describeTopic));
   $("output").textContent = output.map(line => line.replace(/^ *\| /, "")).join("\n");
   $("output").scrollTop = $("output").scrollHeight;
+  $("viewer").style.setProperty("--nodes", run.states.length);
   $("viewer").classList.toggle("of-clients", Boolean(causes.isOfClients));
   $("viewer").classList.toggle("passed", !run.violation && !run.isOfProgram);
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "sim/run/failed_check.h"
+#include "sim/run/step_settings.h"
 #include "sim/scenario/text.h"
 #include "sim/service/cluster.h"
 
@@ -63,6 +64,8 @@ void Run::start_driver(const RunOptions& options) {
 
 RunResult Run::run() {
   play();
+  const Duration open_outage =
+      result_.played_until ? Duration() : meter_.value(Measure::kOutage, world_.now());
   meter_.stop(world_.now());
   result_.clients = meter_.figures();
   if (result_.violation == kAtStopPoint) {
@@ -89,6 +92,9 @@ RunResult Run::run() {
   result_.hash = world_.hash();
   if (tells_story_) {
     result_.story = story();
+    result_.story.has_open_outage = !meter_.outages().empty() &&
+                                    !meter_.outages().back().has_ended &&
+                                    meter_.outages().back().length() == open_outage;
     result_.steps_to_come = script_.steps_to_come();
   }
   return result_;
@@ -120,12 +126,11 @@ Story Run::story() const {
              has_shape ? kNames<PartitionShape>[static_cast<std::size_t>(partition->shapes[0])]
                        : ""),
          .round = step.round,
-         .has_effect = has_effect(place)});
+         .has_effect = has_effect(place),
+         .settings = describe_settings(step.action)});
   }
-  if (!scenario_.clients.empty() || (scenario_.service && !driver_)) {
-    story.outages = meter_.outages();
-    story.slices = meter_.slices();
-  }
+  story.outages = meter_.outages();
+  if (!scenario_.clients.empty() || (scenario_.service && !driver_)) story.slices = meter_.slices();
   return story;
 }
 

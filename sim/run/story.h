@@ -23,6 +23,7 @@ struct StepMoment {
   std::string shape;          // for a partition that has one
   std::uint64_t round = 0;    // Step::round
   bool has_effect = true;
+  std::string settings;  // see describe_settings()
 };
 
 // One application of an expectation. After a repeated step, each round has its own.
@@ -47,9 +48,9 @@ struct ExpectationMoment {
 struct Story {
   std::vector<StepMoment> steps;  // in the order in which they happened
   std::vector<ExpectationMoment> expectations;
-  // These two are empty if only steps make requests.
   std::vector<Outage> outages;
-  std::vector<TimeSlice> slices;
+  bool has_open_outage = false;   // the run has stopped or failed during the last outage
+  std::vector<TimeSlice> slices;  // empty if only steps make requests
 };
 
 }  // namespace vesper::sim

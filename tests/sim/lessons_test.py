@@ -17,8 +17,9 @@ from support import browser
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LESSONS = [*sorted((ROOT / "scenarios").glob("lesson_*.toml")), ROOT / "scenarios" / "split_vote.toml"]
-# The results of expectations are left out, because the trace does not have them.
-FACTS = """run.moments.flatMap(moment => moment.facts).filter(fact => fact.text && !fact.code)
+# The trace lacks the results of expectations, and the clients' figures, which picture_agreement_test.py checks.
+FACTS = """run.moments.flatMap(moment => moment.facts)
+    .filter(fact => fact.text && !fact.code && !/figures|outage/.test(fact.topic))
     .map(fact => [run.times[fact.m], fact.text])"""
 
 
@@ -201,7 +202,10 @@ KINDS: dict[str, Callable[..., bool]] = {
     r"The leader (n\d) (still reaches|does not reach) a majority":
         lambda t, node, verb: bool(t.leads(node)) and t.reaches_majority(node) == (verb == "still reaches"),
     r"The (clock of .*)": lambda t, what: t.has_now(f"fault {what}$"),
-    r"An operator moves the leadership (.*)": lambda t, where: t.has_now(f"fault transfer {where}$"),
+    r"An operator asks (n\d) to hand over its leadership(.*)":
+        lambda t, node, to: t.has_now(f"fault transfer from {node}{to}$"),
+    r"(n\d) tells the operator that (n\d) leads now":
+        lambda t, old, new: bool(t.leads(new)) and t.has_now(f"{old} is follower of {new} "),
     r"An operator asks for the voters (.*)": lambda t, nodes: t.has_now(f"fault members {nodes}$"),
     r"The run has passed": lambda t: t.now == t.lines[-1][0],
     r"Checked: (.*)": lambda t, names: ("Leader Completeness" in names) == has_committed_before_election(t),

@@ -5,6 +5,7 @@ same with runs that found a planted bug."""
 import argparse
 import json
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -12,7 +13,7 @@ import unittest
 
 from support import browser
 
-BYTES_MOST = 2_000_000  # with 100,000 events
+BYTES_MOST = 2_200_000  # with 100,000 events
 BUSY = """
 version = 1
 name = "a busy cluster"
@@ -127,6 +128,19 @@ name = "keys"
 step = [{ at = "2s", do = "put", node = "leader", key = "ключ", value = "1" },
         { at = "3s", do = "put", node = "leader", key = "ключ", value = '"1"' }]
 """
+HANDOVERS = """
+version = 1
+name = "handovers"
+step = [{ at = "3s", do = "crash", node = "follower[0]", as = "dead" }, { at = "4s", do = "transfer", to = "dead" },
+        { at = "6s", do = "transfer" }]
+"""
+SETTINGS = """
+version = 1
+name = "settings"
+step = [{ at = "2s", do = "disk", node = "all", sync = "60ms" }, { at = "3s", do = "network", delay = "5ms" },
+        { at = "4s", do = "disk-stall", node = "followers", for = "100ms" }]
+"""
+SPAN = "[view.from, view.to].map(x => run.times[Math.max(countWhile(xs, each => each <= x) - 1, 0)])"
 SEEN = "[cursor, Math.round(view.from), Math.round(view.to), switchesOn(), $('only').value].join()"
 RULE = """
 [[expect]]
@@ -366,7 +380,126 @@ class Pictures(unittest.TestCase):
         self.assertGreater(self.tab.value("run.thinned"), 20_000)
         self.assertRegex(self.tab.text("#moments"), "(?s)An outage begins.*Step “early”.*is elected.*Met after.*outage ends")
         self.assertLess(self.tab.value("run.frames.filter(each => run.events[each.sent] < run.thinned).length"), 3000)
-        self.assertRegex("\n".join(browser.painted(self.tab)), r"successes, up to 1\d\d/s\nmedian")
+        self.assertRegex("\n".join(browser.painted(self.tab)), r"latency\np50 .*\np99 ")
+
+    def point_at(self, x, y):
+        box = self.tab.value("lanes.getBoundingClientRect().toJSON()")
+        self.tab.call("Input.dispatchMouseEvent", type="mouseMoved", x=box["x"] + x, y=box["y"] + y)
+
+    def test_the_plot_has_a_scale_and_a_tip_and_no_line_through_an_outage(self):
+        self.open(self.draw("leader_crash"))
+        self.assertGreaterEqual(len([text for text in browser.painted(self.tab) if re.fullmatch("10* (µ|m)s", text)]), 2)
+        left, right, top, later = self.tab.value(
+            "[pxAtTime(run.story.outages[0].from), pxAtTime(run.story.outages[0].to), latencyRow.top, pxAtTime(10.1e6)]")
+        lines = self.tab.value("""(() => {
+          const c = lanes.getContext("2d"), lines = [];
+          c.fillRect = (x, y, wide) => LATENCY_LINES.some(([, paint]) => paint === c.fillStyle) && lines.push([x, x + wide]);
+          drawLatency(c, latencyRow.top);
+          delete c.fillRect;
+          return lines;
+        })()""")
+        self.assertGreater(len(lines), 200)
+        self.assertEqual([line for line in lines if line[0] < right - 1 and line[1] > left + 1], [])
+        self.point_at((left + right) / 2, top + 40)
+        browser.wait_until(lambda: self.tab.text("#tip").startswith("Outage from"))
+        self.point_at(later, top + 40)
+        browser.wait_until(lambda: self.tab.text("#tip").startswith("10.000 s to 10.200 s"))
+        self.assertRegex(self.tab.text("#tip"), r"\d+ succeeded\nLatency: p50 [\d.]+ ms, p99 [\d.]+ ms, max [\d.]+ ms")
+
+    def test_a_request_to_hand_over_and_its_outcome_are_two_moments(self):
+        self.open(self.draw_text(HANDOVERS))
+        self.assertRegex("\n".join(text.replace("\n", " ") for text in browser.check_moments(self.tab)),
+                         r"An operator asks (n\d) to hand over its leadership to n\d\.(.*\n)+"
+                         r".*\1 has not completed the handover in time\. \1 still leads term \d(.*\n)+"
+                         r".*An operator asks \1 to hand over its leadership\.(.*\n)+.*\1 tells the operator that n\d leads now")
+
+    def test_a_step_for_several_nodes_is_one_sentence_with_the_new_settings(self):
+        self.open(self.draw_text(SETTINGS))
+        told = self.tab.text("#moments")
+        self.assertIn("The disk of each of n0, n1, n2, n3 and n4 changes its speed. Now a sync takes 60ms.", told)
+        self.assertIn("The quality of all links changes. Now a message takes 5ms.", told)
+        self.assertEqual(told.count("stalls"), 1)
+
+    def test_cuts_each_time_off_as_the_command_does(self):
+        scenario = self.folder / "answer.toml"
+        scenario.write_text(LONG_AGO.replace('"3s"', '"3060900us"'))
+        self.open(self.draw(scenario, status=1))
+        times = self.tab.value("run.moments.map(each => [run.times[each.m], each.item.querySelector('time').textContent])")
+        self.assertIn([3060900, "3.060 s"], times)
+        self.assertIn("3.060", self.tab.text("#explanation"))
+
+    def test_strikes_an_entry_that_is_cut_off(self):
+        self.open(self.draw("lesson_figure_8"))
+        self.tab.value("goToMoment(run.moments.find(each => each.facts.some(fact => fact.topic === 'overwrite')))")
+        self.assertEqual(self.tab.value("[...$('logs').querySelectorAll('tr')[2].querySelectorAll('s')].map(s => s.innerText)"),
+                         ["2", "4"])
+
+    def test_a_filter_and_a_link_keep_the_span_of_time(self):
+        scenario = self.folder / "long_ago.toml"
+        scenario.write_text(LONG_AGO)
+        page = self.draw(scenario, status=1)
+        self.open(page)
+        span = self.tab.value(SPAN)
+        self.tab.value("$('only').onpointerdown(); $('only').focus(); $('only').value = 2; $('only').onchange()")
+        self.assertEqual(self.tab.value(SPAN), span)
+        link, cursor = self.tab.value("[location.hash, cursor]")
+        self.tab.press("ArrowUp")
+        self.assertEqual(self.tab.value(f"[$('only').value, cursor < {cursor}]"), ["2", True], "the keys are the page's")
+        self.open(page, link)
+        self.assertEqual(self.tab.value(SPAN), span)
+
+    def test_a_link_keeps_the_zoom_of_a_paused_player(self):
+        page = self.draw("lesson_first_write")
+        self.open(page)
+        self.tab.value(OWN_CLOCK)
+        self.tab.press(" ")
+        self.tab.value("nextFrames(100)")
+        self.tab.press(" ")
+        link = self.tab.value("location.hash")
+        self.tab.press("+")
+        browser.wait_until(lambda: self.tab.value("location.hash") != link)
+        seen = self.tab.value(SEEN)
+        self.open(page, self.tab.value("location.hash"))
+        self.assertEqual(self.tab.value(SEEN), seen)
+
+    def test_the_search_box_is_red_only_while_its_words_are_not_found(self):
+        self.open(self.draw("lesson_first_write"))
+        colour = "getComputedStyle($('search')).backgroundColor"
+        plain = self.tab.value(colour)
+        self.tab.press("/")
+        self.tab.call("Input.insertText", text="nowhere")
+        self.tab.press("Enter")
+        self.assertNotEqual(self.tab.value(colour), plain)
+        self.tab.value("$('search').select(); document.execCommand('delete')")
+        self.assertEqual(self.tab.value(colour), plain)
+        self.tab.press("Enter")
+        self.assertEqual(self.tab.value(colour), plain)
+
+    def test_lanes_are_readable_in_a_low_window(self):
+        self.start_browser()
+        self.tab.resize(1366, 640)
+        self.addCleanup(self.tab.resize, 1600, 860)
+        scenario = self.folder / "long_ago.toml"
+        scenario.write_text(LONG_AGO)
+        for arguments, status in ((("leader_crash",), 0), ((scenario,), 1)):
+            self.open(self.draw(*arguments, status=status))
+            self.assertGreaterEqual(self.tab.value("laneHeight()"), 24)
+            self.assertLessEqual({"n4", "clients"}, set(browser.painted(self.tab)))
+
+    def test_on_a_phone_a_tap_shows_words_and_the_lanes_stay_in_place(self):
+        self.start_browser()
+        self.tab.resize(390, 800)
+        self.addCleanup(self.tab.resize, 1600, 860)
+        self.open(self.draw("lesson_first_write"), "#moment=1")
+        x, y = self.tab.value("[(px(arrows[0].sent) + px(arrows[0].end)) / 2, (laneY(arrows[0].from) + laneY(arrows[0].to)) / 2]")
+        self.touch("touchStart", (x, y))
+        self.touch("touchEnd")
+        browser.wait_until(lambda: self.tab.value("$('tip').offsetWidth"))
+        self.assertRegex(self.tab.text("#tip"), r"^n\d → n\d #\d+ \w+ term 1")
+        box = self.tab.value("$('tip').getBoundingClientRect().toJSON()")
+        self.assertTrue(0 <= box["left"] < box["right"] <= 390 and 0 <= box["top"] < box["bottom"] <= 800, box)
+        tops = self.tab.value("[...run.times.keys()].map(m => (select(m), lanes.getBoundingClientRect().top + laneY(2)))")
+        self.assertEqual(len(set(tops)), 1, set(tops))
 
     def test_fits_a_phone(self):
         self.start_browser()

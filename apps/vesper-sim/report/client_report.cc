@@ -8,6 +8,7 @@
 
 #include "apps/vesper-sim/report/verdict_lines.h"
 #include "core/base/text.h"
+#include "sim/run/share_text.h"
 #include "sim/scenario/text.h"
 
 namespace vesper::app {
@@ -43,10 +44,6 @@ std::string mean_of(std::uint64_t sum, std::uint64_t count) {
   return fmt::format("{:.1f}", static_cast<double>(sum) / static_cast<double>(count));
 }
 
-std::string share_of(std::uint64_t part, std::uint64_t whole) {
-  return whole == 0 ? "-" : mean_of(100 * part, whole) + '%';
-}
-
 }  // namespace
 
 std::string clients_line(const sim::RunResult& result) {
@@ -55,8 +52,8 @@ std::string clients_line(const sim::RunResult& result) {
   if (successes == 0) return "clients: no operation succeeded\n";
   return fmt::format(
       "clients: {} succeeded, latency p50={} p99={} max={}, longest outage {} from {}s\n",
-      share_of(successes, successes + failures), time_cell(p50), time_cell(p99), time_cell(max),
-      time_cell(outage.length()), seconds_text(outage.from));
+      sim::share_text(successes, successes + failures), time_cell(p50), time_cell(p99),
+      time_cell(max), time_cell(outage.length()), seconds_text(outage.from));
 }
 
 void add_clients(const sim::RunResult& result, JsonObject& json) {
@@ -114,7 +111,7 @@ std::string ClientReport::text() const {
     return fmt::format(
         "clients: {} succeeded, latency p50={} p99={} in the median seed, longest outage {} in "
         "seed {}\n",
-        share_of(row.served, row.ended), time_cell(median_time(row.p50)),
+        sim::share_text(row.served, row.ended), time_cell(median_time(row.p50)),
         time_cell(median_time(row.p99)), time_cell(longest_time(row.outages)),
         plan_.seed_of(row.worst_run));
   }
@@ -128,7 +125,7 @@ std::string ClientReport::text() const {
                           "p99", "outage", "longest outage");
     }
     table += fmt::format(kRow, label_of(group), width, row.seeds, row.failures,
-                         mean_of(row.elections, row.seeds), share_of(row.served, row.ended),
+                         mean_of(row.elections, row.seeds), sim::share_text(row.served, row.ended),
                          time_cell(median_time(row.p50)), time_cell(median_time(row.p99)),
                          time_cell(median_time(row.outages)), time_cell(longest_time(row.outages)));
   }

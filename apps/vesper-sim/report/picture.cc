@@ -49,6 +49,13 @@ bool write_page(const sim::Scenario& scenario, const sim::RunResult& known, cons
       sim::Picture::kEventsMost + (known.violation == kHangs.violation ? kEventsOfHang : 0);
   sim::Picture picture(known.event > most ? known.event - most : 0);
   picture.set_scenario(scenario);
+  if (known.event > most && !ended_its_process(known)) {
+    picture.keep_states_of(sim::run_scenario(scenario, {.seed = known.seed,
+                                                        .tells_story = true,
+                                                        .stop = stop,
+                                                        .describe_state = sim::describe_state})
+                               .story);
+  }
   // A failed check leaves the memory intact. So the run can go into the event that ends it, and
   // the page is written from there, with the message of the check.
   const bool is_cut = ended_its_process(known) && known.violation != kAborted.violation;
