@@ -78,6 +78,8 @@ def planted(build, report):
     output = step(report, run([ROOT / "tests" / "planted_bugs" / "lesson", "--build", build.folder], "lessons"))
     report.add(output.splitlines()[-1] if output else "lessons: FAILED")
     step(report, run([ROOT / "tests" / "sim" / "broken_lessons_test.py"], "the failing pictures of the lessons"))
+    step(report, run([ROOT / "tests" / "sim" / "picture_agreement_test.py", "--vesper-sim", build.program("vesper-sim"),
+                      "--all"], "the pictures of all lessons and incidents agree with the command"))
     report.add(f"pictures of runs: {'opened in Chromium' if shutil.which('chromium') else 'NOT opened: no chromium'}")
 
 

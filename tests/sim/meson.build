@@ -55,6 +55,8 @@ test('sim_picture', find_program('python3'),
   args: [files('picture_test.py'), '--vesper-sim', vesper_sim],
   env: {'PYTHONDONTWRITEBYTECODE': '1'},
   suite: 'sim', timeout: 300)
+test('sim_picture_agreement', find_program('python3'),
+  args: [files('picture_agreement_test.py'), '--vesper-sim', vesper_sim], suite: 'sim', timeout: 300)
 test('sim_lessons', find_program('python3'),
   args: [files('lessons_test.py'), '--vesper-sim', vesper_sim],
   env: {'PYTHONDONTWRITEBYTECODE': '1'},
