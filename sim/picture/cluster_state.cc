@@ -78,8 +78,7 @@ std::string describe_state(const World& world) {
   for (const NodeId node : all_machines(world.config())) {
     if (!world.has_begun(node)) continue;
     text += row_of_node(world, node);
-    if (world.is_up(node) && !world.has_stopped(node) && world.is_in_newest_cluster(node))
-      running.push_back(&world.node(node));
+    if (world.is_up(node) && !world.has_stopped(node)) running.push_back(&world.node(node));
   }
   const node::Node* const newest = node_with_newest_store(running);
   if (newest == nullptr) return text + "keys: unknown, because no running node has a store\n";

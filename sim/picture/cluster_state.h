@@ -14,7 +14,7 @@ namespace vesper::sim {
 std::string describe_state(const World& world);
 
 // The first of these nodes that has applied the most, among those that run and have a store.
-// nullptr: there is none.
+// nullptr: there is none. A restore or a forced start raises the indexes, so its cluster wins.
 const node::Node* node_with_newest_store(std::span<const node::Node* const> nodes);
 
 // The first `most` keys of the store, in order.

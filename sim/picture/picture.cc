@@ -327,25 +327,19 @@ void Picture::look_at_log(Seen& node) {
   }
 }
 
-// After a restore or a forced start, only the nodes of the cluster that has appeared last count.
 void Picture::look_at_store() {
   std::vector<const node::Node*> running;
   for (const Seen& each : nodes_) {
-    if (each.node == nullptr || each.node->machine() == nullptr) continue;
-    running.push_back(each.node);
-    const ClusterId cluster = each.node->identity().cluster;
-    if (!std::ranges::contains(clusters_, cluster)) clusters_.push_back(cluster);
+    if (each.node != nullptr) running.push_back(each.node);
   }
-  std::erase_if(running, [this](const node::Node* each) {
-    return each->identity().cluster != clusters_.back();
-  });
   const node::Node* const shown = node_with_newest_store(running);
   if (shown == nullptr) {
     if (store_.node) store_ = {.is_new = true};
     return;
   }
   const kv::Store& store = shown->machine()->store();
-  const std::tuple now(shown->config().id, clusters_.back(), store.keys().revision(), store.size());
+  const std::tuple now(shown->config().id, shown->identity().cluster, store.keys().revision(),
+                       store.size());
   if (now == std::tie(store_.node, store_.cluster, store_.revision, store_.count)) return;
   store_ = {.is_new = true};
   std::tie(store_.node, store_.cluster, store_.revision, store_.count) = now;
@@ -437,6 +431,13 @@ void Picture::on_stopped(Instant at, NodeId node, const Error& reason) {
 void Picture::on_wipe(Instant at, NodeId node) {
   begin_details();
   add(Kind::kLife, at, node, static_cast<std::uint64_t>(Life::kWiped));
+}
+
+// The revision stays the same, so look_at_store() alone would miss the change.
+void Picture::on_altered(Instant at, NodeId /*node*/) {
+  add_seen();
+  store_.node.reset();
+  look_at_nodes(at);
 }
 
 void Picture::on_pause(Instant at, NodeId node) {

@@ -63,6 +63,7 @@ class Picture final : public OperationLog {
                              const StoreContents& /*promised*/) override {
     on_wipe(at, identity.node);
   }
+  void on_altered(Instant at, NodeId node) override;
   void on_pause(Instant at, NodeId node) override;
   void on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) override;
   void on_log_submitted(Instant at, const node::NodeView& view, std::uint64_t ticket,
@@ -206,7 +207,6 @@ class Picture final : public OperationLog {
   std::set<std::uint64_t> frames_under_way_;  // that have a record
   std::map<std::string, std::string> keys_;   // as recorded
   SeenStore store_;
-  std::vector<ClusterId> clusters_;  // in the order in which they have appeared
   Stamp seen_at_;
   std::set<std::int64_t> kept_times_;  // microseconds
   bool is_transfer_asked_ = false;     // the next request is an operator's

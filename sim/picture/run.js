@@ -145,6 +145,7 @@ class Run {
   state([, node, role, term, vote, commit, applied, base, doubt, full, snapshot]) {
     const isCommit = this.latest(node).hasLog && commit > this.latest(node).commit;
     if (isCommit) this.lines.push({m: this.m, node, isCommit, text: `n${node} has committed up to entry ${commit}`});
+    if (!this.latest(node).hasLog) this.change(node, {log: [], last: 0});  // it is in no cluster yet
     this.change(node, {up: true, begun: true, role, term, vote, commit, applied, base, doubt, full, snapshot});
   }
   log([, node, from, ...runs]) {
@@ -176,7 +177,7 @@ class Run {
   entry([, term, index, text]) { this.entryTexts.set(term + "/" + index, this.quotedOnce(text)); }
   life([, node, what]) {
     const was = this.latest(node), kept = LIFE[what] === "crashes" ? `; its disk should keep: ${diskText(was)}` : "";
-    this.change(node, [{up: true, paused: false, stopped: false, begun: true}, {up: false, paused: false, doubt: 0, hasLog: false}, {paused: true},
+    this.change(node, [{up: true, paused: false, stopped: false, begun: true, role: 0}, {up: false, paused: false, doubt: 0, hasLog: false}, {paused: true},
                        {paused: false}, {stopped: true}, EMPTY][what]);
     this.lines.push({m: this.m, node, text: `n${node} ${LIFE[what]}${kept}`});
   }

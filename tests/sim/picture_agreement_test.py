@@ -17,6 +17,8 @@ from support import browser  # noqa: E402
 
 SCENARIOS = pathlib.Path(__file__).resolve().parents[2] / "scenarios"
 SAMPLE = ("lesson_first_write", "lesson_stale_read", "incident_restore_under_watcher", "service_leader_stops")
+# In these, a store changes without a write, nodes start without their logs, and two clusters run at once.
+DISASTERS = ("altered_memory", "late_volumes_at_two_boots", "restore_one_by_one")
 LONG_RUN = ("leader_crash", "--set", "duration=200s")
 THINNED_MOMENTS = 6  # of that run, at least
 # What the tables beside the time line show at a moment.
@@ -106,7 +108,7 @@ class Agreement(unittest.TestCase):
 
     def test_lessons_and_incidents(self) -> None:
         bundled = [path.stem for kind in ("lesson", "incident") for path in sorted(SCENARIOS.glob(f"{kind}_*.toml"))]
-        for name in sorted({*SAMPLE, *(bundled if self.takes_all else ())}):
+        for name in sorted({*SAMPLE, *([*bundled, *DISASTERS] if self.takes_all else ())}):
             with self.subTest(name):
                 self.check_run(name)
 
