@@ -154,6 +154,9 @@ void Histories::place(Instant at, const node::NodeView& view) {
   }
   if (Observers& now = of(machine); &now != &before) {
     before.tell<&WorldObserver::on_crash>(at, view.id);
+    // The id is free again in the history that has seen the directory while it was empty.
+    if (std::exchange(node.was_seen_empty, false))
+      before.tell<&WorldObserver::on_wipe>(at, view.id);
     // The checkers report a second directory as such, and not as a log that has lost entries.
     if (has_other_directory(*node.history, view.id, machine))
       now.tell<&WorldObserver::on_wipe>(at, view.id);
